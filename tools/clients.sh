@@ -27,6 +27,15 @@ install_project() { npm install --prefix "$1" --no-package-lock --no-audit --no-
 install_project docs/wallets/hardhat
 install_project tests/shardnet/dev/projects/hardhat
 
+# The applications that the adapters must run unchanged. Hyperlane's packages include their bytecode, so their dependencies are left out.
+applications=tests/shardnet/adapters/project
+install_project $applications
+for version in 5.3.0 5.8.0; do
+    tarball=$applications/published/hyperlane-xyz-core-$version.tgz
+    mkdir -p $applications/published
+    [ -s $tarball ] || npm pack --silent --pack-destination $applications/published @hyperlane-xyz/core@$version
+done
+
 # Hardhat 3 and prool need Node 22. If the system's is older, it comes from conda-forge.
 node22=$PWD/.venv/node22
 PATH=$node22/bin:$PATH

@@ -38,6 +38,8 @@ _SECTIONS = {
         "deploy": ("shardnet.cli.develop.deploy", "Deploy a compiled contract at the same address on every shard."),
         "call": ("shardnet.cli.develop.call", "Call a contract's function without a transaction, and decode the result."),
         "trace": ("shardnet.cli.develop.trace", "Show the calls of a transaction and its messages on all shards."),
+        "adapter": ("shardnet.cli.develop.adapter", "Deploy an adapter for LayerZero, Hyperlane or ERC-7786 on every shard."),
+        "jobs": ("shardnet.cli.develop.jobs", "List and retry the adapters' jobs that have not succeeded."),
     },
     "Run a network": {
         "up": ("shardnet.cli.operate.up", "Start or resume a local network."),

@@ -8,6 +8,7 @@
 
 The entry point is `network.Network`, which builds on the `shards`, `contracts` and `messages` modules. `process` runs `shardnet dev`.
 `values` converts between Python and ABI values. `orders` tests different interleavings of user actions and message deliveries.
+`following` waits for messages. `adapters`, `jobs` and `order_jobs` serve LayerZero, Hyperlane and ERC-7786.
 
 `plugin` is an automatically registered pytest plugin. Its `shardnet` fixture provides one network per test process, and `isolation` undoes
 each test's changes. Only these two modules need pytest. Every pytest run in the environment imports them and this module, so all three
@@ -23,6 +24,8 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from shardnet.client.abis.lookup import read_artifact
+    from shardnet.client.adapters.pending import Job
+    from shardnet.testing.adapters import Adapter
     from shardnet.testing.builds import StaleBuildWarning
     from shardnet.testing.contracts import Contract, Deployed
     from shardnet.testing.messages import HeldMessage, Message
@@ -32,10 +35,12 @@ if TYPE_CHECKING:
     from shardnet.testing.shards import Reverted, Shard, Transaction
 
 __all__ = [
+    "Adapter",
     "Contract",
     "Deployed",
     "Exploration",
     "HeldMessage",
+    "Job",
     "Message",
     "Network",
     "OrderFailed",
@@ -48,7 +53,7 @@ __all__ = [
     "read_artifact",
     "start_network",
 ]
-_MODULES = ("builds", "network", "contracts", "messages", "orders", "shards")
+_MODULES = ("builds", "network", "adapters", "contracts", "messages", "orders", "shards")
 
 
 def __getattr__(name: str) -> object:

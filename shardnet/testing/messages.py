@@ -1,25 +1,25 @@
-"""Follows a transaction's cross-shard messages, and any further messages that they cause, through the Outbox contract's logs."""
+"""Describes delivered and held cross-shard messages, and delivers held ones."""
 
 from __future__ import annotations
 
-import time
-from collections import deque
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from primitives.callbacks import CALLBACK_GAS_BYTES, Outcome
 from primitives.receipts import ReceiptKind
 from shard.callbacks import callback_data
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.client.adapters.carriers import carried_id
+from shardnet.client.adapters.directory import NotAnAdapter
+from shardnet.client.adapters.jobs import failure_in
+from shardnet.client.adapters.pending import NO_REASON
 from shardnet.client.format import with_checksum
-from shardnet.client.sender import NotCompleted, poll
+from shardnet.client.sender import NotCompleted
 from shardnet.testing.shards import Shard
 from shardnet.testing.values import ContractError, Event
 
-MESSAGES_MAX = 10_000
-"""Maximum number of messages that one wait follows. Contracts can send each other messages without end."""
 POLL_SECONDS = 0.02
 _OUTBOX = "0x" + OUTBOX.hex()
 _SENT = "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
@@ -28,10 +28,10 @@ _KINDS: dict[int, str] = {ReceiptKind.CREDIT: "transfer", ReceiptKind.RESULT: "r
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Message:
-    """A cross-shard message that has been delivered."""
+    """A cross-shard message that has been delivered, or the job that a message of LayerZero, Hyperlane or ERC-7786 has caused."""
 
     kind: str
-    """`transfer`, `call`, `refund`, `result` (which runs the callback), `move` (part of a contract's move), or `beacon` (from Staking)."""
+    """`transfer`, `call`, `refund`, `result` (runs the callback), `move` (part of a contract's move), `beacon` (from Staking) or `job`."""
     source: int
     destination: int
     """For a message to the beacon chain, this is the number of shards."""
@@ -40,14 +40,14 @@ class Message:
     reason: str | None
     """The cause of a failure in one line, such as `SoldOut(2, 1)` or `out of gas`."""
     id: str
-    """The message's id, which is also the transaction hash of its delivery."""
+    """The message's id, which is also the transaction hash of its delivery. For a job, it is the job's id."""
     sender: str = field(repr=False)
     to: str = field(repr=False)
     amount: int = field(repr=False)
     error: ContractError | None = field(repr=False)
     events: list[Event] = field(repr=False)
     receipt: dict[str, Any] = field(repr=False)
-    """The JSON-RPC receipt of the delivery. It is empty for a message to the beacon chain, which has no receipts."""
+    """The JSON-RPC receipt of the delivery, or of a job's latest attempt. It is empty if there is none, as on the beacon chain."""
     no_code: bool = field(repr=False)
     """Whether the call or callback found no code at `to`. That counts as success."""
 
@@ -65,6 +65,27 @@ class HeldMessage:
     amount: int = field(repr=False)
     data: bytes = field(repr=False)
     """The call data that `to` will receive. For a result, that is the call of `onCrossShardResult`."""
+
+
+class Sent(NamedTuple):
+    """A message as Outbox logs it. Addresses are in lower case."""
+
+    id: str
+    destination: int
+    kind: str
+    sender: str
+    to: str
+    data: bytes
+
+
+def sent_in(receipt: dict[str, Any]) -> list[Sent]:
+    """Return the messages that a transaction or delivery has sent."""
+    found = []
+    for log in receipt["logs"]:
+        if log["address"] == _OUTBOX and log["topics"][:1] == [_SENT]:
+            kind, sender, to, *_, data = OUTBOX_CONTRACT.decode_event("Sent", bytes.fromhex(log["data"][2:]))
+            found.append(Sent(log["topics"][1], int(log["topics"][2], 16), _kind({"kind": hex(kind), "sender": sender}), sender, to, data))
+    return found
 
 
 def held_messages(shards: Sequence[Shard]) -> list[HeldMessage]:
@@ -96,57 +117,19 @@ def _call_data(message: dict[str, Any]) -> bytes:
 def deliver_message(shards: Sequence[Shard], source: int, destination: int) -> Message:
     """Deliver the oldest held message from one shard to another, and return it."""
     id = shards[0].rpc("dev_deliverMessage", source, destination)["id"]
-    return _message(id, shards[source], shards[destination], shards[destination].rpc("eth_getTransactionReceipt", id))
+    return delivered_message(id, shards[source], shards[destination], shards[destination].rpc("eth_getTransactionReceipt", id))
 
 
-def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> list[Message]:
-    """Wait for all cross-shard messages that the transaction `hash` causes, and return them. Each is listed after its cause."""
+def find_delivery(source: Shard, destination: Shard, id: str) -> dict[str, Any] | None:
+    """Return the receipt of a message's delivery, or None if it is in flight. Raise NotCompleted if the message is held."""
     __tracebackhide__ = True
-    deadline = time.monotonic() + timeout
-
-    def timed_out(problem: str) -> NotCompleted:
-        return NotCompleted(f"{problem} after {timeout:g} s: check that automine is on, or raise the timeout")
-
-    if not any(shard.rpc("eth_getTransactionByHash", hash) for shard in shards):
-        raise NotCompleted(f"no shard knows the transaction {hash}: it was never sent, or a snapshot revert has undone it")
-    origin, receipt = poll(partial(_find_receipt, shards, hash), deadline, partial(timed_out, f"{hash} is not mined"), POLL_SECONDS)
-    if receipt["status"] != "0x1":
-        raise origin.failure(hash)
-    messages: list[Message] = []
-    receipts = deque([(origin, receipt)])
-    while receipts:
-        source, receipt = receipts.popleft()
-        for log in receipt["logs"]:
-            if log["address"] != _OUTBOX or log["topics"][:1] != [_SENT]:
-                continue
-            if len(messages) == MESSAGES_MAX or time.monotonic() > deadline:
-                raise NotCompleted(f"transaction {hash} keeps causing messages ({len(messages):,} so far): check the contracts for a loop")
-            if int(log["topics"][2], 16) == len(shards):
-                late = partial(NotCompleted, f"{log['topics'][1]} is not on the beacon chain after {timeout:g} s: raise the timeout")
-                messages.append(poll(partial(_beacon_message, source, log["topics"][1]), deadline, late, POLL_SECONDS))
-                continue
-            id = log["topics"][1]
-            destination = shards[int(log["topics"][2], 16)]
-            late = partial(timed_out, f"message {id} is not delivered on shard {destination.number}")
-            receipts.append(poll(partial(_find_delivery, source, destination, id), deadline, late, POLL_SECONDS))
-            messages.append(_message(id, source, *receipts[-1]))
-    return messages
-
-
-def _find_receipt(shards: Sequence[Shard], hash: str) -> tuple[Shard, dict[str, Any]] | None:
-    return next(((shard, receipt) for shard in shards if (receipt := shard.rpc("eth_getTransactionReceipt", hash))), None)
-
-
-def _find_delivery(source: Shard, destination: Shard, id: str) -> tuple[Shard, dict[str, Any]] | None:
-    """Return the shard and receipt of a message's delivery, or None if it is in flight. Raise NotCompleted if the message is held."""
-    __tracebackhide__ = True
-    found = _find_receipt([destination], id)
+    found: dict[str, Any] | None = destination.rpc("eth_getTransactionReceipt", id)
     if found is None and any(each.get("held") for each in (source.rpc("shard_getCrossShardTransaction", id) or {}).get("receipts", ())):
         raise NotCompleted(f"message {id} is held: call deliver_message or release_messages before you wait for it")
     return found
 
 
-def _beacon_message(source: Shard, id: str) -> Message | None:
+def beacon_message(source: Shard, id: str) -> Message | None:
     """Look up a shard's message to the beacon chain by id. Return None if the beacon chain has not processed it yet."""
     found = source.rpc("shard_getCrossShardTransaction", id)
     if found is None or (status := found["receipts"][0])["state"] != "delivered":
@@ -174,7 +157,8 @@ def _kind(message: dict[str, Any]) -> str:
     return "refund" if kind == ReceiptKind.CREDIT and message["sender"].lower() == _OUTBOX else _KINDS.get(kind, "call")
 
 
-def _message(id: str, source: Shard, destination: Shard, receipt: dict[str, Any]) -> Message:
+def delivered_message(id: str, source: Shard, destination: Shard, receipt: dict[str, Any]) -> Message:
+    """Describe a delivered message. An adapter's message counts as failed if a job failed within its delivery."""
     (status,) = destination.rpc("shard_getCrossShardTransaction", id)["receipts"]
     delivery = status["delivery"]
     failure = None
@@ -182,6 +166,10 @@ def _message(id: str, source: Shard, destination: Shard, receipt: dict[str, Any]
         destination.explain(delivery)
         output = bytes.fromhex((delivery.get("revertData") or "0x")[2:])
         failure = destination.reverted(output, delivery.get("error") or "failed", status["to"])
+    elif carried_id(status["sender"], status["to"], _call_data(status)):
+        with suppress(NotAnAdapter):
+            outputs = [failure_in(log) for log in receipt["logs"] if log["address"] == status["to"].lower()]
+            failure = next((destination.reverted(output, NO_REASON) for output in outputs if output is not None), None)
     return Message(
         kind=_kind(status),
         source=source.number,

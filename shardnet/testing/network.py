@@ -13,18 +13,23 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from shardnet.client import abis
 from shardnet.client.abis.lookup import read_artifact
+from shardnet.client.adapters.pending import Job, list_jobs
+from shardnet.client.adapters.placements import Placement
 from shardnet.client.deployment import Deployment, constructor_inputs, deploy_everywhere, free_salt, link
 from shardnet.client.endpoints import public_url
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.tracker import run_steps
+from shardnet.testing.adapters import Adapter, provide_adapter
 from shardnet.testing.builds import warn_if_stale
 from shardnet.testing.contracts import Contract, Deployed
-from shardnet.testing.messages import HeldMessage, Message, deliver_message, held_messages, wait_for_messages
+from shardnet.testing.following import wait_for_messages
+from shardnet.testing.jobs import hold_jobs, run_job
+from shardnet.testing.messages import HeldMessage, Message, deliver_message, held_messages
 from shardnet.testing.order_run import Check, Step
 from shardnet.testing.orders import ORDERS_MAX, Exploration, explore
 from shardnet.testing.parameters import check_integers, check_wei, salt_number
 from shardnet.testing.process import DevProcess
-from shardnet.testing.shards import TIMEOUT_SECONDS, Session, Shard, Transaction
+from shardnet.testing.shards import TIMEOUT_SECONDS, Session, Shard, Transaction, client_of
 from shardnet.testing.values import encode_values
 
 Artifact = str | Path | abis.Contract
@@ -116,10 +121,20 @@ class Network:
         self._session.declared[deployed.address.lower()] = compiled
         return deployed
 
+    def adapter(self, standard: str, *, address: str | None = None, ids: Sequence[int] | None = None) -> Adapter:
+        """Return the network's adapter for `layerzero`, `hyperlane` or `erc7786`. If there is none, account 0 deploys and funds it.
+
+        `address` and `ids` (one endpoint id or domain for each shard) place it as an application has hard-coded them. That needs
+        development controls.
+        """
+        __tracebackhide__ = True
+        return provide_adapter(self._session, self.shards, Placement(standard, address, ids))
+
     def wait_for_messages(self, transaction: Transaction | str | bytes, timeout: float = TIMEOUT_SECONDS) -> list[Message]:
         """Wait for a transaction's cross-shard messages, and for the refunds, results and further messages that they cause.
 
         Return all of them, causes before effects. A failed delivery does not raise, so check `success` and `reason`.
+        An adapter's message appears as its jobs, of the kind `job`. A job that has failed or cannot run yet has no `success`.
         """
         __tracebackhide__ = True
         hash = transaction.hash if isinstance(transaction, Transaction) else transaction
@@ -143,6 +158,28 @@ class Network:
         self.shards[0].rpc("dev_holdMessages", False)
         self.shards[0].rpc("dev_settle")
 
+    def hold_jobs(self) -> None:
+        """Let the adapters' messages arrive from now on, but run their jobs only on `run_job`. This needs development controls."""
+        hold_jobs(self.shards, is_on=True)
+
+    def jobs(self) -> list[Job]:
+        """Return the jobs that have not succeeded, sorted by destination, then adapter, then age (oldest first)."""
+        return list_jobs([client_of(shard) for shard in self.shards], self._session.abis)
+
+    def run_job(self, job: Job, *, gas: int | None = None, sender: str | None = None) -> Message:
+        """Run or retry one of `jobs()`, and return the outcome. `gas` replaces the job's own gas, and must not be less.
+
+        A failed job does not raise, so check `success` and `reason`. An undelivered message is sent again.
+        """
+        __tracebackhide__ = True
+        check_integers(gas=gas)
+        return run_job(self.shards, job, gas, sender)
+
+    def release_jobs(self) -> None:
+        """Stop holding jobs. `shardnet dev` runs those that have had no attempt, oldest first, and this waits for them."""
+        hold_jobs(self.shards, is_on=False)
+        self.shards[0].rpc("dev_settle")
+
     def explore(
         self,
         users: Mapping[str, Sequence[Step]],
@@ -154,6 +191,7 @@ class Network:
         replay: str | None = None,
         fail_fast: bool = False,
         shrink: bool = True,
+        retries: bool = True,
     ) -> Exploration:
         """Test every interleaving of the users' steps and message deliveries. Print and return the count, or raise OrderFailed.
 
@@ -161,6 +199,9 @@ class Network:
         interleavings run, sampled with `seed`. To rerun a failed one, pass its name from the error as `replay`.
         `fail_fast` stops at the first failure. `shrink` leaves out of a failing order the steps that do not matter, which takes at most
         100 more runs. A terminal shows the progress. The network's state is restored afterwards.
+
+        The jobs of adapters run in every order that their standard allows. With `retries`, a failed job also runs again, at any point
+        at which it would succeed.
         """
         __tracebackhide__ = True
         return explore(
@@ -173,6 +214,7 @@ class Network:
             replay=replay,
             fail_fast=fail_fast,
             shrink=shrink,
+            retries=retries,
         )
 
     def snapshot(self) -> str:
@@ -197,13 +239,21 @@ class Network:
         return compiled
 
 
-def start_network(shards: int | None = None, args: Sequence[str] = (), folder: str | Path = ".", fork: str | Sequence[str] = ()) -> Network:
+def start_network(
+    shards: int | None = None,
+    args: Sequence[str] = (),
+    folder: str | Path = ".",
+    fork: str | Sequence[str] = (),
+    adapters: str | Sequence[str] = (),
+) -> Network:
     """Start `shardnet dev` on a free port for the project in `folder`, and return the network. `args` are further options of `dev`.
 
-    `fork` is one `[SHARD=]URL[@BLOCK]` or several, as for `--fork-url`.
+    `fork` is one `[SHARD=]URL[@BLOCK]` or several, as for `--fork-url`. `adapters` is one `STANDARD[@ADDRESS][=IDS]` or several, as for
+    `--adapter`.
     """
     __tracebackhide__ = True  # pytest would print the arguments, and a URL may contain a key.
     args = [*(f"--fork-url={each}" for each in ([fork] if isinstance(fork, str) else fork)), *args]
+    args += [f"--adapter={each}" for each in ([adapters] if isinstance(adapters, str) else adapters)]
     process = DevProcess([*(() if shards is None else ("--shards", str(shards))), *args], Path(folder))
     try:
         return Network(process.ready["url"], Path(folder), process)

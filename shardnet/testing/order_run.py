@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from traceback import walk_tb
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.testing.messages import HeldMessage, deliver_message, held_messages
+from shardnet.client.adapters.pending import function_of
+from shardnet.testing.messages import HeldMessage, deliver_message
 from shardnet.testing.order_count import Choice
+from shardnet.testing.order_jobs import Backlog, Origin, Scheduler
 from shardnet.testing.order_tree import Moves
 from shardnet.testing.shards import Reverted, Shard
 
@@ -37,10 +39,10 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """A step or delivery that has run."""
+    """A step, delivery or job that has run."""
 
     name: str
-    """For a step, the user's name. For a delivery, `SOURCE>DESTINATION`."""
+    """For a step, the user's name. For a delivery, `SOURCE>DESTINATION`. For a job, the name in its `Origin`."""
     cause: StepId | None
     """The step itself, or the step that the message stems from. None if it stems from before the order."""
     success: bool
@@ -80,8 +82,7 @@ class Order:
     lines: tuple[str, ...] = ()
     deliveries: tuple[Delivery | None, ...] = ()
     """One entry for each line, which is None for a step."""
-    held: tuple[tuple[HeldMessage, int], ...] = ()
-    """Each held message, with the number of the report line that sent it, or 0 if it was sent before this ordering began."""
+    backlog: Backlog = field(default_factory=Backlog)
     failure: Failure | None = None
     left_out: frozenset[StepId] = frozenset()
 
@@ -89,13 +90,16 @@ class Order:
 class OrderRun:
     """Runs user actions and message deliveries one by one, so that `Network.explore` can test different orders."""
 
-    def __init__(self, shards: Sequence[Shard], users: Mapping[str, Sequence[Step]], invariant: Check, always: Check | None) -> None:
+    def __init__(
+        self, shards: Sequence[Shard], users: Mapping[str, Sequence[Step]], invariant: Check, always: Check | None, *, retries: bool = True
+    ) -> None:
         self._shards = shards
         self._users = users
         self._invariant = invariant
         self._always = always
         self._functions: dict[tuple[int, str, bytes], str | None] = {}
-        self.order = Order(held=tuple((message, 0) for message in held_messages(shards)))
+        self._scheduler = Scheduler(shards, retries=retries)
+        self.order = Order(backlog=self._scheduler.start())
         self.reverts: dict[StepId, str | None] = {}
         """Maps (user, step index) to the step's report line if it has reverted in every run so far, and otherwise to None."""
 
@@ -103,7 +107,9 @@ class OrderRun:
         if self.order.failure is not None:
             return {}
         steps = {user: own[index].shard for user, own in self._users.items() if (index := self._next_index(user)) < len(own)}
-        moves = steps | {f"{message.source}>{message.destination}": message.destination for message, _ in self.order.held}
+        backlog = self.order.backlog
+        moves = steps | {f"{message.source}>{message.destination}": message.destination for message in backlog.held}
+        moves |= {name: job.shard for name, job in backlog.jobs.items()}
         # `always` sees the state between two moves, so with it even the order of moves on different shards matters.
         return moves if self._always is None else dict.fromkeys(moves)
 
@@ -114,20 +120,20 @@ class OrderRun:
         ready = self.ready()
         if move in self._users:
             after = max((number for number, earlier in enumerate(before.moves, 1) if earlier.name == move), default=0)
+            origin = Origin(f"{move}>{self._next_index(move) + 1}", after)
             done, line, failure = self._step(move)
             delivery = None
         else:
-            done, line, after, delivery = self._deliver(move)
+            done, line, origin, delivery = self._run_job(move) if move in before.backlog.jobs else self._deliver(move)
             failure = None
-        senders = {message.id: number for message, number in before.held}
-        held = tuple((message, senders.get(message.id, len(before.lines) + 1)) for message in held_messages(self._shards))
+        backlog = self._scheduler.collect(before.backlog, Origin(origin.name, len(before.lines) + 1))
         self.order = replace(
             before,
             moves=(*before.moves, done),
-            choices=(*before.choices, Choice(options=len(ready), shard=ready[move], after=after)),
+            choices=(*before.choices, Choice(options=len(ready), shard=ready[move], after=origin.line)),
             lines=(*before.lines, line),
             deliveries=(*before.deliveries, delivery),
-            held=held,
+            backlog=backlog,
             failure=failure or _failure_of(self._always, "always", done.cause),
         )
 
@@ -190,19 +196,31 @@ class OrderRun:
     def _other_heights(self, step: Step) -> list[str]:
         return [shard.rpc("eth_blockNumber") for shard in self._shards if step.shard not in (None, shard.number)]
 
-    def _deliver(self, name: str) -> tuple[Move, str, int, Delivery]:
-        """Deliver a message. Return the move, its line, the number of the line that sent the message, and further details."""
+    def _deliver(self, name: str) -> tuple[Move, str, Origin, Delivery]:
+        """Deliver a message. Return the move, its line, the message's origin, and further details."""
         source, destination = map(int, name.split(">"))
         message = deliver_message(self._shards, source, destination)
-        held, number = next((held, number) for held, number in self.order.held if held.id == message.id)
-        line = f"shard {destination} receives the {message.kind} from {f'line {number}' if number else f'shard {source}'}"
-        move = Move(name, self.order.moves[number - 1].cause if number else None, message.success)
-        return (
-            move,
-            line if message.success else f"{line}, which fails: {message.reason}",
-            number,
-            self._details(held, move, message.reason),
-        )
+        held = next(held for held in self.order.backlog.held if held.id == message.id)
+        origin = self.order.backlog.origins[message.id]
+        move = Move(name, self._cause(origin), message.success)
+        line = f"shard {destination} receives the {message.kind} from {_place(origin, source)}"
+        return move, _with_reason(line, message.reason), origin, self._details(held, move, message.reason)
+
+    def _run_job(self, name: str) -> tuple[Move, str, Origin, Delivery]:
+        """Run or retry a job. Return the same as `_deliver`."""
+        job = self.order.backlog.jobs[name]
+        reason = self._scheduler.run(job)
+        move = Move(name, self._cause(job.origin), reason is None)
+        function = function_of(job.record)
+        line = f"shard {job.shard} {'retries' if job.record.failures else 'runs'} the job from {_place(job.origin, job.record.source)}"
+        caution = f"the job of {function} from {self._describe(move.cause, job.record.source)} fails on shard {job.shard}: {reason}"
+        return move, _with_reason(line, reason), job.origin, Delivery(name, function, None if move.success else caution)
+
+    def _cause(self, origin: Origin) -> StepId | None:
+        return self.order.moves[origin.line - 1].cause if origin.line else None
+
+    def _describe(self, cause: StepId | None, source: int) -> str:
+        return f'"{cause[0]} {self._users[cause[0]][cause[1]].name}"' if cause else f"shard {source}"
 
     def _details(self, held: HeldMessage, move: Move, reason: str | None) -> Delivery:
         target = (held.destination, held.to, held.data[:4])
@@ -210,10 +228,18 @@ class OrderRun:
             self._functions[target] = self._shards[held.destination].function_name(held.to, held.data)
         function = self._functions[target] if held.kind == "call" else None
         has_call_failed = held.kind == "result" and held.data[_SUCCESS_BYTE : _SUCCESS_BYTE + 1] == b"\0"
-        origin = f'"{move.cause[0]} {self._users[move.cause[0]][move.cause[1]].name}"' if move.cause else f"shard {held.source}"
+        origin = self._describe(move.cause, held.source)
         caution = f"the {held.kind}{f' of {function}' if function else ''} from {origin} fails on shard {held.destination}: {reason}"
         label = "the call failed" if has_call_failed else function
         return Delivery((move.cause, held.kind, target, has_call_failed), label, None if move.success else caution)
+
+
+def _place(origin: Origin, source: int) -> str:
+    return f"line {origin.line}" if origin.line else f"shard {source}"
+
+
+def _with_reason(line: str, reason: str | None) -> str:
+    return line if reason is None else f"{line}, which fails: {reason}"
 
 
 def _failure_of(check: Check | None, place: str, cause: StepId | None = None) -> Failure | None:

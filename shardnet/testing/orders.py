@@ -87,13 +87,14 @@ def explore(
     replay: str | None,
     fail_fast: bool,
     shrink: bool,
+    retries: bool,
 ) -> Exploration:
     """Implement `Network.explore`."""
     __tracebackhide__ = True
     _validate(len(shards), users, orders_max)
     # A search would bury its report under thousands of transactions, so only a replay prints them.
     with _holding(shards[0], is_quiet=replay is None), progress_line() as show:
-        run = OrderRun(shards, users, invariant, always)
+        run = OrderRun(shards, users, invariant, always, retries=retries)
         if replay is None:
             orders, ending = _search(run, orders_max, seed, fail_fast, show)
         else:
@@ -210,7 +211,8 @@ def _parse_replay(users: Mapping[str, Sequence[Step]], replay: str) -> tuple[lis
     words = list(filter(None, replay.split(",")))
     moves = [word for word in words if word not in skips]
     for move in moves:
-        if move not in users and not re.fullmatch(r"\d+>\d+", move):
-            unknown = f"step {move.removeprefix('skip>')!r}" if move.startswith("skip>") else f"user {move!r}"
+        job = re.fullmatch(r"([^>]*)>\d+(\.\d+)+", move)
+        if move not in users and not re.fullmatch(r"\d+>\d+", move) and not (job and job[1] in ("", *users)):
+            unknown = f"step {move.removeprefix('skip>')!r}" if move.startswith("skip>") else f"user {job[1] if job else move!r}"
             raise ValueError(f"`replay` names the unknown {unknown}: copy `replay` from a failed explore() with the same `users`")
     return moves, frozenset(skips[word] for word in words if word in skips)

@@ -184,3 +184,8 @@ class Shard:
         decoded = self._session.abis.error(output, owners)
         error = None if decoded is None or decoded.is_ambiguous else ContractError(decoded.name, python_values(decoded))
         return Reverted(self.number, self._session.abis.reason(output, owners) or printable(fallback), error)
+
+
+def client_of(shard: Shard) -> ShardClient:
+    """Return a shard's connection, in the form that `shardnet.client` takes."""
+    return shard._rpc

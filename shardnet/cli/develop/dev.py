@@ -18,6 +18,7 @@ from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, print_json, stacked
 from shardnet.cli.warnings import check_abis, warn_if_exposed
+from shardnet.client.adapters.placements import adapter_line, parse_placement
 from shardnet.cluster.fork_options import fork_title
 from shardnet.cluster.layout import SHARDS_MAX
 from shardnet.dev import settings as defaults
@@ -122,6 +123,14 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
     type=click.Path(dir_okay=False, path_type=Path),
     help="Load all chains from this file if it exists, and save them to it.",
 )
+@click.option(
+    "--adapter",
+    "adapters",
+    multiple=True,
+    metavar="STANDARD[@ADDRESS][=IDS]",
+    callback=lambda context, option, texts: tuple(map(parse_placement, texts)),
+    help="Start with an adapter for layerzero, hyperlane or erc7786. IDS are its ids for all shards, with commas between them.",
+)
 @click.option("-q", "--quiet", "is_quiet", is_flag=True, help="Do not print transactions.")
 @click.option("--silent", "is_silent", is_flag=True, help="Print only the address.")
 @as_json
@@ -142,6 +151,7 @@ def accounts_text(settings: Settings, description: Description) -> list[str]:
         lines.append(f"shard {fork['shard']} continues block {fork['block']} of chain {fork['chainId']} at {fork['url']}")
         if fork["chainId"] != description["shards"][fork["shard"]]["chainId"]:
             lines.append("  its chain id differs, so signatures and contracts that depend on it behave differently")
+    lines += [adapter_line(**each) for each in description.get("adapters", ())]
     lines += [f"the shards run {fork_title(each)}" for each in FORKS if each.name == description["hardFork"] and each.is_provisional]
     return [*lines, f"explorer  {description['explorer']}", ""]
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import cached_property, lru_cache
 from pathlib import Path
 
+from shardnet.client.abis.adapters import kit_contracts
 from shardnet.client.abis.contracts import Contract, starts_with
 from shardnet.client.abis.files import read_contracts
 from shardnet.client.abis.system import STANDARD, Entry, system_contracts
@@ -19,7 +20,7 @@ Owners = Sequence[Contract | None]
 
 
 class Abis:
-    """The ABIs of a project's contracts and of the system contracts.
+    """The ABIs of a project's contracts, of the system contracts and of the kit's adapters.
 
     Each decoding method first tries the ABIs that the caller suggests (`owners`), and then all others. It returns None if no ABI matches.
     """
@@ -95,7 +96,7 @@ class Abis:
         from shard.contracts.artefacts import signature_hash
 
         index: dict[tuple[str, bytes], list[tuple[Contract, Entry]]] = {}
-        for contract in (STANDARD, *self.contracts, *system_contracts().values()):
+        for contract in (STANDARD, *self.contracts, *system_contracts().values(), *kit_contracts()):
             for entry in contract.abi:
                 if entry["type"] in ("function", "error", "event"):
                     digest = signature_hash(entry)
@@ -104,6 +105,8 @@ class Abis:
 
     def _match(self, code: bytes) -> Contract | None:
         """Return the contract whose compiled code best matches `code`, or None if there is no match or the match is ambiguous."""
+        if known := next((each for each in kit_contracts() if each.runtime_code == code), None):
+            return known
         scored = [(contract.likeness(code), contract) for contract in self.contracts]
         best = max((score for score, _ in scored), default=0)
         found = [contract for score, contract in scored if score == best > 0]

@@ -1,0 +1,41 @@
+"""`shardnet adapter`: deploys an adapter for LayerZero, Hyperlane or ERC-7786 on every shard."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+
+from shardnet.cli.accounts.send import timeout_option
+from shardnet.cli.options import COINS, SENDER, on_network, open_client, print_json
+from shardnet.cli.steps import print_steps
+from shardnet.client.adapters.placements import POOL_COINS, STANDARDS, adapter_line
+
+
+@click.command(epilog="Example: shardnet adapter layerzero")
+@click.argument("standard", type=click.Choice(STANDARDS, case_sensitive=False))
+@click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account, that pays.")
+@click.option("--pool", type=COINS, default=str(POOL_COINS), show_default=True, help="Coins that each shard's pool is filled up to.")
+@click.option("--quiet", "-q", is_flag=True, help="Print only the address, for scripts.")
+@timeout_option
+@on_network
+def adapter(
+    standard: str, key: str, pool: int, quiet: bool, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
+    """Deploy an adapter at the same address on every shard, and print its address and ids.
+
+    Applications of the standard take that address as their endpoint, mailbox or gateway.
+
+    The adapter's balance is a pool that pays for its messages. A second run skips the deployment, and refills the pools.
+    """
+    from shardnet.client.adapters.deploying import adapter_deployment, deploy_adapter, ids_of, shards_of
+
+    client = open_client(data_dir, node, rpc)
+    print_steps((step for step in deploy_adapter(client, standard, key, pool, timeout) if not quiet), client.place, as_json)
+    shards = shards_of(client)
+    address = adapter_deployment(standard).address
+    ids = ids_of(shards[0], address, len(shards))
+    if as_json:
+        print_json({"step": "done", "standard": standard, "address": address, "ids": ids})
+    else:
+        click.echo(address if quiet else adapter_line(standard, address, ids))

@@ -1,0 +1,90 @@
+"""`shardnet jobs`: lists and retries the adapters' jobs that have not succeeded."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import fields
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from primitives.errors import UserError
+from primitives.support.texts import printable
+from shardnet.cli.accounts.send import timeout_option
+from shardnet.cli.options import SENDER, abi_paths, on_network, open_client, print_json
+from shardnet.cli.steps import print_steps
+from shardnet.cli.warnings import read_abis
+
+if TYPE_CHECKING:
+    from shardnet.client.adapters.pending import Job
+
+_GAS_MAX = 2**63 - 1
+
+
+def _ids(context: click.Context, parameter: click.Parameter, texts: tuple[str, ...]) -> tuple[str, ...]:
+    if wrong := next((text for text in texts if not re.fullmatch(r"0x[0-9a-fA-F]{64}", text)), None):
+        raise click.BadParameter(f"{wrong!r} is not a job's id: write 0x and 64 hex digits")
+    return tuple(text.lower() for text in texts)
+
+
+@click.command(epilog="Example: shardnet jobs --retry --gas 500000")
+@click.argument("ids", metavar="[ID]...", nargs=-1, callback=_ids)
+@click.option("--retry", is_flag=True, help="Run the jobs, and send undelivered messages again. Exit with 1 if a job remains.")
+@click.option("--gas", type=click.IntRange(1, _GAS_MAX), help="With --retry, the least gas for each application.  [default: the job's own]")
+@click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account, that pays.")
+@abi_paths
+@timeout_option
+@on_network
+def jobs(
+    ids: tuple[str, ...],
+    retry: bool,
+    gas: int | None,
+    key: str,
+    abi_paths: tuple[Path, ...],
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
+    """List the jobs of all adapters that have not succeeded, or only those with the given IDs.
+
+    A job is the call of an application that a message of LayerZero, Hyperlane or ERC-7786 requests. It stays until it succeeds, and anybody
+    may retry it.
+    """
+    from shardnet.client.adapters.deploying import shards_of
+    from shardnet.client.adapters.pending import list_jobs
+    from shardnet.client.adapters.retrying import Retrier
+
+    if gas is not None and not retry:
+        raise click.UsageError("--gas applies only to --retry: add that option")
+    abis = read_abis(abi_paths)
+    client = open_client(data_dir, node, rpc)
+    found = [job for job in list_jobs(shards_of(client), abis) if not ids or job.id in ids]
+    if unknown := next((id for id in ids if id not in {job.id for job in found}), None):
+        raise UserError(f"no pending job has the id {unknown}: it may have succeeded, so list them with {client.place.command('jobs')}")
+    if retry:
+        retrier = Retrier(client, abis, key, gas, timeout)
+        print_steps(retrier.retry_all(found), client.place, as_json)
+        found = retrier.remaining
+    if as_json:
+        print_json({"jobs": [_to_json(job) for job in found]})
+    elif found:
+        click.echo("\n".join(map(_describe, found)))
+    else:
+        click.echo("no job is pending")
+    if retry and found:
+        raise UserError("not all jobs succeeded: remove the cause, or give them more gas with --gas, and retry")
+    if found and not as_json:
+        click.echo(f"run them with {client.place.command('jobs --retry')}")
+
+
+def _to_json(job: Job) -> dict[str, object]:
+    return {each.name: getattr(job, each.name) for each in fields(job) if not each.name.startswith("_")} | {"value": str(job.value)}
+
+
+def _describe(job: Job) -> str:
+    call = "message" if job.app is None else f"{job.function} of {job.app} with {job.gas:,} gas"
+    cause = f"\n  {printable(job.reason)}" if job.reason else ""
+    return f"{job.state}: {job.id}\n  {job.standard}, shard {job.source} to {job.destination}: {call}{cause}"

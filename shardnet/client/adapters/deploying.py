@@ -1,0 +1,71 @@
+"""Deploys an adapter on all shards of a running network, and fills its pools."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from functools import partial
+
+from primitives.errors import UserError
+from shard.contracts import INBOX, INBOX_CONTRACT
+from shardnet.client.abis import Abis
+from shardnet.client.abis.adapters import ADAPTER_NAMES, kit_contract
+from shardnet.client.adapters.directory import read
+from shardnet.client.calls import call_object, submit
+from shardnet.client.deployment import Deployment, deploy_everywhere
+from shardnet.client.format import show_coins
+from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.sender import NotCompleted, TransactionSender
+from shardnet.client.tracker import Step
+
+
+def shards_of(client: Client) -> list[ShardClient]:
+    """Return a client for each shard of the network."""
+    return [ShardClient(client, shard) for shard in range(int(client.call("shard_getNetwork")["shardCount"], 16))]
+
+
+def adapter_deployment(standard: str) -> Deployment:
+    """Return the deployment of a standard's adapter. Its address is the same on every network."""
+    return Deployment(kit_contract(ADAPTER_NAMES[standard]), b"", 0, 0)
+
+
+def deploy_adapter(client: Client, standard: str, sender: str, pool_wei: int, timeout: float) -> Iterator[Step]:
+    """Deploy an adapter on each shard that lacks it, and fill each pool up to `pool_wei`. Yield progress."""
+    shards = shards_of(client)
+    _require_rules_3(client, shards[0])
+    deployment = adapter_deployment(standard)
+    yield from deploy_everywhere(client, deployment, sender, Abis([deployment.contract]), timeout)
+    deadline = time.monotonic() + timeout
+    lacking = {shard: pool_wei - read(rpc, deployment.address, "pool") for shard, rpc in enumerate(shards)}
+    hashes = {shard: _pay(client, shard, sender, deployment.address, wei) for shard, wei in lacking.items() if wei > 0}
+    for shard, hash in hashes.items():
+        late = partial(NotCompleted, f"the pool on shard {shard} is not filled after {timeout:g} s: try again; {client.place.growth}")
+        (receipt,) = TransactionSender(shards[shard]).wait_for_receipts([hash], deadline, late)
+        if receipt["status"] != "0x1":
+            raise NotCompleted(f"the transfer {hash} to the pool on shard {shard} failed: try again")
+        details: dict[str, object] = {"shard": shard, "hash": hash, "amount": str(lacking[shard])}
+        yield Step("funded", f"added {show_coins(lacking[shard])} coins to the pool on shard {shard}: {hash}", details)
+
+
+def ids_of(rpc: ShardClient, address: str, shard_count: int) -> list[int]:
+    """Return the id by which an adapter's standard names each shard."""
+    return [read(rpc, address, "idOf", shard) for shard in range(shard_count)]
+
+
+def _require_rules_3(client: Client, rpc: ShardClient) -> None:
+    try:
+        rpc.call("eth_call", {"to": "0x" + INBOX.hex(), "data": "0x" + INBOX_CONTRACT.encode_call("thisShard").hex()}, "latest")
+    except CallRefused as error:
+        if "revert" not in error.message:
+            raise
+        raise UserError(f"adapters need version 3 of the rules: move the network to it with {client.place.command('upgrade')}") from None
+
+
+def _pay(client: Client, shard: int, sender: str, to: str, wei: int) -> str:
+    rpc = ShardClient(client, shard)
+    call = call_object(sender, to, wei, b"")
+    if (balance := int(rpc.call("eth_getBalance", call["from"], "pending"), 16)) <= wei:
+        funds = f"account {call['from']} has {show_coins(balance)} coins on shard {shard}, too few to add {show_coins(wei)} to the pool"
+        faucet_command = client.place.command(f"faucet {call['from']} --shard {shard}")
+        raise UserError(f"{funds}: choose a smaller pool, or get more with {faucet_command}")
+    return submit(rpc, sender, call, int(rpc.call("eth_estimateGas", call), 16))

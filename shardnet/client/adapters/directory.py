@@ -1,0 +1,98 @@
+"""Finds the adapters of a shard through the directory contract, with which each of them registers."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cache
+from typing import Any
+
+from eth_abi.exceptions import DecodingError
+
+from primitives.errors import UserError
+from shard.contracts.artefacts import Artefact, created_address
+from shardnet.client.abis import Contract
+from shardnet.client.abis.adapters import ADAPTER_NAMES, DIRECTORY_NAME, kit_contract
+from shardnet.client.rpc import REVERTED_CODE, CallRefused, ShardClient
+
+HOLD_SLOT = 0
+LIST_SLOT = 1
+"""The storage slots of the directory's two variables."""
+
+
+class NotAnAdapter(UserError):
+    """Raised when a contract does not respond as an adapter does. Anybody can register a contract, or imitate an adapter's messages."""
+
+
+@dataclass(frozen=True, slots=True)
+class Listed:
+    """An adapter on one shard."""
+
+    standard: str
+    address: str
+    """In lower case."""
+
+
+def default_address(contract: Contract) -> str:
+    """Return the address, in lower case, at which the deterministic deployer creates an adapter or the directory."""
+    return created_address(bytes(32), contract.creation_code)
+
+
+@cache
+def directory_address() -> str:
+    """Return the directory's address, which is the same on all shards of all networks."""
+    return default_address(kit_contract(DIRECTORY_NAME))
+
+
+@cache
+def adapter_interface() -> Artefact:
+    """Return the ABI of IAdapter, which all adapters share."""
+    return kit_contract(ADAPTER_NAMES["erc7786"]).artefact()
+
+
+def read(rpc: ShardClient, address: str, function: str, *arguments: object, block: str = "latest") -> Any:
+    """Call a function of IAdapter, and return its decoded result. Raise NotAnAdapter if it reverts or returns something else."""
+    interface = adapter_interface()
+    try:
+        output = rpc.call("eth_call", {"to": address, "data": "0x" + interface.call(function, arguments).hex()}, block)
+        return interface.decode_result(function, len(arguments), bytes.fromhex(output[2:]))
+    except CallRefused as error:
+        if error.code != REVERTED_CODE and not any(words in error.message.lower() for words in ("revert", "out of gas", "invalid")):
+            raise
+    except (DecodingError, OverflowError, UnicodeDecodeError):
+        pass
+    raise NotAnAdapter(f"{address} does not respond to {function} as an adapter does: check the address and the network")
+
+
+def standard_of(rpc: ShardClient, address: str) -> str | None:
+    """Return the standard of the adapter at `address`, or None if there is no adapter."""
+    try:
+        standard = str(read(rpc, address, "standard"))
+    except NotAnAdapter:
+        return None
+    return standard if standard in ADAPTER_NAMES else None
+
+
+def registered(rpc: ShardClient) -> list[str]:
+    """Return the first 64 addresses in a shard's directory, oldest first. Return none if the shard never had an adapter."""
+    directory = kit_contract(DIRECTORY_NAME).artefact()
+    output = rpc.call("eth_call", {"to": directory_address(), "data": "0x" + directory.encode_call("list").hex()}, "latest")
+    return [] if output == "0x" else list(directory.decode_result("list", 0, bytes.fromhex(output[2:])))
+
+
+def find_adapters(rpc: ShardClient) -> list[Listed]:
+    """Return the adapters of a shard, oldest first."""
+    addresses = registered(rpc)
+    # Other contracts may have filled the directory.
+    defaults = [default_address(kit_contract(name)) for name in ADAPTER_NAMES.values()] if addresses else []
+    found = {address: standard_of(rpc, address) for address in dict.fromkeys([*addresses, *defaults])}
+    return [Listed(standard, address) for address, standard in found.items() if standard]
+
+
+def holds_jobs(rpc: ShardClient) -> bool:
+    """Return whether a developer has told the shard's adapters not to run jobs on arrival."""
+    return int(rpc.call("eth_getStorageAt", directory_address(), hex(HOLD_SLOT), "latest"), 16) != 0
+
+
+def set_hold(rpc: ShardClient, is_on: bool) -> None:
+    """Hold or release the jobs of a shard that has an adapter. This needs development controls."""
+    rpc.call("anvil_setStorageAt", directory_address(), hex(HOLD_SLOT), f"0x{int(is_on):064x}")

@@ -1,0 +1,110 @@
+"""Reads the adapters of one shard of `dev`, and sends the transactions that run their jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from eth_abi.exceptions import DecodingError
+
+from node.backend.controls_interface import UnsignedTransaction
+from node.controls.controls import FEE_MULTIPLE, latest_account
+from node.executors.requests.calls import Call, EstimateGas
+from node.executors.requests.reads import Code, Storage
+from primitives.types import Address
+from shard.contracts.artefacts import Artefact
+from shard.operations import Operation, OperationKind
+from shard.views import CallRequest, big, small
+from shardnet.client.abis.adapters import ADAPTER_NAMES, DIRECTORY_NAME, kit_contract
+from shardnet.client.adapters.directory import HOLD_SLOT, LIST_SLOT, adapter_interface, default_address, directory_address
+from shardnet.client.adapters.jobs import JOBS_LISTED_MAX, PAGE_JOBS, RUNNER, RUNNER_WEI, JobRecord, decode_job, default_gas, execute_data
+from shardnet.client.adapters.placements import Placement
+from shardnet.client.adapters.placing import Site, address_of, edits_for
+from shardnet.client.format import with_checksum
+from shardnet.dev.network import DevNetwork
+
+_RUNNER = Address(bytes.fromhex(RUNNER[2:]))
+
+
+class AdapterShard:
+    """One shard's adapters, as of its latest block."""
+
+    def __init__(self, network: DevNetwork, shard: int) -> None:
+        backend = network.backend.shard(shard)
+        assert backend is not None, "dev hosts every shard"
+        self._network = network
+        self._shard = shard
+        self._backend = backend
+
+    async def plan(self, placement: Placement) -> list[Operation]:
+        """Return the edits that place an adapter here. Raise BadPlacement if that is impossible."""
+        count = len(self._network.executors)
+        placement.check_shards(count)
+        address = address_of(placement)
+        account = bytes.fromhex(address[2:])
+        code = await self._backend.request(Code("latest", account)) or b""
+        nonce = (await latest_account(self._backend, account)).nonce
+        ids = [await self._word(address, shard) for shard in range(count)]
+        return edits_for(placement, Site(code, nonce, ids, await self._word(directory_address(), LIST_SLOT)))
+
+    async def edit(self, edits: Sequence[Operation]) -> None:
+        for edit in edits:
+            await self._network.backend.controls.operate(self._shard, edit)
+
+    async def describe(self, placement: Placement) -> dict[str, Any]:
+        """Return the standard, address and ids of a placed adapter."""
+        address = address_of(placement)
+        ids = [await self._read(adapter_interface(), address, "idOf", shard) for shard in self._network.executors]
+        return {"standard": placement.standard, "address": with_checksum(address), "ids": ids}
+
+    async def run_waiting_jobs(self) -> None:
+        """Send a transaction for each job that may run and has had no attempt. With automine, wait for them and their messages."""
+        # With manual mining, the block that mines the earlier transactions calls for another look.
+        nonce = (await latest_account(self._backend, _RUNNER)).nonce
+        if self._network.core.pools[self._shard].pending_nonce(_RUNNER, nonce) != nonce:
+            return
+        if await self._word(directory_address(), HOLD_SLOT):
+            return
+        listed = await self._read(kit_contract(DIRECTORY_NAME).artefact(), directory_address(), "list") or ()
+        defaults = [default_address(kit_contract(name)) for name in ADAPTER_NAMES.values()] if listed else []
+        for adapter in dict.fromkeys([*listed, *defaults]):
+            for job in await self._waiting(adapter):
+                if not self._network.driver.is_paused:
+                    await self._execute(job)
+
+    async def _waiting(self, adapter: str) -> list[JobRecord]:
+        jobs: list[JobRecord] = []
+        for start in range(0, JOBS_LISTED_MAX, PAGE_JOBS):
+            page = await self._read(adapter_interface(), adapter, "pendingJobs", start) or ()
+            jobs += [decode_job(adapter, fields) for fields in page[:PAGE_JOBS]]
+            if len(page) < PAGE_JOBS:
+                break
+        else:
+            self._network.metrics.limit_hit("jobs_listed_max")
+        return sorted((job for job in jobs if job.state == "waiting"), key=lambda job: job.number)
+
+    async def _execute(self, job: JobRecord) -> None:
+        to = bytes.fromhex(job.adapter[2:])
+        data = execute_data(job.id, default_gas(job, self._network.hardfork.prices.has_state_gas))
+        estimate = await self._backend.request(EstimateGas("latest", CallRequest(_RUNNER, to, None, big(0), big(0), data)))
+        if estimate.gas is None:  # Somebody else has run it, or a block cannot hold it.
+            return
+        gas = estimate.gas
+        fee = FEE_MULTIPLE * self._backend.heads().next_base_fee
+        if small((await latest_account(self._backend, _RUNNER)).balance) < RUNNER_WEI // 2 + gas * fee:
+            await self.edit([Operation(OperationKind.BALANCE, _RUNNER, RUNNER_WEI + gas * fee)])
+        wanted = UnsignedTransaction(sender=_RUNNER, to=to, value=0, data=data, gas=gas, fee=fee, tip=0, nonce=None, access_list=())
+        await self._network.backend.controls.send(self._shard, wanted, impersonates=True)
+
+    async def _word(self, address: str, slot: int) -> int:
+        word = await self._backend.request(Storage("latest", bytes.fromhex(address[2:]), big(slot)))
+        return int.from_bytes(word or b"", "big")
+
+    async def _read(self, interface: Artefact, address: str, function: str, *arguments: object) -> Any:
+        """Return a function's decoded result, or None if the contract does not respond as expected."""
+        request = CallRequest(_RUNNER, bytes.fromhex(address[2:]), None, big(0), big(0), interface.call(function, arguments))
+        outcome = await self._backend.request(Call("latest", request))
+        try:
+            return interface.decode_result(function, len(arguments), outcome.output) if outcome.success else None
+        except (DecodingError, OverflowError):
+            return None

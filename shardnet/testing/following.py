@@ -1,0 +1,131 @@
+"""Follows a transaction's cross-shard messages, and any further messages and jobs that they cause, through the logs."""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, TypeVar
+
+from shardnet.client.adapters.carriers import carried_id, escrow_of, is_part, part_number
+from shardnet.client.adapters.directory import read, standard_of
+from shardnet.client.adapters.jobs import job_ids_in, read_job
+from shardnet.client.adapters.lost import is_missing
+from shardnet.client.sender import NotCompleted, poll
+from shardnet.testing.jobs import is_lost, job_message, settled_job, undelivered_job
+from shardnet.testing.messages import POLL_SECONDS, Message, Sent, beacon_message, delivered_message, find_delivery, sent_in
+from shardnet.testing.shards import Shard, client_of
+
+MESSAGES_MAX = 10_000
+"""Maximum number of messages that one wait follows. Contracts can send each other messages without end."""
+Receipt = dict[str, Any]
+Found = TypeVar("Found")
+
+
+def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> list[Message]:
+    """Wait for all cross-shard messages that the transaction `hash` causes, and return them. Each is listed after its cause."""
+    __tracebackhide__ = True
+    if not any(shard.rpc("eth_getTransactionByHash", hash) for shard in shards):
+        raise NotCompleted(f"no shard knows the transaction {hash}: it was never sent, or a snapshot revert has undone it")
+    return _Follower(shards, hash, timeout).follow()
+
+
+class _Follower:
+    """One wait. It lists an adapter's jobs in place of the calls, transfers and refunds that carry them."""
+
+    def __init__(self, shards: Sequence[Shard], hash: str, timeout: float) -> None:
+        self._shards = shards
+        self._hash = hash
+        self._timeout = timeout
+        self._deadline = time.monotonic() + timeout
+        self._messages: list[Message] = []
+        self._receipts: deque[tuple[Shard, Receipt]] = deque()
+        self._seen: set[tuple[object, ...]] = set()
+        """The receipts and jobs that have been found, each with its shard."""
+        self._adapters: dict[str, bool] = {}
+
+    def follow(self) -> list[Message]:
+        __tracebackhide__ = True
+        origin, receipt = self._poll(self._find_origin, f"{self._hash} is not mined")
+        if receipt["status"] != "0x1":
+            raise origin.failure(self._hash)
+        self._add_receipt(origin, receipt)
+        while self._receipts:
+            self._follow_receipt(*self._receipts.popleft())
+        return self._messages
+
+    def _follow_receipt(self, shard: Shard, receipt: Receipt) -> None:
+        __tracebackhide__ = True
+        for adapter, id in job_ids_in(receipt["logs"]):
+            if self._is_adapter(shard, adapter):
+                self._follow_job(shard, adapter, id)
+        sent = sent_in(receipt)
+        ids = {each: carried_id(each.sender, each.to, each.data) for each in sent}
+        carried = {each: id for each, id in ids.items() if id and self._is_adapter(shard, each.to)}
+        escrows = {(each.to, escrow_of(each.to, id)) for each, id in carried.items()}
+        for each in sent:
+            if len(self._messages) >= MESSAGES_MAX or time.monotonic() > self._deadline:
+                count = f"{len(self._messages):,} so far"
+                raise NotCompleted(f"transaction {self._hash} keeps causing messages ({count}): check the contracts for a loop")
+            if each.destination == len(self._shards):
+                late = partial(NotCompleted, f"{each.id} is not on the beacon chain after {self._timeout:g} s: raise the timeout")
+                self._messages.append(poll(partial(beacon_message, shard, each.id), self._deadline, late, POLL_SECONDS))
+            elif each in carried:
+                self._follow_carrier(shard, each, carried[each])
+            elif (each.sender, each.to) not in escrows and not (each.kind == "refund" and self._adapters.get(each.to)):
+                self._messages.append(self._delivery(shard, each.destination, each.id))
+        for each, id in carried.items():
+            self._follow_job(self._shards[each.destination], each.to, id)
+
+    def _follow_carrier(self, source: Shard, sent: Sent, id: str) -> None:
+        """Wait for a part of the message `id`. If it is lost and no later copy has arrived, list the message's job as failed."""
+        __tracebackhide__ = True
+        carrier = self._delivery(source, sent.destination, sent.id)
+        if not is_part(sent.data) or not is_lost(carrier):
+            return
+        number = part_number(sent.data)
+        latest = "0x" + read(client_of(source), sent.to, "carrierOf", sent.destination, number).hex()
+        carrier = self._delivery(source, sent.destination, latest)
+        if is_missing(client_of(self._shards[sent.destination]), source.number, sent.to, number) and self._is_new(
+            sent.destination, sent.to, id
+        ):
+            self._messages.append(undelivered_job(id, carrier))
+
+    def _follow_job(self, shard: Shard, adapter: str, id: str) -> None:
+        __tracebackhide__ = True
+        if self._is_new(shard.number, adapter, id) and (job := read_job(client_of(shard), adapter, id)):
+            message = job_message(shard, self._poll(partial(settled_job, shard, job), f"job {id} has not run on shard {shard.number}"))
+            self._messages.append(message)
+            if message.receipt:
+                self._add_receipt(shard, message.receipt)
+
+    def _delivery(self, source: Shard, destination: int, id: str) -> Message:
+        __tracebackhide__ = True
+        shard = self._shards[destination]
+        receipt = self._poll(partial(find_delivery, source, shard, id), f"message {id} is not delivered on shard {destination}")
+        self._add_receipt(shard, receipt)
+        return delivered_message(id, source, shard, receipt)
+
+    def _add_receipt(self, shard: Shard, receipt: Receipt) -> None:
+        if self._is_new(shard.number, receipt["transactionHash"]):
+            self._receipts.append((shard, receipt))
+
+    def _is_new(self, *key: object) -> bool:
+        """Return whether `key` is seen for the first time."""
+        is_new = key not in self._seen
+        self._seen.add(key)
+        return is_new
+
+    def _is_adapter(self, shard: Shard, address: str) -> bool:
+        if address not in self._adapters:
+            self._adapters[address] = standard_of(client_of(shard), address) is not None
+        return self._adapters[address]
+
+    def _find_origin(self) -> tuple[Shard, Receipt] | None:
+        return next(((shard, receipt) for shard in self._shards if (receipt := shard.rpc("eth_getTransactionReceipt", self._hash))), None)
+
+    def _poll(self, find: Callable[[], Found | None], problem: str) -> Found:
+        __tracebackhide__ = True
+        late = partial(NotCompleted, f"{problem} after {self._timeout:g} s: check that automine is on, or raise the timeout")
+        return poll(find, self._deadline, late, POLL_SECONDS)
