@@ -17,6 +17,10 @@ from shardnet.client.rpc import REVERTED_CODE, CallRefused, ShardClient
 HOLD_SLOT = 0
 LIST_SLOT = 1
 """The storage slots of the directory's two variables."""
+READ_GAS = 10_000_000
+"""Gas for reading an adapter. A page of jobs needs less than a third."""
+PROBE_GAS = 100_000
+"""Gas for asking a contract whether it is an adapter. It may be an endless loop."""
 
 
 class NotAnAdapter(UserError):
@@ -49,11 +53,11 @@ def adapter_interface() -> Artefact:
     return kit_contract(ADAPTER_NAMES["erc7786"]).artefact()
 
 
-def read(rpc: ShardClient, address: str, function: str, *arguments: object, block: str = "latest") -> Any:
+def read(rpc: ShardClient, address: str, function: str, *arguments: object, block: str = "latest", gas: int = READ_GAS) -> Any:
     """Call a function of IAdapter, and return its decoded result. Raise NotAnAdapter if it reverts or returns something else."""
     interface = adapter_interface()
     try:
-        output = rpc.call("eth_call", {"to": address, "data": "0x" + interface.call(function, arguments).hex()}, block)
+        output = rpc.call("eth_call", {"to": address, "gas": hex(gas), "data": "0x" + interface.call(function, arguments).hex()}, block)
         return interface.decode_result(function, len(arguments), bytes.fromhex(output[2:]))
     except CallRefused as error:
         if error.code != REVERTED_CODE and not any(words in error.message.lower() for words in ("revert", "out of gas", "invalid")):
@@ -66,7 +70,7 @@ def read(rpc: ShardClient, address: str, function: str, *arguments: object, bloc
 def standard_of(rpc: ShardClient, address: str) -> str | None:
     """Return the standard of the adapter at `address`, or None if there is no adapter."""
     try:
-        standard = str(read(rpc, address, "standard"))
+        standard = str(read(rpc, address, "standard", gas=PROBE_GAS))
     except NotAnAdapter:
         return None
     return standard if standard in ADAPTER_NAMES else None

@@ -13,8 +13,6 @@ from shardnet.client.rpc import ShardClient
 PARTS_CHECKED_MAX = 1_024
 """Maximum number of missing parts that are checked for one adapter and pair of shards, oldest first."""
 _PAGE_PARTS = 64
-_RANGE_PARTS = 65_536
-_RANGES_MAX = 256
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,13 +63,12 @@ def resend_data(destination: int, data: bytes) -> bytes:
 
 
 def _missing(source: ShardClient, destination: ShardClient, shards: tuple[int, int], adapter: str) -> Iterator[int]:
-    sent = min(read(source, adapter, "sentParts", shards[1]), _RANGES_MAX * _RANGE_PARTS)
+    sent = read(source, adapter, "sentParts", shards[1])
     start = 0
     while start < sent:
-        end = min(sent, start + _RANGE_PARTS)
-        page = _missing_in(destination, shards[0], adapter, start, end)
+        page = _missing_in(destination, shards[0], adapter, start, sent)
         yield from page
-        start = max(page[-1], start) + 1 if len(page) >= _PAGE_PARTS else end
+        start = max(page[-1], start) + 1 if len(page) >= _PAGE_PARTS else sent
 
 
 def _missing_in(destination: ShardClient, source: int, adapter: str, start: int, end: int) -> list[int]:

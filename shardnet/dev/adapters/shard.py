@@ -16,7 +16,7 @@ from shard.contracts.artefacts import Artefact
 from shard.operations import Operation, OperationKind
 from shard.views import CallRequest, big, small
 from shardnet.client.abis.adapters import ADAPTER_NAMES, DIRECTORY_NAME, kit_contract
-from shardnet.client.adapters.directory import HOLD_SLOT, LIST_SLOT, adapter_interface, default_address, directory_address
+from shardnet.client.adapters.directory import HOLD_SLOT, LIST_SLOT, READ_GAS, adapter_interface, default_address, directory_address
 from shardnet.client.adapters.jobs import JOBS_LISTED_MAX, PAGE_JOBS, RUNNER, RUNNER_WEI, JobRecord, decode_job, default_gas, execute_data
 from shardnet.client.adapters.placements import Placement
 from shardnet.client.adapters.placing import Site, address_of, edits_for
@@ -102,7 +102,7 @@ class AdapterShard:
 
     async def _read(self, interface: Artefact, address: str, function: str, *arguments: object) -> Any:
         """Return a function's decoded result, or None if the contract does not respond as expected."""
-        request = CallRequest(_RUNNER, bytes.fromhex(address[2:]), None, big(0), big(0), interface.call(function, arguments))
+        request = CallRequest(_RUNNER, bytes.fromhex(address[2:]), READ_GAS, big(0), big(0), interface.call(function, arguments))
         outcome = await self._backend.request(Call("latest", request))
         try:
             return interface.decode_result(function, len(arguments), outcome.output) if outcome.success else None

@@ -5,6 +5,7 @@ import {INBOX} from "../IInbox.sol";
 import {OUTBOX} from "../IOutbox.sol";
 import {DIRECTORY, DIRECTORY_CODE} from "./DirectoryCode.sol";
 import {Jobs} from "./Jobs.sol";
+import {NumberSet, NumberSets} from "./NumberSets.sol";
 
 /// The job that an arrived message requests.
 struct Request {
@@ -21,6 +22,8 @@ struct Request {
 /// Outbox may skip a call, so calls carry only data, and a second copy does nothing. That lets anybody send one again.
 /// Coins travel as a transfer, which cannot fail, to an address that only this adapter can empty, and only for that message.
 abstract contract Adapter is Jobs {
+    using NumberSets for NumberSet;
+
     struct SentPart {
         bytes32 hash;
         bytes32 carrier;
@@ -40,7 +43,7 @@ abstract contract Adapter is Jobs {
     address private constant DEPLOYER = 0x4e59b44847b379578588920cA78FbF26c0B4956C;
 
     mapping(uint32 shard => SentPart[]) private sent;
-    mapping(uint32 source => mapping(uint256 word => uint256 bits)) private arrived;
+    mapping(uint32 source => NumberSet) private arrived;
 
     error NotTwin(address caller);
     /// The message contradicts its id, its source or its coins. Only a corrupted shard sends such a message.
@@ -63,8 +66,8 @@ abstract contract Adapter is Jobs {
     /// Store one part of a message. With the last one, queue its job and run it, unless it must wait. Only a twin calls this.
     function arrive(bytes32 id, uint64 number, uint8 index, uint8 count, bytes calldata part) external {
         uint32 source = twinShard();
-        if (hasArrived(source, number)) return;
-        arrived[source][number >> 8] |= 1 << (number & 255);
+        if (arrived[source].has(number)) return;
+        arrived[source].add(number);
         if (storePart(source, id, index, part) != count) return;
         Request memory request = accept(id, source, contentOf(source, id));
         collect(id, request.value + request.laterValue);
@@ -97,9 +100,10 @@ abstract contract Adapter is Jobs {
     function missingParts(uint32 source, uint64 start, uint64 end) external view returns (uint64[] memory numbers) {
         numbers = new uint64[](PAGE_PARTS_MAX);
         uint256 count;
-        for (uint64 number = start; number < end && count < PAGE_PARTS_MAX; number++) {
-            if (arrived[source][number >> 8] == type(uint256).max) number |= 255;
-            else if (!hasArrived(source, number)) numbers[count++] = number;
+        for (uint256 number = start; count < PAGE_PARTS_MAX; number++) {
+            number = arrived[source].nextMissing(number);
+            if (number >= end) break;
+            numbers[count++] = uint64(number);
         }
         assembly ("memory-safe") { mstore(numbers, count) }
     }
@@ -163,10 +167,6 @@ abstract contract Adapter is Jobs {
 
     function escrowOf(bytes32 id) private view returns (address) {
         return address(uint160(uint256(keccak256(abi.encodePacked(hex"ff", this, id, keccak256(ESCROW_CODE))))));
-    }
-
-    function hasArrived(uint32 source, uint64 number) private view returns (bool) {
-        return arrived[source][number >> 8] >> (number & 255) & 1 != 0;
     }
 
     /// Return the shard of the caller. Revert unless it is the adapter at this address on another shard.

@@ -14,8 +14,9 @@ library Blobs {
         if (blob == address(0)) revert BlobNotStored();
     }
 
-    function load(address blob) internal view returns (bytes memory data) {
-        data = new bytes(blob.code.length - 1);
+    /// Return a blob's first `size` bytes, or all if it has fewer.
+    function load(address blob, uint256 size) internal view returns (bytes memory data) {
+        data = new bytes(size < blob.code.length ? size : blob.code.length - 1);
         assembly ("memory-safe") { extcodecopy(blob, add(data, 32), 1, mload(data)) }
     }
 }

@@ -85,7 +85,14 @@ abstract contract JobStore is Ids {
     /// Return the content of a job whose parts are all stored.
     function contentOf(uint32 source, bytes32 id) internal view returns (bytes memory data) {
         Content storage content = contents[source][id];
-        for (uint256 i; i < content.stored; i++) data = bytes.concat(data, Blobs.load(content.parts[i]));
+        for (uint256 i; i < content.stored; i++) {
+            data = bytes.concat(data, Blobs.load(content.parts[i], type(uint256).max));
+        }
+    }
+
+    /// Return up to `size` bytes from the first part of a job's content.
+    function headOf(uint32 source, bytes32 id, uint256 size) internal view returns (bytes memory) {
+        return Blobs.load(contents[source][id].parts[0], size);
     }
 
     /// Add a pending job. Its `value` must be reserved already.

@@ -11,6 +11,7 @@ import {ComposeOption, Options, OptionsCodec} from "./layerzero/Options.sol";
 import {ILzReceiver, MessagingFee, MessagingParams, MessagingReceipt, Origin} from "./layerzero/Types.sol";
 
 /// A LayerZero V2 endpoint between shards, which is also the executor. Endpoint ids count from 1.
+/// It fits the size limit only with `via_ir` and few optimizer runs. The kit has it compiled.
 contract LayerZeroEndpoint is Composes, Configuration {
     /// A quote that followed the base fee would change before the transaction, and applications must pay it exactly.
     uint256 private constant WEI_PER_GAS = 1 gwei;
@@ -117,15 +118,15 @@ contract LayerZeroEndpoint is Composes, Configuration {
         request.gas = uint64(numberAt(content, GAS_AT, 8));
         request.value = numberAt(content, VALUE_AT, 32);
         for (uint256 i; i < uint8(content[COUNT_AT]); i++) request.laterValue += composeIn(content, i).value;
-        noteArrivals(request.app, origin);
+        noteArrival(request.app, origin);
         emit PacketVerified(origin, request.app, keccak256(abi.encodePacked(id, payloadIn(content))));
     }
 
     function isBlocked(bytes32 id) internal view override returns (bool) {
         if (isCompose(id)) return false;
         Record storage record = records[id];
-        bytes memory content = contentOf(record.source, id);
-        return mustWait(record.app, originIn(record.source, content), content[ORDERED_AT] != 0);
+        bytes memory head = headOf(record.source, id, COMPOSES_AT);
+        return mustWait(record.app, originIn(record.source, head), head[ORDERED_AT] != 0);
     }
 
     function deliver(bytes32 id, bytes memory content, Attempt memory terms) internal override {
