@@ -59,6 +59,7 @@ AREAS = {
     "apps": Area(
         tests=(
             "tests/e2e/amsterdam/",
+            "tests/e2e/test_adapters.py",
             "tests/e2e/test_bridge.py",
             "tests/e2e/test_moving.py",
             "tests/e2e/test_payments.py",
@@ -67,7 +68,15 @@ AREAS = {
             "tests/e2e/test_zk.py",
             "tests/shardnet/apps/",
         ),
-        sources=("node/rpc/", "shard/contracts/", "shard/moving/", "shardnet/apps/", "shardnet/cli/apps/", "shardnet/client/"),
+        sources=(
+            "node/rpc/",
+            "shard/contracts/",
+            "shard/moving/",
+            "shardnet/apps/",
+            "shardnet/cli/apps/",
+            "shardnet/client/",
+            "shardnet/kit/compiled/",
+        ),
     ),
     "upgrade": Area(
         tests=("tests/released/", "tests/e2e/test_hard_fork.py"),
@@ -138,6 +147,7 @@ LONG_PATHS = (
     "tests/e2e/serving/test_rollback_reads.py",
     "tests/e2e/serving/test_tokens.py",
     "tests/e2e/serving/test_wallet_pages.py",
+    "tests/e2e/test_adapters.py",
     "tests/e2e/test_benchmarks.py",
     "tests/e2e/test_bridge.py",
     "tests/e2e/test_economy.py",

@@ -74,6 +74,7 @@ def skip_next_delivery(network: Network, source: int, destination: int):
     message = network.deliver_message(source, destination)
     shard.rpc("anvil_setNextBlockBaseFeePerGas", base_fee)
     shard.rpc("evm_mine")
+    shard.rpc("eth_getBlockByNumber", "finalized", False)  # Other shards learn the base fee from a crosslink.
     return message
 
 

@@ -1,0 +1,27 @@
+"""The compiled adapters match their sources, and their addresses stay."""
+
+import pytest
+
+from shard.operations import CODE_BYTES_MAX
+from shardnet.client.abis.adapters import ADAPTER_NAMES, kit_contracts
+from shardnet.client.adapters.directory import directory_address
+from shardnet.client.adapters.placements import STANDARDS
+from tests.e2e.clients import PACKAGES, require_installed
+from tools import build_adapters
+
+
+@pytest.mark.long
+def test_the_generated_files_are_up_to_date():
+    require_installed("solc", PACKAGES / "solc")
+    stale = [path.name for path, text in build_adapters.generate().items() if path.read_text() != text]
+    assert stale == [], "run python -m tools.build_adapters"
+
+
+def test_every_standard_has_an_adapter_that_fits_the_size_limit():
+    assert tuple(ADAPTER_NAMES) == STANDARDS
+    assert [each.name for each in kit_contracts() if len(each.runtime_code) > CODE_BYTES_MAX] == []
+
+
+def test_the_directory_keeps_its_address():
+    """Tools find the adapters of earlier releases only through it."""
+    assert directory_address() == "0xaa8bc658143075e0f03837c3cf17907da237cb27"
