@@ -10,6 +10,8 @@ from primitives.blocks import SHARDS_MAX
 from primitives.parameters import Parameters
 from shard.contracts import INBOX_CONTRACT, OUTBOX_CONTRACT
 from shard.inbound import PRICE_FLOOR_QUOTIENT
+from shardnet.client.adapters.jobs import RUNNER
+from shardnet.client.adapters.placements import POOL_COINS
 
 ROOT = Path(__file__).parents[3]
 KIT = ROOT / "shardnet" / "kit"
@@ -33,6 +35,16 @@ def test_forge_relay_uses_the_default_parameters() -> None:
         f"({defaults.receipt_gas_max:_} << 192)",
     ]
     assert [text for text in copied if text not in RELAY] == []
+
+
+def test_forge_adapters_use_the_values_of_the_client_and_the_errors_of_the_contracts() -> None:
+    source = "".join(path.read_text() for path in (KIT / "contracts" / "testing" / "adapters").glob("*.sol"))
+    assert f"POOL_WEI = {POOL_COINS} ether;" in source
+    assert f"RUNNER = address({int(RUNNER, 16):#x});" in source
+    contracts = "".join(path.read_text() for path in (KIT / "contracts" / "adapters").rglob("*.sol"))
+    assert [error for error in re.findall(r"error (\w+\(.*\));", source) if error not in contracts] == [
+        "MessageUndelivered(bytes32 id, bytes output)"
+    ]
 
 
 def test_typescript_declarations_list_the_same_addresses_and_abis_as_the_code() -> None:

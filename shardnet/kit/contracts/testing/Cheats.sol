@@ -44,6 +44,8 @@ interface Cheats {
 
     function addr(uint256 privateKey) external pure returns (address);
     function sign(uint256 privateKey, bytes32 digest) external pure returns (uint8 v, bytes32 r, bytes32 s);
+    function toString(address value) external pure returns (string memory);
+    function toString(uint256 value) external pure returns (string memory);
 
     function prank(address sender) external;
     function prank(address sender, address origin) external;
@@ -54,6 +56,8 @@ interface Cheats {
 
     function deal(address account, uint256 balance) external;
     function etch(address account, bytes calldata code) external;
+    function getNonce(address account) external view returns (uint64);
+    function setNonce(address account, uint64 nonce) external;
     function label(address account, string calldata name) external;
     function load(address account, bytes32 slot) external view returns (bytes32);
     function store(address account, bytes32 slot, bytes32 value) external;

@@ -8,7 +8,8 @@ import {Message, Messages, Payload, SentKind} from "./Messages.sol";
 import {Warmth} from "./Warmth.sol";
 
 /// A `Refund` returns the coins of a call. A `Result` does that for a call with a callback, and runs the callback.
-enum MessageKind { Transfer, Call, Refund, Result }
+/// Only `AdapterTest` returns a `Job`.
+enum MessageKind { Transfer, Call, Refund, Result, Job }
 
 /// The outcome of one message.
 struct Delivery {

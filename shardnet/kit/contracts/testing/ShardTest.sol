@@ -71,13 +71,13 @@ abstract contract ShardTest {
 
     /// Deliver all pending messages and all that follow from them, oldest first. Return the outcomes in that order.
     /// A failed delivery does not fail the test, so check `success`. The selected shard stays selected.
-    function relay() internal returns (Delivery[] memory deliveries) {
+    function relay() internal virtual returns (Delivery[] memory deliveries) {
         deliveries = relay(DELIVERIES_MAX + 1);
         require(deliveries.length <= DELIVERIES_MAX, "more than 1000 messages: if they are meant to go on, use relay(count)");
     }
 
     /// Deliver at most `count` messages, to test the states in between. Return the outcomes.
-    function relay(uint256 count) internal returns (Delivery[] memory deliveries) {
+    function relay(uint256 count) internal virtual returns (Delivery[] memory deliveries) {
         Network memory network = Shards.open();
         network.collect();
         uint32 selected = network.selected;

@@ -25,6 +25,8 @@ struct Network {
     bool isPranking;
     address prankSender;
     address prankOrigin;
+    /// The encoded `JobList` of `AdapterTest`, or nothing.
+    bytes jobs;
 }
 
 /// Gives each shard a whole EVM state of its own, as a forge snapshot.
