@@ -1,5 +1,6 @@
 import type { Abi, Account, Address, Chain, Client, GetContractReturnType, Hash, Hex, TransactionReceipt, Transport } from "viem";
 
+export * from "./adapters.js";
 export * from "./system.js";
 
 /** Return the viem chain of a shard. `url` is any JSON-RPC URL of a node. The defaults are those of `shardnet dev` and `shardnet up`. */
@@ -48,12 +49,12 @@ export function deploy<const abi extends Abi, client extends Client<Transport, C
   clients: readonly client[], artifact: Artifact<abi>, options: DeployOptions & { shard: number },
 ): Promise<Deployed<abi, client>["on"][number]>;
 
-/** A delivered message. */
+/** A delivered message, or the job that a message of LayerZero, Hyperlane or ERC-7786 has caused. */
 export interface Message {
-  /** The message's id, which is also the hash of the transaction that delivered it. */
+  /** The message's id, which is also the hash of the transaction that delivered it. For a job, it is the job's id. */
   id: Hash;
-  /** A result returns the outcome of a call and runs its callback. A move carries contracts to another shard. */
-  kind: "transfer" | "call" | "refund" | "result" | "move" | "beacon";
+  /** A result returns the outcome of a call and runs its callback. A move carries contracts to another shard. A job is an adapter's call of `to`. */
+  kind: "transfer" | "call" | "refund" | "result" | "move" | "beacon" | "job";
   source: number;
   /** For a message from Staking to the beacon chain, this is the number of shards. */
   destination: number;
@@ -68,7 +69,7 @@ export interface Message {
   error: { name: string; args: readonly unknown[] } | null;
   /** Whether a call reached an address without code. Such a call succeeds, and leaves its amount there. */
   noCode: boolean;
-  /** Null for a message to the beacon chain, which has no receipts. */
+  /** For a job, the receipt of its latest attempt. Null for a job without one, and for a message to the beacon chain. */
   receipt: TransactionReceipt | null;
 }
 
@@ -85,6 +86,7 @@ export interface WaitOptions {
  * Wait for a transaction's messages and all that follow from them: refunds, results, and messages that deliveries send.
  * Return them with each message after the one that caused it. `clients` has one client per shard, in order.
  * Throw if the transaction itself reverted. A failed delivery throws nothing, so check `success`.
+ * An adapter's message appears as its jobs. A job that has failed, cannot run yet or is undelivered has no `success`.
  */
 export function waitForMessages(clients: readonly Client[], hash: Hash, options?: WaitOptions): Promise<Message[]>;
 
@@ -99,7 +101,7 @@ export function holdMessages(clients: readonly Client[]): Promise<void>;
 /** Return the held messages by source and destination, oldest first. */
 export function heldMessages(clients: readonly Client[]): Promise<HeldMessage[]>;
 
-/** Deliver the oldest held message from one shard to another, and return it. Messages that it sends are held. */
+/** Deliver the oldest held message from one shard to another, and return it. Messages that it sends are held. It fails if its job does. */
 export function deliverMessage(clients: readonly Client[], source: number, destination: number, options?: DecodeOptions): Promise<Message>;
 
 /** Stop holding, and return once all messages are delivered. */
@@ -118,7 +120,7 @@ export interface Step {
 export type Check = () => unknown;
 
 export interface ExploreOptions extends DecodeOptions {
-  /** A check that runs after each step and delivery. */
+  /** A check that runs after each step, delivery and job. */
   always?: Check;
   /** The budget. The default is 100 orders. */
   ordersMax?: number;
@@ -130,6 +132,8 @@ export interface ExploreOptions extends DecodeOptions {
   failFast?: boolean;
   /** Leave out of a failing order the steps that do not matter, which takes at most 100 more runs. The default is true. */
   shrink?: boolean;
+  /** Run an adapter's failed job again, at any point at which it would succeed. The default is true. */
+  retries?: boolean;
 }
 
 export interface Exploration {
@@ -154,6 +158,7 @@ export class OrderFailed extends Error {
 /**
  * Run the users' steps and their messages in every distinct order. Print and return how many ran, or throw `OrderFailed`.
  * Each user's steps keep their order. `invariant` is checked at the end of each order. Afterwards, the network is as it was before.
+ * The jobs of adapters run in every order that their standard allows.
  * A terminal shows the progress, from Node.js 20.16.
  */
 export function explore(

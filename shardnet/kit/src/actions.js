@@ -1,7 +1,9 @@
 // The part of the kit that also runs in browsers: nothing here imports a module of Node.
 export { DEPLOYER, INBOX, OUTBOX, inboxAbi, outboxAbi } from "./system.js";
+export { adapter } from "./adapters.js";
 export { shardChain } from "./chains.js";
 export { deploy, deployEverywhere } from "./deploy.js";
+export { waitForMessages } from "./following.js";
 export { deliverMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
-export { waitForMessages } from "./messages.js";
+export { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";
 export { OrderFailed, explore } from "./orders.js";

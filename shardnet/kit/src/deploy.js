@@ -1,8 +1,8 @@
 import { concat, encodeDeployData, getContractAddress, isAddress, isHex, toHex } from "viem";
 import { call, getCode, sendTransaction, waitForTransactionReceipt } from "viem/actions";
 import { contractOn } from "./contracts.js";
-import { decodeError, formatError } from "./errors.js";
-import { DEPLOYER, inboxAbi, outboxAbi } from "./system.js";
+import { decodeError, formatError, kitErrors } from "./errors.js";
+import { DEPLOYER } from "./system.js";
 
 export function deployEverywhere(clients, artifact, options) {
   return deployOnShards(clients, [...clients.keys()], artifact, options);
@@ -18,7 +18,7 @@ export async function deploy(clients, artifact, { shard, ...options } = {}) {
 async function deployOnShards(clients, shards, artifact, { args, salt, value, account, libraries, errors = [] } = {}) {
   const { abi } = artifact;
   // A contract passes on the errors of others, such as Outbox's FeeShort, but its own ABI lacks them.
-  const passedOn = [...outboxAbi, ...inboxAbi, ...errors].filter(({ type }) => type === "error");
+  const passedOn = [...kitErrors, ...errors].filter(({ type }) => type === "error");
   const code = creationCode(artifact, args, libraries);
   const word = toHex(salt === undefined ? await freeSalt(clients, code) : BigInt(salt), { size: 32 });
   const address = createdAddress(code, word);

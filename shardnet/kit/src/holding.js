@@ -1,6 +1,8 @@
 // Holds the messages between the shards of `shardnet dev`, and delivers them one by one.
 import { encodeFunctionData, getAddress, parseAbi } from "viem";
 import { getTransactionReceipt } from "viem/actions";
+import { carriedId } from "./carriers.js";
+import { failureInDelivery } from "./job-outcomes.js";
 import { kindOf, outcomeOf } from "./messages.js";
 
 const CALL_WITH_CALLBACK = 3, RESULT = 4;
@@ -24,7 +26,9 @@ export async function deliverMessage(clients, source, destination, { abi = [], a
   const { data, ...message } = parse(await clients[0].request({ method: "dev_deliverMessage", params: [source, destination] }, { retryCount: 0 }));
   const client = clients[message.destination];
   const receipt = await getTransactionReceipt(client, { hash: message.id });
-  return { ...message, ...await outcomeOf(client, receipt, message.kind, [abiAt(message.to), abi]), receipt };
+  const outcome = await outcomeOf(client, receipt, message.kind, [abiAt(message.to), abi]);
+  const jobFailure = carriedId({ ...message, data }) && await failureInDelivery(client, message.to, receipt, { abi, abiAt });
+  return { ...message, ...outcome, ...jobFailure, receipt };
 }
 
 function parse({ id, kind, source, destination, sender, to, amount, data }) {

@@ -2,7 +2,8 @@ import type {
   Abi, Account, Chain, Client, Hash, Hex, HttpTransport, PublicActions, TestActions, TestRpcSchema, WalletActions,
 } from "viem";
 import type {
-  Artifact, Check, DecodeOptions, DeployOptions, Deployed, Exploration, ExploreOptions, HeldMessage, Message, Step, WaitOptions,
+  Adapter, AdapterOptions, Artifact, Check, DecodeOptions, DeployOptions, Deployed, Exploration, ExploreOptions, HeldMessage, Job, Message,
+  RunJobOptions, Standard, Step, WaitOptions,
 } from "./actions.js";
 
 export * from "./actions.js";
@@ -34,6 +35,16 @@ export interface Network {
   deliverMessage(source: number, destination: number, options?: DecodeOptions): Promise<Message>;
   /** Stop holding, and return once all messages are delivered. */
   releaseMessages(): Promise<void>;
+  /** Return the network's adapter for a standard. If there is none, deploy it on all shards, and give each of its pools 100 coins. */
+  adapter(standard: Standard, options?: AdapterOptions): Promise<Adapter<ShardClient>>;
+  /** Let the adapters' messages arrive from now on, but run their jobs only on `runJob`. This needs `shardnet dev`. */
+  holdJobs(): Promise<void>;
+  /** Return the jobs that have not succeeded, by destination and adapter, oldest first. */
+  jobs(options?: DecodeOptions): Promise<Job[]>;
+  /** Run or retry one of `jobs()`, or send its undelivered message again. A failed job throws nothing, so check `success`. */
+  runJob(job: Job, options?: RunJobOptions): Promise<Message>;
+  /** Stop holding jobs, and return once those without an attempt have run, oldest first. */
+  releaseJobs(): Promise<void>;
   /** Run the users' steps and their messages in every distinct order, and check `invariant` after each. Throw `OrderFailed` if one fails. */
   explore(users: Record<string, readonly Step[]>, invariant: Check, options?: ExploreOptions): Promise<Exploration>;
   /** Take a snapshot of all shards, the messages between them and the clock. It needs `shardnet dev` or a single node. */
@@ -49,6 +60,8 @@ export interface StartOptions {
   shards?: number;
   /** The chains that shards start from, each as `[SHARD=]URL[@BLOCK]`. With a block, their state is cached on disk. */
   fork?: string | readonly string[];
+  /** The adapters to start with, each as `STANDARD[@ADDRESS][=ID,ID]`, such as `"layerzero=30101,30110"`. */
+  adapters?: string | readonly string[];
   /** Further options of `shardnet dev`, such as `["--no-settle"]`. */
   args?: readonly string[];
   /** Set this to false to print transactions, revert reasons and `console.log`. */

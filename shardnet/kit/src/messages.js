@@ -1,66 +1,39 @@
+// Reads the messages that a transaction has sent, and describes their deliveries.
 import { isAddressEqual, parseEventLogs } from "viem";
-import { getTransactionReceipt } from "viem/actions";
 import { decodeError, formatError, printable } from "./errors.js";
+import { receiptOrNull, rpc } from "./rpc.js";
 import { OUTBOX, outboxAbi } from "./system.js";
 
-const POLL_MS = 25;
-const MESSAGES_MAX = 10_000;
 const REVERTED = "execution reverted";
 const KINDS = { 0: "transfer", 1: "call", 2: "call", 3: "call", 4: "result", 6: "move" };
 
-export async function waitForMessages(clients, hash, { abi = [], abiAt = () => [], timeoutMs = 60_000 } = {}) {
-  const deadline = Date.now() + timeoutMs;
+/** Return the messages that a transaction or delivery on the shard `source` has sent, as Outbox logs them. */
+export function sentIn(source, receipt) {
+  const logs = receipt.logs.filter(({ address }) => isAddressEqual(address, OUTBOX));
+  return parseEventLogs({ abi: outboxAbi, eventName: "Sent", logs }).map(({ args }) => {
+    const { id, kind, destination, sender, to, amount, data } = args;
+    return { id, kind: kindOf(kind, sender), source, destination, sender, to, amount, data };
+  });
+}
 
-  /** Return the receipt of a transaction and its shard, once one of `shards` has it. `check` may throw to end the wait. */
-  async function mined(shards, wanted, problem, check = () => {}) {
-    for (;;) {
-      for (const shard of shards) {
-        const receipt = await receiptOrNull(clients[shard], wanted);
-        if (receipt) return { shard, receipt };
-      }
-      await check();
-      if (Date.now() >= deadline) throw new Error(`${problem} after ${timeoutMs} ms: check that blocks are mined, or raise timeoutMs.`);
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    }
-  }
+/** Wait until a message of `sentIn` is delivered, and return it with its outcome. Throw if it is held. */
+export async function waitForDelivery(clients, { data, ...message }, deadline, { abi = [], abiAt = () => [] }) {
+  const { id, kind, source, destination, to } = message;
+  const find = async () => await receiptOrNull(clients[destination], id) ?? rejectHeld(clients[source], id);
+  const receipt = await deadline.poll(find, `Shard ${destination} has not delivered the message ${id}`);
+  return { ...message, ...await outcomeOf(clients[destination], receipt, kind, [abiAt(to), abi]), receipt };
+}
 
-  /** Return the outcome of a message to the beacon chain, once that has processed it. */
-  async function processed(client, id) {
-    for (;;) {
-      const status = (await client.request({ method: "shard_getCrossShardTransaction", params: [id] }))?.receipts[0];
-      const success = status?.outcome !== "failed";
-      if (status?.state === "delivered") return { success, reason: success ? null : status.beacon.result, error: null, noCode: false };
-      if (Date.now() >= deadline) throw new Error(`The beacon chain has not processed the message ${id} after ${timeoutMs} ms: raise timeoutMs.`);
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    }
+/** Wait until the beacon chain has processed a message of `sentIn`, and return it with its outcome. */
+export async function waitForBeacon(clients, { data, ...message }, deadline) {
+  async function find() {
+    const status = (await rpc(clients[message.source], "shard_getCrossShardTransaction", message.id))?.receipts[0];
+    return status?.state === "delivered" ? status : null;
   }
 
-  const origin = await mined([...clients.keys()], hash, `No shard has mined the transaction ${hash}`);
-  if (origin.receipt.status !== "success") {
-    throw new Error(`The transaction ${hash} reverted on shard ${origin.shard}: run \`shardnet trace ${hash}\` to see why.`);
-  }
-  const messages = [];
-  const senders = [origin];
-  for (const { shard: source, receipt } of senders) {
-    const logs = receipt.logs.filter(({ address }) => isAddressEqual(address, OUTBOX));
-    for (const { args: sent } of parseEventLogs({ abi: outboxAbi, eventName: "Sent", logs })) {
-      const { id, destination, sender, to, amount } = sent;
-      if (messages.length === MESSAGES_MAX || Date.now() > deadline) {
-        throw new Error(`The transaction ${hash} keeps causing messages (${messages.length} so far): check the contracts for a loop.`);
-      }
-      // The beacon chain's number follows those of the shards.
-      if (destination === clients.length) {
-        messages.push({ id, kind: "beacon", source, destination, sender, to, amount, ...await processed(clients[source], id), receipt: null });
-        continue;
-      }
-      const delivery = await mined([destination], id, `Shard ${destination} has not delivered the message ${id}`, () => rejectHeld(clients[source], id));
-      senders.push(delivery);
-      const kind = kindOf(sent.kind, sender);
-      const outcome = await outcomeOf(clients[destination], delivery.receipt, kind, [abiAt(to), abi]);
-      messages.push({ id, kind, source, destination, sender, to, amount, ...outcome, receipt: delivery.receipt });
-    }
-  }
-  return messages;
+  const status = await deadline.poll(find, `The beacon chain has not processed the message ${message.id}`, "raise timeoutMs");
+  const success = status.outcome !== "failed";
+  return { ...message, kind: "beacon", success, reason: success ? null : status.beacon.result, error: null, noCode: false, receipt: null };
 }
 
 /** Return the name of a message's numeric kind. */
@@ -69,15 +42,6 @@ export const kindOf = (kind, sender) => (kind === 0 && isAddressEqual(sender, OU
 async function rejectHeld(client, id) {
   const status = await client.request({ method: "shard_getCrossShardTransaction", params: [id] });
   if (status?.receipts[0]?.held) throw new Error(`The message ${id} is held: call deliverMessage or releaseMessages before you wait for it.`);
-}
-
-async function receiptOrNull(client, hash) {
-  try {
-    return await getTransactionReceipt(client, { hash });
-  } catch (error) {
-    if (error.name === "TransactionReceiptNotFoundError") return null;
-    throw error;
-  }
 }
 
 /** Return whether a delivery succeeded, why it failed, and whether it called an address without code. */

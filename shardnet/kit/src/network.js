@@ -1,12 +1,14 @@
 import { readFileSync } from "node:fs";
 import { createClient, createTestClient, http, publicActions, walletActions } from "viem";
 import { hdKeyToAccount, mnemonicToAccount, privateKeyToAccount } from "viem/accounts";
+import { adapter } from "./adapters.js";
 import { shardChain } from "./chains.js";
 import { deploy, deployEverywhere } from "./deploy.js";
 import { explainingReverts } from "./errors.js";
+import { waitForMessages } from "./following.js";
 import { warnIfStale } from "./freshness.js";
 import { deliverMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
-import { waitForMessages } from "./messages.js";
+import { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";
 import { explore } from "./orders.js";
 import { startDev } from "./process.js";
 import { projectErrors } from "./project.js";
@@ -27,8 +29,17 @@ export function readArtifact(path) {
   }
 }
 
-export async function startNetwork({ shards, fork = [], args = [], quiet = true, command = process.env.SHARDNET_COMMAND || "shardnet" } = {}) {
-  const options = [...(shards === undefined ? [] : ["--shards", String(shards)]), ...[fork].flat().map((each) => `--fork-url=${each}`)];
+export async function startNetwork({
+  shards, fork = [], adapters = [], args = [], quiet = true, command = process.env.SHARDNET_COMMAND || "shardnet",
+} = {}) {
+  if ([adapters].flat().some((each) => typeof each !== "string")) {
+    throw new TypeError('`adapters` has the wrong type: give each as a string STANDARD[@ADDRESS][=IDS], such as "layerzero=30101,30110".');
+  }
+  const options = [
+    ...(shards === undefined ? [] : ["--shards", String(shards)]),
+    ...[fork].flat().map((each) => `--fork-url=${each}`),
+    ...[adapters].flat().map((each) => `--adapter=${each}`),
+  ];
   const { ready, stop } = await startDev(command, [...options, ...args], quiet);
   const accounts = ready.accounts.map(({ privateKey }) => privateKeyToAccount(privateKey));
   return network(ready.url, ready.shards.length, ready.shards[0].chainId, accounts, ready.explorer, stop);
@@ -84,6 +95,11 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop) {
     heldMessages: () => heldMessages(shards),
     deliverMessage: (source, destination, options) => deliverMessage(shards, source, destination, withAbis(options)),
     releaseMessages: () => releaseMessages(shards),
+    adapter: (standard, options) => adapter(shards, standard, options),
+    holdJobs: () => holdJobs(shards),
+    jobs: (options) => jobs(shards, withAbis(options)),
+    runJob: (job, options) => runJob(shards, job, withAbis(options)),
+    releaseJobs: () => releaseJobs(shards),
     explore: (users, invariant, options) => explore(shards, users, invariant, withAbis(options)),
     snapshot: () => shards[0].snapshot(),
     async revert(id) {

@@ -1,7 +1,8 @@
-// Runs one order of steps and deliveries on a network that holds messages, and records it in words.
+// Runs one order of steps, deliveries and jobs on a network that holds messages, and records it in words.
 import { decodeFunctionData } from "viem";
-import { formatError, printable } from "./errors.js";
-import { deliverMessage, heldMessages } from "./holding.js";
+import { deliverMessage } from "./holding.js";
+import { asFailure, failureOf, revertReason } from "./order-failures.js";
+import { Scheduler } from "./order-jobs.js";
 
 const MOVES_MAX = 200;
 /** Position of the flag's last digit in a hex call of `onCrossShardResult(id, success, returnData)`. */
@@ -17,41 +18,44 @@ export class OrderRun {
   /** For each step that has run, its line if it has always reverted. Otherwise null. */
   reverts = new Map();
 
-  /** `users` is a Map from names to steps, and `held` has the messages from before the order. */
-  constructor(clients, users, held, { invariant, always, abi, abiAt }) {
+  /** `users` is a Map from names to steps. Call `start` before any other method. */
+  constructor(clients, users, { invariant, always, abi, abiAt, retries = true }) {
     Object.assign(this, { clients, users, invariant, always, decoding: { abi, abiAt } });
-    // An order is never changed. A move's `name` is a user's name or SOURCE>DESTINATION. Its `cause` is the id of the step, or of the step
-    // that the message stems from. `line` is the number of the line that sent a message. order-count.js describes `choices`.
-    // `deliveries` has the result of #details for each line, or undefined for a step.
-    const before = held.map((message) => ({ ...message, line: 0 }));
-    this.order = { moves: [], choices: [], lines: [], deliveries: [], held: before, failure: null, leftOut: [] };
+    this.scheduler = new Scheduler(clients, retries, this.decoding);
+  }
+
+  async start() {
+    // An order is never changed. A move's `name` is a user's name, SOURCE>DESTINATION, or the name of a job's origin. Its `cause` is the id
+    // of the step, or of the step that the message stems from. order-count.js describes `choices`, and order-jobs.js the `backlog`.
+    // `deliveries` has details as those of #details for each line, or undefined for a step.
+    this.order = { moves: [], choices: [], lines: [], deliveries: [], backlog: await this.scheduler.start(), failure: null, leftOut: [] };
   }
 
   /** Return the moves that can run next, with their shards. There are none once the order is complete or has failed. */
   ready() {
     if (this.order.failure) return new Map();
     const steps = [...this.users].map(([user, own]) => [user, own[this.#position(user)]]).filter(([, step]) => step);
-    const deliveries = this.order.held.map(({ source, destination }) => [`${source}>${destination}`, destination]);
-    const moves = [...steps.map(([user, step]) => [user, step.shard ?? null]), ...deliveries];
+    const { held, jobs } = this.order.backlog;
+    const deliveries = held.map(({ source, destination }) => [`${source}>${destination}`, destination]);
+    const moves = [...steps.map(([user, step]) => [user, step.shard ?? null]), ...deliveries, ...[...jobs].map(([name, job]) => [name, job.shard])];
     // `always` sees the state between two moves, so with it even the order of moves on different shards matters.
     return new Map(this.always ? moves.map(([move]) => [move, null]) : moves);
   }
 
   async run(move) {
-    const { moves, choices, lines, deliveries, held: before, leftOut } = this.order, ready = this.ready();
+    const { moves, choices, lines, deliveries, backlog: before, leftOut } = this.order;
+    const ready = this.ready();
     if (moves.length === MOVES_MAX) {
       throw new Error(`A run of explore() exceeded ${MOVES_MAX} steps and message deliveries: check the contracts for a message loop.`);
     }
-    const { cause, success, line, after, failure, delivery } = this.users.has(move)
-      ? await this.#step(move)
-      : await this.#deliver(...move.split(">").map(Number));
-    const held = (await heldMessages(this.clients)).map((now) => before.find(({ id }) => id === now.id) ?? { ...now, line: lines.length + 1 });
+    const { cause, success, line, origin, failure, delivery } = await this.#perform(move);
+    const backlog = await this.scheduler.collect(before, { name: origin.name, line: lines.length + 1 });
     this.order = {
       moves: [...moves, { name: move, cause, success }],
-      choices: [...choices, { options: ready.size, shard: ready.get(move), after }],
+      choices: [...choices, { options: ready.size, shard: ready.get(move), after: origin.line }],
       lines: [...lines, line],
       deliveries: [...deliveries, delivery],
-      held,
+      backlog,
       failure: failure ?? await failureOf(this.always, "always", cause),
       leftOut,
     };
@@ -94,9 +98,15 @@ export class OrderRun {
     return stepIds(user, this.users.get(user)).findIndex((id) => !leftOut.includes(id) && !moves.some(({ cause }) => cause === id));
   }
 
+  #perform(move) {
+    if (this.users.has(move)) return this.#step(move);
+    const job = this.order.backlog.jobs.get(move);
+    return job ? this.#runJob(job) : this.#deliver(...move.split(">").map(Number));
+  }
+
   async #step(user) {
     const position = this.#position(user), step = this.users.get(user)[position], cause = stepIds(user, this.users.get(user))[position];
-    const after = this.order.moves.findLastIndex(({ name }) => name === user) + 1;
+    const origin = { name: `${user}>${position + 1}`, line: this.order.moves.findLastIndex(({ name }) => name === user) + 1 };
     const others = this.clients.filter((_, shard) => shard !== (step.shard ?? shard));
     const heights = async () => String(await Promise.all(others.map((client) => client.request({ method: "eth_blockNumber" }))));
     const before = await heights();
@@ -107,20 +117,39 @@ export class OrderRun {
       this.reverts.set(cause, null);
     } catch (error) {
       const reason = revertReason(error);
-      if (reason === null) return { cause, success, line, after, failure: asFailure(error, "step", cause) };
+      if (reason === null) return { cause, success, line, origin, failure: asFailure(error, "step", cause) };
       line += `, which reverts: ${reason}`;
       if (!this.reverts.has(cause)) this.reverts.set(cause, line);
     }
-    if (before === await heights()) return { cause, success, line, after };
+    if (before === await heights()) return { cause, success, line, origin };
     throw new Error(`The step "${user} ${step.name}" changed a shard other than ${step.shard}: correct or omit its shard argument.`);
   }
 
   async #deliver(source, destination) {
     const { id, kind, success, reason } = await deliverMessage(this.clients, source, destination, this.decoding);
-    const held = this.order.held.find((message) => message.id === id), sender = held.line;
-    const line = `shard ${destination} receives the ${kind} from ${sender ? `line ${sender}` : `shard ${source}`}${success ? "" : `, which fails: ${reason}`}`;
-    const cause = sender ? this.order.moves[sender - 1].cause : null;
-    return { cause, success, line, after: sender, delivery: this.#details(held, cause, success, reason) };
+    const held = this.order.backlog.held.find((message) => message.id === id);
+    const origin = this.order.backlog.origins.get(id);
+    const cause = this.#cause(origin);
+    const line = withReason(`shard ${destination} receives the ${kind} from ${placeOf(origin, source)}`, reason);
+    return { cause, success, line, origin, delivery: this.#details(held, cause, success, reason) };
+  }
+
+  async #runJob(job) {
+    const { origin, shard, source, functionName: label } = job;
+    const reason = await this.scheduler.run(job);
+    const success = reason === null;
+    const cause = this.#cause(origin);
+    const line = withReason(`shard ${shard} ${job.failures ? "retries" : "runs"} the job from ${placeOf(origin, source)}`, reason);
+    const caution = success ? null : `the job of ${label} from ${this.#describe(cause, source)} fails on shard ${shard}: ${reason}`;
+    return { cause, success, line, origin, delivery: { key: origin.name, label, caution } };
+  }
+
+  #cause({ line }) {
+    return line ? this.order.moves[line - 1].cause : null;
+  }
+
+  #describe(cause, source) {
+    return cause ? `"${allSteps(this.users).find(({ id }) => id === cause).line}"` : `shard ${source}`;
   }
 
   /**
@@ -130,7 +159,7 @@ export class OrderRun {
   #details({ kind, source, destination, to, data }, cause, success, reason) {
     const { abi, abiAt } = this.decoding, hasCallFailed = kind === "result" && data[SUCCESS_DIGIT] === "0";
     const name = kind === "call" ? functionName(abiAt?.(to), data) ?? functionName(abi, data) : null;
-    const origin = cause ? `"${allSteps(this.users).find(({ id }) => id === cause).line}"` : `shard ${source}`;
+    const origin = this.#describe(cause, source);
     return {
       key: JSON.stringify([cause, kind, destination, to, data.slice(0, 10), hasCallFailed]),
       label: hasCallFailed ? "the call failed" : name,
@@ -139,39 +168,14 @@ export class OrderRun {
   }
 }
 
+const placeOf = ({ line }, source) => (line ? `line ${line}` : `shard ${source}`);
+
+const withReason = (line, reason) => (reason === null ? line : `${line}, which fails: ${reason}`);
+
 function functionName(abi, data) {
   try {
     return decodeFunctionData({ abi, data }).functionName;
   } catch {
     return null;
   }
-}
-
-/**
- * Return the error and its `kind`, which is equal for errors of one type, from the same line of the same check or step.
- * `assertion` is like `kind`, but the same whichever step ran last. `location` is the file name and line in the test.
- */
-function asFailure(thrown, place, cause) {
-  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
-  const frames = String(error.stack).split("\n").filter((frame) => /:\d+:\d+\)?$/.test(frame) && !/[( ]node:/.test(frame));
-  // The frames from this file outwards differ between a search and a rerun.
-  const end = frames.findIndex((frame) => frame.includes("order-run.js"));
-  const own = end < 0 ? frames : frames.slice(0, end), assertion = [place, error.name, ...own].join("\n");
-  const location = own.find((frame) => !frame.includes("node_modules"))?.match(/([^/\\( ]+:\d+):\d+\)?$/)?.[1];
-  return { error, kind: `${cause} ${assertion}`, assertion, location };
-}
-
-async function failureOf(check, place, cause) {
-  try {
-    return await check?.() === false ? { error: new Error("the check returned false"), kind: `${cause} ${place}`, assertion: place } : null;
-  } catch (error) {
-    return asFailure(error, place, cause);
-  }
-}
-
-/** Return the reason if viem's `error` reports a revert, otherwise null. */
-function revertReason(error) {
-  const revert = error?.walk?.((cause) => ["ContractFunctionRevertedError", "ExecutionRevertedError"].includes(cause?.name));
-  if (!revert) return null;
-  return printable(revert.reason ?? (revert.data?.errorName ? formatError({ name: revert.data.errorName, args: revert.data.args ?? [] }) : revert.details ?? "no reason"));
 }

@@ -1,5 +1,5 @@
 // Runs the steps of several users and their messages in the orders that a network could choose, and reports those that fail.
-import { heldMessages, holdMessages } from "./holding.js";
+import { holdMessages } from "./holding.js";
 import { failingMessages } from "./order-cautions.js";
 import { describeEstimate, estimateOrders } from "./order-count.js";
 import { progressLine } from "./order-progress.js";
@@ -40,7 +40,8 @@ export async function explore(clients, users, invariant, { ordersMax = 100, seed
     await holdMessages(clients);
     // A search would bury its report under thousands of transactions, so only a replay prints them.
     await request("anvil_setLoggingEnabled", isReplay);
-    run = new OrderRun(clients, new Map(Object.entries(users)), await heldMessages(clients), { ...options, invariant });
+    run = new OrderRun(clients, new Map(Object.entries(users)), { ...options, invariant });
+    await run.start();
     const [orders, ending] = isReplay
       ? [[await run.follow(...parseReplay(run.users, replay))], "replay"]
       : await search(run, { ordersMax, seed, failFast }, progress.show);
@@ -145,8 +146,10 @@ function parseReplay(users, replay) {
   const words = replay.split(",").filter(Boolean);
   const leftOut = allSteps(users).map(({ id }) => id).filter((id) => words.includes(`skip>${id}`));
   const moves = words.filter((word) => !leftOut.some((id) => word === `skip>${id}`));
-  const wrong = moves.find((move) => !users.has(move) && !/^\d+>\d+$/.test(move));
+  // A job is named USER>STEP.N, and has no user if it stems from before the order.
+  const userOfJob = (move) => move.match(/^([^>]*)>\d+(\.\d+)+$/)?.[1];
+  const wrong = moves.find((move) => !/^\d+>\d+$/.test(move) && userOfJob(move) !== "" && !users.has(userOfJob(move) ?? move));
   if (wrong === undefined) return [moves, leftOut];
-  const unknown = wrong.startsWith("skip>") ? `step "${wrong.slice("skip>".length)}"` : `user "${wrong}"`;
+  const unknown = wrong.startsWith("skip>") ? `step "${wrong.slice("skip>".length)}"` : `user "${userOfJob(wrong) ?? wrong}"`;
   throw new RangeError(`\`replay\` names the unknown ${unknown}: copy \`replay\` from a failed explore() with the same \`users\`.`);
 }

@@ -9,7 +9,7 @@ const snapshots = [];
 async function request({ method, params }) {
   if (method === "evm_snapshot") return snapshots.push({ ...state }) - 1;
   if (method === "evm_revert") state = { ...snapshots[params[0]] };
-  return { dev_getIntervalMining: 0, dev_heldMessages: [] }[method] ?? true;
+  return { dev_getIntervalMining: 0, dev_heldMessages: [], eth_call: "0x" }[method] ?? true;
 }
 
 /** Return a step that sets a number, or reverts if `value` returns nothing. */

@@ -1,9 +1,9 @@
 // Uses the kit as a TypeScript project does. It is only type-checked.
-import { OUTBOX, OrderFailed, type Message, type Step, connect, outboxAbi, readArtifact, startNetwork } from "shardnet-kit";
-import { deploy, deployEverywhere, heldMessages, shardChain, waitForMessages } from "shardnet-kit/actions";
+import { OUTBOX, OrderFailed, type Job, type Message, type Step, connect, outboxAbi, readArtifact, startNetwork } from "shardnet-kit";
+import { adapter, deploy, deployEverywhere, heldMessages, holdJobs, jobs, releaseJobs, runJob, shardChain, waitForMessages } from "shardnet-kit/actions";
 import { type Hash, createWalletClient, getContract, http, parseAbi } from "viem";
 
-const network = await startNetwork({ shards: 2, fork: ["1=http://127.0.0.1:8545@1"] });
+const network = await startNetwork({ shards: 2, fork: ["1=http://127.0.0.1:8545@1"], adapters: ["layerzero"] });
 const artifact = { abi: parseAbi(["function add(uint256) payable", "function total() view returns (uint256)"]), bytecode: "0x" };
 const typed = await network.deployEverywhere(artifact, { args: [1n] });
 const total: bigint = await typed.on[0].read.total();
@@ -16,7 +16,7 @@ await network.deploy(artifact, {});
 const untyped = await network.deployEverywhere(readArtifact("Counter.json"));
 const messages: Message[] = await network.waitForMessages(await untyped.on[0].write.add([1n], { value: 1n }));
 const step: Step = { name: "adds", run: () => typed.on[0].write.add([1n]), shard: 0 };
-await network.explore({ alice: [step] }, () => messages[0].success, { ordersMax: 5, failFast: true, shrink: false })
+await network.explore({ alice: [step] }, () => messages[0].success, { ordersMax: 5, failFast: true, shrink: false, retries: false })
   .catch((e) => e instanceof OrderFailed && [e.replay, e.leftOut[0], e.exploration.ordersEstimate]);
 await network.revert(await network.snapshot());
 await (await connect()).shards[0].setBalance({ address: network.accounts[0].address, value: 1n });
@@ -29,3 +29,16 @@ await (await deployEverywhere(network.shards, artifact)).on[1].read.total();
 // Artifacts of solc, Vyper and Ape keep their code in other fields.
 await deployEverywhere(own, { abi: artifact.abi, evm: { bytecode: { object: "00" } } });
 await deployEverywhere(own, { abi: artifact.abi, bin: "00" });
+
+const endpoint = await network.adapter("layerzero", { address: "0x1a44076050125825900e736c501f859c50fE728c", ids: [30101, 30110] });
+await network.deployEverywhere(artifact, { args: [endpoint.address, endpoint.ids[1], await endpoint.on[0].read.pool()] });
+// @ts-expect-error
+await network.adapter("ccip");
+await network.holdJobs();
+const pending: Job[] = await network.jobs();
+const isJob: boolean = (await network.runJob(pending[0], { gas: 2n * pending[0].gas, account: network.accounts[1] })).kind === "job";
+await network.releaseJobs();
+await adapter(own, "hyperlane");
+await holdJobs(own);
+for (const job of await jobs(own, { abi: artifact.abi })) if (isJob && job.state !== "blocked") await runJob(own, job);
+await releaseJobs(own);

@@ -1,0 +1,117 @@
+// Follows a transaction's messages, and the further messages and jobs that they cause, through the logs.
+import { standardOf } from "./adapter-directory.js";
+import { carriedId, escrowOf, isLost, isPart, partNumber } from "./carriers.js";
+import { jobMessage, settledJob, undeliveredJob } from "./job-outcomes.js";
+import { jobsIn, readJob } from "./job-records.js";
+import { carrierOf, isMissing } from "./lost-parts.js";
+import { sentIn, waitForBeacon, waitForDelivery } from "./messages.js";
+import { Deadline, receiptOrNull } from "./rpc.js";
+
+/** Maximum number of messages that one wait follows. Contracts can send each other messages without end. */
+const MESSAGES_MAX = 10_000;
+
+export function waitForMessages(clients, hash, { timeoutMs, ...decoding } = {}) {
+  return new Follower(clients, hash, new Deadline(timeoutMs), decoding).follow();
+}
+
+/** One wait. It lists an adapter's jobs in place of the calls, transfers and refunds that carry them. */
+class Follower {
+  #messages = [];
+  #receipts = [];
+  /** The receipts and jobs that have been found, each with its shard. */
+  #seen = new Set();
+  /** Whether each address that was checked is an adapter. */
+  #adapters = new Map();
+
+  constructor(clients, hash, deadline, decoding) {
+    Object.assign(this, { clients, hash, deadline, decoding });
+  }
+
+  async follow() {
+    const { hash } = this;
+    const origin = await this.deadline.poll(() => this.#findOrigin(), `No shard has mined the transaction ${hash}`);
+    if (origin.receipt.status !== "success") {
+      throw new Error(`The transaction ${hash} reverted on shard ${origin.shard}: run \`shardnet trace ${hash}\` to see why.`);
+    }
+    this.#addReceipt(origin.shard, origin.receipt);
+    // The list grows during the loop.
+    for (const { shard, receipt } of this.#receipts) await this.#followReceipt(shard, receipt);
+    return this.#messages;
+  }
+
+  async #findOrigin() {
+    for (const [shard, client] of this.clients.entries()) {
+      const receipt = await receiptOrNull(client, this.hash);
+      if (receipt) return { shard, receipt };
+    }
+    return null;
+  }
+
+  async #followReceipt(shard, receipt) {
+    for (const { adapter, id } of jobsIn(receipt.logs)) {
+      if (await this.#isAdapter(shard, adapter)) await this.#followJob(shard, adapter, id);
+    }
+    const sent = sentIn(shard, receipt);
+    const carriers = [];
+    for (const each of sent) {
+      if (carriedId(each) && this.clients[each.destination] && await this.#isAdapter(shard, each.to)) carriers.push(each);
+    }
+    const escrows = new Set(carriers.map((each) => `${each.to} ${escrowOf(each.to, carriedId(each))}`));
+    for (const each of sent) {
+      this.#checkLimits();
+      const isAdaptersCoins = escrows.has(`${each.sender} ${each.to}`) || (each.kind === "refund" && this.#adapters.get(each.to));
+      // The beacon chain's number follows those of the shards.
+      if (each.destination === this.clients.length) this.#messages.push(await waitForBeacon(this.clients, each, this.deadline));
+      else if (carriers.includes(each)) await this.#followCarrier(each);
+      else if (!isAdaptersCoins) this.#messages.push(await this.#delivery(each));
+    }
+    for (const each of carriers) await this.#followJob(each.destination, each.to, carriedId(each));
+  }
+
+  /** Wait for a carrier. If it loses a part of which no later copy has arrived, list the message's job as failed. */
+  async #followCarrier(sent) {
+    if (!isLost(await this.#delivery(sent)) || !isPart(sent)) return;
+    const channel = { adapter: sent.to, source: sent.source, destination: sent.destination };
+    const latest = await this.#delivery({ ...sent, id: await carrierOf(this.clients, channel, partNumber(sent)) });
+    if (await isMissing(this.clients, channel, partNumber(sent)) && this.#isNew(sent.destination, sent.to, carriedId(sent))) {
+      this.#messages.push(undeliveredJob(carriedId(sent), latest));
+    }
+  }
+
+  async #followJob(shard, adapter, id) {
+    const client = this.clients[shard];
+    const job = this.#isNew(shard, adapter, id) && await readJob(client, adapter, id);
+    if (!job) return;
+    const settled = await this.deadline.poll(() => settledJob(client, job), `Shard ${shard} has not run the job ${id}`);
+    const message = await jobMessage(this.clients, shard, settled, this.decoding);
+    this.#messages.push(message);
+    if (message.receipt) this.#addReceipt(shard, message.receipt);
+  }
+
+  async #delivery(sent) {
+    const message = await waitForDelivery(this.clients, sent, this.deadline, this.decoding);
+    this.#addReceipt(sent.destination, message.receipt);
+    return message;
+  }
+
+  #checkLimits() {
+    if (this.#messages.length < MESSAGES_MAX && Date.now() <= this.deadline.end) return;
+    throw new Error(`The transaction ${this.hash} keeps causing messages (${this.#messages.length} so far): check the contracts for a loop.`);
+  }
+
+  #addReceipt(shard, receipt) {
+    if (this.#isNew(shard, receipt.transactionHash)) this.#receipts.push({ shard, receipt });
+  }
+
+  /** Return whether `key` is seen for the first time. */
+  #isNew(...key) {
+    const isNew = !this.#seen.has(String(key));
+    this.#seen.add(String(key));
+    return isNew;
+  }
+
+  async #isAdapter(shard, address) {
+    if (!this.#adapters.has(address)) this.#adapters.set(address, await standardOf(this.clients[shard], address) !== null);
+    return this.#adapters.get(address);
+  }
+}

@@ -1,0 +1,31 @@
+// Describes the errors of the steps and checks of an order.
+import { formatError, printable } from "./errors.js";
+
+/**
+ * Return the error and its `kind`, which is equal for errors of one type, from the same line of the same check or step.
+ * `assertion` is like `kind`, but the same whichever step ran last. `location` is the file name and line in the test.
+ */
+export function asFailure(thrown, place, cause) {
+  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+  const frames = String(error.stack).split("\n").filter((frame) => /:\d+:\d+\)?$/.test(frame) && !/[( ]node:/.test(frame));
+  // The frames from the kit's own files outwards differ between a search and a rerun.
+  const end = frames.findIndex((frame) => /order-(run|failures)\.js:/.test(frame));
+  const own = end < 0 ? frames : frames.slice(0, end), assertion = [place, error.name, ...own].join("\n");
+  const location = own.find((frame) => !frame.includes("node_modules"))?.match(/([^/\\( ]+:\d+):\d+\)?$/)?.[1];
+  return { error, kind: `${cause} ${assertion}`, assertion, location };
+}
+
+export async function failureOf(check, place, cause) {
+  try {
+    return await check?.() === false ? { error: new Error("the check returned false"), kind: `${cause} ${place}`, assertion: place } : null;
+  } catch (error) {
+    return asFailure(error, place, cause);
+  }
+}
+
+/** Return the reason if viem's `error` reports a revert, otherwise null. */
+export function revertReason(error) {
+  const revert = error?.walk?.((cause) => ["ContractFunctionRevertedError", "ExecutionRevertedError"].includes(cause?.name));
+  if (!revert) return null;
+  return printable(revert.reason ?? (revert.data?.errorName ? formatError({ name: revert.data.errorName, args: revert.data.args ?? [] }) : revert.details ?? "no reason"));
+}
