@@ -39,6 +39,16 @@ def test_a_payload_up_to_the_limit_runs_within_a_delivery(network, adapter, reco
     assert count(recorder, payload) == 1
 
 
+@pytest.mark.parametrize("size", [0, 1_000, 2_000])
+def test_a_job_of_up_to_750_000_gas_needs_no_runner(network, adapter, recorder, size):
+    """The sender decides whether a second delivery must bring gas. Only a path's first message pays for new storage everywhere."""
+    for gas in range(50_000, 750_001, 100_000) if adapter.standard != "erc7786" else [0]:
+        snapshot = network.snapshot()
+        (job,) = network.wait_for_messages(send(adapter, 0, 1, recorder.address, b"\xff" * size, gas, value=3))
+        assert (job.success, is_delivery(network, job)) == (True, True), gas
+        network.revert(snapshot)
+
+
 def test_a_send_beyond_a_limit_reverts_with_a_named_error(network, adapter, recorder):
     with pytest.raises(Reverted, match=r"PayloadTooLong\(16385, 16384\)"):
         send(adapter, 0, 1, recorder.address, bytes(16_385))

@@ -36,7 +36,7 @@ abstract contract Adapter is Jobs {
     uint64 private constant DELIVERY_GAS = 1_000_000;
     /// Gas that a delivery has for storing content and for running jobs.
     uint256 private constant SPARE_GAS = 600_000;
-    uint256 private constant GAS_PER_BYTE = 230;
+    uint256 private constant GAS_PER_BYTE = 250;
     uint256 private constant PAGE_PARTS_MAX = 64;
     /// CALLER, SELFDESTRUCT
     bytes private constant ESCROW_CODE = hex"33ff";

@@ -15,6 +15,8 @@ import {ILzReceiver, MessagingFee, MessagingParams, MessagingReceipt, Origin} fr
 contract LayerZeroEndpoint is Composes, Configuration {
     /// A quote that followed the base fee would change before the transaction, and applications must pay it exactly.
     uint256 private constant WEI_PER_GAS = 1 gwei;
+    /// Gas that the endpoint needs beyond other adapters, for its nonces and the check of the path.
+    uint256 private constant RECEIVE_OVERHEAD_GAS = 200_000;
     /// Gas that the endpoint needs to store and start one compose job.
     uint256 private constant COMPOSE_OVERHEAD_GAS = 450_000;
     uint256 private constant PATH_CHECK_GAS = 100_000;
@@ -168,7 +170,7 @@ contract LayerZeroEndpoint is Composes, Configuration {
             gas += option.gas + COMPOSE_OVERHEAD_GAS;
             value += option.value;
         }
-        post(shard, receipt.guid, bytes.concat(content, params.message), value, gas, 1 + options.composes.length);
+        post(shard, receipt.guid, bytes.concat(content, params.message), value, gas + RECEIVE_OVERHEAD_GAS, 1 + options.composes.length);
     }
 
     /// Check a message's parameters, and return its fee.
