@@ -3,6 +3,11 @@ import { decodeFunctionResult, encodeFunctionData, toHex } from "viem";
 import { ADAPTERS, DIRECTORY, HOLD_SLOT, adapterAbi, defaultAddress, directoryArtifact } from "./adapter-code.js";
 import { isRevert, rpc } from "./rpc.js";
 
+/** Gas for reading an adapter. A page of jobs needs less than a third. */
+const READ_GAS = 10_000_000;
+/** Gas for checking whether a contract is an adapter. It may be an endless loop. */
+const PROBE_GAS = 100_000;
+
 /** A contract does not respond as an adapter does. Anybody can register a contract, or imitate an adapter's messages. */
 class NotAnAdapter extends Error {
   name = "NotAnAdapter";
@@ -12,8 +17,8 @@ class NotAnAdapter extends Error {
 export const ifNoAdapter = (fallback) => (error) => (error instanceof NotAnAdapter ? fallback : Promise.reject(error));
 
 /** Call a function of IAdapter, and return its result. Throw `NotAnAdapter` if it reverts or returns something else. */
-export async function readAdapter(client, address, functionName, args = [], block = "latest") {
-  const call = { to: address, data: encodeFunctionData({ abi: adapterAbi, functionName, args }) };
+export async function readAdapter(client, address, functionName, args = [], { block = "latest", gas = READ_GAS } = {}) {
+  const call = { to: address, gas: toHex(gas), data: encodeFunctionData({ abi: adapterAbi, functionName, args }) };
   const data = await rpc(client, "eth_call", call, block).catch((error) => (isRevert(error) ? "0x" : Promise.reject(error)));
   try {
     return decodeFunctionResult({ abi: adapterAbi, functionName, data });
@@ -24,7 +29,7 @@ export async function readAdapter(client, address, functionName, args = [], bloc
 
 /** Return the standard of the adapter at `address`, or null if there is no adapter. */
 export async function standardOf(client, address) {
-  const standard = await readAdapter(client, address, "standard").catch(ifNoAdapter(null));
+  const standard = await readAdapter(client, address, "standard", [], { gas: PROBE_GAS }).catch(ifNoAdapter(null));
   return ADAPTERS.has(standard) ? standard : null;
 }
 

@@ -41,7 +41,7 @@ async function allPages(client, adapter) {
   const block = await rpc(client, "eth_blockNumber");
   const rows = [];
   for (let start = 0; start < JOBS_LISTED_MAX; start += PAGE_JOBS) {
-    const page = await readAdapter(client, adapter, "pendingJobs", [BigInt(start)], block);
+    const page = await readAdapter(client, adapter, "pendingJobs", [BigInt(start)], { block });
     rows.push(...page.slice(0, PAGE_JOBS));
     if (page.length < PAGE_JOBS) break;
   }

@@ -8,8 +8,6 @@ import { rpc } from "./rpc.js";
 /** Maximum number of missing parts that are checked for one channel, oldest first. */
 const PARTS_CHECKED_MAX = 1024;
 const PAGE_PARTS = 64;
-const RANGE_PARTS = 65_536;
-const RANGES_MAX = 256;
 
 /**
  * Return the parts that Outbox has delivered without effect. Each has the `id` of the standard's message, the `data` for `resend`, and
@@ -46,15 +44,13 @@ async function partIfLost(clients, channel, number) {
 }
 
 async function missingNumbers(clients, channel) {
-  const sent = await readAdapter(clients[channel.source], channel.adapter, "sentParts", [channel.destination]);
-  const count = Math.min(Number(sent), RANGES_MAX * RANGE_PARTS);
+  const sent = Number(await readAdapter(clients[channel.source], channel.adapter, "sentParts", [channel.destination]));
   const numbers = [];
   let start = 0;
-  while (start < count && numbers.length < PARTS_CHECKED_MAX) {
-    const end = Math.min(count, start + RANGE_PARTS);
-    const page = await missingIn(clients, channel, start, end);
+  while (start < sent && numbers.length < PARTS_CHECKED_MAX) {
+    const page = await missingIn(clients, channel, start, sent);
     numbers.push(...page);
-    start = page.length < PAGE_PARTS ? end : Math.max(page.at(-1), start) + 1;
+    start = page.length < PAGE_PARTS ? sent : Math.max(page.at(-1), start) + 1;
   }
   return numbers.slice(0, PARTS_CHECKED_MAX);
 }

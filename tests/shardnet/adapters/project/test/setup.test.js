@@ -35,11 +35,14 @@ test("places an adapter at a hard-coded address with ids", async () => {
 });
 
 test("rejects a wrong placement, and changes nothing", async () => {
+  const endlessLoop = `0x${"55".repeat(20)}`;
+  await net.shards[0].setCode({ address: endlessLoop, bytecode: "0x5b5f56" });
   const cases = [
     ["ccip", {}, /choose one of layerzero, hyperlane, erc7786/],
     ["layerzero", { address: "0x12" }, /40 hex digits/],
     ["layerzero", { address: `0x${"0".repeat(36)}5a01` }, /reserved/],
     ["layerzero", { address: recorder.address }, /is in use/],
+    ["layerzero", { address: endlessLoop }, /is in use/],
     ["layerzero", { ids: [7, 7] }, /different numbers/],
     ["hyperlane", { ids: [0, 1] }, /different numbers/],
     ["hyperlane", { ids: [1] }, /one for each shard/],
