@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
@@ -24,6 +24,7 @@ from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, loa
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import held_advice
+from shardnet.client.traces.waiting import job_problems
 
 WITH_CALLBACK = "0x3"
 """JSON-RPC code of the kind of message that is a call with a callback."""
@@ -169,6 +170,7 @@ class TransactionTracker:
             return
         is_direct = request.shard != request.to_shard
         if not is_direct and (request.through is not None or not any(map(sent_id, receipt.get("logs", ())))):
+            yield from self._report_jobs(request.shard, receipt)
             return
         try:
             messages = (self._client.call("shard_getCrossShardTransaction", transaction_hash) or {}).get("receipts", [])
@@ -178,6 +180,7 @@ class TransactionTracker:
             for each in filter(None, (message, message.get("returned"))):
                 explain_delivery(ShardClient(self._client, int(each["destination"], 16)), each.get("delivery"))
             yield from (Step(ADVICE, f"warning: {problem}") for problem in problems_of(message, self._abis))
+        yield from self._report_jobs(request.shard, receipt, messages)
         held = next(filter(None, map(_held_notice, messages)), None)
         if held is not None:
             yield Step(ADVICE, held)
@@ -187,6 +190,11 @@ class TransactionTracker:
             yield Step(ADVICE, f"already delivered on shard {request.to_shard}")
         elif held is None:
             yield Step(ADVICE, f"not delivered on shard {request.to_shard} yet; --wait finalized follows a message to its end")
+
+    def _report_jobs(self, shard: int, receipt: dict[str, Any], messages: Sequence[dict[str, Any]] = ()) -> Iterator[Step]:
+        """Yield a warning for each failed job of a transaction or delivery, and of its `messages`."""
+        for problem in job_problems(self._client, self._abis, shard, receipt, messages):
+            yield Step(ADVICE, f"warning: {problem}")
 
     def _follow_message(self, transaction_hash: str) -> Iterator[Step]:
         message = yield from self._follow_delivery(transaction_hash, self._request.to_shard)
@@ -260,6 +268,7 @@ class TransactionTracker:
         details |= {"reason": reason_of(message, self._abis), "revert_data": message["delivery"]["revertData"]} if failure else {}
         text = f"{what} on {where} in block {number}{failure}, {gas} gas for {show_coins(gas * price)} coins: {delivered}"
         yield Step(called if has_succeeded else failed, text, details)
+        yield from self._report_jobs(shard, receipt)
         return message
 
     def _follow_refund(self, message: dict[str, Any]) -> Iterator[Step]:

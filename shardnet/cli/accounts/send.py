@@ -12,7 +12,7 @@ import click
 from primitives.dev_accounts import GRANT_WEI
 from shardnet.cli.accounts.send_trace import follow_and_trace, print_advice
 from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, split_address
-from shardnet.cli.develop.trace import print_tree
+from shardnet.cli.develop.trace import TreeFormat, fold_inbox_option, full_option, print_tree
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client
 from shardnet.cli.steps import print_steps
@@ -67,7 +67,9 @@ class DataType(click.ParamType[bytes]):
 @click.option("--callback-gas", type=click.IntRange(0, 2**63 - 1), help="Gas for a callback with the result to the sending contract.")
 @click.option("--nonce", type=click.IntRange(0, 2**64 - 2), help="Nonce, to replace a pending transaction.  [default: the next one]")
 @click.option("--dry-run", is_flag=True, help="Send nothing. Show the outcome of each call and callback, and the gas that it needs.")
-@click.option("--trace", is_flag=True, help="Wait for all messages, refunds and callbacks, then print the call tree.")
+@click.option("--trace", is_flag=True, help="Wait for all messages, refunds, callbacks and jobs, then print the call tree.")
+@full_option
+@fold_inbox_option
 @abi_paths
 @wait_option
 @timeout_option
@@ -86,6 +88,8 @@ def send(
     nonce: int | None,
     dry_run: bool,
     trace: bool,
+    full: bool,
+    fold_inbox: bool,
     abi_paths: tuple[Path, ...],
     wait: str,
     timeout: float,
@@ -107,6 +111,9 @@ def send(
     With --dry-run, a call may omit --gas, and then gets the most that the network allows. With --dry-run or --trace, the exit code is 1
     if any part fails.
     """
+    form = TreeFormat(as_json, full, fold_inbox)
+    if (full or fold_inbox) and not (trace or dry_run):
+        raise click.UsageError(f"{'--full' if full else '--fold-inbox'} applies only to a call tree: add --trace or --dry-run")
     to, words = split_address(to, arguments, bool(data))
     target = shard if to_shard is None else to_shard
     named = _call_options({"--gas": gas, "--refund-to": refund_to, "--callback-gas": callback_gas}, target != shard)
@@ -126,9 +133,9 @@ def send(
         call = replace(call, gas=int(client.call("beacon_getParameters")["receiptGasMax"], 16))
     request = TransactionRequest(key=key, to=to, value=value, shard=shard, to_shard=target, data=data, wait=wait, call=call, nonce=nonce)
     if dry_run:
-        return _dry_run(client, request, timeout, as_json, abis())
+        return _dry_run(client, request, timeout, form, abis())
     if trace:
-        follow_and_trace(client, request, timeout, as_json, abis())
+        follow_and_trace(client, request, timeout, form, abis())
     else:
         follow(client, request, timeout, as_json, abis)
     return 0
@@ -154,14 +161,14 @@ def _call_data(client: Client, contract: Target, words: Sequence[str], value: in
     return data
 
 
-def _dry_run(client: Client, request: TransactionRequest, timeout: float, as_json: bool, abis: Abis) -> int:
+def _dry_run(client: Client, request: TransactionRequest, timeout: float, form: TreeFormat, abis: Abis) -> int:
     """Print the call tree of a simulation, and return the exit code."""
     simulated, result = TransactionTracker(client, request, timeout).simulate()
     tree = simulation_tree(client, abis, request.shard, simulated, result)
-    print_tree(tree, as_json)
+    print_tree(tree, form)
     print_advice(tree)
     click.echo("dry run: nothing was sent", err=True)
-    return int(has_failure(result))
+    return int(has_failure(result, tree))
 
 
 def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str | None, callback_gas: int | None) -> Call | None:

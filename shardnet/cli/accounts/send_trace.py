@@ -1,4 +1,4 @@
-"""`shardnet send --trace`: sends a transaction, waits for all its messages, and prints the call tree."""
+"""`shardnet send --trace`: sends a transaction, waits for all its messages and jobs, and prints the call tree."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 from primitives.support.texts import printable
-from shardnet.cli.develop.trace import print_tree
+from shardnet.cli.develop.trace import TreeFormat, print_tree
 from shardnet.cli.options import print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.abis import Abis
@@ -24,8 +24,10 @@ from shardnet.client.traces.waiting import MessageWaiter
 from shardnet.client.tracker import ADVICE, Rejected, Step, TransactionRequest, TransactionTracker
 
 
-def follow_and_trace(client: Client, request: TransactionRequest, timeout: float, as_json: bool, abis: Abis) -> None:
+def follow_and_trace(client: Client, request: TransactionRequest, timeout: float, form: TreeFormat, abis: Abis) -> None:
     """Send a transaction, and print its progress and its tree. Then raise NotCompleted if any part has failed or timed out."""
+    from shardnet.client.traces.job_watch import FAILED, JobWatch
+
     deadline = time.monotonic() + timeout
     needs_finality = request.wait == "finalized"
     tracker = TransactionTracker(client, replace(request, follows_messages=False), timeout, lambda: abis)
@@ -33,31 +35,40 @@ def follow_and_trace(client: Client, request: TransactionRequest, timeout: float
     def steps() -> Iterator[Step]:
         yield from tracker.steps()
         assert tracker.receipt is not None
-        waiter = MessageWaiter(client, tracker.receipt, needs_finality=needs_finality)
+        jobs = JobWatch(client, abis)
+        jobs.note_receipt(request.shard, tracker.receipt)
+        waiter = MessageWaiter(client, tracker.receipt, needs_finality=needs_finality, jobs=jobs)
         waiter.wait(deadline)
         again = client.place.command(f"trace {tracker.receipt['transactionHash']}")
         if waiter.held:
             yield Step(ADVICE, f"{_messages(waiter.held)} held: release with dev_holdMessages(false), then run {again}")
+        if held := jobs.count("held"):
+            yield Step(ADVICE, f"{_count(held, 'job')} {_is(held)} held: use {client.place.command('jobs --retry')}, then run {again}")
         if waiter.pending:
             state = "final" if needs_finality else "delivered"
             raise NotCompleted(
                 f"{_messages(len(waiter.pending))} not {state} after {timeout:g} s: delivery continues, so run {again} later"
             )
-        if waiter.failed:
-            failed = "a message" if waiter.failed == 1 else f"{waiter.failed} messages"
-            raise NotCompleted(f"the transaction succeeded, but {failed} failed: the tree shows why")
+        if late := jobs.count("due") + len(waiter.unfinal):
+            state = "run" if jobs.count("due") else "final"
+            raise NotCompleted(f"{_count(late, 'job')} {_is(late)} not {state} after {timeout:g} s: run {again} later")
+        if failed := [_count(count, noun) for noun, count in (("message", waiter.failed), ("job", jobs.count(*FAILED))) if count]:
+            raise NotCompleted(f"the transaction succeeded, but {' and '.join(failed)} failed: the tree shows why")
+        # A held message may be the one that a job waits for.
+        if (stuck := jobs.count("waiting", "blocked")) and not waiter.held:
+            raise NotCompleted(f"the transaction succeeded, but {_count(stuck, 'job')} did not run: the tree shows the remedy")
 
     failure = None
     try:
-        print_steps(steps(), client.place, as_json)
+        print_steps(steps(), client.place, form.as_json)
     except Rejected as error:
-        _print(rejected_tree(client, abis, request.shard, error.call), as_json)
+        _print(rejected_tree(client, abis, request.shard, error.call), form)
         raise
     except NotCompleted as error:
         failure = error
     if tracker.receipt is not None:
         tree = mined.trace(client, abis, tracker.receipt["transactionHash"])
-        _print(tree, as_json)
+        _print(tree, form)
         if failure is not None:
             print_advice(tree)
     if failure is not None:
@@ -77,11 +88,19 @@ def print_advice(tree: Node) -> None:
 
 
 def _messages(count: int) -> str:
-    return "a message is" if count == 1 else f"{count} messages are"
+    return f"{_count(count, 'message')} {_is(count)}"
 
 
-def _print(tree: Node, as_json: bool) -> None:
-    if as_json:
+def _count(count: int, noun: str) -> str:
+    return f"a {noun}" if count == 1 else f"{count} {noun}s"
+
+
+def _is(count: int) -> str:
+    return "is" if count == 1 else "are"
+
+
+def _print(tree: Node, form: TreeFormat) -> None:
+    if form.as_json:
         print_json({"step": "trace", "tree": tree.to_json()})
     else:
-        print_tree(tree, as_json=False)
+        print_tree(tree, form)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
+from dataclasses import dataclass
 from pathlib import Path
 
 import click
@@ -13,26 +14,53 @@ from shardnet.cli.warnings import read_abis
 from shardnet.client.traces import mined
 from shardnet.client.traces.tree import Node
 
+full_option = click.option("--full", is_flag=True, help="Also show the inner calls, events and messages of adapters in the tree.")
+fold_inbox_option = click.option("--fold-inbox", is_flag=True, help="Hide the calls to Inbox that authenticate a sender in the tree.")
+
+
+@dataclass(frozen=True, slots=True)
+class TreeFormat:
+    """The options that decide how a call tree is printed. JSON is never folded."""
+
+    as_json: bool
+    is_full: bool = False
+    folds_inbox: bool = False
+
+    def __post_init__(self) -> None:
+        if self.is_full and self.folds_inbox:
+            raise click.UsageError("--full shows all calls, and --fold-inbox hides some: remove one of them")
+
 
 @click.command(epilog="Example: shardnet trace 0x5c50...e1f3 --abi out")
 @click.argument("name", metavar="HASH")
+@full_option
+@fold_inbox_option
 @abi_paths
 @on_network
-def trace(name: str, abi_paths: tuple[Path, ...], data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
+def trace(
+    name: str, full: bool, fold_inbox: bool, abi_paths: tuple[Path, ...], data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
     """Show one call tree over all shards: a transaction, its messages, and their refunds and callbacks.
 
     HASH is the hash of the transaction, or the id of any of its messages. Names and errors are decoded with the project's ABIs.
+
+    The inner work of adapters is folded, and each job shows its state and its later attempts. JSON is never folded.
     """
     if not re.fullmatch(r"0x[0-9a-fA-F]{64}", name):
         raise click.BadParameter(f"{name!r} is not a transaction hash or message id: write 0x and 64 hex digits", param_hint="'HASH'")
+    form = TreeFormat(as_json, full, fold_inbox)
     abis = read_abis(abi_paths)
-    print_tree(mined.trace(open_client(data_dir, node, rpc), abis, name.lower()), as_json)
+    print_tree(mined.trace(open_client(data_dir, node, rpc), abis, name.lower()), form)
 
 
-def print_tree(tree: Node, as_json: bool) -> None:
+def print_tree(tree: Node, form: TreeFormat) -> None:
     """Print a call tree. Characters that the terminal's encoding lacks become question marks."""
-    if as_json:
+    from shardnet.client.traces.folding import without_adapters, without_inbox
+
+    if form.as_json:
         print_json(tree.to_json())
     else:
+        tree = tree if form.is_full else without_adapters(tree)
+        tree = without_inbox(tree) if form.folds_inbox else tree
         encoding = sys.stdout.encoding or "utf-8"
         click.echo("\n".join(tree.lines()).encode(encoding, "replace").decode(encoding))

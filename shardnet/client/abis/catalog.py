@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import cached_property, lru_cache
 from pathlib import Path
 
-from shardnet.client.abis.adapters import kit_contracts
+from shardnet.client.abis.adapters import ADAPTER_NAMES, is_own_build, kit_contract, kit_contracts
 from shardnet.client.abis.contracts import Contract, starts_with
 from shardnet.client.abis.files import read_contracts
 from shardnet.client.abis.system import STANDARD, Entry, system_contracts
@@ -35,6 +35,13 @@ class Abis:
     def identify(self, address: bytes, code: bytes = b"") -> Contract | None:
         """Identify a contract: a system contract by its address, any other by its runtime code. Return None if it is unknown."""
         return system_contracts().get(address) or (self._by_code(code) if code else None)
+
+    @cached_property
+    def adapters(self) -> dict[bytes, str]:
+        """The standard of each known adapter by its exact runtime code: the bundled ones, and the project's builds of their sources."""
+        standards = {name: standard for standard, name in ADAPTER_NAMES.items()}
+        builds = [*map(kit_contract, standards), *filter(is_own_build, self.contracts)]
+        return {contract.runtime_code: standards[contract.name] for contract in builds}
 
     def creation(self, data: bytes) -> tuple[Contract, Decoded | None] | None:
         """Return the contract that the init code `data` deploys and its decoded constructor arguments, or None if it is unknown."""
@@ -86,8 +93,10 @@ class Abis:
         found = self.index.get((kind, key), [])
         ranks = [[entry for contract, entry in found if contract is owner] for owner in owners]
         if tries_others:
+            # Other contracts pass on the errors of adapters, but do not share their functions and events.
+            others = [entry for contract, entry in found if kind == "error" or contract not in kit_contracts()]
             # Most entries are inherited, and so appear in many contracts.
-            ranks.append(list({repr(entry): entry for _, entry in found}.values()))
+            ranks.append(list({repr(entry): entry for entry in others}.values()))
         return next((_merged(fitting) for entries in ranks if (fitting := list(filter(None, map(decode, entries))))), None)
 
     @cached_property

@@ -45,8 +45,13 @@ class ContractFinder:
         """Return the contract that is deployed at an address, if it is known."""
         if address is None:
             return None
-        code = self.code(address) if self._abis.contracts else None
-        return self._abis.identify(bytes.fromhex(address[2:]), code or b"")
+        account = bytes.fromhex(address[2:])
+        return self._abis.identify(account) or self._abis.identify(account, self.code(address) or b"")
+
+    def standard(self, address: str | None) -> str | None:
+        """Return the standard of the adapter at an address, or None if the code there is not exactly an adapter's."""
+        is_system = address is not None and self._abis.identify(bytes.fromhex(address[2:]))
+        return self._abis.adapters.get(self.code(address) or b"") if address and not is_system else None
 
     def owners(self, address: str | None) -> list[Contract | None]:
         """Return the contract at an address, followed by its implementation contracts if it is a proxy."""

@@ -10,6 +10,8 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import Any
 
+from primitives.hashing import keccak256
+from shardnet.client.abis.adapters import ADAPTER_NAMES, DIRECTORY_NAME, kit_contract
 from shardnet.client.abis.catalog import Abis
 from shardnet.client.abis.console import console_signatures
 from shardnet.client.abis.functions import Function
@@ -36,8 +38,19 @@ def abi_document(abis: Abis) -> bytes:
         document[kind]["0x" + key.hex()] = [json.loads(form) | {"contracts": list(names)} for form, names in owners.items()]
     document["system"] = {"0x" + address.hex(): contract.name for address, contract in system_contracts().items()}
     document["fingerprints"] = [{"name": contract.name, **each} for contract in abis.contracts for each in contract.fingerprints()]
+    document["kit"] = _kit(abis)
     document["console"] = {"0x" + selector.hex(): types for selector, types in console_signatures().items()}
     return json.dumps(document, separators=(",", ":")).encode()
+
+
+def _kit(abis: Abis) -> list[dict[str, Any]]:
+    """Return the name, size and code hash of each adapter and of their directory. An imitator could match a fingerprint's checksum."""
+    names = {code: ADAPTER_NAMES[standard] for code, standard in abis.adapters.items()}
+    names[kit_contract(DIRECTORY_NAME).runtime_code] = DIRECTORY_NAME
+    return [
+        {"name": name, "size": len(code), "hash": "0x" + keccak256(code).hex(), "isAdapter": code in abis.adapters}
+        for code, name in names.items()
+    ]
 
 
 def _mutability(entry: Entry) -> str:

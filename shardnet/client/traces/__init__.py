@@ -8,5 +8,8 @@ message to its delivery. `simulated.simulation_tree` builds the same kind of tre
 Each `tree.Node` has one line of text, and fields for JSON output. A message is a child of the Outbox call that sent it.
 A refund or result is sent by the protocol itself, and is listed after the cross-shard call that caused it.
 
+Adapters are recognized by their code. `job_nodes` adds their jobs to a tree, and `job_watch` follows them while a command waits. Both read
+through `job_reader`. A tree is always built complete, and `folding` makes the shorter copy that is printed as text.
+
 The package uses only JSON-RPC, so it works on any network. A tree's messages, lines and depth are limited, and truncations are marked.
 """

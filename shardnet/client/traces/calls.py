@@ -18,6 +18,8 @@ from shardnet.client.traces.outcomes import decode_outcome, outcome_in
 from shardnet.client.traces.places import origin_of, revert_line
 from shardnet.client.traces.tree import Json, Node, abbreviated, remark
 
+APP_FAILED = "0x28515de4"
+"""The selector of `AppFailed(bytes)`, in which an adapter wraps the revert data of a job."""
 _STAKING = f"0x{0x5A04:040x}"
 _ORDER_WAITS = "not complete: the order leaves for the beacon chain when the epoch ends, and Staking.settle then collects its result"
 
@@ -69,6 +71,7 @@ class CallDecoder:
             logged = console_text(data)
             return Node(f"console.log: {shortened(logged)}", {"type": "console", "text": logged})
         result = None
+        standard = self._finder.standard(to) if kind in ("CALL", "STATICCALL") else None
         if kind.startswith("CREATE"):
             contract, function = self._abis.creation(data) or (None, None)
             owners: Owners = [contract]
@@ -84,7 +87,7 @@ class CallDecoder:
         text = f"{name}{coins}({arguments}){function.remark if function else ''}"
         has_no_code = frame["noCode"] if "noCode" in frame else bool(data) and not kind.startswith("CREATE") and self._lacks_code(to)
         if error:
-            text += f" ✗ {describe_failure(self._abis, error_of(frame) or error, output, owners)}"
+            text += f" ✗ {describe_failure(self._abis, error_of(frame) or error, _unwrapped(output) if standard else output, owners)}"
             text += f" at {frame['line']}" if "line" in frame else ""
         elif has_no_code:
             text += " ! no code at this address, so nothing ran"
@@ -113,6 +116,7 @@ class CallDecoder:
             "no_code": has_no_code,
         }
         fields |= {"outcome": outcome.to_json()} if outcome else {}
+        fields |= {"adapter": standard} if standard else {}
         return Node(text, fields | ({"line": frame["line"]} if "line" in frame else {}))
 
     def event(self, log: Json, frame: Json | None = None) -> Node:
@@ -125,6 +129,9 @@ class CallDecoder:
         unknown = ", ".join(map(abbreviated, (*topics, log["data"])))
         fields = {"type": "event", "address": log["address"], "contract": contract and contract.name, "topics": topics, "data": log["data"]}
         text = f"{event.name}({self._values(event)}){event.remark}" if event else f"of {self._name(log['address'])}: {unknown}"
+        # The code that creates an adapter may be anybody's.
+        if not (frame and frame["type"].startswith("CREATE")) and (standard := self._finder.standard(log["address"])):
+            fields["adapter"] = standard
         is_order = log["address"] == _STAKING and event is not None and event.name in ("Delegated", "Undelegated")
         return Node(f"event {text}", fields | {"event": event and event.to_json()}, [remark(_ORDER_WAITS)] if is_order else [])
 
@@ -163,6 +170,11 @@ class CallDecoder:
 
     def _lacks_code(self, address: str | None) -> bool:
         return address is not None and not self._finder.contract(address) and self._finder.code(address) == b""
+
+
+def _unwrapped(output: bytes) -> bytes:
+    """Return the reason inside an adapter's `AppFailed`, or any other revert data unchanged."""
+    return output[68 : 68 + int.from_bytes(output[36:68], "big")] if output[:4] == from_hex(APP_FAILED) else output
 
 
 def _size(data: bytes) -> str:

@@ -25,7 +25,10 @@ TRACER = {"tracer": "callTracer", "tracerConfig": {"withLog": True}}
 
 def trace(client: Client, abis: Abis, name: str) -> Node:
     """Return the call tree that contains `name`, a transaction hash or message id. Raise UserError if `name` is unknown or was dropped."""
-    return _Collector(client, abis).root(name)
+    collector = _Collector(client, abis)
+    tree = collector.root(name)
+    collector.jobs.attach()
+    return tree
 
 
 def sent_id(log: Json) -> str | None:
@@ -38,6 +41,11 @@ def sent_id(log: Json) -> str | None:
 
 class _Collector:
     def __init__(self, client: Client, abis: Abis) -> None:
+        # Imported late: they load the ABI codec, which would slow the start of every command that sends.
+        from shardnet.client.traces.job_nodes import JobNodes
+        from shardnet.client.traces.job_reader import JobReader
+
+        self.jobs = JobNodes(JobReader(client, abis), client.place, self._later)
         self._client = client
         self._abis = abis
         self._shard_count = int(client.call("shard_getNetwork")["shardCount"], 16)
@@ -45,6 +53,8 @@ class _Collector:
         """The requested message and its ancestors. They are followed even beyond `MESSAGES_MAX`."""
         self._followed: set[str] = set()
         self._delivered: dict[str, Delivered] = {}
+        self._executed: set[str] = set()
+        """The transactions and deliveries whose calls are in the tree."""
         self._lines = 0
         self._start: tuple[int, int] | None = None
         """The shard and the block of the transaction at the root of the tree."""
@@ -61,7 +71,7 @@ class _Collector:
         for shard in range(self._shard_count):
             transaction = ShardClient(self._client, shard).call("eth_getTransactionByHash", name)
             if transaction is not None:
-                return self._transaction(shard, transaction)
+                return self._transaction(shard, transaction, 0)
         for shard in range(self._shard_count):
             with suppress(CallRefused):  # Older nodes lack the method.
                 if dropped := ShardClient(self._client, shard).call("shard_getDroppedTransaction", name):
@@ -74,15 +84,32 @@ class _Collector:
         found = self._client.call("shard_getCrossShardTransaction", name)
         return next((message for message in found["receipts"] if message["id"] == name), None) if found else None
 
-    def _transaction(self, shard: int, transaction: Json) -> Node:
+    def _transaction(self, shard: int, transaction: Json, depth: int) -> Node:
         name = transaction["hash"]
         block = transaction["blockNumber"] and int(transaction["blockNumber"], 16)
         fields = {"type": "transaction", "hash": name, "shard": shard, "from": transaction["from"], "block": block}
         if block is None:
             return Node(f"transaction on shard {shard}, still pending: {name}", fields)
-        self._start = shard, block
+        self._start = self._start or (shard, block)
         text = f"transaction of {with_checksum(transaction['from'])} on shard {shard}, block {block}: {name}"
-        return Node(text, fields, self._execution(shard, name, {}, 1))
+        node = Node(text, fields)
+        node.children = self._execution(node, shard, name, {}, depth + 1)
+        return node
+
+    def _later(self, shard: int, name: str, depth: int) -> Node:
+        """Return the node of a transaction or delivery that has attempted a job, or resent its message."""
+        fields = {"type": "attempt", "hash": name, "shard": shard, "later": True}
+        if name in self._executed:
+            return Node(f"later, in {name}, which is shown elsewhere in this tree", fields | {"repeated": True})
+        is_over = depth >= DEPTH_MAX or len(self._followed) >= MESSAGES_MAX
+        transaction = None if is_over else ShardClient(self._client, shard).call("eth_getTransactionByHash", name)
+        if transaction is None:
+            return Node(f"later, in {name}: trace that hash for this part", fields)
+        node = self._message(name, depth) if transaction.get("receiptId") else self._transaction(shard, transaction, depth)
+        self._followed.add(name)
+        node.text = f"later, {node.text}"
+        node.fields["later"] = True
+        return node
 
     def _precedes_fork(self) -> bool:
         """Return whether the root transaction belongs to the chain that `dev` has forked. A fork does not know that chain's messages."""
@@ -114,8 +141,9 @@ class _Collector:
         node = message_node(message, message["state"], where)
         node.text = f"{node.text}: {name}"
         node.fields["block"] = block
+        self.jobs.note_message(node, message, depth + 1)
         if delivery and node.fields["kind"] not in ("transfer", "refund"):
-            node.children = self._execution(shard, name, delivery, depth + 1)
+            node.children = self._execution(node, shard, name, delivery, depth + 1)
         elif message.get("held"):
             node.fields["held"] = True
             node.children = [remark(held_advice(message))]
@@ -123,12 +151,14 @@ class _Collector:
             node.children = [remark("it was delivered, but no reachable node has that block any more")]
         return node
 
-    def _execution(self, shard: int, name: str, delivery: Json, depth: int) -> list[Node]:
-        """Return the call tree of the transaction with hash `name`. `delivery` is its delivery status if it delivered a message."""
+    def _execution(self, parent: Node, shard: int, name: str, delivery: Json, depth: int) -> list[Node]:
+        """Return the children of `parent`, the transaction with hash `name`. `delivery` is its status if it delivered a message."""
         rpc = ShardClient(self._client, shard)
         receipt = rpc.call("eth_getTransactionReceipt", name)
         if receipt is None:
             return [remark("its block is not available yet: try again in a moment")]
+        self._executed.add(name)
+        self.jobs.note_receipt(parent, shard, receipt, depth)
         decoder = CallDecoder(self._client, self._abis, shard, receipt["blockNumber"], self._delivered)
         try:
             frame = rpc.call("debug_traceTransaction", name, TRACER)

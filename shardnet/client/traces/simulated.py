@@ -19,15 +19,21 @@ _SKIPPED = {
 def simulation_tree(client: BatchClient, abis: Abis, shard: int, call: Json, result: Json) -> Node:
     """Return the call tree of a simulated call. The tree shows top-level calls, events and messages, but no inner calls."""
     fields = {"type": "transaction", "shard": shard, "from": call["from"], "complete": result["complete"]}
+    # Imported late: it loads the ABI codec, which would slow the start of every command that sends.
+    from shardnet.client.traces.simulated_jobs import SimulatedJobs
+
+    jobs = SimulatedJobs(client, abis)
     root = Node(f"transaction of {call['from']} on shard {shard}", fields)
     frame = {"from": call["from"], "to": call["to"], "input": call["data"], "value": call["value"]}
     delivered: dict[str, Delivered] = {}
     root.children.append(_step(CallDecoder(client, abis, shard, "latest", delivered), frame, result["transaction"], None))
+    jobs.note_logs(root, shard, result["transaction"]["logs"])
     nodes = {None: root}
     for message in result["messages"]:
         node = message_node(message, "skipped" if message["skipped"] else "simulated", "")
         nodes[message["id"]] = node
         nodes[message["parent"]].children.append(node)
+        jobs.note_message(node, message)
         if message["skipped"] == "beacon":
             node.text = "message to the beacon chain"
             node.fields["kind"] = "beacon"
@@ -38,13 +44,16 @@ def simulation_tree(client: BatchClient, abis: Abis, shard: int, call: Json, res
             frame = _frame(message)
             delivered[message["id"]] = Delivered(decoder, frame)
             node.children.append(_step(decoder, frame, message["delivery"], node.fields["gas_limit"]))
+    jobs.attach()
     if not result["complete"]:
         root.children.append(remark("the simulation is incomplete, so later messages may fail or need more gas"))
     return root
 
 
-def has_failure(result: Json) -> bool:
-    """Return whether a simulated transaction failed, or the delivery of any of its cross-shard messages did."""
+def has_failure(result: Json, tree: Node) -> bool:
+    """Return whether a simulated transaction failed, or any of its cross-shard messages or jobs did. `tree` is that of `result`."""
+    if any(node.fields["type"] == "job" and node.fields["state"] == "failed" for node in tree.walk()):
+        return True
     steps = (result["transaction"], *(message["delivery"] for message in result["messages"]))
     return any(step is not None and step["status"] != "0x1" for step in steps)
 

@@ -16,7 +16,7 @@ _KINDS = {0: "transfer", 4: "result", 6: "move"}
 
 @dataclass(slots=True)
 class Node:
-    """A transaction, message, call, event or remark in a call tree."""
+    """A transaction, message, call, event, job or remark in a call tree."""
 
     text: str
     fields: Json
@@ -24,6 +24,12 @@ class Node:
 
     def to_json(self) -> Json:
         return self.fields | {"children": [child.to_json() for child in self.children]}
+
+    def walk(self) -> Iterator[Node]:
+        """Yield this node and all below it, in the order of their lines."""
+        yield self
+        for child in self.children:
+            yield from child.walk()
 
     def lines(self, first: str = "", rest: str = "") -> Iterator[str]:
         """Yield the lines that draw this tree. The arguments are the prefixes for the first line and for the remaining lines."""

@@ -1,23 +1,34 @@
-"""Waits for all messages that a transaction causes, including refunds, callbacks and the messages that these send."""
+"""Waits for all messages that a transaction causes, including refunds, callbacks, jobs and the messages that these send."""
 
 from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
 
-from shardnet.client.rpc import Client, ShardClient
+from shardnet.client.abis import Abis
+from shardnet.client.abis.adapters import JOB_FAILED
+from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import Json
 
+if TYPE_CHECKING:
+    from shardnet.client.traces.job_watch import JobWatch
+
 CHECKS_PER_POLL_MAX = 64
+_ARRIVE = "0x6729264d"
+"""The selector of the call that carries a part of a message between adapters."""
 
 
 class MessageWaiter:
     """Follows the messages of one mined transaction until each is delivered or held."""
 
-    def __init__(self, client: Client, receipt: Json, *, needs_finality: bool) -> None:
+    def __init__(self, client: Client, receipt: Json, *, needs_finality: bool, jobs: JobWatch | None = None) -> None:
+        """`jobs` gets each delivery, and must have noted `receipt`. Without it, adapters count as ordinary contracts."""
+        self._jobs = jobs
         self._client = client
         self._needs_finality = needs_finality
         self._shard_count = int(client.call("shard_getNetwork")["shardCount"], 16)
@@ -27,13 +38,17 @@ class MessageWaiter:
         """Number of messages that a development chain holds back. Only the user can release them."""
         self.failed = 0
         """Number of messages whose delivery failed."""
+        self.unfinal: list[tuple[int, int]] = []
+        """The shard and block of each later attempt of a job that must still become final."""
 
     def wait(self, deadline: float) -> None:
-        """Poll until no message is pending. The last poll starts after `time.monotonic()` has passed `deadline`."""
+        """Poll until no message is pending and no job is due. The last poll starts after `time.monotonic()` has passed `deadline`."""
         while True:
             is_last = time.monotonic() > deadline
             self._poll()
-            if is_last or not self.pending:
+            # A later message may still run a job, so jobs are checked last.
+            is_complete = not self.pending and self._poll_jobs()
+            if is_last or is_complete:
                 return
             time.sleep(POLL_SECONDS)
 
@@ -45,6 +60,22 @@ class MessageWaiter:
                 unfinished.append(name)
         self.pending.extend(unfinished)
 
+    def _poll_jobs(self) -> bool:
+        """Check the jobs, and queue the messages of their new attempts. Return whether nothing is left to wait for."""
+        if self._jobs is None:
+            return True
+        attempts, copies = self._jobs.check()
+        self.pending.extend(copies)
+        for shard, receipt in attempts:
+            if self._jobs.note_receipt(shard, receipt):
+                self.pending.extend(_sent_by(receipt))
+                self.unfinal += [(shard, int(receipt["blockNumber"], 16))] if self._needs_finality else []
+        self.unfinal = [(shard, number) for shard, number in self.unfinal if self._final_block(shard) < number]
+        return not (attempts or copies or self.unfinal or self._jobs.count("due"))
+
+    def _final_block(self, shard: int) -> int:
+        return int(ShardClient(self._client, shard).call("eth_getBlockByNumber", "finalized", False)["number"], 16)
+
     def _finish(self, name: str) -> bool:
         """Return whether a message needs no more waiting. If so, count its outcome and queue the messages that it sent."""
         status = self._client.call("shard_getCrossShardTransaction", name) or {"receipts": []}
@@ -53,6 +84,8 @@ class MessageWaiter:
             return False
         if message.get("held"):
             self.held += 1
+            if self._jobs is not None:
+                self._jobs.note_message(message)
             return True
         shard = int(message["destination"], 16)
         if shard == self._shard_count:
@@ -65,9 +98,29 @@ class MessageWaiter:
         receipt = ShardClient(self._client, shard).call("eth_getTransactionReceipt", delivery["transactionHash"])
         if receipt is None:
             return False
-        self.failed += delivery["status"] != "0x1"
-        self.pending.extend(_sent_by(receipt))
+        is_carrier = self._jobs is not None and self._jobs.note_message(message)
+        self.failed += delivery["status"] != "0x1" and not is_carrier
+        # A job's attempt may have been seen before its message.
+        if self._jobs is None or self._jobs.note_receipt(shard, receipt):
+            self.pending.extend(_sent_by(receipt))
         return True
+
+
+def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: Json, messages: Sequence[Json] = ()) -> list[str]:
+    """Return a sentence for each job that has failed so far, of a transaction or delivery and of its `messages`. This does not wait."""
+    # These checks keep other transactions from loading the adapters' code and the project's ABIs.
+    may_be_carried = any(each["sender"] == each["to"] and each["data"].startswith(_ARRIVE) for each in messages)
+    if not may_be_carried and not any(log["topics"][:1] == [JOB_FAILED] for log in receipt.get("logs", ())):
+        return []
+    from shardnet.client.traces.job_watch import JobWatch
+
+    jobs = JobWatch(client, abis())
+    with suppress(CallRefused):
+        jobs.note_receipt(shard, receipt)
+        waiter = MessageWaiter(client, receipt, needs_finality=False, jobs=jobs)
+        waiter.wait(0)
+        jobs.check()
+    return list(jobs.problems())
 
 
 def _sent_by(receipt: Json) -> Iterator[str]:

@@ -1,0 +1,95 @@
+"""Finds the jobs that a receipt mentions and the message that an Outbox call carries, and reads what has become of them."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from functools import cache
+from itertools import islice
+from typing import NamedTuple
+
+from shardnet.client.abis import Abis
+from shardnet.client.abis.proxies import ContractFinder
+from shardnet.client.adapters.carriers import carried_id, is_part, part_number
+from shardnet.client.adapters.directory import adapter_interface, read
+from shardnet.client.adapters.jobs import job_ids_in
+from shardnet.client.adapters.lost import LostPart, part_if_lost
+from shardnet.client.logs import read_logs
+from shardnet.client.rpc import BatchClient, CallRefused, ShardClient
+from shardnet.client.traces.calls import from_hex
+from shardnet.client.traces.tree import Json
+
+RESENDS_MAX = 64
+"""Maximum number of resent parts of one message that are read, oldest first."""
+
+
+class JobKey(NamedTuple):
+    """Identifies a job on a network."""
+
+    shard: int
+    adapter: str
+    id: str
+
+
+class Carrier(NamedTuple):
+    """An Outbox call from an adapter to its twin."""
+
+    job: JobKey
+    source: int
+    part: int | None
+    """The number of the part that it holds, or None if it only brings gas."""
+
+
+def is_lost(message: Json) -> bool:
+    """Return whether a message of shard_getCrossShardTransaction was delivered without effect."""
+    delivery = message["delivery"]
+    return delivery is not None and (delivery["status"] != "0x1" or bool(delivery.get("noCode")))
+
+
+class JobReader:
+    """Reads the latest state of all shards. It trusts only the contracts that have an adapter's code."""
+
+    def __init__(self, client: BatchClient, abis: Abis) -> None:
+        self.abis = abis
+        self._client = client
+        self.finder = cache(lambda shard: ContractFinder(self.rpc(shard), abis, "latest"))
+
+    def rpc(self, shard: int) -> ShardClient:
+        return ShardClient(self._client, shard)
+
+    def jobs_in(self, shard: int, logs: list[Json]) -> list[JobKey]:
+        """Return the jobs that were queued or attempted, according to `logs`."""
+        return [JobKey(shard, adapter, id) for adapter, id in job_ids_in(logs) if self.finder(shard).standard(adapter)]
+
+    def carrier(self, message: Json) -> Carrier | None:
+        """Return what a message in JSON-RPC form carries, or None if it is no call of an adapter to its twin."""
+        data = from_hex(message["data"])
+        source = int(message["source"], 16)
+        id = carried_id(message["sender"], message["to"], data)
+        if id is None or not self.finder(source).standard(message["sender"]):
+            return None
+        return Carrier(JobKey(int(message["destination"], 16), message["to"], id), source, part_number(data) if is_part(data) else None)
+
+    def lost_part(self, carrier: Carrier) -> LostPart | None:
+        """Return a carrier's part if it has not arrived, and no copy is in flight."""
+        assert carrier.part is not None
+        shards = carrier.source, carrier.job.shard
+        return part_if_lost(self.rpc(shards[0]), self.rpc(shards[1]), shards, carrier.job.adapter, carrier.part)
+
+    def latest_copy(self, carrier: Carrier) -> str:
+        """Return the id of the latest message that holds a carrier's part."""
+        return "0x" + bytes(read(self.rpc(carrier.source), carrier.job.adapter, "carrierOf", carrier.job.shard, carrier.part)).hex()
+
+    def resends(self, carrier: Carrier, message: Json) -> list[str]:
+        """Return the hashes of the transactions that have sent the part in `message` again, as far as the node has their blocks."""
+        if self.latest_copy(carrier) == message["id"]:
+            return []
+        rpc = self.rpc(carrier.source)
+        interface = adapter_interface()
+        topics = ["0x" + interface.topics["Resent"].hex(), carrier.job.id]
+        blocks = int(message["sent"]["block"]["number"], 16), int(rpc.call("eth_blockNumber"), 16)
+        hashes = []
+        with suppress(CallRefused):
+            for log in islice(read_logs(rpc, carrier.job.adapter, topics, *blocks, skips_missing=True), RESENDS_MAX):
+                if interface.decode_event("Resent", from_hex(log["data"])) == (carrier.job.shard, carrier.part):
+                    hashes.append(log["transactionHash"])
+        return list(dict.fromkeys(hashes))
