@@ -23,14 +23,16 @@ from shard.operations import is_operation
 from shard.results import FinalizedBlock
 from shard.transactions import Transaction
 from shard.views import CallOutcome, CallRequest, Estimate, small
+from shardnet.client.abis.adapters import JOB_DONE, JOB_FAILED, JOB_QUEUED
 from shardnet.client.calls import INNER_OUT_OF_GAS
 from shardnet.client.gas import GasRules
 from shardnet.dev.output.frames import RecordingState
 from shardnet.dev.output.lines import CREATING
-from shardnet.dev.output.records import Record
+from shardnet.dev.output.records import JOB_LOGS_MAX, JobLog, Record
 
 EXECUTED_BLOCKS_MAX = 8
 """Number of executed blocks whose records wait for the block to become final. In `dev`, that follows at once."""
+_JOB_TOPICS = {bytes.fromhex(topic[2:]): topic for topic in (JOB_QUEUED, JOB_DONE, JOB_FAILED)}
 Sink = Callable[[Sequence[Record]], None]
 """Receives records to print. It must not block, and any thread may call it."""
 _BlockKey = tuple[int, int, tuple[bytes, ...]]
@@ -87,6 +89,10 @@ class RecordingBlock(FastBlock):
         record.value = value
         record.data = data
         record.gas_used = outcome.gas_used
+        for log in outcome.logs:
+            if len(log.topics) == 2 and log.topics[0] in _JOB_TOPICS and len(record.jobs) < JOB_LOGS_MAX:
+                code = self._recording.accounts.get_code(log.address)
+                record.jobs.append(JobLog(_JOB_TOPICS[log.topics[0]], log.topics[1], log.data, code))
         self._records.append(record)
         return record
 

@@ -8,6 +8,7 @@ from functools import lru_cache
 from primitives.support.texts import printable
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.client.abis import Abis, Decoded
+from shardnet.client.abis.adapters import JOB_FAILED, JOB_QUEUED
 from shardnet.client.abis.catalog import Owners
 from shardnet.client.abis.console import console_text
 from shardnet.client.abis.values import shortened
@@ -74,6 +75,8 @@ def _details(record: Record, abis: Abis, calls: Mapping[bytes, Record]) -> Itera
     if record.console_dropped:
         yield f"({counted(record.console_dropped, 'more console.log calls')} left out)"
     for address, code in record.created:
+        if code[:1] == b"\0" and record.code in abis.adapters:  # An adapter stores a message as code that starts with STOP.
+            continue
         created = abis.identify(address, code)
         yield f"created: {'' if created is None else f'{created.name} at '}{_address(address)}"
     if record.lacks_code:
@@ -84,6 +87,18 @@ def _details(record: Record, abis: Abis, calls: Mapping[bytes, Record]) -> Itera
         yield f"failed: {': '.join(filter(None, (cause, abis.reason(record.revert_data, owners))))}{place}"
     if record.advice:
         yield record.advice
+    yield from _unfinished_jobs(record, abis)
+
+
+def _unfinished_jobs(record: Record, abis: Abis) -> Iterator[str]:
+    """Yield a line for each job that an execution has left failed or waiting."""
+    latest = {(log.code, log.id): log for log in record.jobs if log.code in abis.adapters}
+    for log in latest.values():
+        if log.topic == JOB_FAILED:
+            reason = abis.reason(log.data[64 : 64 + int.from_bytes(log.data[32:64], "big")])
+            yield f"failed: job 0x{log.id.hex()}: {reason or 'reverted without a reason'}"
+        elif log.topic == JOB_QUEUED:
+            yield f"waiting: job 0x{log.id.hex()}"
 
 
 @lru_cache(ADDRESSES_CACHED_MAX)

@@ -3,13 +3,26 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 CONSOLE_BYTES_MAX = 1024 * 1024
 """Maximum call data of the console calls that one execution records. Further calls are only counted."""
 CREATIONS_MAX = 32
 """Maximum number of contract creations that one execution records."""
+JOB_LOGS_MAX = 64
+"""Maximum number of logs of jobs that one execution records."""
 RECORD_BYTES = 512
 """Estimated size of a record without its data."""
+
+
+class JobLog(NamedTuple):
+    """A log that has the form of an adapter's event about a job."""
+
+    topic: str
+    id: bytes
+    data: bytes
+    code: bytes
+    """The emitter's code, which shows whether it is an adapter."""
 
 
 @dataclass(slots=True)
@@ -44,6 +57,7 @@ class Record:
     """`FILE:LINE` of the revert, if it is known."""
     created: list[tuple[bytes, bytes]] = field(default_factory=list)
     """(Address, runtime code) of each created contract."""
+    jobs: list[JobLog] = field(default_factory=list)
     console: list[bytes] = field(default_factory=list)
     """Call data of the console calls in order, including those of frames that failed later."""
     console_bytes: int = 0
@@ -60,4 +74,4 @@ class Record:
     @property
     def size_bytes(self) -> int:
         """Estimated memory that the record holds. Code is shared with the state, and does not count."""
-        return RECORD_BYTES + len(self.data) + len(self.revert_data) + self.console_bytes
+        return RECORD_BYTES + len(self.data) + len(self.revert_data) + self.console_bytes + sum(len(each.data) for each in self.jobs)
