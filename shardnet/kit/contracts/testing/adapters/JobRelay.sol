@@ -114,7 +114,9 @@ library JobRelay {
     }
 
     function hasOutcome(Run memory run, PendingJob memory job) private pure returns (bool) {
-        for (uint256 i; i < run.outcomes.length; i++) if (run.outcomes[i].id == job.id && run.outcomes[i].sender == job.adapter) return true;
+        for (uint256 i; i < run.outcomes.length; i++) {
+            if (run.outcomes[i].id == job.id && run.outcomes[i].sender == job.adapter) return true;
+        }
         return false;
     }
 

@@ -109,7 +109,8 @@ library JobRuns {
 
     /// Add a job's outcome, and return it.
     function addJob(Run memory run, PendingJob memory job, bool success, bytes memory output) internal pure returns (Delivery memory) {
-        add(run, Delivery(job.id, MessageKind.Job, job.source, job.destination, job.adapter, job.app, job.value, success, output, 0, new Log[](0)));
+        Log[] memory none;
+        add(run, Delivery(job.id, MessageKind.Job, job.source, job.destination, job.adapter, job.app, job.value, success, output, 0, none));
         return run.outcomes[run.outcomes.length - 1];
     }
 
@@ -136,7 +137,8 @@ library JobRuns {
     /// Revert with the job's own revert data, which forge decodes. The log says which job it was.
     function failTest(Delivery memory job) private pure {
         string memory text = job.to == address(0) ? "a job" : string.concat("a job of ", cheats.toString(job.to));
-        text = string.concat(text, " failed on shard ", cheats.toString(job.destination), ": if that is expected, call allowFailedJobs(true)");
+        text = string.concat(text, " failed on shard ", cheats.toString(job.destination));
+        text = string.concat(text, ": if that is expected, call allowFailedJobs(true)");
         bytes memory reason = job.output;
         require(reason.length != 0, text);
         console.log(text);

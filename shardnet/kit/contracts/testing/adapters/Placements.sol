@@ -33,7 +33,7 @@ library Placements {
             network.select(shard);
             if (!isAdapter(standard, at)) create(code, at, ids);
             for (uint32 i; i < ids.length; i++) {
-                require(IAdapter(at).idOf(i) == ids[i], "the adapter at this address has other ids: choose another address for a second one");
+                require(IAdapter(at).idOf(i) == ids[i], "the adapter at this address has other ids: choose another for a second one");
             }
         }
         cheats.label(at, standard);
