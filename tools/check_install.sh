@@ -5,7 +5,7 @@
 #   clone    in a fresh clone of HEAD on Python 3.13: `make up`, a message between shards, the conformance suites, and LevelDB's forks
 #   types    from a wheel of HEAD: every package has py.typed, and mypy reports a wrong argument in a user's test
 #   native   from a wheel of HEAD, with no program on the PATH: the native interpreter compiles, and then loads from the cache
-#   project  from a wheel of HEAD, installed as a uv tool: `shardnet init` in an empty folder, then the commands that it prints
+#   project  from a wheel of HEAD, installed as a uv tool: `shardnet init` with each template, then the commands it prints
 #
 # Arguments select among these. INSTALL_PORT is the first of 700 ports (default 32000, above those of the tests).
 set -euo pipefail
@@ -137,29 +137,38 @@ check_native() {
 }
 
 check_project() {
-    local python=$root/.venv/bin/python commands passed
+    local python=$root/.venv/bin/python
     if ! command -v npm >/dev/null; then
         [ "${CI:-}" != true ] || { echo "install: npm is missing, so the project of shardnet init cannot be tested" >&2; exit 1; }
         say "npm is missing, so the project of shardnet init is not tested"
         return
     fi
     build_wheel
-    mkdir "$work/project"
     (
-        cd "$work/project"
+        cd "$work"
         unset PYTHONDONTWRITEBYTECODE PYTHONPATH VIRTUAL_ENV SHARDNET_COMMAND
         export UV_TOOL_DIR=$work/tools UV_TOOL_BIN_DIR=$work/bin UV_CONSTRAINT=$root/requirements/dev.lock NO_COLOR=1
         export PATH=$work/bin:${uv%/*}:$PATH npm_config_audit=false npm_config_fund=false npm_config_prefer_offline=true
         "$uv" tool install --quiet --python "$python" --overrides "$root/requirements/overrides.txt" \
             --constraints "$root/requirements/runtime.lock" "$work"/dist/*.whl
-        commands=$(shardnet init --json | "$python" -c 'import json, sys; print(*json.load(sys.stdin)["next"], sep="\n")')
-        bash -exc "$commands" 2>&1 | tee "$work/project.log"
+        check_template counter 2
+        check_template layerzero 3
     )
-    # A runner that finds no tests may also succeed.
-    for passed in '2 tests passed, 0 failed' 'pass 3$' '= 3 passed in'; do
-        grep -q "$passed" "$work/project.log" || { echo "install: the project's tests did not report '$passed'" >&2; exit 1; }
-    done
     say "the forge, viem and pytest tests of shardnet init pass from an installed wheel"
+}
+
+# Create a project from the template $1, which has $2 forge tests, and run the commands that init prints.
+check_template() {
+    local commands passed
+    mkdir "$work/$1"
+    cd "$work/$1"
+    commands=$(shardnet init --template "$1" --json |
+        "$root/.venv/bin/python" -c 'import json, sys; print(*json.load(sys.stdin)["next"], sep="\n")')
+    bash -exc "$commands" 2>&1 | tee "$work/$1.log"
+    # A runner that finds no tests may also succeed.
+    for passed in "$2 tests passed, 0 failed" 'pass 3$' '= 3 passed in'; do
+        grep -q "$passed" "$work/$1.log" || { echo "install: the tests of the template $1 did not report '$passed'" >&2; exit 1; }
+    done
 }
 
 [ $# -gt 0 ] || set -- wheels clone types native project

@@ -1,8 +1,9 @@
-"""`shardnet init`: creates a small cross-shard project from shardnet/template, with a copy of the shardnet-kit library."""
+"""`shardnet init`: creates a small cross-shard project from a template, with a copy of the shardnet-kit library."""
 
 from __future__ import annotations
 
 import importlib.util
+import json
 import os
 import shlex
 import shutil
@@ -19,6 +20,9 @@ from shardnet.client.hints import NAME
 
 PACKAGE = Path(__file__).parents[2]
 KIT_FOLDER = Path("lib/shardnet-kit")
+TEMPLATES = {"counter": PACKAGE / "template", "layerzero": PACKAGE / "template-layerzero"}
+_DOTFILES = ("gitignore", "npmrc")
+"""Templates name these without the dot, because packaging leaves out hidden files."""
 _MERGE_ADVICE = {
     "foundry.toml": f'add "shardnet-kit/={KIT_FOLDER}/" to its remappings',
     "package.json": f"run npm install --save-dev ./{KIT_FOLDER} viem solc@0.8.30",
@@ -28,13 +32,20 @@ _MERGE_ADVICE = {
 
 @click.command(epilog="Example: shardnet init counter")
 @click.argument("folder", type=click.Path(file_okay=False, path_type=Path), default=Path())
+@click.option(
+    "--template",
+    type=click.Choice(list(TEMPLATES)),
+    default="counter",
+    show_default=True,
+    help="counter uses shardnet's own messages, and layerzero is an ordinary OApp.",
+)
 @as_json
-def init(folder: Path, as_json: bool) -> None:
+def init(folder: Path, template: str, as_json: bool) -> None:
     """Write a cross-shard contract with forge, viem and pytest tests into FOLDER, by default the current one.
 
     No existing file is changed. The kit's contracts and viem actions are copied to lib/shardnet-kit.
     """
-    files = dict(_project_files(folder))
+    files = dict(_project_files(folder, TEMPLATES[template]))
     for parent in sorted({parent for name in files for parent in (folder / name).parents}):
         if os.path.lexists(parent) and not parent.is_dir():
             raise UserError(printable(f"{parent} is not a folder: rename it, or choose another folder for the project"))
@@ -51,19 +62,19 @@ def init(folder: Path, as_json: bool) -> None:
     for name in dict.fromkeys(KIT_FOLDER if name.is_relative_to(KIT_FOLDER) else name for name in written):
         click.echo(f"wrote {name}")
     for name in kept:
-        click.echo(f"kept your {name}" + (f": {advice}" if (advice := _advice(folder, name)) else ""))
+        click.echo(f"kept your {name}" + (f": {advice}" if (advice := _advice(folder / name, name, TEMPLATES[template])) else ""))
     click.echo("\nNext:\n" + "\n".join(f"  {printable(command)}" for command in commands))
 
 
-def _project_files(folder: Path) -> Iterator[tuple[Path, Path]]:
+def _project_files(folder: Path, template: Path) -> Iterator[tuple[Path, Path]]:
     """Yield (path in the new project, template file) for each file to create. A template's `.in` suffix is removed from the new path."""
-    for root, target in ((PACKAGE / "template", Path()), (PACKAGE / "kit", KIT_FOLDER)):
+    for root, target in ((template, Path()), (PACKAGE / "kit", KIT_FOLDER)):
         for source in sorted(root.rglob("*")):
             name = source.relative_to(root).as_posix().removesuffix(".in")
             # A pytest.ini would override the settings in the user's own files.
             is_unwanted = name == "pytest.ini" and any((folder / own).exists() for own in ("pyproject.toml", "setup.cfg", "tox.ini"))
             if source.is_file() and not is_unwanted and not name.startswith("node_modules/"):
-                yield target / (".gitignore" if name == "gitignore" else name), source
+                yield target / (f".{name}" if name in _DOTFILES else name), source
 
 
 def _is_copy(path: Path, source: Path) -> bool:
@@ -88,14 +99,17 @@ def _create(path: Path, source: Path) -> bool:
     return True
 
 
-def _advice(folder: Path, name: Path) -> str | None:
-    """Return advice on how to set up shardnet-kit in a file that the user already has.
-
-    Return None if there is no advice for this file, or if the file already mentions shardnet-kit.
-    """
-    advice = _MERGE_ADVICE.get(name.as_posix())
-    path = folder / name
-    return None if advice is None or (path.is_file() and b"shardnet-kit" in path.read_bytes()) else advice
+def _advice(path: Path, name: Path, template: Path) -> str | None:
+    """Return what to add to the user's own file `path`, which the template calls `name`. Return None if it lacks nothing."""
+    content = path.read_bytes() if path.is_file() and name.name in (*_MERGE_ADVICE, ".npmrc") else b""
+    if name.name == ".npmrc":
+        return None if b"legacy-peer-deps" in content else "add legacy-peer-deps=true, or npm also installs LayerZero's tools"
+    advice = None if b"shardnet-kit" in content else _MERGE_ADVICE.get(name.as_posix())
+    if name.as_posix() != "package.json":
+        return advice
+    wanted = json.loads((template / name).read_text()).get("dependencies", {})
+    missing = [f"{package}@{version}" for package, version in wanted.items() if f'"{package}"'.encode() not in content]
+    return " ".join([advice or "run npm install --save-dev", *missing]) if missing else advice
 
 
 def _next_commands(folder: Path) -> Iterator[str]:

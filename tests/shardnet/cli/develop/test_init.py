@@ -32,6 +32,32 @@ def test_init_writes_a_project_and_a_second_run_changes_nothing(tmp_path, capsys
     assert contents(folder) == files
 
 
+def test_init_writes_the_layerzero_template_with_the_compiled_adapters(tmp_path):
+    assert run("init", tmp_path, "--template", "layerzero") == 0
+    files = contents(tmp_path).keys()
+    assert {".gitignore", ".npmrc", "test/test_rate_mirror.py", "lib/shardnet-kit/compiled/LayerZeroEndpoint.json"} <= files
+    assert "src/Counter.sol" not in files
+
+
+@pytest.mark.parametrize(
+    ("own", "start"), [("shardnet-kit", "@layerzerolabs/"), ("left-pad", "./lib/shardnet-kit viem solc@0.8.30 @layer")]
+)
+def test_init_names_the_packages_that_an_existing_project_lacks(tmp_path, capsys, own, start):
+    (tmp_path / "package.json").write_text(json.dumps({"dependencies": {own: "1", "@openzeppelin/contracts": "5"}}))
+    (tmp_path / ".npmrc").write_text("fund=false")
+    assert run("init", tmp_path, "--template", "layerzero") == 0
+    output = capsys.readouterr().out
+    assert f"kept your package.json: run npm install --save-dev {start}" in output
+    assert "@openzeppelin" not in output
+    assert "kept your .npmrc: add legacy-peer-deps=true" in output
+
+
+def test_init_rejects_an_unknown_template(tmp_path, capsys):
+    assert run("init", tmp_path, "--template", "ccip") == 2
+    assert "layerzero" in capsys.readouterr().err
+    assert contents(tmp_path) == {}
+
+
 def test_suggested_cd_command_handles_a_folder_starting_with_a_dash():
     assert "cd ./-x" in init._next_commands(Path("-x"))
 
