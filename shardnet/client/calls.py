@@ -34,7 +34,7 @@ def submit(rpc: ShardClient, sender: str, call: dict[str, str], gas: int) -> str
         [("eth_chainId", ()), ("eth_getTransactionCount", (call["from"], "pending")), ("eth_getBlockByNumber", ("latest", False))]
     )
     signer = TransactionSender(rpc, int(chain_id, 16))
-    to = bytes.fromhex(call["to"][2:])
+    to = bytes.fromhex((call["to"] or "0x")[2:])
     data = bytes.fromhex(call["data"][2:])
     return signer.send(
         signer.sign(

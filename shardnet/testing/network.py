@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Self
 from urllib.parse import urlsplit
@@ -12,12 +13,12 @@ from eth_utils import to_checksum_address
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from shardnet.client import abis
-from shardnet.client.abis.lookup import read_artifact
+from shardnet.client.abis.lookup import NotDeployable, read_artifact
 from shardnet.client.adapters.pending import Job, list_jobs
 from shardnet.client.adapters.placements import Placement
 from shardnet.client.deployment import Deployment, constructor_inputs, deploy_everywhere, free_salt, link
 from shardnet.client.endpoints import public_url
-from shardnet.client.rpc import Client, ShardClient
+from shardnet.client.rpc import Client
 from shardnet.client.tracker import run_steps
 from shardnet.testing.adapters import Adapter, provide_adapter
 from shardnet.testing.builds import warn_if_stale
@@ -93,22 +94,47 @@ class Network:
         __tracebackhide__ = True
         return self._deploy(artifact, args, shard, salt, value, sender).on[shard]
 
+    def create(self, artifact: Artifact, args: Sequence[object] = (), *, shard: int, value: int = 0, sender: str | None = None) -> Contract:
+        """Create a contract on one shard with a plain transaction, as `forge create` does, and return it.
+
+        Unlike with `deploy`, the constructor sees `sender` as `msg.sender`, and the address depends only on that account and its nonce.
+        """
+        __tracebackhide__ = True
+        check_integers(shard=shard)
+        if shard not in range(len(self.shards)):
+            raise NotDeployable(f"there is no shard {shard}: choose one from 0 to {len(self.shards) - 1}")
+        compiled, deployment = self._prepare(artifact, args, value)
+        for library in deployment.libraries:
+            self._run(replace(library, shard=shard), sender)
+        created = self.shards[shard].send(None, deployment.creation, value=value, sender=sender)
+        return self._declare(compiled, created.receipt["contractAddress"]).on[shard]
+
     def _deploy(
         self, artifact: Artifact, args: Sequence[object], only_shard: int | None, salt: int | str | None, value: int, sender: str | None
     ) -> Deployed:
         __tracebackhide__ = True
-        check_wei(value)
         check_integers(shard=only_shard)
+        compiled, deployment = self._prepare(artifact, args, value)
+        if salt is None:
+            salt = free_salt([client_of(shard) for shard in self.shards], deployment.creation)
+        deployment = replace(deployment, salt=salt_number(salt), shard=only_shard)
+        self._run(deployment, sender)
+        return self._declare(compiled, deployment.address)
+
+    def _prepare(self, artifact: Artifact, args: Sequence[object], value: int) -> tuple[abis.Contract, Deployment]:
+        """Return a contract as it was compiled, and its linked deployment with salt 0."""
+        __tracebackhide__ = True
+        check_wei(value)
         compiled = self._compiled(artifact)
         self._session.learn(compiled)
         arguments = encode_values(compiled.name, constructor_inputs(compiled, len(args), value), args)
         linked, libraries = link(compiled)
         warn_if_stale(*(each.contract for each in libraries))
-        if salt is None:
-            salt = free_salt([ShardClient(self._client, shard.number) for shard in self.shards], linked.creation_code + arguments)
-        deployment = Deployment(linked, arguments, salt_number(salt), value, libraries, only_shard)
+        return compiled, Deployment(linked, arguments, 0, value, libraries)
+
+    def _run(self, deployment: Deployment, sender: str | None) -> None:
+        __tracebackhide__ = True
         run_steps(deploy_everywhere(self._client, deployment, self._session.signer(sender), self._session.abis, TIMEOUT_SECONDS))
-        return self._declare(compiled, deployment.address)
 
     def contract_at(self, artifact: Artifact, address: str) -> Deployed:
         """Return a contract that exists already, such as one that a factory created. `artifact` may hold only an ABI."""

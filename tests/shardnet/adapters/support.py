@@ -2,11 +2,9 @@
 
 from enum import IntEnum
 
-from eth_abi import encode
-
 from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
-from shardnet.testing import Adapter, Contract, Deployed, Network, Transaction, read_artifact
+from shardnet.testing import Adapter, Contract, Deployed, Network, Transaction
 from tests.shardnet.adapters.applications import PUBLISHED
 
 STANDARDS = ("layerzero", "hyperlane", "erc7786")
@@ -111,14 +109,6 @@ def enroll(mailbox: Adapter, routers: list[Contract]) -> None:
             if other is not here:
                 here.write.enrollRemoteRouter(mailbox.ids[other.shard.number], padded(other.address))
                 here.write["setDestinationGas(uint32,uint256)"](mailbox.ids[other.shard.number], JOB_GAS)
-
-
-def create(network: Network, shard: int, name: str, types: list[str], args: list, sender: str) -> Contract:
-    """Deploy with CREATE. Contracts that name each other in their constructors cannot use CREATE2."""
-    artifact = read_artifact(name, PUBLISHED.parent)
-    data = "0x" + (artifact.creation_code + encode(types, args)).hex()
-    hash = network.shards[shard].rpc("eth_sendTransaction", {"from": sender, "data": data})
-    return network.contract_at(artifact, network.shards[shard].rpc("eth_getTransactionReceipt", hash)["contractAddress"]).on[shard]
 
 
 def oft_round_trip(network: Network, after_first_send=lambda: None) -> None:

@@ -5,7 +5,7 @@ import rlp
 
 from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
-from tests.shardnet.adapters.support import create, enroll, hyperlane_router, interoperable, oft_round_trip, padded
+from tests.shardnet.adapters.support import enroll, hyperlane_router, interoperable, oft_round_trip, padded
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
@@ -44,8 +44,8 @@ def test_openzeppelin_erc7786_bridge(network):
     twin = "0x" + keccak256(rlp.encode([bytes.fromhex(creator[2:]), 0]))[12:].hex()
     links = [[(gateway.address, interoperable(id, twin)) for id in gateway.ids if id != own] for own in gateway.ids]
     token = network.deploy("PlainToken", [network.accounts[0]], shard=0)
-    bridges = [create(network, 0, "Lockbox", ["address", "(address,bytes)[]"], [token.address, links[0]], creator)]
-    bridges += [create(network, shard, "WrappedToken", ["(address,bytes)[]"], [links[shard]], creator) for shard in (1, 2)]
+    bridges = [network.create("Lockbox", [token, links[0]], shard=0, sender=creator)]
+    bridges += [network.create("WrappedToken", [links[shard]], shard=shard, sender=creator) for shard in (1, 2)]
     token.write.approve(bridges[0], 10 * COIN)
 
     for source, destination, coins in ((0, 1, 10), (1, 2, 7), (2, 0, 4)):

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Callable
+from types import SimpleNamespace
 from typing import Any
 
 from shardnet.testing import Reverted, Step
@@ -16,6 +17,7 @@ class Ledger:
     def __init__(self) -> None:
         self.state = Counter[str]()
         self.snapshots: list[Counter[str]] = []
+        self._rpc = SimpleNamespace(call=self.rpc)
 
     def rpc(self, method: str, *params: Any) -> Any:
         if method == "evm_snapshot":
@@ -23,7 +25,7 @@ class Ledger:
             return len(self.snapshots) - 1
         if method == "evm_revert":
             self.state = self.snapshots[params[0]].copy()
-        return {"dev_getIntervalMining": 0, "dev_heldMessages": []}.get(method, True)
+        return {"dev_getIntervalMining": 0, "dev_heldMessages": [], "eth_call": "0x"}.get(method, True)
 
     def sets(self, name: str, value: Callable[[Counter[str]], int | None]) -> Step:
         """Return a step that sets a number, or reverts if `value` returns None."""
@@ -36,5 +38,5 @@ class Ledger:
         return Step(f"sets {name}", run)
 
     def explore(self, users: dict[str, list[Step]], invariant: Callable[[], object], **options: Any) -> Exploration:
-        defaults = {"always": None, "orders_max": 100, "seed": 0, "replay": None, "fail_fast": False, "shrink": True}
+        defaults = {"always": None, "orders_max": 100, "seed": 0, "replay": None, "fail_fast": False, "shrink": True, "retries": True}
         return explore([self], users, invariant, **defaults | options)

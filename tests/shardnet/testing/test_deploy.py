@@ -10,6 +10,7 @@ from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.cli.develop.abi_arguments import encode_arguments
 from shardnet.client.abis.lookup import NotDeployable
+from shardnet.testing import Reverted
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.testing import artifacts
 from tests.shardnet.testing.artifacts import KEEPS_CREATION, PAIR, constructor, parameters, write_artifact
@@ -160,3 +161,15 @@ def test_deploy_with_the_shard_option_deploys_to_no_other_shard(network, tmp_pat
     assert (other.shard.number, holders(other.address)) == (2, [2])
     assert run("deploy", "--rpc", network.url, "Keeper", "--shard", "3") != 0
     assert "there is no shard 3: choose one from 0 to 2" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("sender", [TEST_ACCOUNTS[2].address, TEST_ACCOUNTS[2].key], ids=["unlocked", "key"])
+def test_create_shows_the_sender_to_the_constructor(network, tmp_path, sender):
+    stores_caller = write_artifact(tmp_path, "Owned", "335f55", constructor(mutability="payable"))
+    created = network.create(stores_caller, shard=1, value=5, sender=sender)
+    assert int(network.shards[1].rpc("eth_getStorageAt", created.address, "0x0", "latest"), 16) == int(TEST_ACCOUNTS[2].address, 16)
+    assert network.shards[1].balance(created) == 5
+    with pytest.raises(NotDeployable, match="there is no shard -1"):
+        network.create(stores_caller, shard=-1)
+    with pytest.raises(Reverted):
+        network.create(write_artifact(tmp_path, "Odd", artifacts.FAILS_ON_SHARD_1), shard=1, sender=sender)
