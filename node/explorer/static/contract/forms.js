@@ -88,7 +88,7 @@ function ignoreRepeat(event) {
 /** Return the labels of a sent transaction's state. */
 async function pillsOf(app, shard, hash) {
   const receipt = await orNull(app.rpc.shard(shard, "eth_getTransactionReceipt", hash));
-  if (receipt) return outcomePills(await outcomeOf(app, receipt));
+  if (receipt) return outcomePills(await outcomeOf(app, shard, receipt));
   const [pooled, dropped] = await Promise.all(["eth_getTransactionByHash", "shard_getDroppedTransaction"].map((method) => orNull(app.rpc.shard(shard, method, hash))));
   return [dropped ? ["bad", "Dropped"] : pooled ? ["wait", "In the pool"] : ["plain", "Unknown"]];
 }

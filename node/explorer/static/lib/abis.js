@@ -27,6 +27,9 @@ export async function refreshAbis(isUrgent = false) {
 
 export const knowsCode = () => abis.fingerprints?.length > 0;
 
+/** Return the `name`, `size`, code `hash` and `isAdapter` of each adapter and of their directory. */
+export const kitContracts = () => abis.kit ?? [];
+
 export const systemName = (address) => abis.system?.[address] ?? null;
 
 export const systemAddresses = () => Object.keys(abis.system ?? {});

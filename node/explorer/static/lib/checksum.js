@@ -38,10 +38,13 @@ function permute(lanes) {
 }
 
 /** Return the hexadecimal Keccak-256 of an ASCII text that fits one block. */
-export function keccak(text) {
+export const keccak = (text) => keccakOfBytes(new TextEncoder().encode(text));
+
+/** Return the hexadecimal Keccak-256 of bytes that fit one block. */
+export function keccakOfBytes(bytes) {
   const block = new Uint8Array(RATE_BYTES);
-  block.set(new TextEncoder().encode(text));
-  block[text.length] ^= 0x01;
+  block.set(bytes);
+  block[bytes.length] ^= 0x01;
   block[RATE_BYTES - 1] ^= 0x80;
   const view = new DataView(block.buffer);
   const lanes = Array.from({ length: 25 }, (_, i) => (i < RATE_BYTES / 8 ? view.getBigUint64(8 * i, true) : 0n));

@@ -1,6 +1,7 @@
 // Identifies the account at an address: a system contract, a contract of the project, an alias, or an address without code.
 
 import { CONSOLE, contractName, knowsCode } from "./abis.js";
+import { codeAt, kitContractOf } from "./adapters.js";
 import { cached } from "./cache.js";
 import { withChecksum } from "./checksum.js";
 import { h, link } from "./dom.js";
@@ -9,10 +10,10 @@ import { addressLink, chainName, nameOf, pill } from "./parts.js";
 import { orNull } from "./rpc.js";
 
 export const DEPLOYER = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
-const CODES_CACHED_MAX = 200;
+const PROXIES_CACHED_MAX = 200;
 const PRECOMPILES_END = 0x11n, P256_VERIFY = 0x100n;
 const DEVELOPER = "0x0000000000000000000000000000000000005a03";
-const codes = cached(CODES_CACHED_MAX), implementations = cached(CODES_CACHED_MAX);
+const implementations = cached(PROXIES_CACHED_MAX);
 const PROXY_DEPTH_MAX = 4, EMITTERS_MAX = 40;
 /** The slots of ERC-1967 for a proxy's implementation and for its beacon, and the beacon's function `implementation()`. */
 const PROXY_SLOTS = ["0x360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbc", "0xa3f0ad74e5423aebfd80d3ef4346578335a9a72aeaee59ff6cb3582b35133d50"];
@@ -32,20 +33,20 @@ async function storedImplementation(rpc, shard, address, blockNumber) {
 }
 
 /**
- * Return the `name` of the account at `address` after a block, and whether it `lacksCode`. Both are unset if that state is pruned.
+ * Return the `name` of the account at `address` after a block, whether it `isAdapter`, and whether it `lacksCode`. All are unset if that state is pruned.
  * `owners` are the names of the contracts whose ABIs describe it: its own, and those of the implementations behind it.
  */
 export async function accountAt(rpc, shard, address, blockNumber, proxies = []) {
   if (!address || address === CONSOLE || isPrecompile(address)) return { address, name: address === CONSOLE ? "console" : null, lacksCode: false };
-  const code = await codes(`${shard} ${address} ${blockNumber}`, () => orNull(rpc.shard(shard, "eth_getCode", address, blockNumber)));
-  const name = nameOf(address) ?? (code && contractName(code));
+  const code = await codeAt(rpc, shard, address, blockNumber), kit = await kitContractOf(rpc, shard, code);
+  const name = nameOf(address) ?? kit?.name ?? (code && contractName(code));
   const chain = [...proxies, address], fixed = FORWARDER.exec(code ?? "");
-  const mayBeProxy = code && code !== "0x" && !nameOf(address) && knowsCode() && chain.length < PROXY_DEPTH_MAX;
+  const mayBeProxy = code && code !== "0x" && !nameOf(address) && !kit && knowsCode() && chain.length < PROXY_DEPTH_MAX;
   // All delegated code uses the storage of the first address.
   const stored = () => implementations(`${shard} ${chain[0]} ${blockNumber}`, () => storedImplementation(rpc, shard, chain[0], blockNumber));
   const next = mayBeProxy && (fixed ? `0x${fixed[1] ?? fixed[2]}` : await stored());
   const behind = next && !chain.includes(next) ? (await accountAt(rpc, shard, next, blockNumber, chain)).owners ?? [] : [];
-  return { address, name, owners: [name, ...behind], hasCode: Boolean(code) && code !== "0x", lacksCode: code === "0x" && address !== DEVELOPER };
+  return { address, name, owners: [name, ...behind], isAdapter: Boolean(kit?.isAdapter), hasCode: Boolean(code) && code !== "0x", lacksCode: code === "0x" && address !== DEVELOPER };
 }
 
 /** Return the result of `accountAt` for a shard's newest block. It always has `owners`. */

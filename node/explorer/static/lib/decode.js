@@ -4,6 +4,8 @@ import { bytesOf, visible } from "./format.js";
 
 export const OUTBOX = "0x0000000000000000000000000000000000005a01";
 export const SENT_TOPIC = "0xd3515fae33a66c6cd35cb5a753f16f9215ed22bdfab8f1f454759d4f4214feb0";
+/** The place of a message's data in the hex data of a Sent event: after eight fields and the length. */
+const DATA_AT = 2 + 9 * 64;
 const KINDS = ["Credit", "Call", "Call", "Call with a callback", "Result"];
 
 export const kindName = (kind) => KINDS[kind] ?? `Kind ${kind}`;
@@ -18,7 +20,7 @@ export function sentOf(log) {
   return {
     id: log.topics[1], destination: Number(BigInt(log.topics[2])), nonce: Number(BigInt(log.topics[3])),
     kind: Number(BigInt(`0x${word(log.data, 0)}`)), sender: addressIn(word(log.data, 1)), to: addressIn(word(log.data, 2)),
-    amount: BigInt(`0x${word(log.data, 3)}`), fee: BigInt(`0x${word(log.data, 5)}`),
+    amount: BigInt(`0x${word(log.data, 3)}`), fee: BigInt(`0x${word(log.data, 5)}`), data: `0x${log.data.slice(DATA_AT, DATA_AT + 2 * Number(`0x${word(log.data, 8)}`))}`,
     block: Number(BigInt(log.blockNumber)), time: Number(BigInt(log.blockTimestamp)), transactionHash: log.transactionHash,
   };
 }

@@ -6,6 +6,7 @@ import { kindName } from "./decode.js";
 import { h, link, slot } from "./dom.js";
 import { coins, int, visible } from "./format.js";
 import { readPage } from "./history.js";
+import { failedJobsIn, isSettled } from "./jobs.js";
 import { minedTransaction } from "./related.js";
 import { addressLink, blockLink, chainName, empty, pill, table, timeAgo, transactionLink, chainWords } from "./parts.js";
 import { abiName, ambiguityMark } from "./signatures.js";
@@ -18,12 +19,20 @@ function kindOf(transaction, account) {
   return [action, h("small", { class: "origin" }, `${kindName(int(transaction.kind))} from ${chainWords(int(transaction.sourceShard))}`)];
 }
 
+/** Return the label of a transaction or delivery that failed, or in which a job did. */
+async function failurePill(rpc, shard, receipt) {
+  if (receipt.status === "0x0") return pill("bad", "Failed");
+  const failed = await failedJobsIn(rpc, shard, receipt);
+  return failed.length > 0 && (failed.every(isSettled) ? pill("plain", "Job retried", "A job failed here, and has succeeded since") : pill("bad", "Job failed"));
+}
+
 /** Return the cells of a transaction: hash, kind, from, to and value. `receipt` is null if the node has none. */
 export async function transactionCells(rpc, shard, transaction, receipt) {
   const address = transaction.to ?? receipt?.contractAddress, needsCode = expectsCode(transaction);
   const account = needsCode || !transaction.to ? await accountAt(rpc, shard, address, transaction.blockNumber) : { address };
+  const failure = receipt && await failurePill(rpc, shard, receipt);
   return [
-    [transactionLink(shard, transaction.hash), receipt?.status === "0x0" && [" ", pill("bad", "Failed")]], kindOf(transaction, account),
+    [transactionLink(shard, transaction.hash), failure && [" ", failure]], kindOf(transaction, account),
     [addressLink(transaction.from), isDeliveredCall(transaction) && [" ", aliasPill()]], [accountLink(account), needsCode && account.lacksCode && [" ", noCodePill()]],
     h("span", { class: "num", title: `${BigInt(transaction.value)} wei` }, coins(transaction.value, 6))];
 }

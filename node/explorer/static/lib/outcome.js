@@ -1,32 +1,52 @@
-// The outcome of a transaction together with all messages that follow from it: calls, refunds and callbacks, at any depth.
+// The outcome of a transaction together with all messages that follow from it: calls, refunds, callbacks and jobs, at any depth.
 
 import { sentOf } from "./decode.js";
 import { int } from "./format.js";
+import { jobLabel, worstJob } from "./job_parts.js";
+import { attemptsOf, hasFailedJob, isSettled, jobsIn } from "./jobs.js";
 import { hasFailed, hasProblem, messageStatuses } from "./progress.js";
 import { minedTransaction } from "./related.js";
 
-const MESSAGES_FOLLOWED_MAX = 100;
+const MESSAGES_FOLLOWED_MAX = 100, RESENDS_FOLLOWED_MAX = 8;
+/** Maximum number of receipts and jobs after which no further attempts are followed. */
+const ENTRIES_MAX = 400;
 const CALL_WITH_CALLBACK = 3, RESULT = 4;
 
 const sentIn = (receipt) => (receipt?.logs ?? []).map(sentOf).filter(Boolean);
 
 /**
- * Follow the messages of a mined transaction, level by level. Return the statuses of those with `problems`, whether the transaction
- * `hasSucceeded`, whether a message `isPending`, and whether some were left unchecked (`isPartial`).
+ * Follow the messages of a mined transaction, level by level. Return the statuses of those with `problems`, the `jobs` that have not
+ * succeeded, whether the transaction `hasSucceeded`, whether a message `isPending`, and whether some were left unchecked (`isPartial`).
  */
-export async function outcomeOf({ rpc, network }, receipt) {
-  const outcome = { hasSucceeded: receipt.status === "0x1", problems: [], isPending: false, isPartial: false };
+export async function outcomeOf({ rpc, network }, shard, receipt) {
+  const outcome = { hasSucceeded: receipt.status === "0x1", problems: [], jobs: [], isPending: false, isPartial: false };
+  const seen = new Set(), isNew = (key) => !seen.has(key) && seen.add(key);
+  /** Return the messages of a receipt, and those of its jobs' later attempts. */
+  const sentAfter = async (where, mined) => {
+    if (!mined || !isNew(mined.transactionHash)) return [];
+    return [...sentIn(mined), ...await sentByAttempts(await jobsIn(rpc, where, mined))];
+  };
+  const sentByAttempts = async (jobs) => (await Promise.all(jobs.map(async (job) => {
+    if (!isNew(`${job.shard} ${job.adapter} ${job.id} ${job.part}`)) return [];
+    if (!isSettled(job) && isNew(`${job.shard} ${job.adapter} ${job.id} open`)) outcome.jobs.push(job);
+    if (seen.size > ENTRIES_MAX) outcome.isPartial = true;
+    // Only a job's last attempt can have had an effect. Any copy of a lost part may be the one that arrived.
+    const attempts = seen.size > ENTRIES_MAX ? [] : (await attemptsOf(rpc, job)).slice(job.part === undefined ? -1 : -RESENDS_FOLLOWED_MAX);
+    return Promise.all(attempts.map(async (one) => sentAfter(one.shard, (await minedTransaction(rpc, one.shard, one.hash))?.receipt)));
+  }))).flat(2);
   const follow = async (message) => {
     const [progress] = await messageStatuses(rpc, [message]), isDelivered = progress?.state === "delivered";
     const isOnShard = isDelivered && message.destination < network.shardCount;
     const mined = isOnShard ? await minedTransaction(rpc, message.destination, message.id) : null;
     if (!progress || (isOnShard && !(mined && progress.delivery))) outcome.isPartial = true;
     else if (!isDelivered) outcome.isPending = true;
-    return { message, progress, next: sentIn(mined?.receipt).map((one) => ({ ...one, cause: progress })) };
+    const lost = (progress?.jobs ?? []).filter((job) => job.part !== undefined);
+    const next = [...await sentAfter(message.destination, mined?.receipt), ...await sentByAttempts(lost)];
+    return { message, progress, next: next.map((one) => ({ ...one, cause: progress })) };
   };
   // The status of a call already includes its callback.
   const isRepeat = ({ kind, cause }) => kind === RESULT && cause && int(cause.kind) === CALL_WITH_CALLBACK && cause.callback?.outcome;
-  for (let level = sentIn(receipt), left = MESSAGES_FOLLOWED_MAX; level.length;) {
+  for (let level = await sentAfter(shard, receipt), left = MESSAGES_FOLLOWED_MAX; level.length;) {
     if (level.length > left) outcome.isPartial = true;
     const followed = await Promise.all(level.slice(0, left).map(follow));
     left -= followed.length;
@@ -37,10 +57,12 @@ export async function outcomeOf({ rpc, network }, receipt) {
 }
 
 /** Return the tone and the text of each label that describes a result of `outcomeOf`. */
-export function outcomePills({ hasSucceeded, problems, isPending, isPartial }) {
-  const failed = problems.filter(hasFailed).length;
+export function outcomePills({ hasSucceeded, problems, jobs, isPending, isPartial }) {
+  const counted = (count, noun) => count > 0 && (count > 1 ? `${count} ${noun}s` : `a ${noun}`);
+  const failed = [counted(problems.filter(hasFailed).length, "message"), counted(jobs.filter(hasFailedJob).length, "job")].filter(Boolean).join(" and ");
+  const open = worstJob(jobs.filter((job) => !hasFailedJob(job)));
   const main = !hasSucceeded ? ["bad", "Failed"]
-    : failed ? ["bad", `Succeeded, but ${failed > 1 ? `${failed} messages` : "a message"} failed`]
+    : failed ? ["bad", `Succeeded, but ${failed} failed`]
       : problems.length ? ["wait", "Succeeded, but a message ran no code"] : ["good", "Succeeded"];
-  return [main, isPending && ["wait", "Messages in flight"], isPartial && ["plain", "Not all messages checked"]].filter(Boolean);
+  return [main, open && jobLabel(open), isPending && ["wait", "Messages in flight"], isPartial && ["plain", "Not all messages checked"]].filter(Boolean);
 }

@@ -3,6 +3,8 @@
 import { chainMap } from "./cache.js";
 import { h } from "./dom.js";
 import { int } from "./format.js";
+import { jobLabel, worstJob } from "./job_parts.js";
+import { withJobs } from "./jobs.js";
 import { blockLink, chainName, pill, transactionLink } from "./parts.js";
 import { failureNotice } from "./reason.js";
 import { orNull } from "./rpc.js";
@@ -10,18 +12,19 @@ import { orNull } from "./rpc.js";
 const CACHED_MAX = 200;
 const finished = chainMap();
 
-/** Fetch the status of each message, or null if the node does not know it. Finished messages are cached. */
-export function messageStatuses(rpc, messages) {
-  return Promise.all(messages.map(async ({ id }) => {
-    if (finished.has(id)) return finished.get(id);
-    const response = await orNull(rpc.beacon("shard_getCrossShardTransaction", id));
-    const progress = response?.receipts.find((one) => one.id === id) ?? null;
-    if (progress && isFinished(progress)) {
-      if (finished.size >= CACHED_MAX) finished.delete(finished.keys().next().value);
-      finished.set(id, progress);
-    }
-    return progress;
-  }));
+/** Fetch the status of each message, or null if the node does not know it. An adapter's message also has its `jobs`. */
+export const messageStatuses = (rpc, messages) => Promise.all(messages.map(async ({ id }) => withJobs(rpc, await statusOf(rpc, id))));
+
+/** Fetch the status of a message without its jobs. Finished messages are cached. */
+async function statusOf(rpc, id) {
+  if (finished.has(id)) return finished.get(id);
+  const response = await orNull(rpc.beacon("shard_getCrossShardTransaction", id));
+  const progress = response?.receipts.find((one) => one.id === id) ?? null;
+  if (progress && isFinished(progress)) {
+    if (finished.size >= CACHED_MAX) finished.delete(finished.keys().next().value);
+    finished.set(id, progress);
+  }
+  return progress;
 }
 
 function isFinished(progress) {
@@ -46,6 +49,8 @@ function holdNotice(progress) {
 /** Return the tone and the label of a message's state. */
 export function stateOf(progress) {
   if (!progress) return ["plain", "Unknown"];
+  const job = worstJob(progress.jobs);
+  if (job && job.state !== "done") return jobLabel(job);
   if (heldOf(progress)) return ["wait", progress.held ? "Held" : "Reply held"];
   if (progress.beacon && progress.state === "delivered") return progress.outcome === "failed" ? ["bad", "Rejected"] : ["good", "Delivered"];
   if (progress.callback?.outcome === "failed") return ["bad", "Callback failed"];
@@ -65,7 +70,8 @@ const hasFailedCallback = (progress) => progress.callback?.outcome === "failed";
 const hasFailedCall = (progress) => Boolean(progress.delivery) && progress.delivery.status !== "0x1" && int(progress.kind) !== 4;
 const lacksCode = (progress) => Boolean(progress.delivery?.noCode) && int(progress.kind) !== 4;
 export const hasFailed = (progress) => (progress.beacon ? progress.outcome === "failed" : hasFailedCallback(progress) || hasFailedCall(progress));
-export const hasProblem = (progress) => Boolean(progress) && (hasFailed(progress) || lacksCode(progress));
+/** Whether a message failed or ran no code. For an adapter's message, only the state of its jobs counts. */
+export const hasProblem = (progress) => Boolean(progress) && !progress.carrier && (hasFailed(progress) || lacksCode(progress));
 
 export const noCodeNotice = (shard) =>
   h("p", { class: "notice" }, `The called address has no code on shard ${shard}, so nothing ran. Check the address, or deploy the contract there.`);

@@ -12,7 +12,7 @@ const PANICS = { 0x01: "assertion failed", 0x11: "arithmetic overflow", 0x12: "d
 const PANIC = "0x4e487b71";
 
 /** Render the data that a frame reverted with. Return "" if there is none. */
-function revertOf({ revertReason, output }, owners) {
+export function revertOf({ revertReason, output }, owners) {
   if (!output || output === "0x") return "";
   if (output.startsWith(PANIC) && output.length === 74) {
     const code = BigInt(`0x${output.slice(10)}`);

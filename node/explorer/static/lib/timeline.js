@@ -3,11 +3,22 @@
 
 import { h, s } from "./dom.js";
 import { count, int, timeOfDay } from "./format.js";
+import { jobLabel, worstJob } from "./job_parts.js";
+import { hasFailedJob } from "./jobs.js";
 import { BEACON_HUE, blockLink, hueOf, timeAgo, transactionLink } from "./parts.js";
 
 const STEP_PIXELS_MIN = 104;
 const MARGINS = 188;
 const CALLBACK_FAILED = { name: "Callback failed", sentence: "The rest has been credited anyway." };
+
+/** Return the step for the worst of a message's jobs, if it has arrived. */
+function jobSteps({ jobs }) {
+  const job = worstJob(jobs?.filter(({ part, state }) => part === undefined && state !== "unknown"));
+  if (!job) return [];
+  const bad = hasFailedJob(job), event = job.triedIn ? { block: { number: job.triedIn } } : null;
+  const sentence = bad ? "The application's call failed. Anybody can retry it." : "The adapter calls the application.";
+  return [{ ...step(jobLabel(job)[1], job.shard, event, "block", sentence), bad }];
+}
 
 /** Return a step with its block's timestamp. That has whole seconds, and was not measured by this node's clock. */
 function step(name, chain, event, what, sentence) {
@@ -29,6 +40,7 @@ export function stepsOf(progress) {
   const hasFailed = progress.delivery && progress.delivery.status !== "0x1";
   const isResult = int(progress.kind) === 4;
   if (hasFailed) Object.assign(steps[arrived], { bad: true, ...(isResult ? CALLBACK_FAILED : { name: "Call failed", sentence: "The call failed on the destination. Its value and unused fee are returned." }) });
+  steps.splice(arrived + 1, 0, ...jobSteps(progress));
   if (progress.returned) {
     const [word, sentence] = hasFailed ? ["Refund", "The unused part has been returned."] : ["Rest", "The unused fee has been returned."];
     const returnSteps = deliverySteps(progress.returned, int(progress.returned.source), int(progress.returned.destination), hasFailed ? "Refunded" : "Rest returned");

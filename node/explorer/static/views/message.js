@@ -3,11 +3,14 @@
 import { h, slot } from "../lib/dom.js";
 import { coins, count, int } from "../lib/format.js";
 import { kindName } from "../lib/decode.js";
+import { jobNotices, jobsKey } from "../lib/job_parts.js";
+import { withJobs } from "../lib/jobs.js";
 import { addressLink, amount, blockLink, bytes, chainName, copyButton, facts, heading, hop, messageLink, panel, pill, table, timeAgo, transactionLink } from "../lib/parts.js";
 import { timeline } from "../lib/timeline.js";
 import { failuresOf, callbackShard, messageStatuses, stateOf, statePill } from "../lib/progress.js";
 import { callTree } from "../lib/tree.js";
 
+const JOBS_SHOWN = 5;
 const UNUSED = [null, "goes home as a message of its own", "is paid on the destination; only a refund goes home", "goes home with the result", null];
 
 function callbackOf(progress) {
@@ -42,13 +45,15 @@ export async function messageView(app, id) {
     h("p", { class: "whole mono" }, id, copyButton(id, "the id")), failures.element, panel(null, picture.element), calls.element, panel("What it carries", body.element));
   const update = async () => {
     const found = await rpc.beacon("shard_getCrossShardTransaction", id);
-    const progress = found?.receipts.find((one) => one.id === id) ?? found?.receipts[0];
+    const progress = await withJobs(rpc, found?.receipts.find((one) => one.id === id) ?? found?.receipts[0]);
     if (!progress) {
       state.set("unknown", () => pill("bad", "Unknown"));
       return picture.set("none", () => h("p", { class: "empty" }, "No shard of this node has sent this message. If it was sent just now, it will appear here."));
     }
+    const notices = await jobNotices(rpc, progress.jobs?.slice(0, JOBS_SHOWN));
     state.set(stateOf(progress).join(), () => statePill(progress));
-    failures.set(`${progress.outcome} ${progress.delivery?.status} ${progress.callback?.outcome} ${stateOf(progress)}`, () => failuresOf(rpc, progress));
+    failures.set(`${progress.outcome} ${progress.delivery?.status} ${progress.callback?.outcome} ${stateOf(progress)} ${jobsKey(progress.jobs)}`,
+      () => [...failuresOf(rpc, progress), ...notices]);
     if (int(progress.kind) !== 0) {
       calls.set("tree", () => tree.element);
       tree.update(...(progress.delivery && !progress.beacon ? [int(progress.destination), progress.id] : [int(progress.source), progress.sent.transactionHash]));

@@ -6,6 +6,7 @@ import { h, slot } from "../lib/dom.js";
 import { clock, coins, count, int, sizeOf } from "../lib/format.js";
 import { kindName, sentOf } from "../lib/decode.js";
 import { failuresOf, messageStatuses, noCodeNotice, stateOf, statePill } from "../lib/progress.js";
+import { jobNotices, jobsKey } from "../lib/job_parts.js";
 import { logs } from "../lib/logs.js";
 import { outcomeOf, outcomePills } from "../lib/outcome.js";
 import { failureNotice } from "../lib/reason.js";
@@ -66,10 +67,12 @@ export async function transactionView(app, shardText, hash) {
   const refresh = async () => {
     if (element.contains(tree.element)) tree.update(shard, hash);
     const finality = network.finality(shard, int(done.blockNumber));
-    const [outcome, statuses] = await Promise.all([outcomeOf(app, done), messageStatuses(rpc, sent.slice(0, MESSAGES_SHOWN))]);
+    const [outcome, statuses] = await Promise.all([outcomeOf(app, shard, done), messageStatuses(rpc, sent.slice(0, MESSAGES_SHOWN))]);
     const pills = outcomePills(outcome), failed = outcome.problems.slice(0, FAILURES_SHOWN);
+    const jobs = outcome.jobs.slice(0, FAILURES_SHOWN), notices = await jobNotices(rpc, jobs);
     state.set(JSON.stringify([pills, finality]), () => [...pills.map((one) => pill(...one)), finalityPill(finality)]);
-    failures.set(JSON.stringify(failed.map((progress) => [progress.id, stateOf(progress)])), () => failed.flatMap((progress) => failuresOf(rpc, progress)));
+    failures.set(JSON.stringify(failed.map((progress) => [progress.id, stateOf(progress)])) + jobsKey(jobs),
+      () => [...failed.flatMap((progress) => failuresOf(rpc, progress)), ...notices]);
     messages.set(JSON.stringify(statuses.map(stateOf)), () => sentList(sent, statuses));
   };
   return { title: "Transaction", element, update };
