@@ -18,7 +18,8 @@ abstract contract Composes is Paths {
     uint256 private constant GUID_AT = 40;
     uint256 private constant INDEX_AT = 72;
     uint256 private constant MESSAGE_AT = 74;
-    uint256 private constant BUFFER_SLOT = uint256(keccak256("shardnet.adapter.composes"));
+    /// The buffer's first slot of transient storage, far above those of the variables.
+    uint256 private constant BUFFER_SLOT = 1 << 128;
     bytes32 private constant DELIVERED = bytes32(uint256(1));
 
     /// The hash of a pending compose call's message, or 1 once it has run.
