@@ -123,7 +123,7 @@ def file_problems(root: Path, name: str) -> Iterator[str]:
 
 def problems(root: Path, paths: list[Path]) -> list[str]:
     """Return the messages for all files at or below `paths` that may hold tests of the gate or their support code."""
-    files = {file for path in paths for file in (path.rglob("*.py") if path.is_dir() else [path])}
+    files = {file for path in paths for file in (path.rglob("*.py") if path.is_dir() else [path]) if "node_modules" not in file.parts}
     names = sorted(file.resolve().relative_to(root.resolve()).as_posix() for file in files)
     return [problem for name in names if may_hold_gate_tests(name) for problem in file_problems(root, name)]
 
