@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from primitives.dev_accounts import COIN
 from primitives.errors import UserError
 from shardnet.client.abis.adapters import ADAPTER_NAMES, kit_contract
-from shardnet.client.adapters.deploying import deploy_adapter, ids_of
-from shardnet.client.adapters.directory import find_adapters, standard_of
+from shardnet.client.adapters.deploying import deploy_adapter, existing_adapters, ids_of
+from shardnet.client.adapters.directory import standard_of
 from shardnet.client.adapters.pending import Job as Job
 from shardnet.client.adapters.placements import POOL_COINS, Placement
 from shardnet.client.adapters.placing import address_of, place
@@ -35,8 +35,7 @@ def provide_adapter(session: Session, shards: Sequence[Shard], placement: Placem
     standard = placement.standard
     placement.check_shards(len(shards))
     clients = [client_of(shard) for shard in shards]
-    listed = [each.address for each in find_adapters(clients[0]) if each.standard == standard]
-    for address in listed if placement.address is None else [address_of(placement)]:
+    for address in existing_adapters(clients, standard) if placement.address is None else [address_of(placement)]:
         if all(standard_of(rpc, address) == standard for rpc in clients):
             found = Adapter(standard, address, shards)
             if placement.ids is None or list(placement.ids) == found.ids:

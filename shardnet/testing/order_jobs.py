@@ -12,10 +12,11 @@ from itertools import count
 from typing import NamedTuple
 
 from primitives.errors import UserError
+from shardnet.client.abis import Abis
 from shardnet.client.adapters.carriers import carried_id, escrow_of, is_part
 from shardnet.client.adapters.directory import NotAnAdapter, find_adapters, standard_of
 from shardnet.client.adapters.jobs import RUNNER, RUNNER_WEI, JobRecord, execute_data, failure_in, pending_jobs
-from shardnet.client.adapters.pending import NO_REASON, run_gas
+from shardnet.client.adapters.pending import NO_REASON, list_jobs, run_gas
 from shardnet.client.calls import call_object
 from shardnet.testing.jobs import hold_jobs
 from shardnet.testing.messages import HeldMessage, held_messages
@@ -50,6 +51,8 @@ class Backlog:
     """The origin of each message by its id, and of each job by its adapter and id."""
     adapters: frozenset[str] = frozenset()
     """The adapters whose jobs are held, in lower case."""
+    reached: frozenset[int] = frozenset()
+    """The shards to which the latest move has sent an adapter's message."""
 
 
 class Scheduler:
@@ -63,6 +66,7 @@ class Scheduler:
         """Hold the jobs of all adapters, and return what already waits."""
         adapters = frozenset(adapter.address for shard in self._shards for adapter in find_adapters(client_of(shard)))
         if adapters:
+            self._require_no_loss()
             self._hold()
         return self.collect(Backlog(adapters=adapters), Origin(">0", 0))
 
@@ -78,18 +82,20 @@ class Scheduler:
 
         held = held_messages(self._shards)
         adapters = before.adapters | self._new_adapters(held, before.adapters)
+        reached = set()
         while True:
             internal = _internal(held, adapters)
             for message in held:
                 if message.id not in internal:
                     note(message.id)
                 elif id := internal[message.id]:
-                    note((message.to.lower(), id))
+                    if note((message.to.lower(), id)).line == move.line:
+                        reached.add(message.destination)
             if not self._deliver_leading(held, internal):
                 break
             held = held_messages(self._shards)
         pending = [ReadyJob(shard.number, job, note((job.adapter, job.id))) for shard in self._shards for job in _jobs_on(shard, adapters)]
-        return Backlog(tuple(held), {job.origin.name: job for job in pending if self._may_run(job)}, origins, adapters)
+        return Backlog(tuple(held), {job.origin.name: job for job in pending if self._may_run(job)}, origins, adapters, frozenset(reached))
 
     def run(self, job: ReadyJob) -> str | None:
         """Run a job. Return the reason of its failure, or None if it succeeds."""
@@ -118,6 +124,12 @@ class Scheduler:
         if found:
             self._hold()
         return found
+
+    def _require_no_loss(self) -> None:
+        """Raise UserError if an earlier message is undelivered. The search would miss its job, and those that it blocks."""
+        for job in list_jobs([client_of(shard) for shard in self._shards], Abis()):
+            if job.state == "undelivered":
+                raise UserError(f"explore() cannot start while the message {job.id} is undelivered: send it again with run_job")
 
     def _hold(self) -> None:
         hold_jobs(self._shards, is_on=True)

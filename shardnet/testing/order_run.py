@@ -113,7 +113,8 @@ class OrderRun:
         # `always` sees the state between two moves, so with it even the order of moves on different shards matters.
         return moves if self._always is None else dict.fromkeys(moves)
 
-    def run(self, move: str) -> None:
+    def run(self, move: str) -> frozenset[str]:
+        """Run a move. Return the users with a step on a shard to which it has sent a job. Such a step could notice the arrival."""
         before = self.order
         if len(before.moves) == MOVES_MAX:
             raise UserError(f"a run of explore() exceeded {MOVES_MAX} steps and message deliveries: check the contracts for a message loop")
@@ -136,6 +137,7 @@ class OrderRun:
             backlog=backlog,
             failure=failure or _failure_of(self._always, "always", done.cause),
         )
+        return frozenset(user for user, own in self._users.items() if any(step.shard in backlog.reached for step in own))
 
     def follow(self, moves: Iterable[str], left_out: frozenset[StepId]) -> Order:
         """Run those of `moves` that can run, then all remaining ones, but never the steps in `left_out`. Return the finished order."""

@@ -22,8 +22,8 @@ class World(Protocol):
     def ready(self) -> Moves:
         """Return the user actions and message deliveries that can run next. There are none once the test run has ended."""
 
-    def run(self, move: str) -> None:
-        """Run one of the moves that `ready` returned."""
+    def run(self, move: str) -> frozenset[str] | None:
+        """Run one of the moves that `ready` returned. Return the moves on other shards with which it does not commute, if any."""
 
     def save(self) -> object:
         """Return a snapshot of the current state. It can be passed to `restore` only once."""
@@ -38,6 +38,8 @@ class OrderTree:
 
     asleep: Moves = field(default_factory=dict)
     """Moves that need not run next, because other branches cover the orders that would follow."""
+    conflicts: dict[str, frozenset[str]] = field(default_factory=dict)
+    """The result of `World.run` for each move that is asleep or has a child."""
     ready: Moves | None = None
     children: dict[str, OrderTree] = field(default_factory=dict)
     is_done: bool = False
@@ -52,7 +54,7 @@ class OrderTree:
         while not is_found and (choices := self._choices()):
             move = random.choice(choices)
             saved = world.save() if len(choices) > 1 else None
-            world.run(move)
+            self.conflicts[move] = world.run(move) or frozenset()
             is_found = self._child(move, ready).run_next(world, random)
             if not is_found and saved is not None:
                 world.restore(saved)
@@ -68,5 +70,10 @@ class OrderTree:
         if move not in self.children:
             covered = self.asleep | {other: ready[other] for other in self.children}
             own = ready[move]
-            self.children[move] = OrderTree({other: shard for other, shard in covered.items() if None not in (own, shard) and shard != own})
+            asleep = {
+                other: shard
+                for other, shard in covered.items()
+                if None not in (own, shard) and shard != own and other not in self.conflicts[move] and move not in self.conflicts[other]
+            }
+            self.children[move] = OrderTree(asleep, {other: self.conflicts[other] for other in asleep})
         return self.children[move]

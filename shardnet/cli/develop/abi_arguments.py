@@ -78,7 +78,8 @@ def _scalar(kind: str, text: str, shown: str) -> object:
     if kind.startswith("bytes") or kind == "function":
         size = "24" if kind == "function" else kind.removeprefix("bytes")
         if not re.fullmatch(rf"0x(?:[0-9a-fA-F]{{2}}){f'{{{size}}}' if size else '*'}", text):
-            raise ValueError(f"{shown} is not a {kind}: write 0x and {2 * int(size) if size else 'an even number of'} hex digits")
+            padding = ", and pad an address with 24 zeros on the left" if size == "32" and len(text) == 42 else ""
+            raise ValueError(f"{shown} is not a {kind}: write 0x and {2 * int(size) if size else 'an even number of'} hex digits{padding}")
         return bytes.fromhex(text[2:])
     if kind.startswith(("uint", "int")):
         return _integer(text.replace("_", ""), shown)

@@ -26,14 +26,14 @@ def adapter(
 
     Applications of the standard take that address as their endpoint, mailbox or gateway.
 
-    The adapter's balance is a pool that pays for its messages. A second run skips the deployment, and refills the pools.
+    The adapter's balance is a pool that pays for its messages. If the network has the adapter already, this only refills its pools.
     """
-    from shardnet.client.adapters.deploying import adapter_deployment, deploy_adapter, ids_of, shards_of
+    from shardnet.client.adapters.deploying import adapter_address, deploy_adapter, ids_of, shards_of
 
     client = open_client(data_dir, node, rpc)
     print_steps((step for step in deploy_adapter(client, standard, key, pool, timeout) if not quiet), client.place, as_json)
     shards = shards_of(client)
-    address = adapter_deployment(standard).address
+    address = adapter_address(shards, standard)
     ids = ids_of(shards[0], address, len(shards))
     if as_json:
         print_json({"step": "done", "standard": standard, "address": address, "ids": ids})

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from shardnet.client.adapters.pending import Job
 
 _GAS_MAX = 2**63 - 1
+_LACKS_GAS = ("JobOutOfGas(", "ComposeGasMissing(")
 
 
 def _ids(context: click.Context, parameter: click.Parameter, texts: tuple[str, ...]) -> tuple[str, ...]:
@@ -31,7 +32,9 @@ def _ids(context: click.Context, parameter: click.Parameter, texts: tuple[str, .
 @click.command(epilog="Example: shardnet jobs --retry --gas 500000")
 @click.argument("ids", metavar="[ID]...", nargs=-1, callback=_ids)
 @click.option("--retry", is_flag=True, help="Run the jobs, and send undelivered messages again. Exit with 1 if a job remains.")
-@click.option("--gas", type=click.IntRange(1, _GAS_MAX), help="With --retry, the least gas for each application.  [default: the job's own]")
+@click.option(
+    "--gas", type=click.IntRange(1, _GAS_MAX), help="The least gas for each application, in this retry only.  [default: the job's own]"
+)
 @click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account, that pays.")
 @abi_paths
 @timeout_option
@@ -63,7 +66,8 @@ def jobs(
     client = open_client(data_dir, node, rpc)
     found = [job for job in list_jobs(shards_of(client), abis) if not ids or job.id in ids]
     if unknown := next((id for id in ids if id not in {job.id for job in found}), None):
-        raise UserError(f"no pending job has the id {unknown}: it may have succeeded, so list them with {client.place.command('jobs')}")
+        advice = f"it may have succeeded, or be a transaction's hash, so take an id from {client.place.command('jobs')}"
+        raise UserError(f"no pending job has the id {unknown}: {advice}")
     if retry:
         retrier = Retrier(client, abis, key, gas, timeout)
         print_steps(retrier.retry_all(found), client.place, as_json)
@@ -73,11 +77,14 @@ def jobs(
     elif found:
         click.echo("\n".join(map(_describe, found)))
     else:
-        click.echo("no job is pending")
+        click.echo("the jobs have succeeded" if ids else "no job is pending")
+    needs_gas = any((job.reason or "").startswith(_LACKS_GAS) for job in found)
     if retry and found:
-        raise UserError("not all jobs succeeded: remove the cause, or give them more gas with --gas, and retry")
+        raise UserError(
+            "not all jobs succeeded: " + ("give each retry more gas with --gas" if needs_gas else "remove the cause, and retry")
+        )
     if found and not as_json:
-        click.echo(f"run them with {client.place.command('jobs --retry')}")
+        click.echo(f"run them with {client.place.command('jobs --retry' + ' --gas N' * needs_gas)}")
 
 
 def _to_json(job: Job) -> dict[str, object]:

@@ -42,7 +42,7 @@ def trace(
 ) -> None:
     """Show one call tree over all shards: a transaction, its messages, and their refunds and callbacks.
 
-    HASH is the hash of the transaction, or the id of any of its messages. Names and errors are decoded with the project's ABIs.
+    HASH is the hash of the transaction, or the id of any of its messages or jobs. Names and errors are decoded with the project's ABIs.
 
     The inner work of adapters is folded, and each job shows its state and its later attempts. JSON is never folded.
     """

@@ -16,6 +16,8 @@ LIBRARY_PLACEHOLDER = re.compile(r"__.{36}__")
 """solc's placeholder, in hex code, for the address of a library that is not linked yet."""
 _FILLED_IN = re.compile(rb"\x7f\x00{32}|\x73\x00{20}")
 """A PUSH32 or PUSH20 of zero. Deployment replaces the operand with an immutable or with a library's address."""
+_ANCHOR_BYTES = 16
+"""Number of bytes by which runtime code is found within creation code. Immutables come later."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -66,7 +68,7 @@ class Contract:
         """
         compiled = self.runtime_code
         if not compiled:
-            return int(2 * len(code) > len(self.creation_code) and code in self.creation_code)
+            return int(2 * len(code) > len(self.creation_code) and _is_embedded(code, self.creation_code))
         # Vyper appends immutables to the code, one word each.
         if (len(code) - len(compiled)) % 32 == 0 and starts_with(code, compiled):
             return 2
@@ -100,6 +102,13 @@ def starts_with(code: bytes, compiled: bytes) -> bool:
             return False
         start = gap.end()
     return code.startswith(compiled[start:], start)
+
+
+def _is_embedded(code: bytes, creation: bytes) -> bool:
+    """Return whether creation code contains deployed code, apart from the immutables that solc's constructors fill in."""
+    # The constructor's own code may start with the same bytes. It comes first.
+    start = creation.rfind(code[:_ANCHOR_BYTES], 0, len(creation) - len(code) + _ANCHOR_BYTES)
+    return code in creation or (start >= 0 and starts_with(code, creation[start : start + len(code)]))
 
 
 def _without_metadata(code: bytes) -> bytes:

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import partial
 
 from primitives.errors import UserError
 from shard.contracts import INBOX, INBOX_CONTRACT
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import ADAPTER_NAMES, kit_contract
-from shardnet.client.adapters.directory import read
+from shardnet.client.adapters.directory import default_address, find_adapters, read
 from shardnet.client.calls import call_object, submit
 from shardnet.client.deployment import Deployment, deploy_everywhere
-from shardnet.client.format import show_coins
+from shardnet.client.format import show_coins, with_checksum
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender
 from shardnet.client.tracker import Step
@@ -24,20 +24,29 @@ def shards_of(client: Client) -> list[ShardClient]:
     return [ShardClient(client, shard) for shard in range(int(client.call("shard_getNetwork")["shardCount"], 16))]
 
 
-def adapter_deployment(standard: str) -> Deployment:
-    """Return the deployment of a standard's adapter. Its address is the same on every network."""
-    return Deployment(kit_contract(ADAPTER_NAMES[standard]), b"", 0, 0)
+def existing_adapters(shards: Sequence[ShardClient], standard: str) -> list[str]:
+    """Return the addresses that have the standard's bundled adapter on all shards, oldest first."""
+    code = "0x" + kit_contract(ADAPTER_NAMES[standard]).runtime_code.hex()
+    listed = [each.address for each in find_adapters(shards[0]) if each.standard == standard]
+    return [address for address in listed if all(rpc.call("eth_getCode", address, "latest") == code for rpc in shards)]
+
+
+def adapter_address(shards: Sequence[ShardClient], standard: str) -> str:
+    """Return the address of the network's adapter for a standard. If it has none, return the address at which one is deployed."""
+    return with_checksum(next(iter(existing_adapters(shards, standard)), default_address(kit_contract(ADAPTER_NAMES[standard]))))
 
 
 def deploy_adapter(client: Client, standard: str, sender: str, pool_wei: int, timeout: float) -> Iterator[Step]:
-    """Deploy an adapter on each shard that lacks it, and fill each pool up to `pool_wei`. Yield progress."""
+    """Deploy an adapter unless the network has one, and fill each of its pools up to `pool_wei`. Yield progress."""
     shards = shards_of(client)
     _require_rules_3(client, shards[0])
-    deployment = adapter_deployment(standard)
-    yield from deploy_everywhere(client, deployment, sender, Abis([deployment.contract]), timeout)
+    deployment = Deployment(kit_contract(ADAPTER_NAMES[standard]), b"", 0, 0)
+    address = adapter_address(shards, standard)
+    if address == deployment.address:
+        yield from deploy_everywhere(client, deployment, sender, Abis([deployment.contract]), timeout)
     deadline = time.monotonic() + timeout
-    lacking = {shard: pool_wei - read(rpc, deployment.address, "pool") for shard, rpc in enumerate(shards)}
-    hashes = {shard: _pay(client, shard, sender, deployment.address, wei) for shard, wei in lacking.items() if wei > 0}
+    lacking = {shard: pool_wei - read(rpc, address, "pool") for shard, rpc in enumerate(shards)}
+    hashes = {shard: _pay(client, shard, sender, address, wei) for shard, wei in lacking.items() if wei > 0}
     for shard, hash in hashes.items():
         late = partial(NotCompleted, f"the pool on shard {shard} is not filled after {timeout:g} s: try again; {client.place.growth}")
         (receipt,) = TransactionSender(shards[shard]).wait_for_receipts([hash], deadline, late)

@@ -24,6 +24,10 @@ NO_REASON = "reverted without a reason"
 UNKNOWN_REASON = "the node lacks the block in which it failed"
 
 
+class SourcePruned(UserError):
+    """Raised when an undelivered message cannot be sent again, because the node lacks its data."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Job:
     """A call of an application that a message of LayerZero, Hyperlane or ERC-7786 has requested, and that has not succeeded yet."""
@@ -89,7 +93,7 @@ def retry_calls(shards: Sequence[ShardClient], job: Job, gas: int | None) -> lis
     if isinstance(origin, JobRecord):
         return [(job.destination, execute_data(job.id, run_gas(shards[job.destination], origin) if gas is None else gas))]
     if any(part.data is None for part in origin):
-        raise UserError(f"the node lacks the block that sent {job.id}: use a node that keeps old blocks")
+        raise SourcePruned(f"the node lacks the block that sent {job.id}: use a node that keeps old blocks")
     return [(job.source, resend_data(job.destination, part.data or b"")) for part in origin]
 
 

@@ -22,6 +22,7 @@ class Site(NamedTuple):
 
     code: bytes
     nonce: int
+    balance: int
     chosen_ids: Sequence[int]
     """The first storage words at the adapter's address, one for each shard."""
     registered: int
@@ -41,7 +42,7 @@ def edits_for(placement: Placement, site: Site) -> list[Operation]:
         if placement.ids is not None and list(placement.ids) != list(site.chosen_ids):
             raise BadPlacement(f"the adapter at {shown} has other {ID_NAMES[placement.standard]}: choose another address for a second one")
         return []
-    if site.code or site.nonce or shown.lower() == directory_address():
+    if site.code or site.nonce or site.balance or shown.lower() == directory_address():
         raise BadPlacement(f"{shown} is in use, and an adapter cannot replace a contract or an account: choose another address")
     adapter = bytes.fromhex(shown[2:])
     directory = bytes.fromhex(directory_address()[2:])
@@ -74,7 +75,7 @@ def _creation(address: bytes, code: bytes) -> list[Operation]:
 
 def _site(rpc: ShardClient, address: str, shard_count: int) -> Site:
     slots = [(directory_address(), LIST_SLOT), *((address, shard) for shard in range(shard_count))]
-    calls = [("eth_getCode", (address, "latest")), ("eth_getTransactionCount", (address, "latest"))]
+    calls = [(method, (address, "latest")) for method in ("eth_getCode", "eth_getTransactionCount", "eth_getBalance")]
     code, *words = rpc.batch([*calls, *(("eth_getStorageAt", (account, hex(slot), "latest")) for account, slot in slots)])
-    nonce, registered, *ids = (int(word, 16) for word in words)
-    return Site(bytes.fromhex(code[2:]), nonce, ids, registered)
+    nonce, balance, registered, *ids = (int(word, 16) for word in words)
+    return Site(bytes.fromhex(code[2:]), nonce, balance, ids, registered)

@@ -9,9 +9,9 @@ from typing import Any
 
 from shardnet.client.abis import Abis
 from shardnet.client.adapters.deploying import shards_of
-from shardnet.client.adapters.directory import Listed
-from shardnet.client.adapters.jobs import jobs_of
-from shardnet.client.adapters.pending import Job, list_jobs, retry_calls
+from shardnet.client.adapters.directory import Listed, NotAnAdapter
+from shardnet.client.adapters.jobs import failure_in, jobs_of
+from shardnet.client.adapters.pending import Job, SourcePruned, list_jobs, retry_calls
 from shardnet.client.calls import call_object, cause_of, submit
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender, poll
@@ -19,6 +19,7 @@ from shardnet.client.tracker import Step
 
 ROUNDS_MAX = 256
 """Maximum number of times that jobs are listed again. Each ordered or composed job of a chain takes one round."""
+_OUTCOMES = {"failed": "failed", "resent": "was sent again", "succeeded": "succeeded"}
 
 
 class Retrier:
@@ -47,8 +48,12 @@ class Retrier:
                 return
             for job in due:
                 tried.add(_attempt_key(job))
-                yield from self._retry(job)
-                followers = jobs_of(self._shards[job.destination], job.adapter, job.id)
+                try:
+                    yield from self._retry(job)
+                    followers = jobs_of(self._shards[job.destination], job.adapter, job.id)
+                except (NotAnAdapter, SourcePruned) as error:
+                    yield Step("refused", f"cannot retry {job.id}: {error}", {"id": job.id, "reason": str(error)})
+                    continue
                 chosen |= {(job.destination, job.adapter, each.id) for each in followers}
             self.remaining = [
                 job for job in list_jobs(self._shards, self._abis, adapters) if (job.destination, job.adapter, job.id) in chosen
@@ -71,8 +76,10 @@ class Retrier:
             (receipt,) = TransactionSender(rpc).wait_for_receipts([hash], deadline, late)
             if job.state == "undelivered" and receipt["status"] == "0x1":
                 poll(partial(_delivery_or_hold, rpc, hash), deadline, late)
-            name, verb = ("resent", "sent a part of") if job.state == "undelivered" else ("ran", "ran")
-            yield Step(name, f"{verb} {job.id} on shard {shard}: {hash}", details | {"hash": hash})
+            # The adapter logs a job's outcome last.
+            has_failed = receipt["status"] != "0x1" or any(failure_in(log) is not None for log in receipt["logs"][-1:])
+            name = "failed" if has_failed else "resent" if job.state == "undelivered" else "succeeded"
+            yield Step(name, f"{job.id} {_OUTCOMES[name]} on shard {shard}: {hash}", details | {"hash": hash})
 
 
 def _attempt_key(job: Job) -> tuple[object, ...]:

@@ -82,9 +82,12 @@ class _Folder:
             return self._children(node, is_adapter_code=call["to"] != OUTBOX)
         if call["to"] != parent.fields["to"]:
             return [self.fold(node)]
+        # The adapter has undone this frame, because the job is blocked or its own gas ran out. That is no attempt.
+        if call["error"] and not call["output"].startswith(APP_FAILED):
+            return []
         inner = self._children(node)
-        # A job's frame stays if its failure shows nowhere else. One that fails before any attempt only finds the job blocked.
-        is_explained = bool(inner[-1].fields.get("error")) if inner else not call["output"].startswith(APP_FAILED)
+        # A job's frame stays if its failure shows nowhere else.
+        is_explained = bool(inner and inner[-1].fields.get("error"))
         return inner if not call["error"] or is_explained else [replace(node, children=inner)]
 
     def _without_transport(self, nodes: list[Node]) -> list[Node]:

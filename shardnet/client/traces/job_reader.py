@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
 from itertools import islice
 from typing import NamedTuple
 
 from shardnet.client.abis import Abis
+from shardnet.client.abis.adapters import JOB_QUEUED
 from shardnet.client.abis.proxies import ContractFinder
 from shardnet.client.adapters.carriers import carried_id, is_part, part_number
-from shardnet.client.adapters.directory import adapter_interface, read
-from shardnet.client.adapters.jobs import job_ids_in
+from shardnet.client.adapters.directory import NotAnAdapter, adapter_interface, find_adapters, read
+from shardnet.client.adapters.jobs import job_ids_in, read_job
 from shardnet.client.adapters.lost import LostPart, part_if_lost
 from shardnet.client.logs import read_logs
 from shardnet.client.rpc import BatchClient, CallRefused, ShardClient
@@ -43,6 +45,18 @@ def is_lost(message: Json) -> bool:
     """Return whether a message of shard_getCrossShardTransaction was delivered without effect."""
     delivery = message["delivery"]
     return delivery is not None and (delivery["status"] != "0x1" or bool(delivery.get("noCode")))
+
+
+def queued_by(shards: Sequence[ShardClient], id: str) -> str | None:
+    """Return the hash of the delivery or transaction that queued the job `id`, or None if there is none or the node lacks its block."""
+    for rpc in shards:
+        with suppress(CallRefused, NotAnAdapter):
+            for adapter in find_adapters(rpc):
+                job = read_job(rpc, adapter.address, id)
+                logs = read_logs(rpc, adapter.address, [JOB_QUEUED, id], job.queued_in, job.queued_in, skips_missing=True) if job else ()
+                for log in logs:
+                    return str(log["transactionHash"])
+    return None
 
 
 class JobReader:

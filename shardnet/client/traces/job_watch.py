@@ -6,16 +6,18 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from shardnet.client.abis import Abis
+from shardnet.client.abis.adapters import JOB_DONE
 from shardnet.client.adapters.directory import holds_jobs
 from shardnet.client.adapters.jobs import attempts_of, pending_jobs, read_job
 from shardnet.client.adapters.pending import latest_reason
 from shardnet.client.rpc import Client
+from shardnet.client.sender import NotCompleted
 from shardnet.client.traces.job_nodes import retry_advice
 from shardnet.client.traces.job_reader import Carrier, JobKey, JobReader, is_lost
 from shardnet.client.traces.tree import Json
 
 JOBS_MAX = 1_024
-"""Maximum number of unfinished jobs and lost parts that are followed at a time."""
+"""Maximum number of unfinished jobs and lost parts that are followed at a time. More raise NotCompleted."""
 FAILED = ("failed", "undelivered")
 
 
@@ -45,7 +47,11 @@ class JobWatch:
         if receipt["transactionHash"] in self._seen:
             return False
         self._seen.add(receipt["transactionHash"])
-        self._open |= dict.fromkeys(self._reader.jobs_in(shard, receipt["logs"])[: JOBS_MAX - len(self._open)])
+        done = self._reader.jobs_in(shard, [log for log in receipt["logs"] if log["topics"][:1] == [JOB_DONE]])
+        self._open |= dict.fromkeys(self._reader.jobs_in(shard, receipt["logs"]))
+        for key in done:
+            self._open.pop(key, None)
+        self._require_room(len(self._open))
         return True
 
     def note_message(self, message: Json) -> bool:
@@ -53,8 +59,9 @@ class JobWatch:
         carrier = self._reader.carrier(message)
         if message.get("held"):
             self._seen.add(message["id"])
-        if carrier is not None and carrier.part is not None and is_lost(message) and len(self._lost) < JOBS_MAX:
+        if carrier is not None and carrier.part is not None and is_lost(message):
             self._lost[carrier] = None
+            self._require_room(len(self._lost))
         return carrier is not None
 
     def check(self) -> tuple[list[tuple[int, Json]], list[str]]:
@@ -79,6 +86,10 @@ class JobWatch:
             if state in FAILED:
                 what = "failed" if state == "failed" else "is undelivered"
                 yield f"job {key.id} {what} on shard {key.shard} ({reason}): {retry_advice(self._client.place, key.id, state, reason)}"
+
+    def _require_room(self, count: int) -> None:
+        if count > JOBS_MAX:
+            raise NotCompleted(f"over {JOBS_MAX:,} jobs of the transaction are unfinished: see {self._client.place.command('jobs')}")
 
     def _check_job(self, key: JobKey) -> Iterator[tuple[int, Json]]:
         """Record a job's state, and yield the shard and receipt of its latest attempt if that is new. Earlier ones had no effect."""

@@ -76,6 +76,10 @@ class _Collector:
             with suppress(CallRefused):  # Older nodes lack the method.
                 if dropped := ShardClient(self._client, shard).call("shard_getDroppedTransaction", name):
                     raise UserError(f"shard {shard} dropped {name} because {printable(str(dropped['message']))}")
+        from shardnet.client.traces.job_reader import queued_by
+
+        if queuing := queued_by([ShardClient(self._client, shard) for shard in range(self._shard_count)], name):
+            return self.root(queuing)
         advice = "check the hash and the network, or use a node that has not pruned its block"
         raise UserError(f"no shard has a transaction or message with the hash {name}: {advice}")
 

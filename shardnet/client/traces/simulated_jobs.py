@@ -12,7 +12,7 @@ from shardnet.client.traces.job_reader import JobKey, JobReader
 from shardnet.client.traces.tree import Json, Node
 
 _STATES = {JOB_QUEUED: "waiting", JOB_DONE: "done", JOB_FAILED: "failed"}
-_WAITS = "waits to be run by a transaction, which is not simulated"
+_WAITS = "waits for a later transaction or for an earlier message, so it is not simulated"
 
 
 class SimulatedJobs:

@@ -21,6 +21,7 @@ from shardnet.dev.network import DevNetwork
 from shardnet.dev.settings import Settings
 
 if TYPE_CHECKING:
+    from shardnet.client.abis import Abis
     from shardnet.dev.adapters.shard import AdapterShard
 
 _EVENTS = (b"JobQueued(bytes32,address,bytes4)", b"JobDone(bytes32)")
@@ -37,12 +38,16 @@ Result = TypeVar("Result")
 class JobRunner:
     """Gives each job its first attempt, unless jobs are held. It never retries a failed job."""
 
-    def __init__(self, network: DevNetwork, settings: Settings) -> None:
+    def __init__(self, network: DevNetwork, settings: Settings, abis: Callable[[], Abis]) -> None:
+        """`abis` returns the project's ABIs, and is called in a thread."""
         self._network = network
+        self._abis = abis
         self._settings = settings
         self._used: set[int] = set()
         """The shards that may have jobs."""
         self._due: set[int] = set()
+        self._postponed: set[int] = set()
+        """The shards that are due after their next block, because a transaction for a job has yet to be mined."""
         self._wakeup = trio.Event()
         self._lock = trio.Lock()
 
@@ -75,6 +80,9 @@ class JobRunner:
     def _on_event(self, event: FeedEvent) -> None:
         if isinstance(event, Reverted):
             self._check(self._used)
+        elif isinstance(event, HeadMoved) and event.chain in self._postponed:
+            self._postponed.remove(event.chain)
+            self._check({event.chain})
         elif isinstance(event, HeadMoved) and event.header and _NO_LOGS not in event.header:
             bloom = int.from_bytes(ShardHeader.decode(event.header).logs_bloom, "big")
             if any(bloom & mask == mask for mask in _MASKS):
@@ -117,10 +125,17 @@ class JobRunner:
                 shard = min(self._due)
                 self._due.remove(shard)
                 try:
-                    await self._shard(shard).run_waiting_jobs()
+                    await self._run_shard(shard)
                 except trio.Cancelled:  # A client has disconnected, or its wait has expired. The background task continues.
                     self._check({shard})
                     raise
+
+    async def _run_shard(self, number: int) -> None:
+        shard = self._shard(number)
+        if await shard.has_pooled_jobs():
+            self._postponed.add(number)
+        else:
+            await shard.run_waiting_jobs(self._abis)
 
     async def _guarded(self, run: Callable[[], Coroutine[Any, Any, None]]) -> None:
         try:

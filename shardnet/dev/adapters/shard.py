@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
+import trio
 from eth_abi.exceptions import DecodingError
 
 from node.backend.controls_interface import UnsignedTransaction
@@ -15,6 +16,7 @@ from primitives.types import Address
 from shard.contracts.artefacts import Artefact
 from shard.operations import Operation, OperationKind
 from shard.views import CallRequest, big, small
+from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import ADAPTER_NAMES, DIRECTORY_NAME, kit_contract
 from shardnet.client.adapters.directory import HOLD_SLOT, LIST_SLOT, READ_GAS, adapter_interface, default_address, directory_address
 from shardnet.client.adapters.jobs import JOBS_LISTED_MAX, PAGE_JOBS, RUNNER, RUNNER_WEI, JobRecord, decode_job, default_gas, execute_data
@@ -24,6 +26,7 @@ from shardnet.client.format import with_checksum
 from shardnet.dev.network import DevNetwork
 
 _RUNNER = Address(bytes.fromhex(RUNNER[2:]))
+_BUNDLED = Abis()
 
 
 class AdapterShard:
@@ -43,9 +46,9 @@ class AdapterShard:
         address = address_of(placement)
         account = bytes.fromhex(address[2:])
         code = await self._backend.request(Code("latest", account)) or b""
-        nonce = (await latest_account(self._backend, account)).nonce
+        state = await latest_account(self._backend, account)
         ids = [await self._word(address, shard) for shard in range(count)]
-        return edits_for(placement, Site(code, nonce, ids, await self._word(directory_address(), LIST_SLOT)))
+        return edits_for(placement, Site(code, state.nonce, small(state.balance), ids, await self._word(directory_address(), LIST_SLOT)))
 
     async def edit(self, edits: Sequence[Operation]) -> None:
         for edit in edits:
@@ -57,20 +60,28 @@ class AdapterShard:
         ids = [await self._read(adapter_interface(), address, "idOf", shard) for shard in self._network.executors]
         return {"standard": placement.standard, "address": with_checksum(address), "ids": ids}
 
-    async def run_waiting_jobs(self) -> None:
-        """Send a transaction for each job that may run and has had no attempt. With automine, wait for them and their messages."""
-        # With manual mining, the block that mines the earlier transactions calls for another look.
+    async def has_pooled_jobs(self) -> bool:
+        """Return whether a transaction for a job waits to be mined."""
         nonce = (await latest_account(self._backend, _RUNNER)).nonce
-        if self._network.core.pools[self._shard].pending_nonce(_RUNNER, nonce) != nonce:
-            return
+        return self._network.core.pools[self._shard].pending_nonce(_RUNNER, nonce) != nonce
+
+    async def run_waiting_jobs(self, abis: Callable[[], Abis]) -> None:
+        """Send a transaction for each job that may run and has had no attempt. With automine, wait for them and their messages.
+
+        Anybody can register a contract, so only those with an adapter's code count. `abis` loads the project's own builds.
+        """
         if await self._word(directory_address(), HOLD_SLOT):
             return
         listed = await self._read(kit_contract(DIRECTORY_NAME).artefact(), directory_address(), "list") or ()
         defaults = [default_address(kit_contract(name)) for name in ADAPTER_NAMES.values()] if listed else []
         for adapter in dict.fromkeys([*listed, *defaults]):
-            for job in await self._waiting(adapter):
+            for job in await self._waiting(adapter) if await self._is_adapter(adapter, abis) else ():
                 if not self._network.driver.is_paused:
                     await self._execute(job)
+
+    async def _is_adapter(self, address: str, abis: Callable[[], Abis]) -> bool:
+        code = await self._backend.request(Code("latest", bytes.fromhex(address[2:])))
+        return bool(code) and (code in _BUNDLED.adapters or await trio.to_thread.run_sync(lambda: code in abis().adapters))
 
     async def _waiting(self, adapter: str) -> list[JobRecord]:
         jobs: list[JobRecord] = []

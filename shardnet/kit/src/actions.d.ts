@@ -49,6 +49,11 @@ export function deploy<const abi extends Abi, client extends Client<Transport, C
   clients: readonly client[], artifact: Artifact<abi>, options: DeployOptions & { shard: number },
 ): Promise<Deployed<abi, client>["on"][number]>;
 
+/** Like `deploy`, but with a plain transaction. The constructor sees the account as `msg.sender`, and its nonce decides the address. */
+export function create<const abi extends Abi, client extends Client<Transport, Chain>>(
+  clients: readonly client[], artifact: Artifact<abi>, options: Omit<DeployOptions, "salt"> & { shard: number },
+): Promise<Deployed<abi, client>["on"][number]>;
+
 /** A delivered message, or the job that a message of LayerZero, Hyperlane or ERC-7786 has caused. */
 export interface Message {
   /** The message's id, which is also the hash of the transaction that delivered it. For a job, it is the job's id. */

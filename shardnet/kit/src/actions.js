@@ -2,7 +2,7 @@
 export { DEPLOYER, INBOX, OUTBOX, inboxAbi, outboxAbi } from "./system.js";
 export { adapter } from "./adapters.js";
 export { shardChain } from "./chains.js";
-export { deploy, deployEverywhere } from "./deploy.js";
+export { create, deploy, deployEverywhere } from "./deploy.js";
 export { waitForMessages } from "./following.js";
 export { deliverMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
 export { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";

@@ -62,7 +62,8 @@ async function hasAdapter(client, standard, address, ids = []) {
     if (String(chosen) === String(ids)) return true;
     throw new Error(`The adapter at ${address} has other ${ID_NAMES[standard]}: choose another address for a second one.`);
   }
-  if (code !== "0x" || address === DIRECTORY || Number(await rpc(client, "eth_getTransactionCount", address, "latest"))) {
+  const amounts = await Promise.all(["eth_getTransactionCount", "eth_getBalance"].map((method) => rpc(client, method, address, "latest")));
+  if (code !== "0x" || address === DIRECTORY || amounts.some(Number)) {
     throw new Error(`${address} is in use, and an adapter cannot replace a contract or an account: choose another address.`);
   }
   return false;

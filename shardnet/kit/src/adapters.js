@@ -16,6 +16,8 @@ export async function adapter(clients, standard, { address, ids, account } = {})
   for (const candidate of chosen ? [chosen] : listed.map((each) => each.address)) {
     const standards = await Promise.all(clients.map((client) => standardOf(client, candidate)));
     if (standards.some((each) => each !== standard)) continue;
+    // Anybody can register an imitation.
+    if (!chosen && await rpc(clients[0], "eth_getCode", candidate, "latest") !== ADAPTERS.get(standard).deployedBytecode) continue;
     const found = await describe(clients, standard, candidate);
     if (!ids || String(ids) === String(found.ids)) return found;
   }

@@ -1,4 +1,4 @@
-import { concat, encodeDeployData, getContractAddress, isAddress, isHex, toHex } from "viem";
+import { concat, encodeDeployData, getAddress, getContractAddress, isAddress, isHex, toHex } from "viem";
 import { call, getCode, sendTransaction, waitForTransactionReceipt } from "viem/actions";
 import { contractOn } from "./contracts.js";
 import { decodeError, formatError, kitErrors } from "./errors.js";
@@ -9,16 +9,49 @@ export function deployEverywhere(clients, artifact, options) {
 }
 
 export async function deploy(clients, artifact, { shard, ...options } = {}) {
+  requireShard(clients, shard);
+  return (await deployOnShards(clients, [shard], artifact, options)).on[shard];
+}
+
+export async function create(clients, artifact, { shard, args, value, account, libraries, errors = [] } = {}) {
+  requireShard(clients, shard);
+  const client = clients[shard];
+  const passedOn = passedOnErrors(errors);
+  const data = creationCode(artifact, args, libraries);
+  try {
+    const { contractAddress } = await sendAndWait(client, { account, data, value });
+    return contractOn(clients, shard, getAddress(contractAddress), [...artifact.abi, ...passedOn]);
+  } catch (cause) {
+    const sender = account ?? client.account;
+    throw deploymentError(shard, await constructorError(client, artifact.abi, passedOn, data, value, sender?.address ?? sender), cause);
+  }
+}
+
+function requireShard(clients, shard) {
   if (!Number.isInteger(shard) || !clients[shard]) {
     throw new Error(`There is no shard ${shard}: pass \`shard\`, a number from 0 to ${clients.length - 1}.`);
   }
-  return (await deployOnShards(clients, [shard], artifact, options)).on[shard];
+}
+
+/** Return the errors that a contract may pass on from others, such as Outbox's FeeShort, but that its own ABI lacks. */
+function passedOnErrors(errors) {
+  return [...kitErrors, ...errors].filter(({ type }) => type === "error");
+}
+
+async function sendAndWait(client, transaction) {
+  const hash = await sendTransaction(client, transaction);
+  const receipt = await waitForTransactionReceipt(client, { hash });
+  if (receipt.status !== "success") throw new Error(`The transaction ${hash} reverted.`);
+  return receipt;
+}
+
+function deploymentError(shard, reason, cause) {
+  return new Error(`The deployment failed on shard ${shard}: ${reason ?? cause.shortMessage ?? cause.message}`, { cause });
 }
 
 async function deployOnShards(clients, shards, artifact, { args, salt, value, account, libraries, errors = [] } = {}) {
   const { abi } = artifact;
-  // A contract passes on the errors of others, such as Outbox's FeeShort, but its own ABI lacks them.
-  const passedOn = [...kitErrors, ...errors].filter(({ type }) => type === "error");
+  const passedOn = passedOnErrors(errors);
   const code = creationCode(artifact, args, libraries);
   const word = toHex(salt === undefined ? await freeSalt(clients, code) : BigInt(salt), { size: 32 });
   const address = createdAddress(code, word);
@@ -26,12 +59,9 @@ async function deployOnShards(clients, shards, artifact, { args, salt, value, ac
     const client = clients[shard];
     if (await getCode(client, { address })) return;
     try {
-      const hash = await sendTransaction(client, { account, to: DEPLOYER, data: concat([word, code]), value });
-      const { status } = await waitForTransactionReceipt(client, { hash });
-      if (status !== "success") throw new Error(`The transaction ${hash} reverted.`);
+      await sendAndWait(client, { account, to: DEPLOYER, data: concat([word, code]), value });
     } catch (cause) {
-      const reason = (await constructorError(client, abi, passedOn, code, value)) ?? cause.shortMessage ?? cause.message;
-      throw new Error(`The deployment failed on shard ${shard}: ${reason}`, { cause });
+      throw deploymentError(shard, await constructorError(client, abi, passedOn, code, value, DEPLOYER), cause);
     }
   });
   // Wait for all shards even if one fails, so that no transaction arrives after the caller has moved on.
@@ -79,9 +109,9 @@ async function freeSalt(clients, code) {
 }
 
 /** Return why the constructor reverts, or null. The deployer drops revert data, so this runs the constructor without it. */
-async function constructorError(client, abi, passedOn, data, value) {
+async function constructorError(client, abi, passedOn, data, value, sender) {
   try {
-    await call(client, { account: DEPLOYER, data, value, stateOverride: value ? [{ address: DEPLOYER, balance: value }] : undefined });
+    await call(client, { account: sender, data, value, stateOverride: value ? [{ address: sender, balance: value }] : undefined });
     return null;
   } catch (failure) {
     const output = failure.walk?.((each) => isHex(each.data))?.data;

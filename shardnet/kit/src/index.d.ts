@@ -21,6 +21,8 @@ export interface Network {
   /** The funded test accounts. */
   accounts: Account[];
   shards: ShardClient[];
+  /** Create a contract on one shard with a plain transaction. Its constructor sees the account as `msg.sender`. */
+  create<const abi extends Abi>(artifact: Artifact<abi>, options: Omit<DeployOptions, "salt"> & { shard: number }): Promise<Deployed<abi, ShardClient>["on"][number]>;
   /** Deploy a contract on one shard. */
   deploy<const abi extends Abi>(artifact: Artifact<abi>, options: DeployOptions & { shard: number }): Promise<Deployed<abi, ShardClient>["on"][number]>;
   /** Deploy a contract at one address on all shards. `waitForMessages` knows its errors, and those in `out/` and `artifacts/`. */

@@ -3,7 +3,7 @@ import { createClient, createTestClient, http, publicActions, walletActions } fr
 import { hdKeyToAccount, mnemonicToAccount, privateKeyToAccount } from "viem/accounts";
 import { adapter } from "./adapters.js";
 import { shardChain } from "./chains.js";
-import { deploy, deployEverywhere } from "./deploy.js";
+import { create, deploy, deployEverywhere } from "./deploy.js";
 import { explainingReverts } from "./errors.js";
 import { waitForMessages } from "./following.js";
 import { warnIfStale } from "./freshness.js";
@@ -88,6 +88,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop) {
   }
   return {
     url, explorer, accounts, shards, stop,
+    create: (artifact, options) => deployWith(create, artifact, options),
     deploy: (artifact, options) => deployWith(deploy, artifact, options),
     deployEverywhere: (artifact, options) => deployWith(deployEverywhere, artifact, options),
     waitForMessages: (hash, options) => waitForMessages(shards, hash, withAbis(options)),

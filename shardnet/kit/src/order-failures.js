@@ -1,5 +1,6 @@
 // Describes the errors of the steps and checks of an order.
-import { formatError, printable } from "./errors.js";
+import { isHex } from "viem";
+import { decodeError, formatError, printable } from "./errors.js";
 
 /**
  * Return the error and its `kind`, which is equal for errors of one type, from the same line of the same check or step.
@@ -23,9 +24,13 @@ export async function failureOf(check, place, cause) {
   }
 }
 
-/** Return the reason if viem's `error` reports a revert, otherwise null. */
-export function revertReason(error) {
+/** Return the reason if viem's `error` reports a revert, otherwise null. `abi` decodes the errors that the called contract's ABI lacks. */
+export function revertReason(error, abi = []) {
   const revert = error?.walk?.((cause) => ["ContractFunctionRevertedError", "ExecutionRevertedError"].includes(cause?.name));
   if (!revert) return null;
-  return printable(revert.reason ?? (revert.data?.errorName ? formatError({ name: revert.data.errorName, args: revert.data.args ?? [] }) : revert.details ?? "no reason"));
+  if (revert.reason !== undefined) return printable(revert.reason);
+  const output = revert.raw ?? error.walk((cause) => isHex(cause?.data))?.data;
+  const decoded = revert.data?.errorName ? { name: revert.data.errorName, args: revert.data.args ?? [] } : decodeError(abi, output);
+  if (decoded) return printable(formatError(decoded));
+  return printable(output?.length >= 10 ? `the unknown error ${output.slice(0, 10)}` : revert.details ?? "no reason");
 }

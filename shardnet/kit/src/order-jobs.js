@@ -5,7 +5,8 @@
 // which is the same in all equivalent orders. Its `line` is the number of the move's report line, or 0 for a move before the order.
 //
 // A backlog is never changed. It has the `held` messages, the `jobs` that may run by the names of their origins, the `origins` of
-// messages and jobs by their keys, and the addresses of the `adapters` whose jobs are held.
+// messages and jobs by their keys, the addresses of the `adapters` whose jobs are held, and the shards that the latest move has `reached`
+// with an adapter's message.
 import { encodeFunctionData, parseEther, toHex } from "viem";
 import { adapterAbi } from "./adapter-code.js";
 import { findAdapters, ifNoAdapter, standardOf } from "./adapter-directory.js";
@@ -14,7 +15,7 @@ import { printable } from "./errors.js";
 import { heldMessages } from "./holding.js";
 import { jobFailure } from "./job-outcomes.js";
 import { failureIn, pendingJobs, runGas } from "./job-records.js";
-import { holdJobs } from "./jobs.js";
+import { holdJobs, jobs as listJobs } from "./jobs.js";
 import { rpc } from "./rpc.js";
 
 /** The account that runs jobs, so that no test account's nonce or balance changes. It has no key. */
@@ -30,7 +31,10 @@ export class Scheduler {
   /** Hold the jobs of all adapters, and return the backlog from before the order. */
   async start() {
     const listed = (await Promise.all(this.clients.map(findAdapters))).flat();
-    if (listed.length) await this.#hold();
+    if (listed.length) {
+      await this.#requireNoLoss();
+      await this.#hold();
+    }
     return this.collect({ origins: new Map(), adapters: new Set(listed.map(({ address }) => address)) }, { name: ">0", line: 0 });
   }
 
@@ -44,11 +48,12 @@ export class Scheduler {
 
     let held = await heldMessages(this.clients);
     const adapters = await this.#withNewAdapters(before.adapters, held);
+    const reached = new Set();
     for (;;) {
       const internal = internalMessages(held, adapters);
       for (const message of held) {
         if (!internal.has(message)) note(message.id);
-        else if (carriedId(message)) note(`${message.to} ${carriedId(message)}`);
+        else if (carriedId(message) && note(`${message.to} ${carriedId(message)}`).line === move.line) reached.add(message.destination);
       }
       if (!await this.#deliverLeading(held, internal)) break;
       held = await heldMessages(this.clients);
@@ -58,7 +63,7 @@ export class Scheduler {
       const origin = note(`${job.adapter} ${job.id}`);
       if (await this.#mayRun(job)) jobs.set(origin.name, { ...job, origin });
     }
-    return { held, jobs, origins, adapters };
+    return { held, jobs, origins, adapters, reached };
   }
 
   /** Run a job. Return the reason of its failure, or null if it succeeds. */
@@ -103,6 +108,12 @@ export class Scheduler {
     }
     if (adapters.size > known.size) await this.#hold();
     return adapters;
+  }
+
+  /** Throw if an earlier message is undelivered. The search would miss its job, and those that it blocks. */
+  async #requireNoLoss() {
+    const lost = (await listJobs(this.clients)).find(({ state }) => state === "undelivered");
+    if (lost) throw new Error(`explore() cannot start while the message ${lost.id} is undelivered: send it again with runJob.`);
   }
 
   async #hold() {

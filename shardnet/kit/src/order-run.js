@@ -42,6 +42,7 @@ export class OrderRun {
     return new Map(this.always ? moves.map(([move]) => [move, null]) : moves);
   }
 
+  /** Run a move. Return the users with a step on a shard to which it has sent a job. Such a step could notice the arrival. */
   async run(move) {
     const { moves, choices, lines, deliveries, backlog: before, leftOut } = this.order;
     const ready = this.ready();
@@ -59,6 +60,7 @@ export class OrderRun {
       failure: failure ?? await failureOf(this.always, "always", cause),
       leftOut,
     };
+    return [...this.users.keys()].filter((user) => this.users.get(user).some(({ shard }) => backlog.reached.has(shard)));
   }
 
   /** Run those of `moves` that can run, then all remaining ones, but never the steps in `leftOut`. Return the finished order. */
@@ -116,7 +118,7 @@ export class OrderRun {
       success = true;
       this.reverts.set(cause, null);
     } catch (error) {
-      const reason = revertReason(error);
+      const reason = revertReason(error, this.decoding.abi);
       if (reason === null) return { cause, success, line, origin, failure: asFailure(error, "step", cause) };
       line += `, which reverts: ${reason}`;
       if (!this.reverts.has(cause)) this.reverts.set(cause, line);

@@ -15,9 +15,13 @@ export class OrderTree {
   children = new Map();
   isDone = false;
 
-  /** `asleep` has the moves that need not run next, because other branches cover the orders that would follow. */
-  constructor(asleep = new Map()) {
+  /**
+   * `asleep` has the moves that need not run next, because other branches cover the orders that would follow.
+   * `conflicts` has, for each move that is asleep or has a child, the moves on other shards with which it does not commute.
+   */
+  constructor(asleep = new Map(), conflicts = new Map()) {
     this.asleep = asleep;
+    this.conflicts = conflicts;
   }
 
   /** Run moves until a new order is complete, and return true. Return false if no order was left. */
@@ -30,7 +34,7 @@ export class OrderTree {
     let isFound = !ready.size;
     for (let choices; !isFound && (choices = this.#choices()).length;) {
       const move = choose(choices), saved = choices.length > 1 ? await world.save() : null;
-      await world.run(move);
+      this.conflicts.set(move, await world.run(move) ?? []);
       isFound = await this.#child(move).runNext(world, choose);
       if (!isFound && saved) await world.restore(saved);
     }
@@ -45,7 +49,9 @@ export class OrderTree {
   #child(move) {
     if (!this.children.has(move)) {
       const covered = [...this.asleep, ...[...this.ready].filter(([other]) => this.children.has(other))], own = this.ready.get(move);
-      this.children.set(move, new OrderTree(new Map(covered.filter(([, shard]) => own !== null && shard !== null && shard !== own))));
+      const commutes = (other) => !this.conflicts.get(move).includes(other) && !this.conflicts.get(other).includes(move);
+      const asleep = covered.filter(([other, shard]) => own !== null && shard !== null && shard !== own && commutes(other));
+      this.children.set(move, new OrderTree(new Map(asleep), new Map(asleep.map(([other]) => [other, this.conflicts.get(other)]))));
     }
     return this.children.get(move);
   }

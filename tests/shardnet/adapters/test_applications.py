@@ -5,6 +5,8 @@ import rlp
 
 from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
+from shardnet.testing import read_artifact
+from tests.shardnet.adapters.applications import PUBLISHED
 from tests.shardnet.adapters.support import enroll, hyperlane_router, interoperable, oft_round_trip, padded
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
@@ -57,3 +59,11 @@ def test_openzeppelin_erc7786_bridge(network):
 
     assert [each.read.balanceOf(bob) for each in (token, *bridges[1:])] == [4 * COIN, 3 * COIN, 3 * COIN]
     assert token.read.balanceOf(bridges[0]) == 6 * COIN
+
+
+def test_published_bytecode_with_immutables_is_recognized_without_its_runtime_code(network):
+    artifacts = [read_artifact(PUBLISHED / "5.8.0" / f"{name}.json") for name in ("HypERC20", "HypERC4626", "HypERC20Collateral")]
+    router = network.deploy(artifacts[0], [18, network.adapter("hyperlane")], shard=0)
+    code = bytes.fromhex(network.shards[0].rpc("eth_getCode", router.address, "latest")[2:])
+    assert code not in artifacts[0].creation_code
+    assert [each.likeness(code) for each in artifacts] == [1, 0, 0]

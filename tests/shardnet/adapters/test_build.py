@@ -3,8 +3,8 @@
 import pytest
 
 from shard.operations import CODE_BYTES_MAX
-from shardnet.client.abis.adapters import ADAPTER_NAMES, kit_contracts
-from shardnet.client.adapters.directory import directory_address
+from shardnet.client.abis.adapters import ADAPTER_NAMES, kit_contract, kit_contracts
+from shardnet.client.adapters.directory import default_address, directory_address
 from shardnet.client.adapters.placements import STANDARDS
 from tests.e2e.clients import PACKAGES, require_installed
 from tools import build_adapters
@@ -25,3 +25,12 @@ def test_every_standard_has_an_adapter_that_fits_the_size_limit():
 def test_the_directory_keeps_its_address():
     """Tools find the adapters of earlier releases only through it."""
     assert directory_address() == "0xaa8bc658143075e0f03837c3cf17907da237cb27"
+
+
+def test_the_adapters_keep_their_code():
+    """Tools recognize an adapter by its code. If a released one changes, they must still know the earlier code."""
+    assert [default_address(kit_contract(name)) for name in ADAPTER_NAMES.values()] == [
+        "0xfa5da88ee1b39774b363561992df21096dc995b9",
+        "0x78f1c61f54f80613c64c2afa211b8a7ed736a608",
+        "0x338436a706ead29c5e194b9140d97acf27691788",
+    ]

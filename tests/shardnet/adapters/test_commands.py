@@ -38,7 +38,7 @@ def test_jobs_lists_a_failed_job_and_retries_it_with_more_gas(network):
     listed = jobs(network)
     assert listed.returncode == 0
     assert (
-        f"failed: {second.id}\n  erc7786, shard 2 to 1: receiveMessage of {recorder.address} with 5,000,000 gas\n  Refused()\n"
+        f"failed: {second.id}\n  erc7786, shard 2 to 1: receiveMessage of {recorder.address} with 500,000 gas\n  Refused()\n"
         in listed.stdout
     )
 
@@ -49,8 +49,11 @@ def test_jobs_lists_a_failed_job_and_retries_it_with_more_gas(network):
     assert retried.returncode == 1
     remaining = next(line["jobs"] for line in map(json.loads, retried.stdout.splitlines()) if "jobs" in line)
     assert [(job["id"], job["reason"], job["failures"]) for job in remaining] == [(third.id, "JobOutOfGas(1000)", 2)]
+    assert [line["step"] for line in map(json.loads, retried.stdout.splitlines()) if "seconds" in line] == ["succeeded", "failed"]
     assert (count(recorder, b"first"), count(recorder, b"second")) == (1, 0)
 
+    assert "jobs --retry --gas N" in jobs(network).stdout
+    assert jobs(network, "--retry", second.id).stdout.splitlines()[-1] == "the jobs have succeeded"
     done = jobs(network, "--retry", "--gas", "100000")
     assert (done.returncode, done.stdout.splitlines()[-1]) == (0, "no job is pending")
     assert "it may have succeeded" in jobs(network, first.id).stderr

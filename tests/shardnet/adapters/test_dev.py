@@ -7,6 +7,7 @@ from primitives.errors import UserError
 from shardnet.client.adapters.directory import directory_address
 from shardnet.client.adapters.jobs import RUNNER
 from shardnet.testing import start_network
+from tests.e2e.harness import run_command
 from tests.shardnet.adapters.applications import built_project
 from tests.shardnet.adapters.support import STANDARDS, count, lz_options, oft_round_trip, send, send_oft, wired_oapp
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -52,6 +53,7 @@ def test_a_test_places_an_adapter_at_a_hard_coded_address_with_hard_coded_ids(ne
     for changes, advice in (
         ({"address": ENDPOINT, "ids": [1, 2, 3]}, "has other domains"),
         ({"address": recorder.address}, "is in use"),
+        ({"address": network.accounts[9]}, "is in use"),
         ({"address": directory_address()}, "is in use"),
         ({"address": "0x" + "00" * 18 + "5a01"}, "is reserved"),
         ({"address": "0x12"}, "is not an address"),
@@ -69,6 +71,12 @@ def test_placed_adapters_survive_a_reset_and_waiting_jobs_a_restart(tmp_path):
     with start_network(adapters=f"layerzero@{ENDPOINT}=30101,30110", **arguments) as network:
         assert network._process.ready["adapters"] == [{"standard": "layerzero", "address": ENDPOINT, "ids": [30101, 30110]}]
         network.shards[0].rpc("dev_reset")
+        network.shards[1].rpc("anvil_setBalance", ENDPOINT, "0x0")
+        assert (
+            f"is at {ENDPOINT}, and the shards have the endpoint ids 30101, 30110"
+            in run_command("adapter", "layerzero", "--rpc", network.url).stdout
+        )
+        assert network.shards[1].balance(ENDPOINT) == 100 * COIN
         token = wired_oapp(network, "OmniToken")
         assert token.on[0].read.endpoint() == ENDPOINT
         large = send_oft(token.on[0], 30110, network.accounts[1], COIN, lz_options(LARGE_GAS))
@@ -107,3 +115,38 @@ def test_without_the_option_there_is_no_adapter_and_deployed_ones_have_the_same_
 def test_dev_refuses_a_wrong_adapter(option, advice):
     with pytest.raises(UserError, match=advice):
         start_network(adapters=option)
+
+
+def test_with_manual_mining_a_job_that_arrives_behind_a_failing_one_still_runs(network):
+    mailbox = network.adapter("hyperlane")
+    recorder = network.deploy("Recorder", shard=1)
+    network.hold_messages()
+    send(mailbox, 0, 1, network.accounts[3], b"no code", gas=LARGE_GAS)
+    send(mailbox, 2, 1, recorder.address, b"second", gas=LARGE_GAS)
+    shard = network.shards[1]
+    shard.rpc("evm_setAutomine", False)
+    try:
+        network.deliver_message(0, 1)
+        # A fee that the runner's transaction cannot pay keeps it in the pool while the second message arrives.
+        base_fee = int(shard.rpc("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16)
+        shard.rpc("anvil_setNextBlockBaseFeePerGas", hex(3 * base_fee))
+        network.deliver_message(2, 1)
+        assert [job.state for job in network.jobs()] == ["waiting", "waiting"]
+        shard.rpc("anvil_setNextBlockBaseFeePerGas", hex(base_fee))
+        shard.rpc("evm_mine")
+    finally:
+        shard.rpc("evm_setAutomine", True)
+    shard.send(network.accounts[1])
+    assert ([job.state for job in network.jobs()], count(recorder, b"second")) == (["failed"], 1)
+
+
+def test_the_job_of_an_imitator_is_not_run_and_does_not_stop_a_retry_of_others(network):
+    recorder = network.deploy("Recorder", shard=1)
+    network.deploy("Imitator", [directory_address()], shard=0)
+    network.hold_jobs()
+    send(network.adapter("hyperlane"), 1, 0, network.accounts[3], b"no code")
+    network.release_jobs()
+    assert network.shards[0].rpc("eth_getTransactionCount", RUNNER, "latest") == "0x1"
+    send(network.adapter("hyperlane"), 0, 1, recorder.address, b"starved", gas=1)
+    done = run_command("jobs", "--retry", "--gas", "100000", "--rpc", network.url)
+    assert (done.returncode, "cannot retry" in done.stdout, count(recorder, b"starved")) == (1, True, 1)

@@ -3,6 +3,7 @@
 import pytest
 
 from primitives.dev_accounts import COIN
+from primitives.errors import UserError
 from shardnet.client.abis.adapters import kit_contract
 from shardnet.testing import Adapter, OrderFailed, Step
 from tests.shardnet.adapters.support import (
@@ -16,6 +17,7 @@ from tests.shardnet.adapters.support import (
     padded,
     send,
     send_oft,
+    skip_next_delivery,
     wired_oapp,
 )
 
@@ -90,7 +92,7 @@ def test_a_failed_job_is_retried_once_it_can_succeed(network):
     def rate_has_arrived():
         assert mirror.on[1].read.rate() == 1
 
-    assert network.explore(users, rate_has_arrived).summary == "Ran 3 orders (all that are distinct), and none failed."
+    assert network.explore(users, rate_has_arrived).summary == "Ran 6 orders (all that are distinct), and none failed."
     with pytest.raises(OrderFailed, match=r"runs the job from line \d, which fails: Paused\(\)  \[lzReceive\]"):
         network.explore(users, rate_has_arrived, retries=False)
 
@@ -172,3 +174,26 @@ def test_the_jobs_of_an_adapter_that_a_step_deploys_are_searched(network):
             send(mailbox, 0, 1, recorder.address, payload)
 
     assert network.explore({"alice": [Step("sends two", deploy_and_send)]}, lambda: count(recorder, b"b") == 1).orders == 2
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_the_reduced_search_sees_every_outcome_of_a_step_that_notices_an_arrival(network, seed):
+    endpoint = network.adapter("layerzero")
+    mirror = wired_oapp(network, "RateMirror", False)
+    guid = endpoint.on[0].read.nextGuid(mirror, 2, padded(mirror.address))
+
+    def clear():
+        endpoint.on[1].write.clear(mirror, (1, padded(mirror.address), 1), guid, (7).to_bytes(32))
+
+    rates = []
+    users = {"owner": [publishes(mirror, 7)], "admin": [Step("clears", clear, shard=1)]}
+    assert network.explore(users, lambda: rates.append(mirror.on[1].read.rate()), seed=seed).is_complete
+    assert sorted(rates) == [0, 7, 7]
+
+
+def test_a_search_refuses_to_start_behind_an_undelivered_message(network):
+    network.hold_messages()
+    send(network.adapter("layerzero"), 0, 1, network.accounts[1], b"")
+    skip_next_delivery(network, 0, 1)
+    with pytest.raises(UserError, match="undelivered: send it again"):
+        network.explore({}, lambda: True)

@@ -30,7 +30,7 @@ def is_delivery(network, message):
     )
 
 
-@pytest.mark.parametrize("size", [0, 600, 2_400, 2_560, 10_000, 16_384])
+@pytest.mark.parametrize("size", [0, 600, 1_900, 2_048, 10_000, 16_384])
 def test_a_payload_up_to_the_limit_runs_within_a_delivery(network, adapter, recorder, size):
     payload = b"\xff" * size
     (job,) = network.wait_for_messages(send(adapter, 0, 1, recorder.address, payload, gas=450_000, value=3))

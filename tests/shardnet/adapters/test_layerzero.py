@@ -8,7 +8,9 @@ from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import abi_type, signature_hash
 from shardnet.client.adapters.directory import READ_GAS, adapter_interface
+from shardnet.client.adapters.pending import retry_calls
 from shardnet.testing import Reverted
+from shardnet.testing.messages import sent_in
 from tests.shardnet.adapters.applications import PROJECT
 from tests.shardnet.adapters.support import NOBODY, Mode, count, lz_options, padded, send, send_oft, skip_next_delivery, wired_oapp
 
@@ -222,3 +224,31 @@ def test_hundreds_of_jobs_behind_a_lost_message_are_listed_before_and_after_it_a
     assert endpoint.on[1].read.inboundNonce(*path) == 261
     page = {"to": endpoint.address, "data": "0x" + adapter_interface().encode_call("pendingJobs", 0).hex()}
     assert int(network.shards[1].rpc("eth_estimateGas", page), 16) < READ_GAS / 3
+
+
+def test_the_largest_message_arrives_if_its_first_part_comes_last(network, endpoint, recorder):
+    network.hold_messages()
+    send(endpoint, 0, 1, recorder.address, b"\xff" * 16_384, value=1, composes=[(index, 1, 1) for index in range(8)])
+    network.deliver_message(0, 1)
+    skip_next_delivery(network, 0, 1)
+    network.release_messages()
+    network.hold_jobs()
+    resent = network.shards[0].send(endpoint, retry_calls([], *network.jobs(), None)[0][1])
+    arrival = network.shards[1].rpc("eth_getTransactionReceipt", sent_in(resent.receipt)[0].id)
+    assert arrival["status"] == "0x1"
+    assert int(arrival["gasUsed"], 16) < 950_000
+
+
+def test_a_retry_returns_the_coins_that_the_job_already_has(network, endpoint, recorder):
+    send(endpoint, 0, 1, recorder.address, b"paid", gas=1, value=COIN)
+    pool = endpoint.on[1].read.pool()
+    endpoint.on[1].write.lzReceive(origin_of(network, 1), recorder, network.jobs()[0].id, b"paid", b"", value=COIN + 1)
+    assert (network.shards[1].balance(recorder), endpoint.on[1].read.pool()) == (COIN + 1, pool)
+
+
+@pytest.mark.parametrize(("payload", "own_coins"), [(b"compose", 5), (b"plain", 0)])
+def test_a_second_contract_gets_only_the_compose_option_that_the_receiver_leaves(network, endpoint, recorder, payload, own_coins):
+    helper = network.deploy("Helper", [endpoint], shard=1)
+    recorder.write.setHelper(helper)
+    network.wait_for_messages(send(endpoint, 0, 1, recorder.address, payload, composes=[(0, 100_000, 5)]))
+    assert (network.shards[1].balance(recorder), network.shards[1].balance(helper)) == (own_coins, 5 - own_coins)

@@ -5,7 +5,7 @@ from eth_abi import encode
 
 from primitives.hashing import keccak256
 from shardnet.testing import Reverted
-from tests.shardnet.adapters.support import Mode, count, hyperlane_metadata, interoperable, padded, send
+from tests.shardnet.adapters.support import hyperlane_metadata, interoperable, padded, send
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
@@ -78,10 +78,3 @@ def test_a_recipient_must_return_the_selector(network):
     (job,) = network.wait_for_messages(send(network.adapter("erc7786"), 0, 1, STRANGER, b""))
     assert job.error == ("WrongReturnValue", (bytes(32),))
     assert int(network.shards[1].rpc("eth_getStorageAt", STRANGER, "0x0", "latest"), 16) == 0
-
-
-def test_a_gateway_job_that_outgrows_its_delivery_runs_with_more_gas(network, recorder):
-    gateway = network.adapter("erc7786")
-    recorder.write.setMode(Mode.BURN_GAS, b"")
-    (job,) = network.wait_for_messages(send(gateway, 0, 1, recorder.address, b""))
-    assert (job.reason, network.jobs()[0].failures, count(recorder, b"")) == ("JobOutOfGas(5000000)", 1, 0)

@@ -102,11 +102,17 @@ class Machine:
             return
         job = self.random.choice(list(self.known_jobs.values()))
         if job.id not in pending or pending[job.id].state == "blocked":
-            with pytest.raises(Reverted, match="JobBlocked" if job.id in pending else "JobNotPending"):
-                self.network.run_job(job)
-            self.happened["refused"] += 1
+            self.expect_refusal(job, "JobBlocked" if job.id in pending else "JobNotPending")
+        elif self.network.run_job(job).success:
+            self.happened["succeeded"] += 1
+            self.expect_refusal(job, "JobNotPending")
         else:
-            self.happened["succeeded" if self.network.run_job(job).success else "failed"] += 1
+            self.happened["failed"] += 1
+
+    def expect_refusal(self, job, error):
+        with pytest.raises(Reverted, match=error):
+            self.network.run_job(job)
+        self.happened["refused"] += 1
 
     def resend_any_part(self):
         """Resend a part, even if it has arrived."""

@@ -8,12 +8,13 @@ from inspect import cleandoc
 
 import pytest
 
+from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_DONE, JOB_FAILED, JOB_QUEUED, kit_contract
 from shardnet.client.adapters.directory import adapter_interface
 from shardnet.client.rpc import Client
-from shardnet.client.traces import job_nodes
+from shardnet.client.traces import job_nodes, job_watch
 from shardnet.client.traces.job_watch import JobWatch
 from shardnet.client.traces.waiting import MessageWaiter
 from tests.shardnet.adapters import trees
@@ -173,3 +174,25 @@ def test_dry_run_shows_the_jobs_outcome(dispatch):
 @pytest.mark.parametrize("options", [("--full",), ("--fold-inbox",), ("--trace", "--full", "--fold-inbox")])
 def test_tree_options_need_a_tree_and_exclude_each_other(command, options):
     command("send", "--from", 0, "--to", 1, "--value", 1, *options, code=2)
+
+
+def test_a_jobs_id_leads_to_its_tree(network, command):
+    hash = trees.job_that_fails_twice(network)
+    assert command("trace", network.jobs()[0].id).out == command("trace", hash).out
+
+
+def test_jobs_that_succeeded_do_not_count_against_the_limit_of_a_wait(network, monkeypatch):
+    monkeypatch.setattr(job_watch, "JOBS_MAX", 1)
+    app = recorder(network)
+    receipts = [
+        network.wait_for_messages(send(network.adapter("hyperlane"), 0, 1, app.address, b"", gas))[0].receipt
+        for gas in (10**5, 10**5, 1, 1)
+    ]
+    with closing(Client(network.url, HANG_TIMEOUT_SECONDS)) as client:
+        watch = JobWatch(client, Abis())
+        for receipt in receipts[:3]:
+            watch.note_receipt(1, receipt)
+        watch.check()
+        assert watch.count("failed") == 1
+        with pytest.raises(UserError, match="jobs of the transaction are unfinished"):
+            watch.note_receipt(1, receipts[3])

@@ -38,7 +38,7 @@ def assert_passes(project: Path, name: str, count: int, **variables: str) -> Non
 
 
 def test_adapters_are_deployed_and_placed(project):
-    assert_passes(project, "setup", 3)
+    assert_passes(project, "setup", 4)
 
 
 def test_jobs_are_awaited_held_and_run(project):

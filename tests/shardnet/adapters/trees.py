@@ -125,6 +125,26 @@ def job_that_fails_twice(network):
 
 
 @scenario
+def compose_that_is_too_long_for_a_delivery(network):
+    """
+    LayerZeroEndpoint.send
+     call to shard 1
+      job done
+       later, transaction
+        LayerZeroEndpoint.execute
+         Recorder.lzReceive
+          event Received
+          LayerZeroEndpoint.sendCompose
+        job done
+         later, transaction
+          LayerZeroEndpoint.execute
+           Recorder.lzCompose
+            event Received
+    """
+    return send(network.adapter("layerzero"), 0, 1, recorder(network).address, b"compose" + bytes(4_000), composes=[(0, 100_000, 0)]).hash
+
+
+@scenario
 def retry_by_the_standards_function(network):
     """
     LayerZeroEndpoint.lzReceive

@@ -30,8 +30,10 @@ export function foldedSteps(trace, stepsOf, adapters, isCarrier) {
     if (isByAdapter && frame.type.startsWith("CREATE")) return innerOf(frame, depth, true);
     const inner = innerOf(frame, depth);
     if (!isByAdapter || (frame.to === OUTBOX ? frame.error : frame.to !== parent.to)) return [{ frame, inner }];
-    // A job's frame stays if its failure shows nowhere else. One that fails before any attempt only finds the job blocked.
-    const isExplained = inner.length ? !inner.at(-1).log && inner.at(-1).frame.error : !frame.output?.startsWith(APP_FAILED);
+    // The adapter has undone this frame, because the job is blocked or its own gas ran out. That is no attempt.
+    if (frame.error && !frame.output?.startsWith(APP_FAILED)) return [];
+    // A job's frame stays if its failure shows nowhere else.
+    const isExplained = inner.length && !inner.at(-1).log && inner.at(-1).frame.error;
     return !frame.error || isExplained ? inner : [{ frame, inner }];
   };
   const inner = innerOf(trace, 0);

@@ -31,8 +31,8 @@ abstract contract Adapter is Jobs {
 
     uint256 public constant PAYLOAD_BYTES_MAX = 16_384;
     uint256 public constant JOB_GAS_MAX = 10_000_000;
-    /// One delivery can store this much, and still queue the job.
-    uint256 private constant PART_BYTES = 2560;
+    /// One delivery can store this much, and still queue the largest job. After a loss, any part may be the last.
+    uint256 private constant PART_BYTES = 2048;
     uint64 private constant DELIVERY_GAS = 1_000_000;
     /// Gas that a delivery has for storing content and for running jobs.
     uint256 private constant SPARE_GAS = 600_000;

@@ -10,9 +10,8 @@ interface IErc7786Recipient {
 
 /// An ERC-7786 gateway between shards. It charges nothing, and `msg.value` goes to the recipient. Jobs may run in any order.
 contract Erc7786Gateway is Adapter {
-    /// The standard names no gas. A job first runs within its delivery, and waits for the larger amount if that runs out.
-    uint64 private constant DELIVERY_JOB_GAS = 450_000;
-    uint64 private constant JOB_GAS = 5_000_000;
+    /// The standard names no gas. With this much, a short message's job still runs on arrival.
+    uint64 private constant JOB_GAS = 500_000;
     /// ERC-7930: version 1, and the chain type of Ethereum.
     bytes4 private constant ADDRESS_PREFIX = 0x00010000;
     /// A message's content is its nonce, sender, recipient, value and payload.
@@ -46,16 +45,12 @@ contract Erc7786Gateway is Adapter {
         (uint256 chainId, address to) = parse(recipient);
         bytes memory content = abi.encodePacked(++nonce, msg.sender, to, msg.value, payload);
         emit MessageSent(0, format(block.chainid, msg.sender), recipient, payload, msg.value, attributes);
-        post(destinationOf(chainId), receiveId(block.chainid, content), content, msg.value, DELIVERY_JOB_GAS, 1);
+        post(destinationOf(chainId), receiveId(block.chainid, content), content, msg.value, JOB_GAS, 1);
         return 0;
     }
 
     function firstId() internal view override returns (uint256) {
         return firstChainId();
-    }
-
-    function gasInDelivery(bytes32) internal pure override returns (uint64) {
-        return DELIVERY_JOB_GAS;
     }
 
     function accept(bytes32 id, uint32 source, bytes memory content) internal view override returns (Request memory) {

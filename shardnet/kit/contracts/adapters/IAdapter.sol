@@ -82,7 +82,7 @@ interface IAdapter {
     /// Return up to 64 pending jobs, after skipping `start`. Sort them by `number` to get the order of arrival.
     function pendingJobs(uint256 start) external view returns (Job[] memory);
 
-    /// Return how many parts have been sent to `shard`. A message has one part for every 2,560 bytes.
+    /// Return how many parts have been sent to `shard`. A message has one part for every 2,048 bytes.
     function sentParts(uint32 shard) external view returns (uint64);
 
     /// Return the id of the latest Outbox message that carried a part.

@@ -52,23 +52,23 @@ abstract contract Jobs is JobStore {
     /// Call the job's application with `callApp`, and update the standard's own records.
     function deliver(bytes32 id, bytes memory content, Attempt memory terms) internal virtual;
 
-    /// Return the gas that a job gets within a delivery. If that is less than its own and runs out, the job waits.
-    function gasInDelivery(bytes32 id) internal view virtual returns (uint64) {
-        return records[id].gas;
-    }
-
     /// Run the jobs of the message `id` that have had no attempt yet, as far as the gas allows. This never reverts.
     function runWaiting(bytes32 id) internal {
         for (uint256 i; gasleft() > 2 * RECORDING_GAS && i <= followers[id].length; i++) {
             bytes32 next = i == 0 ? id : followers[id][i - 1];
-            if (records[next].state == JobState.Pending && records[next].failures == 0) attempt(next, gasInDelivery(next));
+            if (records[next].state == JobState.Pending && records[next].failures == 0) attempt(next, records[next].gas);
         }
     }
 
     /// Run a job as the standard's own retry function does: with the caller's gas and coins, and reverting if it fails.
+    /// The job has its own coins, so as many of the caller's return. If the caller rejects them, they join the pool.
     function retry(bytes32 id, bytes memory extraData) internal {
         uint256 own = records[id].value;
-        perform(id, Attempt(ALL_GAS, msg.value > own ? msg.value : own, msg.sender, extraData));
+        uint256 spare = msg.value < own ? msg.value : own;
+        reserved += spare;
+        perform(id, Attempt(ALL_GAS, own + msg.value - spare, msg.sender, extraData));
+        reserved -= spare;
+        assembly ("memory-safe") { if spare { pop(call(gas(), caller(), spare, 0, 0, 0, 0)) } }
     }
 
     /// Call the application, and return the first word that it returns. Revert if it fails.
@@ -119,7 +119,6 @@ abstract contract Jobs is JobStore {
             bytes memory reason;
             assembly ("memory-safe") { reason := add(error, 68) }
             Record storage record = records[id];
-            if (gas < record.gas && bytes4(reason) == JobOutOfGas.selector) return Outcome.NotRun;
             if (record.failures < type(uint32).max) record.failures++;
             record.triedIn = uint48(block.number);
             emit JobFailed(id, reason);

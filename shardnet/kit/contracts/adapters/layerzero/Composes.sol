@@ -78,19 +78,23 @@ abstract contract Composes is Paths {
         emit ComposeDelivered(from, to, guid, index);
     }
 
-    /// Queue the compose calls that the application of the job `id` has sent.
+    /// Queue the compose calls that were sent during the job `id`. Those of its application come first, so that no contract that it calls
+    /// can take their options. Others may have the remaining options, because some applications compose through a second contract.
     function queueBuffered(bytes32 id) internal {
         uint256 end = BUFFER_SLOT + buffered;
         buffered = 0;
-        for (uint256 slot = BUFFER_SLOT; slot < end; slot++) {
-            uint256 size;
-            assembly ("memory-safe") { size := tload(slot) }
-            bytes memory content = new bytes(size);
-            for (uint256 at; at < size; at += 32) {
-                slot++;
-                assembly ("memory-safe") { mstore(add(add(content, 32), at), tload(slot)) }
+        for (uint256 pass; pass < 2; pass++) {
+            for (uint256 slot = BUFFER_SLOT; slot < end; slot++) {
+                uint256 size;
+                assembly ("memory-safe") { size := tload(slot) }
+                bytes memory content = new bytes(size);
+                for (uint256 at; at < size; at += 32) {
+                    slot++;
+                    assembly ("memory-safe") { mstore(add(add(content, 32), at), tload(slot)) }
+                }
+                bool isOwn = address(bytes20(content)) == records[id].app;
+                if (isOwn == (pass == 0)) queueCompose(content, isCompose(id) ? causeOf[id] : id);
             }
-            queueCompose(content, isCompose(id) ? causeOf[id] : id);
         }
     }
 

@@ -43,7 +43,7 @@ library Placements {
     }
 
     function create(bytes memory code, address at, uint32[] memory ids) private {
-        bool isFree = at.code.length == 0 && cheats.getNonce(at) == 0 && at != address(DIRECTORY);
+        bool isFree = at.code.length == 0 && cheats.getNonce(at) == 0 && at.balance == 0 && at != address(DIRECTORY);
         require(isFree, "this address is in use, and an adapter cannot replace a contract or an account: choose another address");
         // The constructor runs at the chosen address, so it registers that address with the directory.
         cheats.etch(at, code);

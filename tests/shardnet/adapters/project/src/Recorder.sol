@@ -3,6 +3,21 @@ pragma solidity ^0.8.26;
 
 import {ILayerZeroEndpointV2, Origin} from "@layerzerolabs/lz-evm-protocol-v2/contracts/interfaces/ILayerZeroEndpointV2.sol";
 
+/// Sends a compose call to itself, on behalf of a receiver.
+contract Helper {
+    ILayerZeroEndpointV2 private immutable endpoint;
+
+    constructor(ILayerZeroEndpointV2 endpoint_) {
+        endpoint = endpoint_;
+    }
+
+    function compose(bytes32 guid) external {
+        endpoint.sendCompose(address(this), guid, 0, "");
+    }
+
+    function lzCompose(address, bytes32, bytes calldata, address, bytes calldata) external payable {}
+}
+
 /// Receives messages of all three standards from anybody, and counts each payload. It fails on request.
 contract Recorder {
     enum Mode { Accept, Revert, BurnGas, CallBack }
@@ -12,6 +27,7 @@ contract Recorder {
     bytes private callback;
     /// Successful calls, by the hash of their payload.
     mapping(bytes32 => uint256) public count;
+    Helper private helper;
 
     event Received(bytes32 payloadHash, bytes origin, uint256 value, uint256 gas);
 
@@ -22,6 +38,10 @@ contract Recorder {
         callback = callback_;
     }
 
+    function setHelper(Helper helper_) external {
+        helper = helper_;
+    }
+
     function allowInitializePath(Origin calldata) external pure returns (bool) {
         return true;
     }
@@ -29,6 +49,7 @@ contract Recorder {
     /// A payload that starts with "compose" causes a compose call with the rest, and so does the payload of that call.
     function lzReceive(Origin calldata origin, bytes32 guid, bytes calldata message, address, bytes calldata) external payable {
         record(message, abi.encode(origin));
+        if (address(helper) != address(0)) helper.compose(guid);
         if (bytes7(message) == "compose") ILayerZeroEndpointV2(msg.sender).sendCompose(address(this), guid, 0, message[7:]);
     }
 

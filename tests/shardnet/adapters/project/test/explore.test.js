@@ -74,7 +74,7 @@ test("the ordered option leaves one order", async () => {
 test("a failed job is retried once it can succeed", async () => {
   const pauses = (name, isOn) => ({ name, run: () => mirror.on[1].write.pause([isOn]), shard: 1 });
   const users = { owner: [publishes(1n)], admin: [pauses("pauses", true), pauses("resumes", false)] };
-  assert.equal((await net.explore(users, rateIs(1n))).summary, "Ran 3 orders (all that are distinct), and none failed.");
+  assert.equal((await net.explore(users, rateIs(1n))).summary, "Ran 6 orders (all that are distinct), and none failed.");
   const { message } = await failure(users, rateIs(1n), { retries: false, shrink: false });
   assert.match(message, /runs the job from line \d, which fails: Paused\(\) {2}\[lzReceive\]/);
 });

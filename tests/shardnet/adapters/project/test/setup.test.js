@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startNetwork } from "shardnet-kit";
-import { COIN, built, send, sharedNetwork } from "./support.js";
+import { getContractAddress } from "viem";
+import { COIN, built, interoperable, send, sharedNetwork } from "./support.js";
 
 const MAINNET_ENDPOINT = "0x1a44076050125825900e736c501f859c50fE728c";
 const net = await sharedNetwork();
@@ -52,4 +53,21 @@ test("rejects a wrong placement, and changes nothing", async () => {
   assert.equal(await net.shards[0].getCode(recorder), undefined);
   await assert.rejects(startNetwork({ adapters: [{ standard: "layerzero" }] }), /as a string/);
   await assert.rejects(startNetwork({ adapters: "ccip" }), /no adapter for 'ccip'/);
+});
+
+test("creates bridges that name each other, and explore decodes the error of a contract that they call", async () => {
+  const gateway = await net.adapter("erc7786");
+  const [owner, stranger] = net.accounts;
+  const account = net.accounts[5];
+  const twin = getContractAddress({ from: account.address, nonce: 0n });
+  const linksTo = (shard) => [{ gateway: gateway.address, counterpart: interoperable(gateway.ids[shard], twin) }];
+  const token = await net.deploy(built("Tokens", "PlainToken"), { shard: 0, args: [owner.address] });
+  const lockbox = await net.create(built("Tokens", "Lockbox"), { shard: 0, args: [token.address, linksTo(1)], account });
+  const wrapped = await net.create(built("Tokens", "WrappedToken"), { shard: 1, args: [linksTo(0)], account });
+  assert.deepEqual([lockbox.address, wrapped.address], [twin, twin]);
+  await assert.rejects(net.create(built("Tokens", "WrappedToken"), { shard: 1, args: [[...linksTo(0), ...linksTo(0)]] }), /LinkAlreadyRegistered/);
+
+  const bridges = () => lockbox.write.crosschainTransfer([interoperable(gateway.ids[1], owner.address), 1n], { account: stranger });
+  const { summary } = await net.explore({ stranger: [{ name: "bridges", run: bridges, shard: 0 }] }, () => true);
+  assert.match(summary, /which reverts: ERC20InsufficientAllowance\(/);
 });

@@ -39,11 +39,12 @@ export async function send(adapter, to, text, { gas = JOB_GAS, value = 0n, ...op
   const id = adapter.ids[1];
   const payload = stringToHex(text);
   if (adapter.standard === "hyperlane") return write.dispatch([id, pad(to), payload, concat(["0x0001", sized(0, 32), sized(gas, 32), zeroAddress])]);
-  if (adapter.standard === "erc7786") return write.sendMessage([concat(["0x0001000003", sized(id, 3), "0x14", to]), payload, []], { value });
+  if (adapter.standard === "erc7786") return write.sendMessage([interoperable(id, to), payload, []], { value });
   const args = [[id, pad(to), payload, lzOptions({ gas, value, ...options }), false], zeroAddress];
   return write.send(args, { value: (await read.quote(args)).nativeFee });
 }
 
+export const interoperable = (chainId, address) => concat(["0x0001000003", sized(chainId, 3), "0x14", address]);
 export const count = (recorder, text) => recorder.read.count([keccak256(stringToHex(text))]);
 
 /** Deliver a held call at a base fee that its fee cannot pay. Restore the base fee afterwards. */
