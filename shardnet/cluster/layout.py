@@ -17,6 +17,7 @@ from primitives.support.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import own_command
 from shardnet.cluster.fork_options import FORK_OPTIONS, SCHEDULE_OPTIONS, check_fork_options
+from shardnet.cluster.machines import HOSTS_FILE, HOSTS_FOLDER, find_hosts, unusable_hosts
 
 NODES_MAX = 100
 """Maximum number of nodes in a local network. Larger networks should use several machines."""
@@ -37,7 +38,7 @@ GENESIS_OPTIONS = (
 )
 """Fields of `Options` that cannot change once the genesis file exists. The `FORK_OPTIONS` cannot change either."""
 _DERIVED_FIELDS = ("only", "hosts")
-"""Fields of `Options` that are derived from the folder's contents instead of being stored."""
+"""Fields of `Options` that come from the folder's other files, and are not stored in `network.json`."""
 _FLAGS = {"block_time_ms": "--block-time", "idle_block_time_ms": "--idle-block-time", "listen_host": "--host"}
 
 
@@ -184,7 +185,12 @@ class Layout:
     @property
     def hosts(self) -> Path:
         """Path of the `hosts` directory of a multi-machine network. It has one subfolder per machine, for the user to copy there."""
-        return self.folder / "hosts"
+        return self.folder / HOSTS_FOLDER
+
+    @property
+    def host_list(self) -> Path:
+        """Path of the file that lists each node's host. Only the folder in which a multi-machine network was generated has it."""
+        return self.folder / HOSTS_FILE
 
     @property
     def state(self) -> Path:
@@ -248,14 +254,13 @@ def read_options(layout: Layout) -> Options | None:
     """Return the options of the network in a folder, or None if it has none. Raise `StartupRefused` if its files are damaged."""
     if is_copied(layout):
         # The options must be reconstructed from the other files, which is slower.
-
-        return read_copied(layout)
+        return _with_hosts(layout, read_copied(layout))
     try:
         # Older releases did not store the fork options and `keep`.
         stored: Any = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep")} | json.loads(read_text(layout.network))
         options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _DERIVED_FIELDS})
         _check_types(layout, options)
-        return replace(options, hosts=read_hosts(layout))
+        return _with_hosts(layout, options)
     except FileNotFoundError:
         return None
     except (OSError, ValueError, KeyError, TypeError) as error:
@@ -273,17 +278,26 @@ def _check_types(layout: Layout, options: Options) -> None:
             raise StartupRefused(f"{name} in {layout.network} has the wrong type: replace {json.dumps(value)} with {expected_type}")
 
 
+def _with_hosts(layout: Layout, options: Options) -> Options:
+    hosts = read_hosts(layout)
+    if hosts is not None and len(hosts) != options.nodes:
+        raise unusable_hosts(layout.folder, f"the hosts of {len(hosts)} nodes are known, but the network has {options.nodes}")
+    return replace(options, hosts=hosts)
+
+
 def read_hosts(layout: Layout) -> tuple[str, ...] | None:
-    """Return the host of each node if `shardnet genesis` wrote folders for several machines, else None."""
-    found = {int(path.name.removeprefix("node-")): path.parent.name for path in layout.hosts.glob("*/node-*")}
-    return tuple(found[node] for node in sorted(found)) if len(set(found.values())) > 1 else None
+    """Return the host of each node if `shardnet genesis` wrote the folder for several machines, else None."""
+    return find_hosts(layout.folder)
 
 
 def how_to_start(layout: Layout) -> str:
     """Return advice on how to start the nodes in a network's folder, for use in error messages."""
-    if read_hosts(layout) is not None:
+    hosts = read_hosts(layout)
+    if hosts is None:
+        return f"start the network with {own_command('up', layout.folder)}"
+    if any(layout.hosts.glob("*/node-*")):
         return f"start each machine's nodes there, from its copy of a folder in {layout.hosts}"
-    return f"start the network with {own_command('up', layout.folder)}"
+    return f"start each machine's nodes there ({', '.join(dict.fromkeys(hosts))}), from that machine's own folder"
 
 
 def how_to_rebuild(layout: Layout) -> str:

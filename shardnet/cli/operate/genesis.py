@@ -14,8 +14,9 @@ from primitives.errors import InvalidConfig
 from shardnet.cli.options import as_json, given_options, network_options, print_json
 from shardnet.cli.warnings import warn_if_exposed, warn_if_unreachable
 from shardnet.client.hints import node_command
-from shardnet.cluster.generation.hosts import is_host, parse_hosts, write_hosts
+from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
 from shardnet.cluster.layout import Layout, Options, new_options
+from shardnet.cluster.machines import is_host
 
 
 @click.command(epilog="Example: shardnet genesis --out network --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0")
@@ -87,8 +88,9 @@ def _write_files(out: Path, options: Options, names: Sequence[str] | None, as_js
     from shardnet.cluster.generation.files import write_network
 
     layout = Layout(out)
-    if layout.hosts.exists() and not layout.genesis.exists():
-        raise InvalidConfig("--out", f"{layout.hosts} exists already: remove it, or name another folder")
+    for path in (layout.hosts, layout.host_list):
+        if path.exists() and not layout.genesis.exists():
+            raise InvalidConfig("--out", f"{path} exists already: remove it, or name another folder")
     written = write_network(out, options, names)
     warn_if_exposed(options.listen_host)
     warn_if_unreachable(options, names or [])

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import ipaddress
-import re
 import shlex
 import shutil
 from collections.abc import Sequence
@@ -14,11 +12,7 @@ from primitives.errors import InvalidConfig
 from shardnet.client.files import sync
 from shardnet.client.hints import NAME
 from shardnet.cluster.layout import Layout
-
-_NAME = re.compile(r"\w[\w.-]{0,252}")
-_ADDRESS = re.compile(r"[\w.:%-]{1,253}")
-"""Characters allowed in an IP address. Addresses are used as folder names, and an IPv6 `%zone` suffix could otherwise hold any text."""
-_NUMBERS = re.compile(r"[\d.]+")
+from shardnet.cluster.machines import is_host, store_hosts
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +40,8 @@ def parse_hosts(text: str) -> list[str]:
 
 
 def write_hosts(layout: Layout, names: Sequence[str]) -> list[Host]:
-    """Copy the files of a new network into one folder per machine. `names` lists the host of each node."""
+    """Store the host of each node, which `names` lists, and copy the files of a new network into one folder per machine."""
+    store_hosts(layout.folder, names)
     hosts = []
     for name in dict.fromkeys(names):
         host = Host(name, tuple(node for node, other in enumerate(names) if other == name), layout.hosts / name)
@@ -58,14 +53,3 @@ def write_hosts(layout: Layout, names: Sequence[str]) -> list[Host]:
             sync(path)
         hosts.append(host)
     return hosts
-
-
-def is_host(text: str) -> bool:
-    """Return whether `text` is a host name or an IP address. Dotted numbers such as 10.0.0.256 do not count as host names."""
-    if _NAME.fullmatch(text) and not _NUMBERS.fullmatch(text):
-        return True
-    try:
-        ipaddress.ip_address(text)
-    except ValueError:
-        return False
-    return _ADDRESS.fullmatch(text) is not None
