@@ -13,7 +13,9 @@ from primitives.support.texts import printable
 from shardnet.client.abis import Abis, Contract, load_abis
 from shardnet.client.abis.freshness import stale_warning
 from shardnet.cluster.environment import explain_ignored
+from shardnet.cluster.fork_options import Schedule
 from shardnet.cluster.layout import Options
+from shardnet.cluster.upgrading.consequences import LARGEST_GAS, describe_low_gas_limit
 
 
 def warn_if_exposed(host: str) -> None:
@@ -30,6 +32,13 @@ def warn_if_unreachable(options: Options, hosts: Sequence[str]) -> None:
     """Warn if nodes on several machines listen on a loopback address and so cannot reach each other."""
     if _is_loopback(options.listen_host) and not all(map(_is_loopback, hosts)):
         click.echo(f"warning: other machines cannot reach nodes that listen on {options.listen_host}: add --listen-host 0.0.0.0", err=True)
+
+
+def warn_of_low_gas_limit(options: Options) -> None:
+    """Warn if the genesis has or schedules Amsterdam, and its block gas limit is too low for some contracts at that fork's prices."""
+    has_amsterdam = Schedule.of(options.hardfork, options.osaka_after, options.amsterdam_after).amsterdam is not None
+    if has_amsterdam and (problem := describe_low_gas_limit(options.gas_limit)):
+        click.echo(f"warning: {problem}: for larger ones, create the network with --gas-limit {LARGEST_GAS} or more", err=True)
 
 
 def _is_loopback(host: str) -> bool:

@@ -12,7 +12,7 @@ from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig
 from shardnet.cli.options import as_json, given_options, network_options, print_json
-from shardnet.cli.warnings import warn_if_exposed, warn_if_unreachable
+from shardnet.cli.warnings import warn_if_exposed, warn_if_unreachable, warn_of_low_gas_limit
 from shardnet.client.hints import node_command
 from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
 from shardnet.cluster.layout import Layout, Options, new_options
@@ -53,6 +53,7 @@ def genesis(out: Path | None, kubernetes: Path | None, hosts: str | None, image:
         _write_files(out, options, names, as_json)
     else:
         raise click.UsageError("the output folder is missing: give --out or --kubernetes")
+    warn_of_low_gas_limit(options)
 
 
 def _write_manifests(folder: Path, options: Options, image: str, as_json: bool) -> None:

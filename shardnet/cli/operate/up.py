@@ -19,7 +19,7 @@ from primitives.support.collector import long_lived
 from primitives.support.texts import printable
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, print_addresses, ready_after
 from shardnet.cli.options import as_json, data_dir, given_options, network_options, print_json, require_node
-from shardnet.cli.warnings import check_abis, warn_if_exposed, warn_of_ignored_variables
+from shardnet.cli.warnings import check_abis, warn_if_exposed, warn_of_ignored_variables, warn_of_low_gas_limit
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
 from shardnet.cluster.copies import require_intact_copies
@@ -110,6 +110,7 @@ def up(
         for warning in update_configs(layout, options, misbehaving, log_format):
             click.echo(f"warning: {printable(warning)}", err=True)
         warn_if_exposed(options.listen_host)
+        warn_of_low_gas_limit(options)
         warn_of_ignored_variables()
         if not as_json:
             click.echo(f"starting {counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}")

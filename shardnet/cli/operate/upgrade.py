@@ -20,11 +20,10 @@ from shardnet.client.rpc import Unreachable
 from shardnet.client.tracker import ADVICE, Step
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
+from shardnet.cluster.upgrading.consequences import amsterdam_warnings
 from shardnet.cluster.upgrading.nodes import Node
 from shardnet.cluster.upgrading.steps import UNFINISHED, Upgrade
 from shardnet.cluster.upgrading.versions import Version
-
-_OLD_PROGRAMS = "verifiers, watchtowers and channels older than 0.4.0 give too little gas, and can lose coins: update them first"
 
 
 def _urls(context: click.Context, parameter: click.Parameter, values: Sequence[str]) -> list[str | None]:
@@ -78,7 +77,11 @@ def upgrade(
     if withdraw:
         print_steps(network.withdraw(), place, as_json)
         return
-    version = network.choose(rules, hardfork)
+    version = None
+    try:
+        version = network.choose(rules, hardfork)
+    finally:
+        print_steps(_warnings(network.pending_warnings(version)), place, as_json)
     if version != network.versions.active:
         print_steps(_check(network, version, force, accept_only), place, as_json)
         if not (yes or as_json or network.is_dev) and sys.stdin is not None and sys.stdin.isatty() and not click.confirm("Continue?"):
@@ -89,17 +92,20 @@ def upgrade(
         raise UserError(f"stopped watching, but the nodes that have accepted {version} still vote for it: {UNFINISHED}") from None
 
 
+def _warnings(sentences: Sequence[str]) -> list[Step]:
+    return [Step(ADVICE, f"warning: {sentence}", {}) for sentence in sentences]
+
+
 def _check(network: Upgrade, version: Version, is_forced: bool, is_partial: bool) -> Iterator[Step]:
     left_behind = network.check(version, is_forced=is_forced, is_partial=is_partial)
     active = network.versions.active
     details: dict[str, object] = {"from": active.as_json(), "to": version.as_json(), "left_behind": left_behind}
     yield Step("checked", f"ready to move from {active} to {version}", details)
-    for problem in left_behind:
-        yield Step(ADVICE, f"warning: {problem}", {})
+    yield from _warnings(left_behind)
     if version.is_provisional:
         yield Step(ADVICE, f"warning: {version.hardfork} is provisional: a correction of it would need another upgrade", {})
     if version.hardfork == AMSTERDAM.name != active.hardfork:
-        yield Step(ADVICE, f"warning: {_OLD_PROGRAMS}", {})
+        yield from _warnings(amsterdam_warnings(network.limits()))
     if network.is_dev:
         yield Step(ADVICE, "warning: there is no way back, except a revert to an earlier snapshot or a reset", {})
     else:

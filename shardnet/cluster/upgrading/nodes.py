@@ -13,6 +13,7 @@ from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.health import fetch_health_at
 from shardnet.cluster.quorum import parse_report
 from shardnet.cluster.upgrading.checks import Committee, Report
+from shardnet.cluster.upgrading.consequences import LARGEST_GAS, Limits
 from shardnet.cluster.upgrading.versions import Version, Versions, parse_versions
 
 
@@ -91,6 +92,19 @@ class Node:
                 weights = {int(member["validator"], 16): int(member["stake"], 16) for member in chain["members"]}
                 found.append(Committee(name, number, weights, is_past=number < epoch))
         return found
+
+    def limits(self) -> Limits:
+        """Return the network's limits. Development controls can give a shard another gas limit than its genesis has."""
+        network, parameters = self.client.batch([("shard_getNetwork", ()), ("beacon_getParameters", ())], "/beacon")
+        shards = int(network["shardCount"], 16)
+        gas_limit = int(parameters["gasLimit"], 16)
+        can_raise = False
+        if parameters.get("developerControls"):
+            # Only `dev` can exceed the limit of its genesis.
+            can_raise = "minesOnDemand" in network or gas_limit >= LARGEST_GAS
+            blocks = [self.client.batch([("eth_getBlockByNumber", ("pending", False))], f"/shard/{shard}")[0] for shard in range(shards)]
+            gas_limit = min(int(block["gasLimit"], 16) for block in blocks)
+        return Limits(gas_limit, can_raise, shards, bool(parameters.get("transactionGasCap")))
 
     def shard_count(self) -> int:
         return int(self.client.batch([("shard_getNetwork", ())], "/beacon")[0]["shardCount"], 16)

@@ -10,6 +10,7 @@ from primitives.errors import UserError
 from shardnet.client.format import counted
 from shardnet.client.tracker import ADVICE, Step
 from shardnet.cluster.upgrading.checks import Report, lacking_quorum, node_obstacles, unseen_validators
+from shardnet.cluster.upgrading.consequences import Limits
 from shardnet.cluster.upgrading.nodes import Node
 from shardnet.cluster.upgrading.versions import Version, Versions, choose_version
 
@@ -50,6 +51,33 @@ class Upgrade:
     def choose(self, rules: int | None, hardfork: str | None) -> Version:
         """Return the version that the options name. Raise `InvalidConfig` if the network neither runs it nor can move to it."""
         return choose_version(self.versions, rules, hardfork)
+
+    def limits(self) -> Limits:
+        return self._leader()[0].limits()
+
+    def pending_warnings(self, version: Version | None) -> list[str]:
+        """Return a sentence for each acceptance that has not taken effect. `version` is the one that the user chose, if it is valid."""
+        active = self.versions.active
+        is_moving = version not in (None, active)
+        warnings = []
+        for accepted, names in self._pending().items():
+            fact = f"{', '.join(names)} {'has' if len(names) == 1 else 'have'} a pending acceptance of {accepted}"
+            if not is_moving:
+                warnings.append(f"{fact}, which takes effect once over two thirds of the weight have it: take it back with --withdraw")
+            else:
+                warnings.append(f"{fact}, which this upgrade {'repeats' if accepted == version else f'replaces with {version}'}")
+        if not is_moving and self.versions.available:
+            silent = [report.name for report in self._reports if report.failure is not None]
+            warnings += [f"{name} does not respond, and may have a pending acceptance: start it, and repeat the command" for name in silent]
+        return warnings
+
+    def _pending(self) -> dict[Version, list[str]]:
+        """Return the names of the nodes with each pending acceptance. A node that lags may still report the active version as one."""
+        pending: dict[Version, list[str]] = {}
+        for report in self._reports:
+            if report.versions is not None and (accepted := report.versions.accepted) is not None and accepted != self.versions.active:
+                pending.setdefault(accepted, []).append(report.name)
+        return pending
 
     def check(self, version: Version, *, is_forced: bool = False, is_partial: bool = False) -> list[str]:
         """Raise `UserError` unless the network can follow an upgrade. Return a sentence for each problem that `is_forced` overrides.
@@ -139,7 +167,8 @@ class Upgrade:
         active = (self._leader()[0].versions() or self.versions).active
         if active != before:
             raise UserError(f"the network adopted {active} before the acceptance was withdrawn, and there is no way back")
-        sentence = f"{counted(len(withdrawn), 'nodes')} withdrew an acceptance; the network runs {active}"
+        versions = " and of ".join(str(version) for version, names in self._pending().items() if set(names) & set(withdrawn))
+        sentence = f"{counted(len(withdrawn), 'nodes')} withdrew an acceptance{versions and f' of {versions}'}; the network runs {active}"
         yield Step("withdrawn", sentence, {"nodes": withdrawn, "version": active.as_json()})
         if withdrawn:
             yield Step(ADVICE, "votes that were already cast still count: check `status` after the next beacon blocks", {})

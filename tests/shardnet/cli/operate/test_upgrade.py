@@ -10,6 +10,7 @@ from shardnet.client.rpc import CallRefused
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.processes import explain_unresponsive
 from shardnet.cluster.upgrading.checks import Committee, Report
+from shardnet.cluster.upgrading.consequences import Limits
 from shardnet.cluster.upgrading.versions import Version, Versions
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import RECEIVER, running
@@ -27,6 +28,7 @@ class Network:
         self.nodes = [FakeNode(self, index) for index in range(4)]
         self.active = OSAKA
         self.shard_seats = range(4)
+        self.limits = Limits(150_000_000, False, 2, False)
 
     @property
     def accepting(self):
@@ -64,6 +66,9 @@ class FakeNode:
             Committee("the beacon chain", 0, dict.fromkeys(range(4), 32)),
             Committee("shard 0", 1, dict.fromkeys(self.network.shard_seats, 1)),
         ]
+
+    def limits(self):
+        return self.network.limits
 
     def shard_count(self):
         return 1
@@ -150,6 +155,76 @@ def test_interrupted_command_can_be_withdrawn_or_repeated(network, capsys):
 def test_upgrade_to_amsterdam_warns_of_programs_with_old_gas_limits(network, capsys):
     assert upgrade() == 0
     assert "can lose coins" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({}, []),
+        ({"gas_limit": 102_000_000}, []),
+        ({"gas_limit": 40_000_000}, ["gas limit of 40,000,000 fits contracts of at most about 25,700 bytes"]),
+        ({"gas_limit": 30_000_000}, ["gas limit of 30,000,000", "bundled applications"]),
+        ({"shards": 1}, ["could stay locked: stop sending, and let the relayer run"]),
+        ({"shards": 1, "has_gas_cap": True}, []),
+    ],
+)
+def test_consequences_of_the_networks_limits_are_shown_before_the_question(network, changes, expected, monkeypatch, capsys):
+    network.limits = replace(network.limits, **changes)
+    shown = []
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    monkeypatch.setattr("click.confirm", lambda text: shown.append(capsys.readouterr().err))
+    assert upgrade() == 1
+    assert all(words in shown[0] for words in expected)
+    for topic in ("gas limit", "bundled", "locked"):
+        assert (topic in shown[0]) == (topic in " ".join(expected))
+
+
+@pytest.mark.parametrize(
+    ("accepted", "words", "code", "outcome"),
+    [
+        (AMSTERDAM, "--hardfork osaka", 0, "take it back with --withdraw"),
+        (AMSTERDAM, "--hardfork prague", 2, "take it back with --withdraw"),
+        (AMSTERDAM, "--hardfork amsterdam", 0, "which this upgrade repeats"),
+        (Version(33, 4, "osaka"), "--hardfork amsterdam", 0, "which this upgrade replaces with rules 3, amsterdam"),
+    ],
+)
+def test_pending_acceptance_is_always_named(network, accepted, words, code, outcome, capsys):
+    network.nodes[1].accepted = accepted
+    assert upgrade(*words.split()) == code
+    line = capsys.readouterr().err.splitlines()[0]
+    assert line.startswith(f"warning: node 1 has a pending acceptance of {accepted}")
+    assert line.endswith(outcome)
+
+
+def test_staying_names_a_node_whose_acceptance_is_unknown(network, capsys):
+    assert upgrade("--hardfork", "osaka") == 0
+    assert capsys.readouterr().err == ""
+    network.nodes[3].changes = OBSTACLES["cannot be asked"]
+    assert upgrade("--hardfork", "osaka") == 0
+    assert "node 3 does not respond, and may have a pending acceptance" in capsys.readouterr().err
+
+
+def test_named_contract_size_is_the_one_that_fits_after_the_upgrade(capsys):
+    def deployment(size):
+        return {"data": f"0x62{size:06x}80600b5f395ff3" + "5b" * size}
+
+    with running() as dev:
+        dev("evm_setBlockGasLimit", hex(30_000_000))
+        assert run("upgrade", "--rpc", dev.url, "--hardfork", "amsterdam") == 0
+        assert "about 19,200 bytes" in (warnings := capsys.readouterr().err)
+        assert "raise it to 102000000 with evm_setBlockGasLimit" in warnings
+        assert dev("eth_estimateGas", deployment(19_200))
+        with pytest.raises(CallRefused):
+            dev("eth_estimateGas", deployment(19_500))
+        dev("evm_setBlockGasLimit", hex(102_000_000))
+        dev("evm_mine")
+        assert dev("eth_estimateGas", deployment(65_536))
+
+
+@pytest.mark.parametrize(("words", "is_named"), [("--hardfork amsterdam", True), ("--amsterdam-after 60", True), ("", False)])
+def test_genesis_with_amsterdam_names_a_low_gas_limit(tmp_path, words, is_named, capsys):
+    assert run("genesis", "--out", str(tmp_path), "--nodes", "1", "--gas-limit", "30000000", *words.split()) == 0
+    assert ("gas limit of 30,000,000" in capsys.readouterr().err) == is_named
 
 
 def test_terminal_user_must_confirm(network, monkeypatch):
