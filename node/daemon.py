@@ -339,7 +339,7 @@ class _Components:
             observe=metrics,
             remote=forwarder,
             call_gate=self._call_gate,
-            more_health=lambda: metrics.disk.health_fields() | public_health_fields(core, self._config.keep),
+            more_health=lambda: metrics.health_fields(is_public=True) | public_health_fields(core, self._config.keep),
             adapt=lambda methods: self._operator.adapt(methods) | upgrades,
         )
         self._server = Server(

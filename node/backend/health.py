@@ -23,7 +23,8 @@ NO_PEERS_TIMEOUT_MS = 10_000
 CLOCK_BEHIND_MS_MAX = 1_000
 """The node is unhealthy if its clock is more than this far behind the newest block's timestamp.
 
-A smaller lag is noise, because timestamps are whole seconds. The network's `clock_drift_max_ms` is used instead if it is larger.
+A smaller lag is noise, because timestamps are whole seconds. Twice the network's `clock_drift_max_ms` is used instead if it is
+larger: a proposer may be that drift ahead of the voters' clocks, and this clock may be as far behind theirs.
 """
 
 
@@ -132,7 +133,7 @@ class HealthMonitor:
         state = self._core.beacon.final_state
         heads = [shard.tree.head.outcome for shard in self._core.shards.values()]
         behind_ms = max([state.timestamp, *(head.result.timestamp for head in heads if head is not None)]) * 1000 - now.wall_ms
-        if behind_ms <= max(CLOCK_BEHIND_MS_MAX, self._core.context.parameters.clock_drift_max_ms):
+        if behind_ms <= max(CLOCK_BEHIND_MS_MAX, 2 * self._core.context.parameters.clock_drift_max_ms):
             return []
         late = f"this machine's clock is {behind_ms // 1000} s behind the newest block"
         return [f"{late}: correct it, or block timestamps stay frozen for that long"]

@@ -1,4 +1,4 @@
-"""Metrics that are read at each scrape: staking, the treasury, floods of slow transactions, and the resources of executors."""
+"""Metrics that are read at each scrape: staking, the treasury, halts, floods of slow transactions, and the resources of executors."""
 
 from __future__ import annotations
 
@@ -50,6 +50,17 @@ def economy_families(state: BeaconState) -> Iterator[GaugeMetricFamily]:
     yield GaugeMetricFamily("shardnet_treasury_wei", "Wei in the treasury.", value=state.treasury)
     coins = state.genesis_wei + state.issued - state.burned
     yield GaugeMetricFamily("shardnet_staked_ratio", "Staked part of all coins.", value=staked / coins)
+
+
+def incident_families(core: Core) -> Iterator[GaugeMetricFamily]:
+    """Yield the gauges for halted chains and slashed validators."""
+    halted = GaugeMetricFamily("shardnet_chain_halted", "1 while a chain is halted at this node, for any reason.", labels=("chain",))
+    for chain in core.chains:
+        halted.add_metric((str(chain.number),), bool(chain.halted))
+    slashed = GaugeMetricFamily("shardnet_validator_slashed", "1 if a validator has been slashed, otherwise 0.", labels=("validator",))
+    for index, validator in enumerate(core.beacon.final_state.validators):
+        slashed.add_metric((str(index),), validator.slashed_at > 0)
+    yield from (halted, slashed)
 
 
 class ExecutorProcess(Protocol):

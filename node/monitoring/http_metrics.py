@@ -109,7 +109,7 @@ async def _respond(
         case "/ready":
             return _json_response(*probe_ready(backend))
         case "/health":
-            return _json_response(*probe_health(backend, lambda: metrics.disk.health_fields() | metrics.usage.health_fields() | more()))
+            return _json_response(*probe_health(backend, lambda: metrics.health_fields(is_public=False) | more()))
     if request.path == ABIS_PATH:
         await site.refresh_abis()
     page = site.answer(request.path, host, request.header(b"if-none-match"))

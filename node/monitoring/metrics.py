@@ -24,12 +24,14 @@ from node.core.core import Core
 from node.core.history.bounds import beacon_begins
 from node.core.message_timing import STEPS
 from node.driver.loop import clocks
-from node.monitoring.collectors import UsageCollector, code_gas_family, economy_families, pool_families, version_family
+from node.monitoring.clock_offsets import ClockOffsets
+from node.monitoring.collectors import UsageCollector, code_gas_family, economy_families, incident_families, pool_families, version_family
 from node.monitoring.disk import DiskMonitor
 from node.monitoring.logs import log_observation
 from node.monitoring.pending_receipts import PendingReceipts
 from node.monitoring.quorum import quorum_families
 from p2p.topics import topics_of
+from primitives.errors import BlockReason
 
 _SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 32.0)
 
@@ -215,17 +217,20 @@ class NodeMetrics:
         self.pending_receipts = PendingReceipts()
         self.usage = UsageCollector()
         self.disk = DiskMonitor()
+        self.clock_offsets = ClockOffsets(core, clocks)
         for shard in core.shards:
             self._transactions.labels(str(shard))
             self._execution.labels(str(shard))
         for chain in core.chains:
             self._finality.labels(str(chain.number))
             self._counters["pruned"][1].labels(str(chain.number))
+            self._counters["blocks_refused"][1].labels(str(chain.number), BlockReason.AHEAD_OF_CLOCK.code)
             for outcome in VIEW_OUTCOMES:
                 self._counters["simplex_views_total"][1].labels(str(chain.number), outcome)
         self.registry.register(_CoreCollector(core, self))
         self.registry.register(self.usage)
         self.registry.register(self.disk)
+        self.registry.register(self.clock_offsets)
         ProcessCollector(registry=self.registry)
 
     def observe(self, name: str, labels: Mapping[str, str], value: float) -> None:
@@ -249,10 +254,17 @@ class NodeMetrics:
                 histogram.observe(value)
         elif name == "block_execution_seconds":
             self._series(self._execution, labels["shard"]).observe(value)
+        elif name == "proposal_offset_ms":
+            self.clock_offsets.record(int(labels["validator"]), int(value))
         elif name == "block_final":
             self._series(self._transactions, labels["chain"]).inc(int(labels["transactions"]))
         else:
             assert name in STATES, f"observation {name} has no metric"
+
+    def health_fields(self, *, is_public: bool) -> dict[str, Any]:
+        """Return the `/health` fields `disk` and `warnings`. The JSON-RPC ports (`is_public`) omit the warnings of executors."""
+        executors = [] if is_public else self.usage.health_fields()["warnings"]
+        return self.disk.health_fields() | {"warnings": executors + self.clock_offsets.warnings()}
 
     def update_pending_receipts(self) -> None:
         """Update the ages of undelivered receipts from the latest final beacon state."""
@@ -331,6 +343,7 @@ class _CoreCollector(Collector):
         yield from _progress_families(core)
         yield _oldest_blocks(core, self._metrics.pruned_below)
         yield from quorum_families(core)
+        yield from incident_families(core)
         yield from economy_families(state)
         yield from pool_families(core)
         yield code_gas_family(core)

@@ -12,6 +12,7 @@ from consensus.beacon.committees import committee, committee_of, current_set
 from consensus.beacon.staked import StakedState
 from consensus.committee import Committee
 from consensus.simplex.limits import RECENT_VOTE_VIEWS
+from node.backend.health import STALL_VIEWS
 from node.core.chains.chain import Chain
 from node.core.core import Core
 from node.monitoring.quorum_report import ChainQuorum, QuorumReport, SeatReturn
@@ -33,6 +34,7 @@ def quorum_report(core: Core) -> QuorumReport:
         absent = missing[chain.number] | (missing[state.beacon] - members)
         margins = [margin(each, absent, nodes) for each in (current, *(committee(state, number, s.epoch) for s in state.epoch_sets[-2:]))]
         is_known = _has_seen_votes(core, chain, has_all=not absent & members)
+        tolerated = 0 if _is_stalled(core, chain) else min(count for count, _ in margins)
         chains.append(
             ChainQuorum(
                 chain=number,
@@ -41,11 +43,19 @@ def quorum_report(core: Core) -> QuorumReport:
                 view=chain.engine.view,
                 voting=sorted(members - absent),
                 missing=sorted(members & absent) if is_known else [],
-                failures_tolerated=min(count for count, _ in margins) if is_known and local else None,
+                failures_tolerated=tolerated if is_known and local else None,
                 needed=sorted({index for _, needed in margins for index in needed}) if is_known else [],
             )
         )
     return QuorumReport(local, chains, seat_returns(state, core.context.parameters) if isinstance(state, StakedState) else [])
+
+
+def _is_stalled(core: Core, chain: Chain[Any]) -> bool:
+    """Return whether `chain` has halted or finalizes no blocks. That can happen although every validator votes."""
+    final = chain.certificate
+    final_view = final.view if final is not None and final.instance == chain.instance else 0
+    views_failed = chain.engine.view - max(final_view + 1, core.context.first_view)
+    return bool(chain.halted) or views_failed >= STALL_VIEWS
 
 
 def _has_seen_votes(core: Core, chain: Chain[Any], *, has_all: bool) -> bool:

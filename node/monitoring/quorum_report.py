@@ -18,7 +18,7 @@ class ChainQuorum(msgspec.Struct, frozen=True):
     missing: list[int]
     """Committee members without a recent vote."""
     failures_tolerated: int | None
-    """Number of further nodes that may fail. None on an observer, while the node syncs, and in a committee's first view."""
+    """Number of further nodes that may fail; 0 in a stall. None on an observer, while the node syncs, and in a committee's first view."""
     needed: list[int]
     """Validators whose node cannot stop without stalling the chain, now or under a committee that is already drawn."""
 

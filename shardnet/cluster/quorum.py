@@ -32,7 +32,7 @@ def combine(reports: Iterable[QuorumReport], down: Sequence[Collection[int]] = (
     """
     chains = []
     for views in zip(*(report.chains for report in reports), strict=False):
-        best = max(views, key=lambda view: (view.failures_tolerated is not None, view.hosted, view.epoch, len(view.voting)))
+        best = max(views, key=_rank)
         failed = [lost for node in down if (lost := set(node).intersection(best.voting))]
         gone = set[int]().union(*failed)
         tolerated = best.failures_tolerated
@@ -45,6 +45,11 @@ def combine(reports: Iterable[QuorumReport], down: Sequence[Collection[int]] = (
             )
         )
     return chains
+
+
+def _rank(view: ChainQuorum) -> tuple[int, ...]:
+    """Return a key that is highest for the best-informed report. Only a node that lags sees a stall where another sees none."""
+    return view.failures_tolerated is not None, view.hosted, view.epoch, len(view.voting), view.failures_tolerated or 0
 
 
 class StopCheck:

@@ -10,6 +10,7 @@ from consensus.committee import Committee, Member
 from node.backend.health import HealthMonitor
 from node.monitoring.metrics import NodeMetrics
 from node.monitoring.quorum import assumed_nodes, margin, quorum_report
+from primitives.errors import BlockReason
 from primitives.parameters import Committees
 from primitives.types import ZERO_ROOT
 from primitives.votes import Vote, VoteKind
@@ -83,6 +84,30 @@ def test_stalled_chain_report_identifies_the_missing_validators(stopped: tuple[i
     metrics = NodeMetrics(core).registry
     missing = [index for index in range(4) if metrics.get_sample_value("shardnet_votes_missing", {"chain": "0", "validator": str(index)})]
     assert missing == list(stopped)
+
+
+def test_stalled_chain_tolerates_no_failure_although_every_validator_votes(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = network()
+    for node in world.nodes:
+        monkeypatch.setattr(node.core.shards[0], "vote_refusal", lambda _: BlockReason.AHEAD_OF_CLOCK)
+    run_for(world, 30)
+    assert summary(world) == [(0, []), (1, [])]
+    monkeypatch.undo()
+    assert world.run_until(lambda: summary(world) == [(1, [])] * 2, 60_000)
+
+
+def test_halt_at_one_node_shows_in_its_metrics_but_not_as_a_stall_of_the_network() -> None:
+    world = network()
+    core = world.nodes[0].core
+    metrics = NodeMetrics(core).registry
+
+    def values(name: str) -> list[float | None]:
+        return [metrics.get_sample_value(name, {"chain": chain}) for chain in "01"]
+
+    assert (values("shardnet_chain_halted"), values("shardnet_failures_tolerated")) == ([0, 0], [1, 1])
+    core.shards[0].halted = "this release does not know the version"
+    assert (values("shardnet_chain_halted"), values("shardnet_failures_tolerated")) == ([1, 0], [0, 1])
+    assert summary(world) == [(1, [])] * 2
 
 
 def test_quorum_margin_counts_a_just_stopped_node_as_offline() -> None:

@@ -21,6 +21,7 @@ from node.core.chains.blocks import is_ahead_of_clock
 from node.core.chains.chain import Chain
 from node.core.chains.evidence import EvidencePool
 from node.core.chains.instances import Instances
+from node.core.chains.proposal_offsets import observe_proposal_offset
 from node.core.chains.supply_checks import state_imbalance
 from node.core.chains.tree import BlockEntry, Status
 from node.core.chains.upgrades import Upgrades, encoded_version
@@ -210,7 +211,9 @@ class BeaconChain(Chain[BeaconState]):
         if encoded_version(entry.data) not in (unchanged, self.upgrades.accepted):
             return BlockReason.UPGRADE_NOT_ACCEPTED
         before = None if parent is None or parent.outcome is None else parent.outcome.timestamp
-        return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, decode_block(entry.data)[0].timestamp, before) else None
+        timestamp = decode_block(entry.data)[0].timestamp
+        observe_proposal_offset(self.context, entry, timestamp, before)
+        return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, timestamp, before) else None
 
     def build_block(self, parent: BlockEntry[BeaconState], build: simplex.Build) -> None:
         state = parent.executed

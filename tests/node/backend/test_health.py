@@ -109,6 +109,15 @@ def test_health_reports_a_clock_that_is_behind_the_newest_block():
     ]
 
 
+def test_proposer_that_uses_the_whole_allowed_drift_makes_no_node_unhealthy():
+    core = make_core(genesis=make_genesis().model_copy(update={"parameters": Parameters(clock_drift_max_ms=5_000)}))
+    head = core.shards[1].tree.head
+    head.outcome = replace(head.outcome, result=msgspec.structs.replace(head.outcome.result, timestamp=1_005))
+    monitor = HealthMonitor(core, at(0))
+    assert monitor.problems(Now(START, 999_000)) == [], "this clock is one second behind the voters'"
+    assert monitor.problems(Now(START, 994_000)) != []
+
+
 def test_stall_timeout_exceeds_any_idle_block_time():
     for idle_ms in (1_000, 5_000, 60_000):
         assert stall_timeout_ms(Parameters(idle_block_time_ms=idle_ms)) > idle_ms + 10_000

@@ -55,7 +55,7 @@ def test_metrics_named_in_the_docs_exist() -> None:
 
 
 def test_every_event_name_reported_in_the_source_code_has_a_metric() -> None:
-    known = {field.observation for field in COUNTERS} | set(LIMIT_OBSERVATIONS) | STATES | HISTOGRAMS
+    known = {field.observation for field in COUNTERS} | set(LIMIT_OBSERVATIONS) | STATES | HISTOGRAMS | {"proposal_offset_ms"}
     pattern = re.compile(r"""(?:_?observe|Observe|count|self\._ports\.observe)\(\s*"([a-z0-9_]+)",\s*(?:\{|[a-z_]+=|\w|["0-9])""")
     used: set[str] = set()
     for folder in ("node/core", "p2p/adapter", "consensus/simplex"):
