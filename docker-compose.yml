@@ -3,6 +3,7 @@
 # Prometheus is on port 9090 with alert rules, Grafana on 3000 with a dashboard for everybody; all ports are open to this machine only.
 # A port that something else holds (3000 and 9090 are popular; `shardnet up` uses the nodes' own): change the middle number here.
 # The nodes keep all history, unless SHARDNET_KEEP is set in the shell or in .env: `SHARDNET_KEEP=24h docker compose up`.
+# SHARDNET_MNEMONIC and FUNDED_ACCOUNTS give a new network its own accounts (docs/guide/running.md#containers).
 # `docker compose down --volumes` forgets the chain.
 x-bounded: &bounded
   driver: json-file
@@ -23,6 +24,8 @@ x-node: &node
       condition: service_completed_successfully
   environment:
     SHARDNET_KEEP:
+    SHARDNET_FAUCET:
+    SHARDNET_ALLOW_ORIGIN:
   stop_grace_period: 15s
   restart: unless-stopped
 
@@ -34,12 +37,16 @@ services:
     build:
       context: .
       dockerfile: docker/Dockerfile
+    environment:
+      SHARDNET_MNEMONIC:
+      FUNDED_ACCOUNTS:
     entrypoint: ["/bin/sh", "-euc"]
     command:
       - |
         [ ! -e .complete ] || exit 0
         rm -rf network
-        shardnet genesis --out network --nodes 4 --shards 2 --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0
+        printenv FUNDED_ACCOUNTS | shardnet genesis --out network --nodes 4 --shards 2 --hosts node-0,node-1,node-2,node-3 \
+          --listen-host 0.0.0.0 $${FUNDED_ACCOUNTS:+--funded-accounts /dev/stdin}
         touch .complete
     healthcheck:
       disable: true

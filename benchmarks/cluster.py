@@ -92,8 +92,10 @@ class BenchmarkNetwork:
     def run(self, *arguments: str) -> float:
         """Run a command on the network's folder and return the seconds that it took. Raise `UserError` if it fails."""
         command = [*self.command, *arguments, "--data-dir", str(self.folder)]
+        # Benchmarks sign with the public test accounts.
+        environment = {name: value for name, value in os.environ.items() if name != "SHARDNET_MNEMONIC"}
         began = time.monotonic()
-        ended = subprocess.run(command, capture_output=True, text=True, check=False, timeout=240)
+        ended = subprocess.run(command, capture_output=True, text=True, check=False, timeout=240, env=environment)
         if ended.returncode:
             lines = ended.stderr.strip().splitlines() or [f"shardnet {arguments[0]} ended with code {ended.returncode}"]
             raise UserError(lines[-1].removeprefix("error: "))

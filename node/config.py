@@ -11,6 +11,7 @@ from typing import Annotated, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_validator, model_validator
 
 from primitives.errors import InvalidConfig
+from primitives.settings.origins import ANY_ORIGIN, parse_origin
 from primitives.settings.retention import is_unlimited
 from primitives.settings.trust import parse_trusted_root
 from primitives.support.texts import decode_text
@@ -20,9 +21,9 @@ from shard.pool import PoolLimits
 CONFIG_FILE_BYTES_MAX = 1024 * 1024
 ENVIRONMENT_PREFIX = "SHARDNET_"
 PEERS_MAX = 256
-_OTHER_VARIABLES = ("SHARDNET_KEY", "SHARDNET_VYPER")
+_OTHER_VARIABLES = ("SHARDNET_KEY", "SHARDNET_MNEMONIC", "SHARDNET_VYPER")
 """`SHARDNET_*` environment variables that are not node settings. They belong to other commands, so the node ignores them."""
-_PATHS = ("genesis", "data_dir", "node_key", "validator_keys", "log_file")
+_PATHS = ("genesis", "data_dir", "node_key", "validator_keys", "faucet_key", "log_file")
 _DEFAULT_POOL = PoolLimits()
 
 Port = Annotated[int, Field(ge=1, le=65_535)]
@@ -80,6 +81,12 @@ class NodeConfig(BaseModel):
     """Permanent peers, each with `host`, `port` and `peer_id`."""
     allowed_hosts: Annotated[tuple[Name, ...], Field(max_length=256)] = ()
     """Host names accepted in a request's `Host` header, besides `localhost` and IP addresses. `*` accepts any."""
+    allow_origin: Annotated[str, Field(max_length=512)] = ANY_ORIGIN
+    """Origin of web pages that may call JSON-RPC. `*` allows any, and an empty text none. The node's own explorer is always allowed."""
+    faucet: bool = True
+    """Whether `dev_faucet` sends coins to anybody who requests them."""
+    faucet_key: Path | None = None
+    """Path of a file with the secret key from which the faucet pays. Without it, the faucet uses its public key."""
     abi: Annotated[tuple[Path, ...], Field(max_length=256)] = ()
     """Files and folders with the ABIs that the explorer decodes with. Everybody who reaches the metrics port can read the ABIs."""
     persona: str | None = None
@@ -122,6 +129,11 @@ class NodeConfig(BaseModel):
         if value == "":
             raise ValueError("the path is empty: name a file or folder")
         return value
+
+    @field_validator("allow_origin")
+    @classmethod
+    def _as_browsers_send(cls, value: str) -> str:
+        return parse_origin(value)
 
     @field_validator("keep", mode="before")
     @classmethod

@@ -1,4 +1,4 @@
-"""The funded accounts of every devnet. Their keys are public, so they must never hold anything of value.
+"""The default funded accounts of a devnet. Their keys are public, so they must never hold anything of value.
 
 They are derived from the test mnemonic along m/44'/60'/0'/0/i (BIP-39, BIP-44), as in other development chains.
 """
@@ -7,7 +7,10 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from primitives.errors import StartupRefused
+
 TEST_MNEMONIC = "test test test test test test test test test test test junk"
+DERIVATION_PATH = "m/44'/60'/0'/0/"
 COIN = 10**18
 """One coin in wei."""
 GRANT_WEI = 100 * COIN
@@ -42,3 +45,24 @@ FAUCET_ACCOUNT = DevAccount(
     "0xBcd4042DE499D14e55001CcbB24a551F3b954096", "0xf214f2b2cd398c806f84e317254e0f0b801d0643303237d97a22a48e01628897"
 )
 """The account from which the faucet pays. It is the eleventh account of the test mnemonic."""
+
+
+def derive_accounts(mnemonic: str, path: str, count: int) -> tuple[DevAccount, ...]:
+    """Return the first `count` accounts of a phrase. `path` ends with a slash. Raise StartupRefused if the phrase or path is invalid."""
+    known = TEST_ACCOUNTS[:count] if (mnemonic, path) == (TEST_MNEMONIC, DERIVATION_PATH) else ()
+    if len(known) == count:
+        return known
+    # These imports take half a second.
+    from eth_account.hdaccount import key_from_seed, seed_from_mnemonic
+    from eth_keys.datatypes import PrivateKey
+    from eth_utils import ValidationError
+
+    try:
+        seed = seed_from_mnemonic(mnemonic, "")
+    except (ValidationError, ValueError):  # its message quotes the phrase
+        raise StartupRefused("--mnemonic is not a BIP-39 phrase: check its words and their order, and put it in quotes") from None
+    try:
+        keys = [PrivateKey(key_from_seed(seed, f"{path}{index}")) for index in range(len(known), count)]
+    except (ValidationError, ValueError) as error:
+        raise StartupRefused(f"--derivation-path {path} is not a BIP-32 path: write one like {DERIVATION_PATH}") from error
+    return (*known, *(DevAccount(key.public_key.to_checksum_address(), key.to_hex()) for key in keys))

@@ -125,7 +125,7 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
 @click.option("--rate", type=FloatRange(min=0, min_open=True), show_default="as fast as accepted", help="Transactions sent per second.")
 @click.option("--connections", type=click.IntRange(1, CONNECTIONS_MAX), default=4, show_default=True, help="Connections to each shard.")
 @click.option("--batch", type=click.IntRange(1, BATCH_MAX), default=100, show_default=True, help="Transactions in one JSON-RPC request.")
-@click.option("--rpc", metavar="URL", help="Load the network that runs at this JSON-RPC address, instead of a fresh one.")
+@click.option("--rpc", metavar="URL", is_eager=True, help="Load the network that runs at this JSON-RPC address, instead of a fresh one.")
 @click.option(
     "--chain-id",
     type=click.IntRange(1, 2**32 - 1),

@@ -12,10 +12,12 @@ from typing import Any, TypeVar
 import click
 from click.core import ParameterSource
 
-from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, TEST_ACCOUNTS
+from primitives.dev_accounts import COIN, TEST_ACCOUNTS, DevAccount
 from primitives.errors import StartupRefused
 from primitives.rules import NEWEST
 from primitives.support.texts import printable
+from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, current_accounts
+from shardnet.cli.named_accounts import running_dev as running_dev
 from shardnet.cli.option_types import Float
 from shardnet.client.format import with_checksum
 from shardnet.client.hints import DEFAULT_FOLDER, CommandTarget, own_command
@@ -23,7 +25,6 @@ from shardnet.client.rpc import Client
 from shardnet.cluster.fork_options import FORK_NAMES
 from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
 from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
-from shardnet.dev.discovery import find_dev
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 URL_CHARACTERS_MAX = 8192
@@ -46,16 +47,22 @@ def stacked(*options: Callable[[Any], Any]) -> Callable[[Command], Command]:
 
 
 as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+# The options that select a network are eager, because the numbers of test accounts in other options depend on it.
 data_dir = click.option(
     "--data-dir",
     type=click.Path(file_okay=False, path_type=Path),
     default=Path(".shardnet"),
     show_default=True,
+    is_eager=True,
     help="Folder of the network.",
 )
-node_choice = click.option("--node", type=click.IntRange(0), default=0, show_default=True, help="Node to send requests to.")
+node_choice = click.option("--node", type=click.IntRange(0), default=0, show_default=True, is_eager=True, help="Node to send requests to.")
 rpc = click.option(
-    "--rpc", metavar="URL", callback=url_or_file, help="JSON-RPC address of any shard (or @FILE), in place of a node of the folder."
+    "--rpc",
+    metavar="URL",
+    callback=url_or_file,
+    is_eager=True,
+    help="JSON-RPC address of any shard (or @FILE), in place of a node of the folder.",
 )
 key_file = click.option(
     "--keys", type=click.Path(dir_okay=False, path_type=Path), help="File with the key, if no node in the folder has it."
@@ -145,20 +152,6 @@ def require_network(layout: Layout) -> Options:
     return require_options(layout)
 
 
-def running_dev(folder: Path) -> str | None:
-    """Return the URL of a running `shardnet dev`, or None. Also return None if --data-dir or --node is given, or `up` runs in `folder`."""
-    context = click.get_current_context()
-    if any(context.get_parameter_source(name) == ParameterSource.COMMANDLINE for name in ("data_dir", "node")):
-        return None
-    url = find_dev()
-    if url is None or not folder.exists():
-        return url
-    # Imported late: it takes time, and few users run both kinds of network.
-    from shardnet.cluster.supervisor import find_supervisor
-
-    return url if find_supervisor(Layout(folder)) is None else None
-
-
 def require_node(layout: Layout, options: Options, node: int, option: str = "--node") -> None:
     """Raise `click.BadParameter` if the network's folder has no node with this number."""
     if node not in options.here:
@@ -209,6 +202,13 @@ class Coins(click.ParamType[int]):
         return int(wei)
 
 
+def _named_account(text: str) -> DevAccount | None:
+    """Return the account that a test account's number or `faucet` stands for, or None for any other text."""
+    if text.isdecimal() and len(text) <= 2 and int(text) < len(TEST_ACCOUNTS):
+        return current_accounts().numbered[int(text)]
+    return current_accounts().faucet if text == "faucet" else None
+
+
 class AddressType(click.ParamType[str]):
     """Option type for an address or the number of a test account. Converts it to a lower-case address."""
 
@@ -216,10 +216,8 @@ class AddressType(click.ParamType[str]):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
         text = str(value)
-        if text.isdecimal() and len(text) <= 2 and int(text) < len(TEST_ACCOUNTS):
-            return TEST_ACCOUNTS[int(text)].address.lower()
-        if text == "faucet":
-            return FAUCET_ACCOUNT.address.lower()
+        if (account := _named_account(text)) is not None:
+            return account.address.lower()
         try:
             is_address = text.startswith("0x") and len(bytes.fromhex(text[2:])) == 20 and len(text) == 42
         except ValueError:
@@ -251,10 +249,10 @@ class SenderType(click.ParamType[str]):
         from coincurve import PrivateKey
 
         text = str(value)
-        if text == "faucet":
-            return FAUCET_ACCOUNT.key
-        if text.isdecimal() and len(text) <= 2 and int(text) < len(TEST_ACCOUNTS):
-            return TEST_ACCOUNTS[int(text)].key
+        if (account := _named_account(text)) is not None:
+            if not account.key:
+                self.fail(f"this folder lacks the key of account {text}: set {MNEMONIC_VARIABLE} to the network's mnemonic", param, ctx)
+            return account.key
         try:
             key = bytes.fromhex(text.removeprefix("0x"))
             PrivateKey(key)  # Raises if the number is not a valid key.

@@ -28,6 +28,18 @@ def warn_if_exposed(host: str) -> None:
         )
 
 
+def warn_of_open_access(options: Options, has_own_accounts: bool) -> None:
+    """Warn about the ways in which anybody who reaches a local network from another machine can get coins."""
+    if not has_own_accounts:
+        warn_if_exposed(options.listen_host)
+    elif not _is_loopback(options.listen_host):
+        exposed = f"warning: {options.listen_host} can be reached from outside, and anyone who can reach the ports can"
+        if options.nodes == 1:
+            click.echo(f"{exposed} set balances and reset the chains of a single node: use --nodes 2 or more", err=True)
+        elif options.faucet:
+            click.echo(f"{exposed} get coins from the faucet: turn it off with --no-faucet", err=True)
+
+
 def warn_if_unreachable(options: Options, hosts: Sequence[str]) -> None:
     """Warn if nodes on several machines listen on a loopback address and so cannot reach each other."""
     if _is_loopback(options.listen_host) and not all(map(_is_loopback, hosts)):

@@ -8,9 +8,11 @@ PREFIX = "SHARDNET_"
 SHARED = frozenset(
     {
         "abi",
+        "allow_origin",
         "allowed_hosts",
         "engine",
         "executor",
+        "faucet",
         "log_file_bytes_max",
         "log_files_max",
         "log_format",
@@ -26,7 +28,20 @@ SHARED = frozenset(
 )
 """Settings that can have the same value for all nodes. Their `SHARDNET_*` variables are passed on to the node processes."""
 PER_NODE = frozenset(
-    {"data_dir", "genesis", "log_file", "metrics_port", "node_key", "p2p_port", "peers", "persona", "rpc_port", "shards", "validator_keys"}
+    {
+        "data_dir",
+        "faucet_key",
+        "genesis",
+        "log_file",
+        "metrics_port",
+        "node_key",
+        "p2p_port",
+        "peers",
+        "persona",
+        "rpc_port",
+        "shards",
+        "validator_keys",
+    }
 )
 """Settings that differ per node. Their `SHARDNET_*` environment variables are not passed on to the node processes."""
 HOST_SETTING = "listen_host"
@@ -34,7 +49,7 @@ HOST_SETTING = "listen_host"
 
 Instead, `shardnet up` treats the variable like --host and saves the address, so that other commands can find the nodes.
 """
-_OF_OTHER_COMMANDS = frozenset({"key", "vyper"})
+_OF_OTHER_COMMANDS = frozenset({"key", "mnemonic", "vyper"})
 
 
 def node_environment(environment: Mapping[str, str]) -> dict[str, str]:

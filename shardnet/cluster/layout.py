@@ -9,9 +9,10 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
 from pathlib import Path
-from typing import Any, get_args, get_type_hints
+from typing import Any, ClassVar, get_args, get_type_hints
 
 from primitives.errors import InvalidConfig, StartupRefused
+from primitives.settings.origins import ANY_ORIGIN
 from primitives.settings.retention import KEEP_ALL
 from primitives.support.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
@@ -37,6 +38,8 @@ GENESIS_OPTIONS = (
     "committees",
 )
 """Fields of `Options` that cannot change once the genesis file exists. The `FORK_OPTIONS` cannot change either."""
+ACCESS_OPTIONS = ("allow_origin", "faucet")
+"""Fields of `Options` that are also settings of each node. Files hold them only if they differ from their defaults."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that come from the folder's other files, and are not stored in `network.json`."""
 _FLAGS = {"block_time_ms": "--block-time", "idle_block_time_ms": "--idle-block-time", "listen_host": "--host"}
@@ -73,6 +76,10 @@ class Options:
     metrics_port: int = 9100
     keep: str = KEEP_ALL
     """How much history the nodes store: a duration such as `24h`, or `all`."""
+    allow_origin: str = ANY_ORIGIN
+    """Origin of web pages that may call JSON-RPC: `*` for any, or empty for none."""
+    faucet: bool = True
+    """False if the nodes' faucet is turned off."""
     only: tuple[int, ...] | None = None
     """Numbers of the nodes in this folder, if the network's other nodes run on other machines. None if the folder has all nodes."""
     hosts: tuple[str, ...] | None = None
@@ -158,6 +165,16 @@ class Options:
 _DEFAULTS = Options()
 
 
+def changed_access(options: Options) -> dict[str, object]:
+    """Return those of the `ACCESS_OPTIONS` that differ from their defaults, with their values."""
+    return {name: getattr(options, name) for name in ACCESS_OPTIONS if getattr(options, name) != getattr(_DEFAULTS, name)}
+
+
+def is_same_place(options: Options, stored: Options) -> bool:
+    """Return whether the options differ at most in `keep` and the `ACCESS_OPTIONS`, which each machine may choose for itself."""
+    return replace(options, **{name: getattr(stored, name) for name in ("keep", *ACCESS_OPTIONS)}) == stored
+
+
 def _bracketed(host: str) -> str:
     return f"[{host}]" if ":" in host else host
 
@@ -171,7 +188,14 @@ def flag(name: str) -> str:
 class Layout:
     """The paths of the files in a network's folder."""
 
+    FAUCET_KEY: ClassVar[str] = "faucet.key"
+
     folder: Path
+
+    @property
+    def accounts(self) -> Path:
+        """Path of the file with the mnemonic and the keys of the test accounts. Only a network with its own mnemonic has it."""
+        return self.folder / "test-accounts.json"
 
     @property
     def genesis(self) -> Path:
@@ -226,6 +250,10 @@ class Layout:
     def validator_keys(self, index: int) -> Path:
         return self.node(index) / "validator-keys.json"
 
+    def faucet_key(self, index: int) -> Path:
+        """Return the path of a node's copy of the faucet's key. Only a network with its own mnemonic has it."""
+        return self.node(index) / self.FAUCET_KEY
+
     def peer_id(self, index: int) -> Path:
         """Return the path of the file that holds a node's peer id."""
         return self.node(index) / "node.id"
@@ -257,7 +285,8 @@ def read_options(layout: Layout) -> Options | None:
         return _with_hosts(layout, read_copied(layout))
     try:
         # Older releases did not store the fork options and `keep`.
-        stored: Any = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep")} | json.loads(read_text(layout.network))
+        defaults = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep", *ACCESS_OPTIONS)}
+        stored: Any = defaults | json.loads(read_text(layout.network))
         options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _DERIVED_FIELDS})
         _check_types(layout, options)
         return _with_hosts(layout, options)
@@ -321,8 +350,8 @@ def require_options(layout: Layout, remedy: str = "") -> Options:
 
 def write_options(layout: Layout, options: Options) -> None:
     """Store the network's options in its folder, atomically."""
-    stored = {name: value for name, value in asdict(options).items() if name not in _DERIVED_FIELDS}
-    replace_file(layout.network, json.dumps(stored, indent=2) + "\n")
+    stored = {name: value for name, value in asdict(options).items() if name not in (*_DERIVED_FIELDS, *ACCESS_OPTIONS)}
+    replace_file(layout.network, json.dumps(stored | changed_access(options), indent=2) + "\n")
 
 
 def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
@@ -362,11 +391,11 @@ def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
 def merge_options(stored: Options, given: dict[str, Any]) -> Options:
     """Return the options for restarting a network: `stored`, overridden by `given`.
 
-    Raises `StartupRefused` if `given` changes an option that was fixed at genesis. In a multi-machine network, only `keep` may change.
-    Fork options are ignored here; `require_same_forks` checks them.
+    Raises `StartupRefused` if `given` changes an option that was fixed at genesis. In a multi-machine network, only `keep` and the
+    `ACCESS_OPTIONS` may change. Fork options are ignored here; `require_same_forks` checks them.
     """
     given = {name: value for name, value in given.items() if name not in FORK_OPTIONS}
-    if stored.only is not None and replace(stored, **given | {"keep": stored.keep}) != stored:
+    if stored.only is not None and not is_same_place(replace(stored, **given), stored):
         raise StartupRefused("the options differ from those of this multi-machine network: omit them (set ports in node.toml)")
     for name in GENESIS_OPTIONS:
         if name in given and given[name] != getattr(stored, name):
@@ -405,6 +434,8 @@ def read_copied(layout: Layout) -> Options:
             p2p_port=int(settings["p2p_port"]) - node,
             metrics_port=int(settings["metrics_port"]) - node,
             keep=str(settings.get("keep") or KEEP_ALL),
+            allow_origin=str(settings.get("allow_origin", ANY_ORIGIN)),
+            faucet=settings.get("faucet") is not False,
             only=nodes if len(nodes) < count else None,
             **{name: parameters[name] for name in same},
         )

@@ -39,12 +39,12 @@ def written(compose: dict[str, Any], tmp_path_factory: pytest.TempPathFactory) -
     return folder
 
 
-def _run_genesis(compose: dict[str, Any], folder: Path) -> None:
+def _run_genesis(compose: dict[str, Any], folder: Path, **variables: str) -> None:
     genesis = compose["services"]["genesis"]
     done = subprocess.run(
-        [*genesis["entrypoint"], *genesis["command"]],
+        [*genesis["entrypoint"], *(word.replace("$$", "$") for word in genesis["command"])],
         cwd=folder,
-        env={"PATH": f"{ROOT}/.venv/bin:/usr/bin:/bin", "HOME": str(folder)},
+        env={"PATH": f"{ROOT}/.venv/bin:/usr/bin:/bin", "HOME": str(folder), **variables},
         capture_output=True,
         text=True,
     )
@@ -135,6 +135,14 @@ def test_published_ports_are_unique(compose: dict[str, Any]) -> None:
     ports = [port for service in compose["services"].values() for port in published({"ports": service.get("ports", [])})]
     assert len(ports) == len(set(ports))
     assert {3000, 9090} <= set(ports)
+
+
+def test_variables_give_the_network_its_own_accounts(compose: dict[str, Any], tmp_path: Path) -> None:
+    variables = {"SHARDNET_MNEMONIC": "abandon " * 11 + "about", "FUNDED_ACCOUNTS": f"0x{'c4' * 20} 5\n0x{'c5' * 20}"}
+    assert variables.keys() == compose["services"]["genesis"]["environment"].keys()
+    _run_genesis(compose, tmp_path, **variables)
+    funded = {account["address"] for account in json.loads((tmp_path / "network" / "genesis.json").read_text())["accounts"]}
+    assert {"0x9858effd232b4033e47d90003d41ec34ecaeda94", "0x" + "c4" * 20, "0x" + "c5" * 20} <= funded
 
 
 def test_second_genesis_run_keeps_the_existing_file(compose: dict[str, Any], written: Path) -> None:

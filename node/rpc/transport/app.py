@@ -10,6 +10,7 @@ from typing import Protocol
 
 import msgspec
 import trio
+from coincurve import PrivateKey
 
 from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, RpcObserver
@@ -17,7 +18,7 @@ from node.backend.probes import probe_health, probe_ready
 from node.rpc.context import CLIENT_USAGE, IS_FROM_WEBSITE, USER_AGENT, Context, Method, ShardCache
 from node.rpc.dispatch import Charge, Dispatcher, error_response
 from node.rpc.errors import BUSY, RateLimitError, RpcError
-from node.rpc.faucet import Faucet
+from node.rpc.faucet import PUBLIC_KEY, Faucet
 from node.rpc.forwarding import BEACON_PEER_METHODS, PEER_METHODS, with_beacon_history, with_forwarding
 from node.rpc.limits import (
     ANSWERS_BYTES_MAX,
@@ -42,6 +43,7 @@ from node.rpc.rate_limits import ClientUsage, ConnectionQuota
 from node.rpc.remote_shards import RemoteShards
 from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.transport.hosts import HostGuard
+from node.rpc.transport.origins import OriginGuard
 from p2p.messages import RPC_RESPONSE_BYTES_MAX
 
 Header = tuple[bytes, bytes]
@@ -58,7 +60,7 @@ _JSON: Header = (b"content-type", b"application/json")
 _TEXT: Header = (b"content-type", b"text/plain; charset=utf-8")
 _TYPES = frozenset({b"application/json", b"application/json-rpc", b"application/jsonrequest"})
 _SHARD_PATH = re.compile(r"/shard/[0-9]+/?", re.ASCII)
-_LOCAL_ORIGIN = re.compile(rb"https?://(localhost|127\.0\.0\.1|\[::1\])(:[0-9]+)?")
+_INVALID_ORIGIN = "invalid origin: to let this web page connect, start the server with --allow-origin set to its origin"
 _STATUS_PATHS = ("/health", "/ready")
 NO_CONTENT = 204
 BRACKETS_BYTES = 2
@@ -128,25 +130,27 @@ class RpcRouter:
         is_anvil: bool = False,
         adapt: Callable[[dict[str, Method]], dict[str, Method]] = dict,
         more_health: Callable[[], dict[str, object]] = dict,
-        allow_origin: str = "*",
+        origins: OriginGuard | None = None,
+        faucet_key: PrivateKey | None = PUBLIC_KEY,
     ) -> None:
         """Create the JSON-RPC endpoints of all chains. `Context` explains `remote`, `call_gate`, `nonce_base` and the flags.
 
         `adapt` receives each endpoint's methods by name, and returns the methods to serve. `more_health` returns extra /health fields.
-        `allow_origin` sets the Access-Control-Allow-Origin header; pass "" to omit it.
+        Without `origins`, every web page may call. A `faucet_key` of None turns the faucet off.
         """
         call_gate = call_gate or CallGate()
         self._backend = backend
         self._observe = observe
         self._more_health = more_health
         self._hosts = HostGuard(allowed_hosts)
-        self._origin = [(b"access-control-allow-origin", allow_origin.encode())] if allow_origin else []
+        self._origins = origins or OriginGuard("*")
+        self._is_dev = is_dev
         self._usage = ClientUsage()
         parameters = backend.genesis.parameters
         self._shard_count = parameters.shard_count
         self._addresses: dict[str, Dispatcher] = {}
         self._served: dict[int, Dispatcher] = {}
-        faucet = Faucet(observe)
+        faucet = Faucet(observe, backend.genesis, faucet_key)
         self.hub = SubscriptionHub(backend, observe, call_gate, remote)
         for chain in range(parameters.shard_count + 1):
             is_beacon = chain == parameters.beacon
@@ -183,7 +187,7 @@ class RpcRouter:
         with self._in_flight(connection.quota) as has_room:
             status, headers, response = await self._respond(request, connection, body, has_room)
             cors = headers.index(_CORS[0])
-            headers[cors:cors] = self._origin
+            headers[cors:cors] = self._origins.response_headers(request.headers)
             with self._sending(response, connection.quota) as response:
                 if status != NO_CONTENT:  # a 204 has no length (RFC 9110, 8.6), and some proxies and clients reject one
                     headers.append((b"content-length", b"%d" % len(response)))
@@ -215,7 +219,7 @@ class RpcRouter:
         headers = request.headers
         CLIENT_USAGE.set(None if connection.quota is None else connection.quota.usage)
         USER_AGENT.set(headers.get(b"user-agent", b""))
-        IS_FROM_WEBSITE.set(b"origin" in headers and self._is_website(headers))
+        IS_FROM_WEBSITE.set(self._origins.is_website(headers))
         try:
             # Never send a 429 for preflights or health checks: browsers and monitors would conclude that the node is down.
             charge: Charge | None = None
@@ -225,6 +229,9 @@ class RpcRouter:
                 charge = self.admit(connection.quota)
             self._check_host(headers)
             if method == "POST" and path not in _STATUS_PATHS:
+                # Browsers cache a preflight for a day, so it may be older than the setting. `dev` relies on CORS alone, as anvil does.
+                if not self._is_dev and self._origins.is_refused_page(headers):
+                    raise HttpError(403, _INVALID_ORIGIN)
                 dispatcher = self._dispatcher(path, connection)
                 _check_type(headers)
                 self._check_in_flight(has_room, connection.quota is None)
@@ -273,21 +280,14 @@ class RpcRouter:
         if not self._hosts.accepts(headers.get(b"host", b"localhost")):
             raise HttpError(403, "invalid host: connect by IP address or localhost, or add this host name to the allowed_hosts setting")
 
-    def _is_website(self, headers: dict[bytes, bytes]) -> bool:
-        origin = headers[b"origin"]
-        is_own = origin.partition(b"://")[2] == headers.get(b"host")
-        return not (is_own or _LOCAL_ORIGIN.fullmatch(origin) or any(origin == named for _, named in self._origin))
-
     def websocket(self, headers: dict[bytes, bytes], path: str, connection: Connection) -> Dispatcher:
         """Return the dispatcher for a WebSocket handshake. Raise `HttpError` if its host, origin or path is rejected."""
         self._check_host(headers)
         # Browsers apply no CORS to WebSocket. Other clients send no origin, or the server's own address.
-        origin = headers.get(b"origin")
-        allowed = [value for _, value in self._origin]
-        if origin is not None and not {b"*", origin} & set(allowed) and origin.partition(b"://")[2] != headers.get(b"host"):
-            raise HttpError(403, "invalid origin: to let this web page connect, start the server with --allow-origin set to its origin")
+        if not self._origins.accepts(headers):
+            raise HttpError(403, _INVALID_ORIGIN)
         USER_AGENT.set(headers.get(b"user-agent", b""))
-        IS_FROM_WEBSITE.set(origin is not None and self._is_website(headers))
+        IS_FROM_WEBSITE.set(self._origins.is_website(headers))
         return self._dispatcher(path, connection)
 
     async def handle_peer_request(self, chain: int, body: bytes) -> bytes | None:

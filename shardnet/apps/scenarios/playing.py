@@ -9,6 +9,7 @@ from random import Random
 
 from eth_account import Account as Keys
 
+from primitives.dev_accounts import FAUCET_ACCOUNT, TEST_ACCOUNTS
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.apps.scenarios.account import Account, Accounts
@@ -113,6 +114,9 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     # The payer or its nonce differs each time, so a scenario can be run again, even after an interruption.
     nonce = int(first.ask("eth_getTransactionCount", payer.address, "pending"), 16)
     salt = keccak256(f"shardnet.scenario {options.name} {options.seed} {payer.address} {nonce}".encode())
+    if all(payer.address != account.address for account in (*TEST_ACCOUNTS, FAUCET_ACCOUNT)):
+        # The actors' keys follow from the salt, so they must be as secret as the key that funds them.
+        salt = keccak256(salt + payer.key)
     stages: list[Stage] = []
     for number in range(max(1, options.load * count)):
         connection = first_client if number == 0 else client()

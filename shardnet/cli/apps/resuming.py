@@ -9,9 +9,9 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from primitives.dev_accounts import FAUCET_ACCOUNT, TEST_ACCOUNTS
 from shardnet.apps.stored import StoredRollup, find_stored
 from shardnet.cli.apps.rollup_options import find_service
+from shardnet.cli.named_accounts import current_accounts
 from shardnet.cli.options import COINS
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
@@ -19,8 +19,6 @@ from shardnet.client.sender import load_account
 
 Options = Mapping[str, Any]
 """The values that determine a rollup's address, by parameter name. `key` is the secret key of --from."""
-_PUBLIC_ACCOUNTS = {"faucet": FAUCET_ACCOUNT} | {str(number): account for number, account in enumerate(TEST_ACCOUNTS)}
-"""The accounts whose keys are public, by their value of --from."""
 
 
 def choose_options(
@@ -55,7 +53,7 @@ def choose_options(
 
 def _complete(options: Options, rollup: StoredRollup) -> Options | None:
     """Return the options that resume `rollup`, or None if the user gave another value for one, or its secret key is unknown."""
-    keys = {account.address.lower(): account.key for account in _PUBLIC_ACCOUNTS.values()}
+    keys = {account.address.lower(): account.key for account in current_accounts().by_name.values()}
     keys[load_account(options["key"]).address.lower()] = options["key"]
     wanted = {"key": keys.get(rollup.poster), **rollup.options}
     context = click.get_current_context()
@@ -73,7 +71,7 @@ def _remedy(rollup: StoredRollup, options: Options) -> str:
 
 def _flags(rollup: StoredRollup) -> str:
     """Return the command line options of a rollup. They never include a secret key."""
-    names = {account.address.lower(): name for name, account in _PUBLIC_ACCOUNTS.items()}
+    names = {account.address.lower(): name for name, account in current_accounts().by_name.items()}
     words = ["--from", names.get(rollup.poster, f"<the key of {rollup.poster}>")]
     parameters = {each.name: each for each in click.get_current_context().command.params}
     for name, value in rollup.options.items():

@@ -132,7 +132,7 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
         help="Time between saves, besides the one at exit.",
     ),
     click.option("--allow-origin", default="*", show_default=True, callback=_origin, help="Origin of web pages that may call JSON-RPC."),
-    click.option("--no-cors", "has_no_cors", is_flag=True, help="Let no web page call JSON-RPC."),
+    click.option("--no-cors", "has_no_cors", is_flag=True, help="Let no web page call JSON-RPC, except the explorer."),
     *map(_unimplemented, _HARMLESS),
     *(_unimplemented(notation, remedy) for notation, remedy in _REFUSED.items()),
 )

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from primitives.dev_accounts import TEST_ACCOUNT_COINS, TEST_ACCOUNTS, TEST_MNEMONIC
+from primitives.dev_accounts import COIN, TEST_ACCOUNT_COINS, TEST_MNEMONIC
 from shardnet.cli.options import print_json
-from shardnet.client.format import show_gas_price
+from shardnet.client.format import show_coins, show_gas_price
+from shardnet.cluster.accounts.stored import PUBLIC, own_accounts
 from shardnet.cluster.fork_options import describe_forks
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.status import NodeStatus
@@ -29,7 +30,7 @@ LINE_SECONDS = 10.0
 
 
 def describe(layout: Layout, options: Options) -> dict[str, Any]:
-    """Return the endpoints and test accounts of a network as JSON data."""
+    """Return the endpoints and test accounts of a network as JSON data. A secret mnemonic and its keys are null."""
     return {
         "data_dir": str(layout.folder),
         "nodes": [
@@ -47,12 +48,34 @@ def describe(layout: Layout, options: Options) -> dict[str, Any]:
             }
             for node in options.here
         ],
-        "mnemonic": TEST_MNEMONIC,
-        "accounts": [
-            {"index": i, "address": account.address, "private_key": account.key, "coins_per_shard": TEST_ACCOUNT_COINS}
-            for i, account in enumerate(TEST_ACCOUNTS)
-        ],
+        **_describe_accounts(layout),
     }
+
+
+def _describe_accounts(layout: Layout) -> dict[str, Any]:
+    own = own_accounts(layout)
+    accounts = own or PUBLIC
+    listed = [
+        {
+            "index": i,
+            "address": account.address,
+            "private_key": account.key if own is None else None,
+            "coins_per_shard": accounts.balances[account.address.lower()] // COIN,
+        }
+        for i, account in enumerate(accounts.numbered)
+    ]
+    return {"mnemonic": TEST_MNEMONIC if own is None else None, "accounts": listed}
+
+
+def _print_accounts(layout: Layout) -> None:
+    own = own_accounts(layout)
+    if own is None:
+        click.echo(f"\n{TEST_ACCOUNT_COINS:,} coins on every shard, with keys that everybody knows ({TEST_MNEMONIC}):")
+    else:
+        click.echo(f"\nTest accounts of the network's own mnemonic{f', which is in {layout.accounts}' if own.mnemonic else ''}:")
+    for i, account in enumerate((own or PUBLIC).numbered):
+        detail = account.key if own is None else f"{show_coins(own.balances[account.address.lower()])} coins on every shard at genesis"
+        click.echo(f"  {i}  {account.address}  {detail}")
 
 
 def print_addresses(layout: Layout, options: Options) -> None:
@@ -67,9 +90,7 @@ def print_addresses(layout: Layout, options: Options) -> None:
         click.echo(f"node {node['index']}  explorer {node['explorer']}  metrics {node['metrics']}")
     for node in network["nodes"]:
         click.echo(f"node {node['index']}  peer address  {node['peer']}")
-    click.echo(f"\n{TEST_ACCOUNT_COINS:,} coins on every shard, with keys that everybody knows ({TEST_MNEMONIC}):")
-    for account in network["accounts"]:
-        click.echo(f"  {account['index']}  {account['address']}  {account['private_key']}")
+    _print_accounts(layout)
     if forks := describe_forks(layout.genesis, time.time(), running_upgrade(layout, options)):
         click.echo(f"\n{forks}")
     if options.nodes == 1:

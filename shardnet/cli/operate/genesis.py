@@ -11,9 +11,12 @@ import click
 from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig
+from shardnet.cli.operate.access_options import access_options, apply_no_cors
 from shardnet.cli.options import as_json, given_options, network_options, print_json
-from shardnet.cli.warnings import warn_if_exposed, warn_if_unreachable, warn_of_low_gas_limit
+from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, warn_of_open_access
 from shardnet.client.hints import node_command
+from shardnet.cluster.accounts.choosing import choose_accounts
+from shardnet.cluster.accounts.stored import Accounts
 from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
 from shardnet.cluster.layout import Layout, Options, new_options
 from shardnet.cluster.machines import is_host
@@ -22,6 +25,7 @@ from shardnet.cluster.machines import is_host
 @click.command(epilog="Example: shardnet genesis --out network --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0")
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), help="Folder to write to. It must not contain a genesis file.")
 @network_options
+@access_options
 @click.option("--hosts", metavar="A,B,...", help="Host name or address of each node, separated by commas. A host may run several nodes.")
 @click.option("--listen-host", show_default="127.0.0.1", help="Address that each node listens on.")
 @click.option(
@@ -32,11 +36,21 @@ from shardnet.cluster.machines import is_host
 )
 @click.option("--image", default="shardnet:latest", show_default=True, help="With --kubernetes: image built from docker/Dockerfile.")
 @as_json
-def genesis(out: Path | None, kubernetes: Path | None, hosts: str | None, image: str, as_json: bool, **values: Any) -> None:
+def genesis(
+    out: Path | None,
+    kubernetes: Path | None,
+    hosts: str | None,
+    image: str,
+    mnemonic: str | None,
+    funding: Path | None,
+    as_json: bool,
+    **values: Any,
+) -> None:
     """Write the genesis file, and the configuration and keys of each node.
 
     With --hosts, also write one folder per machine that holds only that machine's nodes.
     """
+    apply_no_cors(values)
     given = given_options(values)
     names = None if hosts is None else parse_hosts(hosts)
     options = new_options(given if names is None else {"nodes": len(names)} | given)
@@ -48,24 +62,30 @@ def genesis(out: Path | None, kubernetes: Path | None, hosts: str | None, image:
     if kubernetes is not None:
         if out is not None or hosts is not None or values["listen_host"] is not None:
             raise click.UsageError("--kubernetes conflicts with --out, --hosts and --listen-host: leave those three out")
-        _write_manifests(kubernetes, options, image, as_json)
+        _write_manifests(kubernetes, options, image, choose_accounts(None, mnemonic, funding), as_json)
     elif out is not None:
-        _write_files(out, options, names, as_json)
+        _write_files(out, options, names, choose_accounts(Layout(out), mnemonic, funding), as_json)
     else:
         raise click.UsageError("the output folder is missing: give --out or --kubernetes")
     warn_of_low_gas_limit(options)
 
 
-def _write_manifests(folder: Path, options: Options, image: str, as_json: bool) -> None:
-    from shardnet.cluster.generation.kubernetes import write_manifests
+def _write_manifests(folder: Path, options: Options, image: str, accounts: Accounts | None, as_json: bool) -> None:
+    from shardnet.cluster.generation.kubernetes import accounts_file, write_manifests
 
-    root = "0x" + write_manifests(folder, options, image).root.hex()
+    root = "0x" + write_manifests(folder, options, image, accounts).root.hex()
     command = f"kubectl apply --server-side -f {shlex.quote(str(folder))}"
     if as_json:
         print_json({"manifests": str(folder), "genesis_root": root, "command": command} | _odds(options))
     else:
         click.echo(f"genesis {root}; start with: {command}")
+        _print_accounts(accounts, accounts_file(folder))
         _print_odds(options)
+
+
+def _print_accounts(accounts: Accounts | None, path: Path) -> None:
+    if accounts is not None:
+        click.echo(f"the mnemonic and the keys of the test accounts are in {path}: keep it secret")
 
 
 def _odds(options: Options) -> dict[str, object]:
@@ -85,15 +105,15 @@ def _print_odds(options: Options) -> None:
         click.echo(describe_odds(options.nodes * options.validators_per_node, options.shards))
 
 
-def _write_files(out: Path, options: Options, names: Sequence[str] | None, as_json: bool) -> None:
+def _write_files(out: Path, options: Options, names: Sequence[str] | None, accounts: Accounts | None, as_json: bool) -> None:
     from shardnet.cluster.generation.files import write_network
 
     layout = Layout(out)
     for path in (layout.hosts, layout.host_list):
         if path.exists() and not layout.genesis.exists():
             raise InvalidConfig("--out", f"{path} exists already: remove it, or name another folder")
-    written = write_network(out, options, names)
-    warn_if_exposed(options.listen_host)
+    written = write_network(out, options, names, accounts=accounts)
+    warn_of_open_access(options, accounts is not None)
     warn_if_unreachable(options, names or [])
     machines = write_hosts(layout, names or [])
     configs = [layout.config(index) for index in range(options.nodes)]
@@ -104,6 +124,7 @@ def _write_files(out: Path, options: Options, names: Sequence[str] | None, as_js
         print_json(summary | ({"hosts": folders} if machines else {}) | _odds(options))
         return
     click.echo(f"genesis 0x{written.root.hex()} in {layout.genesis}")
+    _print_accounts(accounts, layout.accounts)
     _print_odds(options)
     for one in machines:
         click.echo(f"{one.name}: copy {one.folder} there, and start it with: {one.command}")

@@ -20,7 +20,9 @@ _with_options = stacked(
     click.option("--to", "targets", multiple=True, type=AddressType(), help="Only to this address. May be repeated."),
     click.option("--slow", is_flag=True, help="Only transactions that have timed out at some node."),
     data_dir,
-    click.option("--rpc", metavar="URL", callback=url_or_file, help="JSON-RPC address of one node (or @FILE), in place of --data-dir."),
+    click.option(
+        "--rpc", metavar="URL", callback=url_or_file, is_eager=True, help="JSON-RPC address of one node (or @FILE), in place of --data-dir."
+    ),
     click.option("--node-key", type=click.Path(dir_okay=False, path_type=Path), help="The node.key of the node at --rpc."),
     as_json,
 )

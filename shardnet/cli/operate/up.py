@@ -6,7 +6,6 @@ import json
 import os
 import shutil
 import sys
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -17,17 +16,33 @@ from node.faults.personas.names import PERSONA_NAMES, check_personas, parse_pers
 from primitives.errors import StartupRefused
 from primitives.support.collector import long_lived
 from primitives.support.texts import printable
+from shardnet.cli.operate.access_options import access_options, apply_no_cors
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, print_addresses, ready_after
 from shardnet.cli.options import as_json, data_dir, given_options, network_options, print_json, require_node
-from shardnet.cli.warnings import check_abis, warn_if_exposed, warn_of_ignored_variables, warn_of_low_gas_limit
+from shardnet.cli.warnings import check_abis, warn_of_ignored_variables, warn_of_low_gas_limit, warn_of_open_access
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
+from shardnet.cluster.accounts.choosing import choose_accounts, resume_accounts
+from shardnet.cluster.accounts.stored import PUBLIC, Accounts, is_funded
 from shardnet.cluster.copies import require_intact_copies
+from shardnet.cluster.environment import PREFIX
 from shardnet.cluster.fork_options import require_same_forks
+from shardnet.cluster.generation.access import allows_any_origin, store_access, supply_faucet_keys
 from shardnet.cluster.generation.configs import update_configs
 from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, store_keep
 from shardnet.cluster.generation.rebuild import rebuild_nodes
-from shardnet.cluster.layout import Layout, Options, fresh_options, how_to_start, merge_options, new_options, read_hosts, read_options
+from shardnet.cluster.layout import (
+    ACCESS_OPTIONS,
+    Layout,
+    Options,
+    fresh_options,
+    how_to_start,
+    is_same_place,
+    merge_options,
+    new_options,
+    read_hosts,
+    read_options,
+)
 from shardnet.cluster.processes import require_free_ports
 from shardnet.cluster.supervisor import Supervisor, lock_folder, require_room, start_detached
 from shardnet.cluster.upgrading.adopted import stored_upgrade
@@ -35,6 +50,7 @@ from shardnet.cluster.upgrading.adopted import stored_upgrade
 
 @click.command(epilog='Example: shardnet up --nodes 4 --shards 2   (or: make up ARGS="--detach")')
 @network_options
+@access_options
 @data_dir
 @click.option("--host", "listen_host", envvar="SHARDNET_LISTEN_HOST", show_default="127.0.0.1", help="Address that all ports listen on.")
 @click.option("--engine", type=click.Choice(["reference", "fast"]), help="EVM engine; both give the same results.  [default: fast]")
@@ -67,6 +83,8 @@ def up(
     yes: bool,
     detach: bool,
     abi_paths: tuple[Path, ...],
+    mnemonic: str | None,
+    funding: Path | None,
     as_json: bool,
     **values: Any,
 ) -> None:
@@ -80,6 +98,7 @@ def up(
         check_abis(abi_paths)
         os.environ["SHARDNET_ABI"] = json.dumps([str(path.absolute()) for path in abi_paths])
     layout = Layout(data_dir)
+    apply_no_cors(values)
     given = given_options(values)
     new_options(given).check()
     if read_hosts(layout) is not None:
@@ -92,6 +111,7 @@ def up(
         options = fresh_options(layout, given) if stored is None else merge_options(stored, given)
         options.check()
         _check_keep(layout, options, stored, "keep" in given)
+        accounts = _check_accounts(layout, options, stored, mnemonic, funding)
         misbehaving = parse_personas(personas, options.nodes)
         for node in misbehaving:
             require_node(layout, options, node, "--persona")
@@ -104,12 +124,13 @@ def up(
         if fresh:
             _clear(layout, yes)
         require_room(layout.folder)
-        _write(layout, options, stored)
+        _write(layout, options, stored, accounts)
         if stored is not None and "keep" in given:
             store_keep(layout, options)
+        _apply_access(layout, options, [name for name in ACCESS_OPTIONS if name in given], accounts)
         for warning in update_configs(layout, options, misbehaving, log_format):
             click.echo(f"warning: {printable(warning)}", err=True)
-        warn_if_exposed(options.listen_host)
+        _warn_of_access(layout, options, accounts)
         warn_of_low_gas_limit(options)
         warn_of_ignored_variables()
         if not as_json:
@@ -140,6 +161,41 @@ def _check_keep(layout: Layout, options: Options, stored: Options | None, is_giv
         check_other_keeps(None if stored is None else layout, options, os.environ)
 
 
+def _check_accounts(
+    layout: Layout, options: Options, stored: Options | None, mnemonic: str | None, funding: Path | None
+) -> Accounts | None:
+    """Return the network's own accounts, or None if it has the public ones. Raise `UserError` if an option is invalid."""
+    if stored is not None:
+        return resume_accounts(layout, mnemonic, funding)
+    accounts = choose_accounts(layout, mnemonic, funding)
+    if accounts is not None:
+        with long_lived():
+            from shardnet.cluster.generation.files import check_supply
+
+        check_supply(options, accounts)
+    return accounts
+
+
+def _apply_access(layout: Layout, options: Options, given: list[str], accounts: Accounts | None) -> None:
+    """Save the `given` access options, which override their environment variables. Restore missing faucet keys."""
+    for name in given:
+        os.environ.pop(PREFIX + name.upper(), None)
+    if given:
+        store_access(layout, options, given)
+    if accounts is not None:
+        supply_faucet_keys(layout, options, accounts)
+
+
+def _warn_of_access(layout: Layout, options: Options, accounts: Accounts | None) -> None:
+    is_lost = accounts is None and layout.genesis.exists() and not is_funded(layout, PUBLIC)
+    if is_lost:
+        problem = f"the genesis does not fund the public accounts, and {layout.accounts} is missing"
+        click.echo(f"warning: {problem}: if the network has its own mnemonic, give --mnemonic once", err=True)
+    warn_of_open_access(options, accounts is not None or is_lost)
+    if options.nodes == 1 and allows_any_origin(layout, 0, os.environ):
+        click.echo("warning: any web page that you open can reset these chains: prevent that with --no-cors or --allow-origin", err=True)
+
+
 def _check_and_rebuild(layout: Layout, stored: Options) -> list[int]:
     """Check that an existing network can resume, and recreate its missing files. Return the nodes that have lost their validator keys."""
     for warning in require_intact_copies(layout, stored):
@@ -158,21 +214,21 @@ def _run(layout: Layout, options: Options, as_json: bool) -> None:
         click.echo("stopped; the same command continues the chains")
 
 
-def _write(layout: Layout, options: Options, stored: Options | None) -> None:
+def _write(layout: Layout, options: Options, stored: Options | None, accounts: Accounts | None) -> None:
     """Write a new network's files if there are no `stored` options. Otherwise write any changed ports or host to the node configs."""
-    if stored is not None and replace(options, keep=stored.keep) == stored:
+    if stored is not None and is_same_place(options, stored):
         return
     with long_lived():
         from shardnet.cluster.generation.files import move_network, write_network
 
     if stored is None:
-        write_network(layout.folder, options)
+        write_network(layout.folder, options, accounts=accounts)
     else:
         move_network(layout, options)
 
 
 def _clear(layout: Layout, yes: bool) -> None:
-    """Delete the network's files after confirmation. Leave everything else in the folder alone."""
+    """Delete the network's files after confirmation. Leave everything else alone, also the mnemonic for the next network."""
     found = [path for path in (layout.genesis, layout.network, layout.state, layout.supervisor_log) if path.exists()]
     folders = [path for path in layout.folder.glob("node-*") if path.is_dir()]
     if not found and not folders:

@@ -16,18 +16,20 @@ from node.hosting.names import STORE
 from node.hosting.predeployed import PREDEPLOYED
 from p2p.node_key import load_or_create_identity
 from primitives import bls
-from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, FAUCET_COINS, TEST_ACCOUNT_COINS, TEST_ACCOUNTS
+from primitives.dev_accounts import COIN
 from primitives.errors import InvalidConfig, StartupRefused
-from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
+from primitives.genesis import SUPPLY_LIMIT, Genesis, GenesisAccount, GenesisValidator
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
 from primitives.settings.retention import is_unlimited
 from shardnet.client.files import sole_writer
+from shardnet.cluster.accounts.stored import PUBLIC, Accounts, write_accounts
 from shardnet.cluster.fork_options import Schedule, fork_parameters
+from shardnet.cluster.generation.access import supply_faucet_keys
 from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.keep import check_keep
 from shardnet.cluster.generation.toml_edits import Key, set_values
-from shardnet.cluster.layout import Layout, Options, replace_file, require_options, write_options
+from shardnet.cluster.layout import Layout, Options, changed_access, replace_file, require_options, write_options
 
 STAKE_COINS = 1_000
 """Initial stake of each genesis validator."""
@@ -38,7 +40,13 @@ DELTA_MS = 250
 
 
 def write_network(
-    out: Path, options: Options, hosts: Sequence[str] | None = None, *, delta_ms: int = DELTA_MS, has_spare: bool = True
+    out: Path,
+    options: Options,
+    hosts: Sequence[str] | None = None,
+    *,
+    delta_ms: int = DELTA_MS,
+    has_spare: bool = True,
+    accounts: Accounts | None = None,
 ) -> Genesis:
     """Write a new network into the folder `out` and return its genesis. Raise `InvalidConfig` for an invalid option.
 
@@ -48,20 +56,35 @@ def write_network(
         hosts: the host name or address of each node, or None if all run on this machine.
         delta_ms: assumed message delay between nodes.
         has_spare: if True, node 0 runs every shard, even those whose committee it is not on.
+        accounts: the network's own accounts, or None for the public ones.
     """
     options.check()
     check_keep(options)
+    check_supply(options, accounts or PUBLIC)
     if hosts and len(hosts) != options.nodes:
         raise InvalidConfig("--hosts", f"the list names {len(hosts)} hosts for {options.nodes} nodes: give one per node, or omit --nodes")
     secret_keys = [_draw_secret_key() for _ in range(options.nodes * options.validators_per_node)]
-    genesis = _make_genesis(options, secret_keys, delta_ms)
+    genesis = _make_genesis(options, secret_keys, delta_ms, accounts or PUBLIC)
     layout = Layout(out)
     with sole_writer(out):
         _require_unused(layout)
         _write_nodes(layout, options, secret_keys, hosts, has_spare)
+        if accounts is not None:
+            write_accounts(layout.accounts, accounts)
+            for node in range(options.nodes):
+                layout.faucet_key(node).unlink(missing_ok=True)  # an interrupted run may have had another mnemonic
+            supply_faucet_keys(layout, options, accounts)
         replace_file(layout.genesis, genesis.to_json())
         write_options(layout, options)
     return genesis
+
+
+def check_supply(options: Options, accounts: Accounts) -> None:
+    """Raise `InvalidConfig` if the balances on all shards and the stakes exceed the supply that a genesis may have."""
+    stakes = options.nodes * options.validators_per_node * STAKE_COINS * COIN
+    if options.shards * sum(accounts.balances.values()) + stakes >= SUPPLY_LIMIT:
+        problem = f"with the faucet's, the coins on all shards add up to {SUPPLY_LIMIT // COIN:,} or more"
+        raise InvalidConfig("--funded-accounts", f"{problem}: lower the amounts")
 
 
 def _require_unused(layout: Layout) -> None:
@@ -105,6 +128,7 @@ def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, o
         "validator_keys": "validator-keys.json",
         **_ports(options, node),
         **({} if is_unlimited(options.keep) else {"keep": options.keep}),
+        **changed_access(options),
         "peers": [peer for i, peer in enumerate(everyone) if i != node],
     }
     if options.is_sampled and node == 0 and has_spare:
@@ -170,7 +194,7 @@ def _make_validator(secret_key: bytes) -> GenesisValidator:
     )
 
 
-def _make_genesis(options: Options, secret_keys: Sequence[bytes], delta_ms: int) -> Genesis:
+def _make_genesis(options: Options, secret_keys: Sequence[bytes], delta_ms: int, accounts: Accounts) -> Genesis:
     # A single node has no peers that must keep up, so a short block time need not limit the work per block.
     budget_ms = max(options.block_time_ms, SOLO_BUDGET_MS) if options.nodes == 1 else options.block_time_ms
     timestamp = int(time.time())
@@ -195,12 +219,11 @@ def _make_genesis(options: Options, secret_keys: Sequence[bytes], delta_ms: int)
         inbound_call_gas_max=min(1_000_000, options.gas_limit // 2),
         receipt_gas_max=min(1_000_000, options.gas_limit // 2),
     )
-    balances = [(account, TEST_ACCOUNT_COINS) for account in TEST_ACCOUNTS] + [(FAUCET_ACCOUNT, FAUCET_COINS)]
-    accounts = [GenesisAccount(address=bytes.fromhex(a.address[2:]), balance=coins * COIN) for a, coins in balances]
+    funded = [GenesisAccount(address=bytes.fromhex(address[2:]), balance=wei) for address, wei in accounts.balances.items()]
     return Genesis(
         parameters=parameters,
         timestamp=timestamp,
         seed=secrets.token_bytes(32),
         validators=tuple(_make_validator(secret_key) for secret_key in secret_keys),
-        accounts=(*accounts, *PREDEPLOYED),
+        accounts=(*funded, *PREDEPLOYED),
     )

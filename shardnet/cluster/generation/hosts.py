@@ -11,6 +11,7 @@ from pathlib import Path
 from primitives.errors import InvalidConfig
 from shardnet.client.files import sync
 from shardnet.client.hints import NAME
+from shardnet.cluster.accounts.stored import own_accounts, write_accounts
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.machines import is_host, store_hosts
 
@@ -42,11 +43,14 @@ def parse_hosts(text: str) -> list[str]:
 def write_hosts(layout: Layout, names: Sequence[str]) -> list[Host]:
     """Store the host of each node, which `names` lists, and copy the files of a new network into one folder per machine."""
     store_hosts(layout.folder, names)
+    accounts = own_accounts(layout)
     hosts = []
     for name in dict.fromkeys(names):
         host = Host(name, tuple(node for node, other in enumerate(names) if other == name), layout.hosts / name)
         host.folder.mkdir(parents=True)
         shutil.copy2(layout.genesis, host.folder)
+        if accounts is not None:
+            write_accounts(Layout(host.folder).accounts, accounts.without_secrets())
         for node in host.nodes:
             shutil.copytree(layout.node(node), Layout(host.folder).node(node))
         for path in (*host.folder.rglob("*"), host.folder, layout.hosts, layout.folder):

@@ -17,6 +17,7 @@ from consensus.beacon.seats import sizes
 from primitives.errors import InvalidConfig
 from primitives.genesis import Genesis
 from shardnet.client.files import sole_writer
+from shardnet.cluster.accounts.stored import Accounts, write_accounts
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.generation.odds import tolerated
 from shardnet.cluster.layout import Layout, Options, replace_file
@@ -44,7 +45,12 @@ _SHARD_MEBIBYTES = 64
 """A pod's additional memory request for each shard."""
 
 
-def write_manifests(out: Path, options: Options, image: str) -> Genesis:
+def accounts_file(out: Path) -> Path:
+    """Return the path of a network's own accounts. It is in a subfolder, because `kubectl apply` reads every JSON file in `out`."""
+    return Layout(out / "accounts").accounts
+
+
+def write_manifests(out: Path, options: Options, image: str, accounts: Accounts | None = None) -> Genesis:
     """Generate a network, write its manifests into `out` and return its genesis. Raise `InvalidConfig` for an invalid option."""
     if not image or any(letter.isspace() for letter in image):
         raise InvalidConfig("--image", f"{image!r} is not the name of an image: write it as registry.example/shardnet:1.0")
@@ -53,10 +59,11 @@ def write_manifests(out: Path, options: Options, image: str) -> Genesis:
     options = replace(options, listen_host="0.0.0.0")
     with tempfile.TemporaryDirectory() as folder:
         layout = Layout(Path(folder))
-        genesis = write_network(layout.folder, options, [f"{_pod(node)}.{NAME}" for node in range(options.nodes)])
+        genesis = write_network(layout.folder, options, [f"{_pod(node)}.{NAME}" for node in range(options.nodes)], accounts=accounts)
+        key_files = (*_KEY_FILES, Layout.FAUCET_KEY) if layout.faucet_key(0).exists() else _KEY_FILES
         config = {"genesis.json": layout.genesis.read_text()}
         config |= {f"{_pod(node)}.toml": _settings(layout, options, node) for node in range(options.nodes)}
-        secrets = {f"{_pod(node)}.{name}": (layout.node(node) / name).read_bytes() for node in range(options.nodes) for name in _KEY_FILES}
+        secrets = {f"{_pod(node)}.{name}": (layout.node(node) / name).read_bytes() for node in range(options.nodes) for name in key_files}
     for values in (config, secrets):
         if sum(map(len, values.values())) > OBJECT_BYTES_MAX:
             raise InvalidConfig(
@@ -65,11 +72,14 @@ def write_manifests(out: Path, options: Options, image: str) -> Genesis:
     encoded = {name: base64.b64encode(content).decode() for name, content in secrets.items()}
     shared = _object("v1", "ConfigMap", NAME, immutable=True, data=config)
     with sole_writer(out):
-        for path in (network, keys):
+        for path in (network, keys, accounts_file(out)):
             if path.exists():
                 raise InvalidConfig("--kubernetes", f"{path} exists already: remove it, or name another folder")
+        if accounts is not None:
+            accounts_file(out).parent.mkdir(exist_ok=True)
+            write_accounts(accounts_file(out), accounts)
         replace_file(keys, _dump([_object("v1", "Secret", NAME, immutable=True, data=encoded)]), mode=0o600)
-        replace_file(network, _dump([shared, *_services(options), _budget(options), _pods(options, image)]))
+        replace_file(network, _dump([shared, *_services(options), _budget(options), _pods(options, image, key_files)]))
     # In a separate folder, because clusters without the Prometheus operator reject it.
     (out / "monitoring").mkdir(exist_ok=True)
     replace_file(out / "monitoring" / "podmonitor.yaml", _dump([_monitor()]))
@@ -84,6 +94,8 @@ def _settings(layout: Layout, options: Options, node: int) -> str:
     """Return a node's configuration as TOML. All nodes use the same ports, because each pod has its own address."""
     settings = tomllib.loads(layout.config(node).read_text())
     key_file, validators_file = _KEY_FILES
+    if "faucet_key" in settings:
+        settings["faucet_key"] = f"{_KEYS}/{Layout.FAUCET_KEY}"
     return tomlkit.dumps(
         settings
         | {
@@ -134,7 +146,7 @@ def _budget(options: Options) -> dict[str, Any]:
     return _object("policy/v1", "PodDisruptionBudget", NAME, spec={"maxUnavailable": evictions, "selector": {"matchLabels": _LABELS}})
 
 
-def _pods(options: Options, image: str) -> dict[str, Any]:
+def _pods(options: Options, image: str, key_files: Iterable[str]) -> dict[str, Any]:
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "10Gi"}}}
     return _object(
         "apps/v1",
@@ -168,7 +180,7 @@ def _pods(options: Options, image: str) -> dict[str, Any]:
                             "labelSelector": {"matchLabels": _LABELS},
                         }
                     ],
-                    "containers": [_container(options, image)],
+                    "containers": [_container(options, image, key_files)],
                     "volumes": [
                         {"name": "config", "configMap": {"name": NAME}},
                         {"name": "keys", "secret": {"secretName": NAME, "defaultMode": 0o440}},
@@ -180,8 +192,8 @@ def _pods(options: Options, image: str) -> dict[str, Any]:
     )
 
 
-def _container(options: Options, image: str) -> dict[str, Any]:
-    own_keys = [{"name": "keys", "mountPath": f"{_KEYS}/{name}", "subPathExpr": f"$(POD_NAME).{name}"} for name in _KEY_FILES]
+def _container(options: Options, image: str, key_files: Iterable[str]) -> dict[str, Any]:
+    own_keys = [{"name": "keys", "mountPath": f"{_KEYS}/{name}", "subPathExpr": f"$(POD_NAME).{name}"} for name in key_files]
     return {
         "name": "node",
         "image": image,

@@ -7,9 +7,11 @@ from trio.testing import MockClock
 
 from node.backend.values import PooledTransaction, PoolView
 from node.executors.requests import reads
+from node.rpc.faucet import load_faucet_key
 from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_GRANTS_PER_ADDRESS_MAX, FAUCET_NONCE_TRIES_MAX, FAUCET_WINDOW_SECONDS
+from node.rpc.transport.app import RpcRouter
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT
-from primitives.errors import InvalidTransaction, TransactionReason
+from primitives.errors import InvalidConfig, InvalidTransaction, TransactionReason
 from shard.pool import Pool, PoolLimits
 from shard.transactions import decode_transaction, recover_sender
 from shard.views import AccountView, big
@@ -196,3 +198,36 @@ async def test_faucet_does_not_exist_outside_a_devnet():
     client = Client(node=node)
     assert await client.error("dev_faucet", WHO) == (-32601, "the method dev_faucet does not exist/is not available")
     assert not client.shard.submitted
+
+
+def with_key(key) -> Client:
+    client = make_client()
+    client.app = RpcRouter(client.node, version="t", allowed_hosts=[], observe=client.observer, faucet_key=key)
+    return client
+
+
+async def test_faucet_pays_from_the_configured_key(tmp_path):
+    own = Account.from_key("0x" + "17" * 32)
+    (tmp_path / "key").write_text("0x" + "17" * 32 + "\n")
+    client = with_key(load_faucet_key(True, tmp_path / "key"))
+
+    async def account(request):
+        return AccountView(0, big(1000 * COIN), bytes(32)) if request.address.hex() == own.address[2:].lower() else None
+
+    client.shard.answers[reads.Account] = account
+    await client.result("dev_faucet", WHO)
+    assert Account.recover_transaction(client.shard.submitted[0]) == own.address
+
+
+async def test_faucet_that_is_off_needs_no_key_and_sends_nothing(tmp_path):
+    client = with_key(load_faucet_key(False, tmp_path / "missing"))
+    code, message = await client.error("dev_faucet", WHO)
+    assert (code, "turned off" in message, client.shard.submitted) == (-32000, True, [])
+
+
+@pytest.mark.parametrize("text", [None, "", "0x17", "0x" + "00" * 32, "zz" * 32])
+def test_unusable_key_file_is_refused(tmp_path, text):
+    if text is not None:
+        (tmp_path / "key").write_text(text)
+    with pytest.raises(InvalidConfig, match="restore it, or set faucet = false"):
+        load_faucet_key(True, tmp_path / "key")

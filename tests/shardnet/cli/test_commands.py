@@ -112,7 +112,7 @@ def test_cli_without_a_command_shows_help(capsys: Captured) -> None:
 
 def test_down_in_the_wrong_folder_says_how_to_stop_a_network_or_dev(tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("shardnet.cli.options.find_dev", lambda: "http://127.0.0.1:1")
+    monkeypatch.setattr("shardnet.cli.named_accounts.find_dev", lambda: "http://127.0.0.1:1")
     assert run("down") == 2
     note, error = capsys.readouterr().err.splitlines()
     assert note == "shardnet dev keeps running at http://127.0.0.1:1: stop it with Ctrl-C in its terminal"

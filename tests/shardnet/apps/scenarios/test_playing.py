@@ -3,7 +3,10 @@
 import json
 
 import pytest
+from eth_account import Account
 
+from primitives.dev_accounts import FAUCET_ACCOUNT
+from primitives.hashing import keccak256
 from shardnet.apps.scenarios.chain import NotPlayed, WrongNetwork
 from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK
 from shardnet.apps.scenarios.playing import PlayOptions, perform
@@ -61,6 +64,19 @@ def test_scenario_succeeds_for_a_second_payer_on_the_same_network():
     network = Network(2)
     assert play("art", network).adds_up
     assert perform(lambda: network, PlayOptions("art", "0x" + key(1).secret.hex()), lambda sentence: None).adds_up
+
+
+@pytest.mark.parametrize(("payer_key", "is_public"), [(FAUCET_ACCOUNT.key, True), (PAYER, False)])
+def test_actors_keys_follow_from_public_data_only_if_the_payers_key_is_public(payer_key, is_public, monkeypatch):
+    def fund(stages, payer, coins):
+        salt = keccak256(keccak256(f"shardnet.scenario art 1 {payer.address} 0".encode()) + b"0")
+        actor = stages[0].actors[0]
+        guessed = Account.from_key(keccak256(salt + f"actor 0 {actor.name}".encode()))
+        raise NotPlayed(f"guessed: {guessed.address.lower() == actor.address.lower()}")
+
+    monkeypatch.setattr("shardnet.apps.scenarios.playing.fund", fund)
+    with pytest.raises(NotPlayed, match=f"guessed: {is_public}"):
+        perform(lambda: Network(1), PlayOptions("art", payer_key, seed=1), lambda sentence: None)
 
 
 def test_scenario_result_is_json_with_exact_amounts():

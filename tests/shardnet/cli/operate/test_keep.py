@@ -81,7 +81,7 @@ def test_empty_value_for_the_keep_flag_is_rejected_and_changes_nothing(start, tm
 
 def test_too_short_retention_period_leaves_an_existing_network_unchanged(start, tmp_path, capsys):
     folder = tmp_path / "net"
-    assert start("--nodes", 1, "--block-time", 0.25, "--keep", "30s") == 0
+    assert start("--nodes", 1, "--block-time", 0.25, "--keep", "30s", "--no-cors") == 0
     config = Layout(folder).config(0)
     config.write_text(config.read_text().replace("30s", "29s"))
     before = files(folder)

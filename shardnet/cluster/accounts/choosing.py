@@ -1,0 +1,93 @@
+"""Applies --mnemonic and --funded-accounts to a new or an existing network."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+from primitives.dev_accounts import DERIVATION_PATH, TEST_ACCOUNTS, TEST_MNEMONIC, derive_accounts
+from primitives.errors import InvalidConfig, StartupRefused
+from primitives.support.texts import read_text
+from shardnet.cluster.accounts.stored import Accounts, is_funded, own_accounts, read_accounts, write_accounts
+from shardnet.cluster.layout import Layout
+
+
+def accounts_of(mnemonic: str, source: str = "--mnemonic") -> Accounts:
+    """Return the accounts of a phrase. The faucet is the eleventh. Raise `InvalidConfig`, which names `source`, for a bad phrase."""
+    phrase = " ".join(mnemonic.split())
+    try:
+        *numbered, faucet = derive_accounts(phrase, DERIVATION_PATH, len(TEST_ACCOUNTS) + 1)
+    except StartupRefused:
+        raise InvalidConfig("", f"{source} is not a BIP-39 phrase: check its words and their order, and put it in quotes") from None
+    return Accounts(phrase, tuple(numbered), faucet)
+
+
+def choose_accounts(layout: Layout | None, mnemonic: str | None, funding: Path | None) -> Accounts | None:
+    """Return the own accounts of a new network, or None for the public ones. Raise `UserError` for an invalid option.
+
+    An omitted option keeps the value of the folder's previous network, so that --fresh never opens a network to strangers.
+    `funding` without any mnemonic gets a random one.
+    """
+    previous = None if layout is None else read_accounts(layout.accounts)
+    funded = {} if previous is None else previous.funded
+    if funding is not None:
+        from shardnet.cluster.accounts.funding import read_funding  # slow to import
+
+        funded = read_funding(funding)
+    if mnemonic is not None:
+        accounts = accounts_of(mnemonic)
+        if accounts.mnemonic == TEST_MNEMONIC:
+            raise InvalidConfig("--mnemonic", "everybody knows this phrase: give a secret one, or leave the option out")
+    elif previous is not None and previous.mnemonic:
+        accounts = previous
+    elif previous is not None or funding is not None:
+        from eth_account.hdaccount import generate_mnemonic
+        from eth_account.types import Language
+
+        accounts = accounts_of(generate_mnemonic(12, Language.ENGLISH))
+    elif layout is not None and any(layout.folder.glob(f"node-*/{Layout.FAUCET_KEY}")):
+        problem = f"the network in {layout.folder} has its own mnemonic, but {layout.accounts} is missing"
+        raise StartupRefused(f"{problem}: give --mnemonic, or choose another folder for a network with public accounts")
+    else:
+        return None
+    return replace(accounts, funded=funded)
+
+
+def resume_accounts(layout: Layout, mnemonic: str | None, funding: Path | None) -> Accounts | None:
+    """Return an existing network's own accounts, or None. Store those of `mnemonic` if their file is lost.
+
+    Raise `StartupRefused` if an option differs from the genesis.
+    """
+    accounts = own_accounts(layout)
+    if mnemonic is not None:
+        given = accounts_of(mnemonic)
+        if not is_funded(layout, given):
+            raise _differs("--mnemonic (or SHARDNET_MNEMONIC)", "another mnemonic")
+        if accounts is not None:
+            accounts = replace(given, funded=accounts.funded)
+        elif given.mnemonic != TEST_MNEMONIC:
+            accounts = replace(given, funded=dict(sorted(_genesis_balances(layout).items() - given.balances.items())))
+            write_accounts(layout.accounts, accounts)
+    if funding is not None:
+        from shardnet.cluster.accounts.funding import read_funding  # slow to import
+
+        funded = read_funding(funding)
+        if accounts is None or replace(accounts, funded=funded).balances != accounts.balances:
+            raise _differs("--funded-accounts", "other funded accounts")
+    return accounts
+
+
+def _genesis_balances(layout: Layout) -> dict[str, int]:
+    try:
+        accounts = json.loads(read_text(layout.genesis))["accounts"]
+        return {each["address"].lower(): int(each.get("balance", 0)) for each in accounts if each.get("code", "0x") == "0x"}
+    except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
+        raise StartupRefused(f"{layout.genesis} cannot be used ({error}): restore it, or delete the chains with --fresh") from error
+
+
+def _differs(option: str, actual: str) -> StartupRefused:
+    return StartupRefused(
+        f"this network was created with {actual}: leave {option} out to resume it, "
+        "choose another --data-dir for a second network, or delete the chains with --fresh"
+    )

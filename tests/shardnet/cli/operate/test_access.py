@@ -1,0 +1,47 @@
+"""The options of `up` for origins and the faucet: where they are stored, and what `up` warns of."""
+
+import pytest
+
+from node.config import load_config
+from primitives.errors import InvalidConfig
+from shardnet.cluster.layout import Layout
+from tests.shardnet.cli.operate.test_keep import start as start
+
+
+def settings(layout):
+    config = load_config(layout.config(0), {})
+    return config.allow_origin, config.faucet
+
+
+def test_options_persist_until_their_defaults_are_given(start, tmp_path):
+    layout = Layout(tmp_path / "net")
+    assert (start("--nodes", 1, "--no-cors", "--no-faucet"), settings(layout)) == (0, ("", False))
+    assert (start("--allow-origin", "https://App.example/"), settings(layout)) == (0, ("https://app.example", False))
+    assert (start("--fresh", "--yes"), settings(layout)) == (0, ("https://app.example", False))
+    layout.network.unlink()
+    assert (start("--fresh", "--yes"), settings(layout)) == (0, ("https://app.example", False))
+    assert start("--allow-origin", "*", "--faucet") == 0
+    assert not any(word in path.read_text() for word in ("faucet", "origin") for path in (layout.network, layout.config(0)))
+
+
+def test_single_node_warns_only_while_any_page_can_call_it(start, tmp_path, monkeypatch, capsys):
+    def warns(*words):
+        assert start(*words) == 0
+        return "any web page that you open can reset these chains: prevent that with --no-cors" in capsys.readouterr().err
+
+    assert warns("--nodes", 1)
+    config = Layout(tmp_path / "net").config(0)
+    config.write_text('allow_origin = ""\n' + config.read_text())
+    assert not warns()
+    monkeypatch.setenv("SHARDNET_ALLOW_ORIGIN", "*")
+    assert warns()
+    assert not warns("--no-cors")
+    assert not warns("--fresh", "--yes", "--nodes", 2, "--allow-origin", "*")
+
+
+@pytest.mark.parametrize("origin", ["app.example", "https://app.example/page", "http://a\r\nx: y", "/"])
+def test_text_that_no_browser_sends_is_rejected(start, tmp_path, origin):
+    assert start("--allow-origin", origin) == 2
+    assert not (tmp_path / "net").exists()
+    with pytest.raises(InvalidConfig, match="is not an origin"):
+        load_config(None, {"SHARDNET_ALLOW_ORIGIN": origin}, dict.fromkeys(("genesis", "data_dir", "node_key"), "unused"))
