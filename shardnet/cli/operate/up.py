@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import sys
+from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -89,14 +90,7 @@ def up(
     **values: Any,
 ) -> None:
     """Start a local network with one process per node, or resume the one in the folder."""
-    if log_format is not None:
-        # All child processes inherit these variables, including a detached supervisor.
-        os.environ["SHARDNET_LOG_FORMAT"] = log_format
-    if engine is not None:
-        os.environ["SHARDNET_ENGINE"] = engine
-    if abi_paths:
-        check_abis(abi_paths)
-        os.environ["SHARDNET_ABI"] = json.dumps([str(path.absolute()) for path in abi_paths])
+    _export_settings(log_format, engine, abi_paths)
     layout = Layout(data_dir)
     apply_no_cors(values)
     given = given_options(values)
@@ -134,11 +128,7 @@ def up(
         warn_of_low_gas_limit(options)
         warn_of_ignored_variables()
         if not as_json:
-            click.echo(f"starting {counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}")
-            for node in followers:
-                click.echo(f"node {node} starts from scratch and does not vote, because its validator keys were deleted")
-            for node, name in sorted(misbehaving.items()):
-                click.echo(f"node {node} breaks the rules: {name}")
+            _announce(layout, options, followers, misbehaving)
         if not detach:
             _run(layout, options, as_json)
             return
@@ -149,6 +139,25 @@ def up(
     else:
         print_addresses(layout, options)
         click.echo(ready_after(options, seconds, own_command("down", data_dir)))
+
+
+def _export_settings(log_format: str | None, engine: str | None, abi_paths: tuple[Path, ...]) -> None:
+    """Set the environment variables of the given options. All child processes inherit them, including a detached supervisor."""
+    if log_format is not None:
+        os.environ["SHARDNET_LOG_FORMAT"] = log_format
+    if engine is not None:
+        os.environ["SHARDNET_ENGINE"] = engine
+    if abi_paths:
+        check_abis(abi_paths)
+        os.environ["SHARDNET_ABI"] = json.dumps([str(path.absolute()) for path in abi_paths])
+
+
+def _announce(layout: Layout, options: Options, followers: list[int], misbehaving: Mapping[int, str]) -> None:
+    click.echo(f"starting {counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}")
+    for node in followers:
+        click.echo(f"node {node} starts from scratch and does not vote, because its validator keys were deleted")
+    for node, name in sorted(misbehaving.items()):
+        click.echo(f"node {node} breaks the rules: {name}")
 
 
 def _check_keep(layout: Layout, options: Options, stored: Options | None, is_given: bool) -> None:
