@@ -8,6 +8,12 @@ groups:
           max by (job, chain, tag) (shardnet_head_timestamp_seconds)
             - on (job, chain, tag) group_right () shardnet_head_timestamp_seconds
 
+      # How far a node's clock is ahead of Prometheus's. The node reads its clock during the scrape, so that duration does not count.
+      - record: instance:shardnet_clock_offset:seconds
+        expr: |
+          clamp_max(shardnet_clock_timestamp_seconds - timestamp(shardnet_clock_timestamp_seconds), 0)
+            + clamp_min(shardnet_clock_timestamp_seconds - timestamp(shardnet_clock_timestamp_seconds) - scrape_duration_seconds, 0)
+
       # Twice the timeout, because an idle shard's block also waits for the next idle beacon block.
       - alert: ShardnetChainStalled
         expr: |
@@ -24,6 +30,60 @@ groups:
             No vote comes from validator
             {{ range $i, $missing := sortByLabel "validator" . }}{{ if $i }}, {{ end }}{{ $missing.Labels.validator }}{{ end }}.{{ end }}
           description: Run shardnet status, and start the missing nodes. A stalled beacon chain stalls the finality of all shards.
+
+      # Nodes of older releases export only the counter.
+      - alert: ShardnetChainHalted
+        expr: (shardnet_chain_halted or shardnet_chains_halted_total) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Chain {{ $labels.chain }} has halted on {{ $labels.instance }}.
+          description: The node's /health gives the reason. Keep its data folder.
+
+      - alert: ShardnetHistoryConflict
+        expr: shardnet_history_conflict > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} knows of another history of chain {{ $labels.chain }}."
+          description: A node may have missed a restore. Run shardnet status, which names the conflict and the remedy.
+
+      - alert: ShardnetKeyUsedTwice
+        expr: shardnet_validators_withheld > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A validator key of {{ $labels.instance }} votes on another machine.
+          description: The node does not vote with that key. Stop one of the two nodes, because the validator is slashed if both vote.
+
+      # A slashing is permanent, so the alert ends an hour after Prometheus first saw it. The range bridges outages of all nodes.
+      - alert: ShardnetValidatorSlashed
+        expr: |
+          max by (job, validator) (shardnet_validator_slashed) > 0
+            unless max by (job, validator) (max_over_time(shardnet_validator_slashed[1d] offset 1h)) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Validator {{ $labels.validator }} has been slashed.
+          description: It cast contradicting votes, which beacon_getEvidence returns. Check whether its key runs on two machines.
+
+      - alert: ShardnetStalePeer
+        expr: increase(shardnet_stale_peers_refused_total[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} refuses a peer whose data is from before a restore."
+          description: The node's log names the peer. Its operator must restore it too, or start it with an empty folder.
+
+      # The threshold is the default of clock_drift_max_ms, beyond which validators refuse blocks.
+      - alert: ShardnetClockWrong
+        expr: instance:shardnet_clock_offset:seconds > 0.5 or instance:shardnet_clock_offset:seconds < -0.5
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clock of {{ $labels.instance }} is off by {{ printf "%+.1f" $value }} s.
+          description: Synchronize that machine's clock. If all nodes are off by the same time, check the clock of Prometheus.
 
       # Fewer than four nodes never tolerate a failure. The range bridges committee changes, when nodes export no value.
       - alert: ShardnetNoFailureTolerated

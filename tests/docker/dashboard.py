@@ -11,7 +11,8 @@ from tests.docker.dockerfile import ROOT
 PROVISIONING = ROOT / "docker" / "grafana" / "provisioning"
 TARGET_LABELS = {"instance", "job"}
 """Prometheus adds them to all it scrapes."""
-FUNCTIONS = {"abs", "deriv", "histogram_quantile", "max", "min", "rate", "sum", "vector"}
+FUNCTIONS = {"abs", "avg", "clamp_max", "clamp_min", "count", "deriv", "histogram_quantile", "increase", "max", "min", "rate", "scalar"}
+FUNCTIONS |= {"sum", "time", "timestamp", "vector"}
 _GROUPING = {"by", "without"}
 _OPERATORS = {"or", "and", "unless", "bool"}
 _TOKEN = re.compile(r'\s*(?:("(?:[^"\\]|\\.)*")|(\[\d+[smhd]\])|([a-zA-Z_][a-zA-Z0-9_]*)|(\d+(?:\.\d+)?)|(!=|=~|!~|[-+*/(){},=<>]))')

@@ -25,6 +25,8 @@ NODES = 4
 HEAD, AGE = "shardnet_head_timestamp_seconds", "shardnet_oldest_undelivered_receipt_seconds"
 MISSING, TOLERATED = "shardnet_votes_missing", "shardnet_failures_tolerated"
 SLOW = "shardnet_pool_slow_transactions"
+CLOCK, SLASHED = "shardnet_clock_timestamp_seconds", "shardnet_validator_slashed"
+HALTED, HALTS = "shardnet_chain_halted", "shardnet_chains_halted_total"
 Curve = Callable[[int], float | None]
 """The value of a series at a time in seconds; None while the node does not export it."""
 Firing = dict[str, tuple["Network", str, dict[str, str], str]]
@@ -40,6 +42,7 @@ def exported(hosted: tuple[int, ...], interval_ms: int | None = None) -> list[tu
     for chain in core.chains:
         chain.engine.missing_voters = lambda _: ()
     metrics = NodeMetrics(core)
+    metrics.observe("chain_halted", {"chain": "2"}, 0)
     metrics.disk.forecast = Forecast(10**10, 10**11, 0.0, math.inf, False)
     samples = (sample for family in text_string_to_metric_families(metrics.render().decode()) for sample in family.samples)
     return [(sample.name, sample.labels, sample.value) for sample in samples if sample.name in named_metrics()]
@@ -57,8 +60,8 @@ class Network:
         self.series: list[tuple[str, dict[str, str], Curve]] = []
         for node in range(nodes):
             samples = exported((0,) if node == NODES - 1 else (0, 1), interval_ms)
-            for name, labels, value in [*samples, ("up", {}, 1)]:
-                curve = (lambda time: time) if name == HEAD else (lambda _, value=value: value)
+            for name, labels, value in [*samples, ("up", {}, 1), ("scrape_duration_seconds", {}, 0.01)]:
+                curve = (lambda time: time) if name in (HEAD, CLOCK) else (lambda _, value=value: value)
                 for more in [{"validator": str(index)} for index in range(nodes)] if name == MISSING else [{}]:
                     self.series.append((name, labels | more | {"job": job, "instance": f"node-{node}"}, curve))
         self.set(TOLERATED, lambda _: (nodes - 1) // 3)
@@ -117,13 +120,15 @@ def quiet() -> dict[str, Network]:
         "a burst of slow transactions is mined": Network().set(SLOW, lambda time: 60 * (time == 300)),
         "messages take a minute": Network().set(AGE, lambda _: 60),
         "a disk with a month left": Network().set("shardnet_disk_time_left_seconds", lambda _: 2_600_000),
+        "clocks differ a little": Network().set(CLOCK, lambda time: time + 0.4).set(CLOCK, lambda time: time - 0.4, instance="node-1"),
+        "a busy node responds late": Network().set(CLOCK, lambda time: time + 3).set("scrape_duration_seconds", lambda _: 3.1),
         "another job is down": Network().beside(Network("other").stop(0, math.inf)),
     }
 
 
 def firing() -> Firing:
     """Return the scenarios that end with exactly one alert."""
-    return progress_alerts() | node_alerts()
+    return progress_alerts() | node_alerts() | mistake_alerts()
 
 
 def progress_alerts() -> Firing:
@@ -213,6 +218,56 @@ def node_alerts() -> Firing:
     }
 
 
+def mistake_alerts() -> Firing:
+    """Return the scenarios of an operator's mistakes: with releases, restores, keys and clocks."""
+    one = {"instance": "node-1"}
+    beacon = one | {"chain": "2"}
+    halted = "ShardnetChainHalted", beacon, "Chain 2 has halted on node-1."
+    return {
+        "a chain halts": (Network(nodes=2).set(HALTED, lambda _: 1, **beacon), *halted),
+        "a chain halts on an older release": (
+            Network(nodes=2).set(HALTED, lambda _: None, **one).set(HALTS, lambda _: 1, **beacon),
+            *halted,
+        ),
+        "histories conflict": (
+            Network(nodes=2).set("shardnet_history_conflict", lambda _: 1, **beacon),
+            "ShardnetHistoryConflict",
+            beacon,
+            "node-1 knows of another history of chain 2.",
+        ),
+        "a key runs twice": (
+            Network(nodes=2).set("shardnet_validators_withheld", lambda _: 1, **one),
+            "ShardnetKeyUsedTwice",
+            one,
+            "A validator key of node-1 votes on another machine.",
+        ),
+        "a validator is slashed": (
+            Network(nodes=2).set(SLASHED, lambda time: int(time >= 300)),
+            "ShardnetValidatorSlashed",
+            {"validator": "0"},
+            "Validator 0 has been slashed.",
+        ),
+        "a stale peer keeps dialing": (
+            Network(nodes=2).set("shardnet_stale_peers_refused_total", lambda time: time // 300, **one),
+            "ShardnetStalePeer",
+            one,
+            "node-1 refuses a peer whose data is from before a restore.",
+        ),
+        "a clock is fast": (
+            Network(nodes=2).set(CLOCK, lambda time: time + 30, **one),
+            "ShardnetClockWrong",
+            one,
+            "The clock of node-1 is off by +30.0 s.",
+        ),
+        "a clock is slow": (
+            Network(nodes=2).set(CLOCK, lambda time: time - 2, **one),
+            "ShardnetClockWrong",
+            one,
+            "The clock of node-1 is off by -2.0 s.",
+        ),
+    }
+
+
 def alerts() -> dict[str, Any]:
     return {rule["alert"]: rule for group in yaml.safe_load(RULES.read_text())["groups"] for rule in group["rules"] if "alert" in rule}
 
@@ -253,6 +308,13 @@ def test_each_fault_raises_its_alert_and_no_other(tmp_path: Path) -> None:
             case(name, network, alert) | {"alert_rule_test": [{"eval_time": f"{END_SECONDS}s", "alertname": alert, "exp_alerts": [wanted]}]}
         )
     run_cases(cases, tmp_path)
+
+
+def test_slashing_alert_ends_after_an_hour_and_does_not_return_after_an_outage(tmp_path: Path) -> None:
+    series = {"series": selector(SLASHED, {"job": "shardnet", "validator": "2"}), "values": "0x9 1x69 stale _x29 1x60"}
+    fired = [{"labels": "{}", "value": 3600 // STEP_SECONDS}]
+    evaluations = {"expr": "sum(count_over_time(ALERTS[3h]))", "eval_time": "170m", "exp_samples": fired}
+    run_cases([{"interval": "1m", "input_series": [series], "promql_expr_test": [evaluations]}], tmp_path)
 
 
 def test_prometheus_configuration_is_valid() -> None:

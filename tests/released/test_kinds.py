@@ -15,7 +15,7 @@ def test_interface_of_each_release_is_still_supported(release: str, kind: str) -
 
 
 def test_dashboard_queries_only_metrics_that_nodes_serve() -> None:
-    served = metrics.describe() | {"up": {"labels": []}}  # Prometheus adds this one for each target.
+    served = metrics.describe() | {name: {"labels": []} for name in ("up", "scrape_duration_seconds")}  # Prometheus adds these.
     for query in {query for query, _ in targets()}:
         for named in parse(query):
             name = next((name for name in (named.metric, named.metric.rpartition("_")[0]) if name in served), None)

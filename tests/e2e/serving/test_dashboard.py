@@ -9,16 +9,14 @@ from typing import Any
 
 import pytest
 import requests
-import yaml
 from prometheus_client.parser import text_string_to_metric_families
 
+from node.monitoring.metrics import COUNTERS
 from node.rpc.limits import BATCH_CALLS_MAX
 from primitives.dev_accounts import TEST_ACCOUNTS
 from tests.docker.dashboard import TARGET_LABELS, graphs, parse, targets
-from tests.e2e.background import background
-from tests.e2e.harness import ROOT, NodeCluster, wait_for
-from tests.needs import need_program
-from tests.ports import reserve_port
+from tests.e2e.harness import NodeCluster, wait_for
+from tests.e2e.prometheus import scraping
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 _SUFFIX = {"counter": "_total"}
@@ -28,7 +26,7 @@ class Scraped:
     """The metric names and sample labels of all nodes."""
 
     def __init__(self, cluster: NodeCluster) -> None:
-        self.names = {"up"}  # Prometheus adds it
+        self.names = {"up", "scrape_duration_seconds"}  # Prometheus adds them
         self.labels: dict[str, list[dict[str, str]]] = {}
         for node in range(cluster.options.nodes):
             for family in text_string_to_metric_families(cluster.scrape_text(node)):
@@ -36,6 +34,8 @@ class Scraped:
                 for sample in family.samples:
                     self.names.add(sample.name)
                     self.labels.setdefault(sample.name, []).append(sample.labels)
+        for counter in COUNTERS:  # A labelled counter of faults has no sample on a healthy network.
+            self.labels.setdefault(f"{counter.name}_total", [dict.fromkeys(counter.labels, "")])
 
 
 def cause_traffic(cluster: NodeCluster) -> None:
@@ -55,25 +55,8 @@ def scraped(cluster: NodeCluster) -> Scraped:
 
 @pytest.fixture
 def prometheus(cluster: NodeCluster, tmp_path: Path) -> Iterator[Callable[[str], list[dict[str, Any]]]]:
-    """Start Prometheus with the configuration of Compose and the cluster's addresses. Yield a function that runs a query."""
-    program = need_program(("prometheus", str(ROOT / ".venv/bin/prometheus")), "prometheus", "brew install prometheus")
-    config = yaml.safe_load((ROOT / "docker/prometheus.yml").read_text())
-    config["global"], config["rule_files"] = {"scrape_interval": "2s", "evaluation_interval": "2s"}, [str(ROOT / "docker/alerts.yml")]
-    addresses = [f"127.0.0.1:{cluster.options.metrics_port + node}" for node in cluster.options.here]
-    config["scrape_configs"][0]["static_configs"] = [{"targets": addresses}]
-    (tmp_path / "config.yml").write_text(yaml.safe_dump(config))
-    address = f"127.0.0.1:{reserve_port()}"
-
-    def query(expression: str) -> list[dict[str, Any]]:
-        try:
-            response = requests.get(f"http://{address}/api/v1/query", params={"query": expression}, timeout=HANG_TIMEOUT_SECONDS)
-        except requests.ConnectionError:
-            return []
-        assert response.status_code in (200, 503), (expression, response.text)
-        return response.json()["data"]["result"] if response.ok else []
-
-    with background("Prometheus", [program, "--config.file=config.yml", f"--web.listen-address={address}"], cwd=tmp_path):
-        yield query
+    with scraping(cluster, tmp_path) as server:
+        yield server.query
 
 
 @pytest.mark.long

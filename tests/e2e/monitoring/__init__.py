@@ -1,0 +1,1 @@
+"""The dashboard and the alerts under real faults, on a real Prometheus."""
