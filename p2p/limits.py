@@ -263,6 +263,16 @@ PING_LIMIT = MessageLimit(
     bytes=Rate(KIB, KIB),
     reason="one per ping interval, with a wide margin",
 )
+GREETING_LIMIT = MessageLimit(
+    name="greeting",
+    bytes_max=8 * KIB,
+    count_max=1024,
+    depth_max=2,
+    messages=Rate(4, 32),
+    bytes=Rate(32 * KIB, 256 * KIB),
+    reason="three on connecting, and one for each node that starts with a key of the receiver",
+    is_blamed=False,
+)
 UNKNOWN_LIMIT = MessageLimit(
     name="unknown_request",
     bytes_max=KIB,

@@ -108,6 +108,8 @@ If it raises `Rejection`, the peer that delivered the payload is penalised, beca
 """
 RequestHandler = Callable[[PeerId, bytes], Awaitable[bytes]]
 """Returns the response to one encoded request, or raises `Rejection` to refuse it."""
+Screen = Callable[[PeerId, GossipReceived], bool]
+"""Returns whether to accept and relay a gossip message, given the peer that delivered it."""
 Report = Callable[[PeerId, Reason], None]
 """Callback that reports a peer's protocol violation to the node. The node may disconnect or ban the peer within the call."""
 Observe = Callable[[str, Mapping[str, str], float], None]
@@ -120,7 +122,9 @@ class RequestFailure(Enum):
     NOT_CONNECTED = "not_connected"
     TIMEOUT = "timeout"
     REFUSED = "refused"
-    """The peer closed the stream, or does not speak the protocol."""
+    """The peer closed the stream, or does not speak the request protocol."""
+    UNSUPPORTED = "unsupported"
+    """The peer does not speak the greeting protocol, so its release is older than 0.5.0."""
     TOO_LARGE = "too_large"
     """The request or the response is over its limit."""
     OVER_RATE = "over_rate"

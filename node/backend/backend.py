@@ -12,7 +12,7 @@ from node.backend.beacon_reads import BeaconReads, find_crosslink
 from node.backend.controls_interface import ControlsBackend
 from node.backend.feed import Feed
 from node.backend.finality import FinalityReads, FinalityView
-from node.backend.health import HealthMonitor, stall_timeout_ms
+from node.backend.health import HealthMonitor, conflict_problems, stall_timeout_ms
 from node.backend.receipt_proofs import ReceiptProofs
 from node.backend.shard_reads import ShardReads, Submit
 from node.backend.values import BeaconHead, BlockRef, CrosslinkView, ReceiptProgress, SupplyTerms
@@ -83,6 +83,7 @@ class NodeBackend:
         state_sync: StateSync | None = None,
         perform: Callable[[list[Effect]], None] = lambda effects: None,
         gates: Mapping[int, RollbackGate] | None = None,
+        more_problems: Callable[[], list[str]] = list,
     ) -> None:
         """Create the backend. `kept` lists the shards that the node hosts permanently. It defaults to the currently hosted shards."""
         self._kept = frozenset(core.shards) if kept is None else kept
@@ -91,6 +92,7 @@ class NodeBackend:
         self._state_sync = state_sync
         self._perform = perform
         self._gates = gates or {}
+        self._more_problems = more_problems
         self._now = now
         self._health_monitor = HealthMonitor(core, now())
         self._core = core
@@ -261,7 +263,8 @@ class NodeBackend:
         )
 
     def health(self) -> list[str]:
-        problems = [f"chain {chain.number} has halted here: {chain.halted}" for chain in self._core.chains if chain.halted]
+        problems = self._more_problems() + conflict_problems(self._core)
+        problems += [f"chain {chain.number} has halted here: {chain.halted}" for chain in self._core.chains if chain.halted]
         for shard, link in self._links.items():
             if isinstance(link, ExecutorLink) and link.process_id is None:
                 problems.append(f"the executor of shard {shard} is not running")

@@ -36,12 +36,37 @@ LOST_VOTES = (
     "; this node has lost votes, and does not vote until it has caught up: "
     "start its configured peers and a node that has the newest blocks, or restore all nodes from one backup"
 )
+RESTORED_BY_COPY = (
+    "if the network was restored by copying folders, stop all nodes and run shardnet restore --clear-conflicts on their folders"
+)
+
+
+def conflict_problems(core: Core) -> list[str]:
+    """Return a sentence for each chain whose committee has finalized two histories."""
+    return [
+        f"chain {chain.number} has a conflict: a finalization of view {found.certificate.view} is from another history than "
+        f"this node's final block {found.height}; {RESTORED_BY_COPY}"
+        for chain in core.chains
+        if (found := chain.conflict.found) is not None
+    ]
 
 
 def stall_timeout_ms(parameters: Parameters) -> int:
     """Return the time without a finalized block after which a chain counts as stalled. It allows for a few failed views."""
     views = (ADVANCE_TIMER_DELTAS * delta_ms(parameters, ended) + parameters.execution_budget_ms for ended in range(STALL_VIEWS))
     return parameters.idle_block_time_ms + sum(views)
+
+
+def _unserved_finalization(chain: Chain[Any]) -> str:
+    """Describe a finalization whose blocks no peer claims to have, or return "". It may be a conflict that cannot be proven yet."""
+    certificate = chain.pending_finalization
+    heights = chain.context.fetcher.heights(chain.number).values()
+    if certificate is None or chain.tree.path(certificate.root)[1] is None or max(heights, default=0) > chain.tree.head.info.height:
+        return ""
+    return (
+        f"no connected peer has the blocks that view {certificate.view} has finalized: connect a node that has them, or it may be "
+        f"a conflict: {RESTORED_BY_COPY}"
+    )
 
 
 def _stall_cause(chain: Chain[Any], now: Now) -> str:
@@ -52,6 +77,8 @@ def _stall_cause(chain: Chain[Any], now: Now) -> str:
         return SKIPPED_REFERENCE
     if chain.context.vote_recovery.is_silent_after_loss(chain.instance):
         return LOST_VOTES
+    if cause := _unserved_finalization(chain):
+        return f"; {cause}"
     if silent:
         return f"; no vote has come from validator {', '.join(map(str, silent))}"
     if delta > chain.context.parameters.delta_ms:
@@ -115,7 +142,7 @@ class HealthMonitor:
             return "it waits for the beacon chain"
         if chain is beacon and trusted is not None and max(beacon.lineage_height, beacon.tree.head.info.height) < trusted.height:
             return f"no peer proves block {trusted.height} of the trusted_root: connect the node that printed it, or correct the setting"
-        return chain.sync.obstacle(chain.tree.head.info.height)
+        return _unserved_finalization(chain) or chain.sync.obstacle(chain.tree.head.info.height)
 
     def _lack_of_peers(self) -> str:
         foreign_peers = len(self._core.context.fetcher.foreign_peers)

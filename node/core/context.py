@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from enum import Enum
 from typing import Protocol
 
 from consensus.beacon.state import BeaconState
@@ -55,6 +56,14 @@ class Scan(Protocol):
 RECENT_DELTAS = 24
 """A block counts as recent if it is younger than the idle block time plus this many network delays (`delta_ms`)."""
 ConsensusMessage = Proposal | Vote | Certificate | Wake | Evidence
+
+
+class KeyUse(Enum):
+    """Whether another node votes with this node's validator keys."""
+
+    FREE = "free"
+    UNCHECKED = "unchecked"
+    IN_USE = "in use"
 
 
 @dataclass(slots=True)
@@ -124,6 +133,7 @@ class Context:
     """Slashing evidence that the consensus engines found while handling the current batch of events."""
     imbalance: str = ""
     """Error message of the first check that found the coin supply wrong, or "". While it is set, the node does not vote."""
+    keys: KeyUse = KeyUse.FREE
     on_imbalance: Callable[[], None] = lambda: None
     """Callback that stops all consensus engines from voting when the coin supply is found not to add up."""
 
@@ -142,6 +152,11 @@ class Context:
     def is_dev_node(self) -> bool:
         """True if developer controls are on and this node runs every validator. Such a node never needs to sync blocks from peers."""
         return self.parameters.developer_controls and len(self.local) == len(self.genesis.validators)
+
+    @property
+    def is_withheld(self) -> bool:
+        """True while another node may be voting with this node's keys. The node then follows the chains without signing or gossiping."""
+        return self.keys is not KeyUse.FREE
 
     @property
     def is_assembled(self) -> bool:
@@ -168,7 +183,7 @@ class Context:
 
     def broadcast(self, chain: int, message: ConsensusMessage) -> None:
         """Queue a chain's consensus message, to be gossiped once the current batch of events has been handled."""
-        if not self.is_alone:
+        if not self.is_alone and not self.is_withheld:
             self.broadcasts.setdefault(chain, []).append(message)
 
     def report_imbalance(self, problem: str) -> None:

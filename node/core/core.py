@@ -19,7 +19,7 @@ from node.core.chains.chain import Chain
 from node.core.chains.evidence import CLIENT
 from node.core.chains.shard_chain import ShardChain
 from node.core.checkpoint_sync import CheckpointSync
-from node.core.context import Context, Scan, Transition
+from node.core.context import Context, KeyUse, Scan, Transition
 from node.core.gossip import TransactionBatcher, consensus_batches
 from node.core.history.gaps import Gaps
 from node.core.history.joiners import Joiners
@@ -143,6 +143,11 @@ class Core:
         self._retry_ms: int | None = None
         self._batcher = TransactionBatcher()
 
+    def withhold_votes(self) -> None:
+        """Cast no vote until a `KeysChecked` event says that no other node uses the keys. Call this before `start`."""
+        self.context.keys = KeyUse.UNCHECKED
+        self._abstain()
+
     def set_beacon_genesis(self, block: BeaconBlock, state: BeaconState) -> None:
         """Replace the beacon genesis, effective at the next `reset`. `shardnet dev` does this when it forks a live chain at a new block."""
         self._beacon_genesis = block, state
@@ -259,6 +264,8 @@ class Core:
             case fx.AcceptVersion(version):
                 self.beacon.upgrades.accept(version)
                 self.beacon.post(simplex.ChainChanged())
+            case fx.KeysChecked(are_in_use):
+                self._lost_votes.on_keys_checked(are_in_use=are_in_use)
             case fx.Mine(number, until):
                 if (shard_chain := self.shards.get(number)) is not None:
                     shard_chain.times.on_mine(event, max(shard_chain.tree.head.info.height, shard_chain.pacer.started_height))
@@ -403,7 +410,7 @@ class Core:
 
     def _announce_readiness(self) -> bool:
         """Gossip which local validators have synced their next shard. Return True if any did and the beacon chain has work to do."""
-        has_announced = self.readiness.announce(self.shards)
+        has_announced = not self.context.is_withheld and self.readiness.announce(self.shards)
         if has_announced:
             self.beacon.post(simplex.ChainChanged())
         return has_announced and self.beacon.is_busy

@@ -162,6 +162,13 @@ class AcceptVersion:
 
 
 @dataclass(frozen=True, slots=True)
+class KeysChecked:
+    """Event: the search for another node that votes with this node's validator keys has a result."""
+
+    are_in_use: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Mine:
     """Event: a developer asks a chain to mine until it reaches a height (docs/decisions/0015-developer-controls.md)."""
 
@@ -266,6 +273,7 @@ Event = (
     | ShardTruncated
     | OutgoingRead
     | AcceptVersion
+    | KeysChecked
     | Mine
     | AccountsEdited
     | BlocksSkipped

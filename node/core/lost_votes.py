@@ -8,7 +8,7 @@ from typing import Any
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.chain import Chain
 from node.core.chains.shard_chain import ShardChain
-from node.core.context import Context
+from node.core.context import Context, KeyUse
 from node.core.records import CAREFUL_PREFIX
 from node.core.sync.older_store import is_store_older
 from node.core.sync.vote_recovery import ChainProgress
@@ -49,11 +49,20 @@ class LostVotes:
         for chain in self._chains.values():
             chain.engine.abstain()
 
+    def on_keys_checked(self, *, are_in_use: bool) -> None:
+        """Start voting, unless another node votes with the same keys. Its votes count as lost ones, also after a restart."""
+        self._context.keys = KeyUse.IN_USE if are_in_use else KeyUse.FREE
+        if are_in_use:
+            self.on_loss()
+            return
+        for chain in self._chains.values():
+            chain.restart_engine()
+
     def advance(self) -> None:
         """Restart the consensus engine of each chain on which voting has become safe."""
         context = self._context
         recovery = context.vote_recovery
-        if not recovery.is_active:
+        if not recovery.is_active or context.is_withheld:
             return
         state = self._beacon.final_state
         if not recovery.has_bound and any(shard.validation.lacks_head_reference for shard in self._shards.values()):
@@ -61,7 +70,7 @@ class LostVotes:
         chains = self._chains
         progress = [self._progress(shard, shard.tree.head.executed.result.timestamp) for shard in self._shards.values()]
         for number in recovery.update([*progress, self._progress(self._beacon, state.timestamp)], state, context.now.monotonic_ms):
-            chains[number].start_engine(chains[number].instances.engine_records())
+            chains[number].restart_engine()
 
     def _progress(self, chain: Chain[Any], timestamp: int) -> ChainProgress:
         context = self._context

@@ -24,6 +24,8 @@ LEARNED_PEERS_KEY = b"a"
 """Store key for the node addresses learned from peers."""
 ACCEPTED_VERSION_KEY = b"U"
 """Store key for the block version that `shardnet upgrade` made this node accept (1 byte). Only the daemon keeps it."""
+RESTORE_KEY = b"E"
+"""Store key for the id of the newest `shardnet restore` that this node took part in or joined. Absent if there is none."""
 
 
 CLOCK_KEY = b"k"
@@ -172,9 +174,14 @@ def silent_key(chain: int) -> bytes:
     return _key(b"z", chain)
 
 
+def conflict_key(chain: int) -> bytes:
+    """Return the store key of a chain's `ConflictRecord`."""
+    return _key(b"K", chain)
+
+
 def released_keys(scan: Callable[[bytes], Iterable[bytes]], shard: int, *, is_resync: bool) -> list[bytes]:
     """Return the store keys to delete when the node drops a shard. With `is_resync`, keep the node's votes to prevent double voting."""
-    places = head_key(shard), running_key(shard), body_key(shard), surplus_key(shard), branch_key(shard)
+    places = head_key(shard), running_key(shard), body_key(shard), surplus_key(shard), branch_key(shard), conflict_key(shard)
     votes = engine_key(shard)
     return [key for place in places for key in scan(place)] + [
         key for key in scan(votes) if not (is_resync and journal.binds(key[len(votes) + 8 :]))
@@ -203,6 +210,14 @@ class HeadRecord(Container):
     caches_decoding: ClassVar[bool] = True
 
     root: Bytes32
+    height: Uint64
+    certificate: Certificate
+
+
+@dataclass(frozen=True, slots=True)
+class ConflictRecord(Container):
+    """A valid finalization whose block does not descend from this node's final block at `height`."""
+
     height: Uint64
     certificate: Certificate
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 import trio
 
@@ -66,6 +66,17 @@ def clocks() -> Now:
     return Now(time.monotonic_ns() // 1_000_000, time.time_ns() // 1_000_000)
 
 
+class PeerGreeter(Protocol):
+    """Tells the core of a new peer once it has been greeted, or never."""
+
+    members: set[net.PeerId]
+    """The peers that the core knows of."""
+
+    def on_connected(self, peer: net.PeerId) -> None: ...
+
+    def on_disconnected(self, peer: net.PeerId) -> None: ...
+
+
 class _PauseRequest:
     """A request to pause the core's event loop after its current iteration."""
 
@@ -93,8 +104,10 @@ class CoreLoop:
         gate: BundleGate | None = None,
         now: Callable[[], Now] = clocks,
         bring_storage: BringStorage | None = None,
+        greeter: PeerGreeter | None = None,
     ) -> None:
-        """Create the loop. `persona` and `gate` are used only to inject faults."""
+        """Create the loop. `persona` and `gate` are used only to inject faults. Without `greeter`, the core learns of every peer."""
+        self._greeter = greeter
         self._now = now
         self._core = core
         self._store = store
@@ -155,7 +168,7 @@ class CoreLoop:
             self._discard_pending()
             stop.reached.set()
             await stop.over.wait()
-            for peer in self._network.peers():
+            for peer in self._network.peers() if self._greeter is None else sorted(self._greeter.members):
                 self._send.send_nowait(PeerConnected(peer))
 
     async def _run_until_restart(self) -> _PauseRequest:
@@ -252,9 +265,13 @@ class CoreLoop:
                         self._late.add(self._nursery, heard, size_bytes, lag_ms / 1000)
                     elif not self._route_to_admission(heard):
                         await self._send.send(heard)
+                case net.PeerConnected(peer) if self._greeter is not None:
+                    self._greeter.on_connected(peer)
                 case net.PeerConnected(peer):
                     await self._send.send(PeerConnected(peer))
                 case net.PeerDisconnected(peer):
+                    if self._greeter is not None:
+                        self._greeter.on_disconnected(peer)
                     self._late.forget(peer)
                     await self._send.send(PeerDisconnected(peer))
 

@@ -26,6 +26,7 @@ from node.core.message_timing import STEPS
 from node.driver.loop import clocks
 from node.monitoring.clock_offsets import ClockOffsets
 from node.monitoring.collectors import UsageCollector, code_gas_family, economy_families, incident_families, pool_families, version_family
+from node.monitoring.conflicts import conflict_families
 from node.monitoring.disk import DiskMonitor
 from node.monitoring.logs import log_observation
 from node.monitoring.pending_receipts import PendingReceipts
@@ -110,6 +111,7 @@ COUNTERS = (
         "p2p_peers_refused", "shardnet_peers_refused", "Connections refused: banned peer, invalid key, or too many from one address.", ()
     ),
     CounterField("peers_of_other_networks", "shardnet_peers_of_other_networks", "Connected peers with another genesis.", ()),
+    CounterField("stale_peers_refused", "shardnet_stale_peers_refused", "Times a peer with data from before a restore was refused."),
     CounterField("rpc_forwarded", "shardnet_rpc_forwarded", "JSON-RPC requests passed on to peers.", ("result",)),
     CounterField(
         "supply_differs",
@@ -344,6 +346,7 @@ class _CoreCollector(Collector):
         yield _oldest_blocks(core, self._metrics.pruned_below)
         yield from quorum_families(core)
         yield from incident_families(core)
+        yield from conflict_families(core)
         yield from economy_families(state)
         yield from pool_families(core)
         yield code_gas_family(core)

@@ -37,6 +37,7 @@ from p2p.network import (
     NetworkSettings,
     Observe,
     PayloadTooLarge,
+    Screen,
 )
 from primitives.errors import EncodingReason, PeerReason, Rejection
 from primitives.support.log_events import LogEvent
@@ -78,6 +79,7 @@ class GossipPorts:
     """Callback that closes a peer's connections. It is called when the peer violates the protocol."""
     known_peers: Callable[[], bool]
     """Callback that returns whether the node has any connected or configured peers. If it has none, publishing is skipped."""
+    screen: Screen
 
 
 class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
@@ -327,8 +329,11 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             log.exception(LogEvent("decoder_failed", topic=topic, peer=msg_forwarder))
             self._count(topic, "decoder_failed")
             return
-        self._count(topic, "accepted")
         received = GossipReceived(peer_id_from(ID(msg.from_id)), topic, content, len(msg.data))
+        if not self._ports.screen(peer_id_from(msg_forwarder), received):
+            self._count(topic, "other_history")
+            return
+        self._count(topic, "accepted")
         self._ports.deliver(received, guard.is_stranger(msg_forwarder))
         if guard.may_relay(msg_forwarder, subscribed.limit, len(msg.data), topic):
             await self.router.publish(msg_forwarder, msg)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import logging
 from collections.abc import AsyncIterator, Callable, Iterable
 from contextlib import asynccontextmanager
@@ -9,18 +10,13 @@ from pathlib import Path
 from typing import Any, Final
 
 import trio
-from libp2p import new_host
-from libp2p.abc import INetConn, INetStream, INetwork, INotifee
-from libp2p.crypto.x25519 import create_new_key_pair as create_noise_key_pair
-from libp2p.network.config import ConnectionConfig, RetryConfig
+from libp2p.abc import INetStream
 from libp2p.peer.id import ID
 from libp2p.pubsub.pubsub_notifee import PubsubNotifee
-from libp2p.rcmgr.manager import ResourceManager
-from libp2p.security.noise.transport import PROTOCOL_ID as NOISE_PROTOCOL
-from libp2p.security.noise.transport import Transport as NoiseTransport
 from libp2p.tools.anyio_service import background_trio_service
 from multiaddr import Multiaddr
 
+from p2p.adapter.assembly import Notifee, build_host
 from p2p.adapter.closing import cut
 from p2p.adapter.compat import check_libp2p, install_patches
 from p2p.adapter.dialing import Connectivity, DialLog, keep_connected
@@ -28,10 +24,9 @@ from p2p.adapter.events import EventQueue
 from p2p.adapter.gossip import Gossip, GossipPorts
 from p2p.adapter.guard import Guard
 from p2p.adapter.identity import identity_of, load_key_pair, peer_id_from
-from p2p.adapter.muxer import BoundedYamuxSelector
-from p2p.adapter.requests import Requests
-from p2p.adapter.transport import NoAutoConnector, SocketTcp, bind_exclusively
-from p2p.limits import STREAM_LIMIT, MessageLimit, request_limit
+from p2p.adapter.requests import GREETING_PROTOCOL, Requests
+from p2p.adapter.transport import SocketTcp, bind_exclusively
+from p2p.limits import GREETING_LIMIT, STREAM_LIMIT, MessageLimit, request_limit
 from p2p.network import (
     INBOUND_STREAMS_PER_PEER_MAX,
     KEPT_PEERS_MAX,
@@ -49,6 +44,7 @@ from p2p.network import (
     RequestFailed,
     RequestFailure,
     RequestHandler,
+    Screen,
 )
 from p2p.node_key import load_or_create_identity
 from primitives.errors import PeerReason
@@ -63,7 +59,7 @@ _CONNECTIONS_PER_KEPT_PEER: Final = 2
 class Network:
     """One node's connections. Create it, add topics and peers, then call `await nursery.start(network.run)`.
 
-    All methods except `run` and `request` are synchronous and never block.
+    All methods except `run`, `request` and `greet` are synchronous and never block.
     """
 
     def __init__(
@@ -77,10 +73,13 @@ class Network:
         *,
         report: Report = lambda peer, reason: None,
         limit_of: Callable[[bytes], MessageLimit] = request_limit,
+        greeter: RequestHandler | None = None,
+        screen: Screen = lambda peer, received: True,
     ) -> None:
         """Create the network without opening a socket. If `port` is 0, `run` picks a free port and stores it in `self.port`.
 
         The callback `report` is called when a peer misbehaves. The callback `limit_of` returns the rate limit for an encoded request.
+        `greeter` serves the greeting protocol. Without it, peers take this node for an older release.
 
         Raises:
             UnsupportedLibp2p: the installed libp2p is not the supported version.
@@ -93,6 +92,8 @@ class Network:
         self.port = port
         self._key_pair = load_key_pair(identity_path)
         self._handler = handler
+        self._greeter = greeter
+        self._screen = screen
         self._observe = observe
         self._settings = settings or NetworkSettings()
         self._queue = EventQueue(observe)
@@ -109,6 +110,7 @@ class Network:
         self._libp2p: Any = None
         self._gossip: Gossip | None = None
         self._requests: Requests | None = None
+        self._greetings: Requests | None = None
         self._closing = False
 
     # Interface for the node
@@ -147,6 +149,18 @@ class Network:
             self._observe("p2p_requests", {"side": "asked", "result": RequestFailure.NOT_CONNECTED.value}, 1)
             raise RequestFailed(RequestFailure.NOT_CONNECTED)
         return await self._requests.send(identity, payload, timeout_s)
+
+    async def greet(self, peer: PeerId, payload: bytes, timeout_s: float) -> list[bytes]:
+        """Send a greeting on each connection to a peer, and return the responses. Two machines with one peer id both get it.
+
+        Raises:
+            RequestFailed: no connection gave a response.
+        """
+        identity = identity_of(peer)
+        greetings = self._greetings
+        if greetings is None or not self._connectivity.is_connected(identity):
+            raise RequestFailed(RequestFailure.NOT_CONNECTED)
+        return await greetings.send_on_each(identity, payload, timeout_s)
 
     def keep(self, addresses: Iterable[PeerAddress]) -> None:
         """Stay connected to these configured peers, skipping this node's own address. It may be called before or during `run`."""
@@ -263,28 +277,35 @@ class Network:
                 self._nursery = None
                 self._gossip = None
                 self._requests = None
+                self._greetings = None
                 self._libp2p = None
+                self._connectivity = Connectivity()
                 self._queue.close()
 
     @asynccontextmanager
     async def _services(self, transport: SocketTcp) -> AsyncIterator[None]:
         address = Multiaddr(f"/{'ip6' if ':' in self.host else 'ip4'}/{self.host}/tcp/{self.port}")
-        host = self._build_host(transport)
-        requests = Requests(
+        host = build_host(self._key_pair, transport, self._settings)
+        host.get_network().set_stream_handler(self._guarded(host._swarm_stream_handler))
+        make_requests = functools.partial(
+            Requests,
             host=host,
-            handler=self._handler,
             guard=self._guard,
-            limit_of=self._limit_of,
             observe=self._observe,
             on_activity=self._on_heard,
             response_timeout_seconds=self._settings.response_timeout_seconds,
         )
-        ports = GossipPorts(self._deliver, self._guard, self._observe, self._on_heard, self._on_malformed, self._has_known_peers)
+        requests = make_requests(handler=self._handler, limit_of=self._limit_of)
+        if self._greeter is not None:
+            self._greetings = make_requests(handler=self._greeter, limit_of=lambda payload: GREETING_LIMIT, protocol=GREETING_PROTOCOL)
+        ports = GossipPorts(
+            self._deliver, self._guard, self._observe, self._on_heard, self._on_malformed, self._has_known_peers, self._screen
+        )
         gossip = Gossip(host, self._settings, ports)
         router: Any = gossip.router
         network = host.get_network()
         network.notifees[:] = [notifee for notifee in network.notifees if isinstance(notifee, PubsubNotifee)]
-        network.register_notifee(_Notifee(self))
+        network.register_notifee(Notifee(self._on_connected, self._on_disconnected))
         for topic, (limit, decoder) in self._topics.items():
             gossip.add_topic(topic, limit, decoder)
         async with host.run([address]), background_trio_service(gossip), background_trio_service(router):
@@ -295,41 +316,6 @@ class Network:
             self._gossip = gossip
             self._requests = requests
             yield
-
-    def _build_host(self, transport: SocketTcp) -> Any:
-        host: Any = new_host(
-            key_pair=self._key_pair,
-            sec_opt={NOISE_PROTOCOL: NoiseTransport(self._key_pair, noise_privkey=create_noise_key_pair().private_key)},
-            transports=[transport],
-            connection_config=ConnectionConfig(
-                # Reserving slots for outbound dials is not enough: configured peers must also get in. See `_has_room`.
-                min_connections=0,
-                low_watermark=0,
-                high_watermark=self._settings.connections_max,
-                max_connections=self._settings.connections_max,
-                inbound_upgrade_timeout=self._settings.handshake_timeout_seconds,
-                outbound_upgrade_timeout=self._settings.handshake_timeout_seconds,
-            ),
-            resource_manager=ResourceManager(
-                enable_metrics=False,
-                enable_memory_limits=False,
-                enable_rate_limiting=False,
-                enable_circuit_breaker=False,
-                enable_graceful_degradation=False,
-            ),
-            disable_identify_address_discovery=True,
-        )
-        network = host.get_network()
-        # libp2p's stream budget covers both directions, so one peer could exhaust ours. We count streams per peer.
-        network.set_resource_manager(None)
-        network.upgrader.muxer_multistream = BoundedYamuxSelector(network.upgrader.muxer_multistream.negotiate_timeout)
-        network.auto_connector = NoAutoConnector(network)
-        network.retry_config = RetryConfig(max_retries=0)
-        # Identify and the other default protocols are unused. Removing them reduces the attack surface.
-        for protocol in list(host.get_mux().get_protocols()):
-            host.remove_stream_handler(protocol)
-        network.set_stream_handler(self._guarded(host._swarm_stream_handler))
-        return host
 
     def _guarded(self, handle: Callable[[INetStream], Any]) -> Callable[[INetStream], Any]:
         """Wrap a stream handler to enforce the per-peer stream limits and catch its exceptions, which would otherwise stop the node."""
@@ -421,10 +407,11 @@ class Network:
         self._observe("p2p_limit_hits", {"limit": "strangers"}, 1)
         return False
 
-    def _on_disconnected(self, peer: ID, *, remaining: bool) -> None:
-        if not remaining and self._connectivity.set_connected(peer, connected=False):
-            if self._requests is not None:
-                self._requests.forget(peer)
+    def _on_disconnected(self, peer: ID) -> None:
+        if self._connectivity.set_connected(peer, connected=False):
+            for requests in (self._requests, self._greetings):
+                if requests is not None:
+                    requests.forget(peer)
             self._guard.forget(peer)
             self._queue.put(PeerDisconnected(peer_id_from(peer)))
             self._observe("p2p_peers", {}, len(self._connectivity.peers()))
@@ -471,27 +458,3 @@ async def _set_when_cancelled(stop: trio.Event) -> None:
         await trio.sleep_forever()
     finally:
         stop.set()
-
-
-class _Notifee(INotifee):
-    """Forwards libp2p's connect and disconnect notifications to `Network`."""
-
-    def __init__(self, network: Network) -> None:
-        self._network = network
-
-    async def connected(self, network: INetwork, conn: INetConn) -> None:
-        muxed: Any = conn.muxed_conn
-        endpoint = muxed.get_remote_address()
-        self._network._on_connected(muxed.peer_id, endpoint[0] if endpoint else "")
-
-    async def disconnected(self, network: INetwork, conn: INetConn) -> None:
-        peer = conn.muxed_conn.peer_id
-        self._network._on_disconnected(peer, remaining=bool(network.get_connections(peer)))
-
-    async def opened_stream(self, network: INetwork, stream: INetStream) -> None: ...
-
-    async def closed_stream(self, network: INetwork, stream: INetStream) -> None: ...
-
-    async def listen(self, network: INetwork, multiaddr: Multiaddr) -> None: ...
-
-    async def listen_close(self, network: INetwork, multiaddr: Multiaddr) -> None: ...

@@ -1,4 +1,4 @@
-"""The request protocol. Each request uses its own stream, which is always closed or reset afterwards.
+"""The request and greeting protocols. Each request uses its own stream, which is always closed or reset afterwards.
 
 A stream carries one request frame and then one response frame. An empty request is a liveness ping, and gets an empty response without
 involving the node.
@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Final
 
 import trio
-from libp2p.abc import IHost, INetStream
+from libp2p.abc import IHost, INetConn, INetStream
 from libp2p.custom_types import TProtocol
 from libp2p.io.exceptions import IOException
 from libp2p.network.exceptions import SwarmException
@@ -29,9 +29,8 @@ from primitives.support.log_events import LogEvent
 log = logging.getLogger(__name__)
 
 SYNC_PROTOCOL: Final = TProtocol("/shardnet/sync/1")
+GREETING_PROTOCOL: Final = TProtocol("/shardnet/greeting/1")
 _OPEN_TIMEOUT_SECONDS: Final = 5.0
-_NEGOTIATION: Final = (b"/multistream/1.0.0\n", SYNC_PROTOCOL.encode() + b"\n")
-"""The frames that select the protocol, which the peer echoes. They are sent together with the request, which saves two round trips."""
 
 
 class Requests:
@@ -46,7 +45,11 @@ class Requests:
         observe: Observe,
         on_activity: Callable[[ID], None],
         response_timeout_seconds: float,
+        protocol: TProtocol = SYNC_PROTOCOL,
     ) -> None:
+        self._protocol = protocol
+        self._negotiation = (b"/multistream/1.0.0\n", protocol.encode() + b"\n")
+        """The frames that select the protocol, which the peer echoes."""
         self._host = host
         self._guard = guard
         self._limit_of = limit_of
@@ -56,27 +59,47 @@ class Requests:
         self._response_timeout_seconds = response_timeout_seconds
         self._outgoing: dict[ID, trio.CapacityLimiter] = {}
         self._serving: dict[ID, int] = {}
-        host.set_stream_handler(SYNC_PROTOCOL, self.serve)
+        host.set_stream_handler(protocol, self.serve)
 
     def forget(self, peer: ID) -> None:
         """Drop the counter of our in-flight requests to a peer that has disconnected."""
         self._outgoing.pop(peer, None)
 
-    async def send(self, peer: ID, payload: bytes, timeout_seconds: float) -> bytes:
+    async def send(self, peer: ID, payload: bytes, timeout_seconds: float, connection: INetConn | None = None) -> bytes:
         """Send a request and return the response. Waiting in the queue and the exchange may each take `timeout_seconds`.
+
+        The request uses `connection`, or else any connection to the peer.
 
         Raises:
             RequestFailed: see `RequestFailure`.
         """
         try:
-            response = await self._send(peer, payload, timeout_seconds)
+            response = await self._send(peer, payload, timeout_seconds, connection)
         except RequestFailed as error:
             self._observe("p2p_requests", {"side": "asked", "result": error.reason.value}, 1)
             raise
         self._observe("p2p_requests", {"side": "asked", "result": "ok"}, 1)
         return response
 
-    async def _send(self, peer: ID, payload: bytes, timeout_seconds: float) -> bytes:
+    async def send_on_each(self, peer: ID, payload: bytes, timeout_seconds: float) -> list[bytes]:
+        """Send a request on all connections to a peer at once, and return the responses. Raise `RequestFailed` if there is none."""
+        responses: list[bytes] = []
+        failures = [RequestFailure.NOT_CONNECTED]
+
+        async def send_on(connection: INetConn) -> None:
+            try:
+                responses.append(await self.send(peer, payload, timeout_seconds, connection))
+            except RequestFailed as error:
+                failures.append(error.reason)
+
+        async with trio.open_nursery() as nursery:
+            for connection in list(self._host.get_network().get_connections(peer)):
+                nursery.start_soon(send_on, connection)
+        if not responses:
+            raise RequestFailed(failures[-1])
+        return responses
+
+    async def _send(self, peer: ID, payload: bytes, timeout_seconds: float, connection: INetConn | None) -> bytes:
         if len(payload) > REQUEST_BYTES_MAX:
             raise RequestFailed(RequestFailure.TOO_LARGE, f"the request is too large: {len(payload)} bytes, limit {REQUEST_BYTES_MAX}")
         limit = self._limit_of(payload)
@@ -88,21 +111,26 @@ class Requests:
                 if payload:  # a ping keeps its deadline, so that a frozen peer is noticed in time
                     # With one deadline for both, every request of a long queue would start too late to finish.
                     timeout.deadline = trio.current_time() + timeout_seconds
-                response = await self._exchange(peer, payload)
+                response = await self._exchange(peer, payload, connection)
             self._guard.charge_response(peer, limit, len(response))
             return response
         raise RequestFailed(RequestFailure.TIMEOUT, f"the peer request did not complete within {timeout_seconds} s")
 
-    async def _exchange(self, peer: ID, payload: bytes) -> bytes:
+    async def _exchange(self, peer: ID, payload: bytes, connection: INetConn | None) -> bytes:
         stream = None
         finished = False
+        # Sending the request with the negotiation saves a round trip. But a peer that lacks the protocol would then reset the stream.
+        is_expected = self._protocol == SYNC_PROTOCOL
         try:
-            stream = await self._open(peer)
-            await stream.write(b"".join(map(frame_of, (*_NEGOTIATION, payload))))
+            stream = await self._open(peer, connection)
+            await stream.write(b"".join(map(frame_of, (*self._negotiation, payload) if is_expected else self._negotiation)))
             frames = FrameReader(stream, RESPONSE_BYTES_MAX)
-            for expected in _NEGOTIATION:
+            for expected in self._negotiation:
                 if await frames.read_frame() != expected:
-                    raise RequestFailed(RequestFailure.REFUSED, f"the peer does not speak {SYNC_PROTOCOL}")
+                    failure = RequestFailure.REFUSED if is_expected else RequestFailure.UNSUPPORTED
+                    raise RequestFailed(failure, f"the peer does not speak {self._protocol}")
+            if not is_expected:
+                await stream.write(frame_of(payload))
             response = await frames.read_frame()
             finished = True
         except MalformedFrameError as error:
@@ -115,10 +143,16 @@ class Requests:
         self._on_activity(peer)
         return response
 
-    async def _open(self, peer: ID) -> INetStream:
+    async def _open(self, peer: ID, connection: INetConn | None) -> INetStream:
         """Open a stream to a peer, shielded from cancellation. A cancelled open could leave the stream open at the peer."""
         with trio.CancelScope(deadline=trio.current_time() + _OPEN_TIMEOUT_SECONDS, shield=True):
-            return await self._host.get_network().new_stream(peer)
+            if connection is None:
+                return await self._host.get_network().new_stream(peer)
+            try:
+                return await connection.new_stream()
+            except Exception as error:
+                # A connection that is closing raises many kinds. The swarm wraps them all in the same way.
+                raise SwarmException(repr(error)) from error
         raise RequestFailed(RequestFailure.TIMEOUT, f"opening a stream to the peer took over {_OPEN_TIMEOUT_SECONDS} s")
 
     async def serve(self, stream: INetStream) -> None:

@@ -50,6 +50,8 @@ _SECTIONS = {
         "logs": ("shardnet.cli.operate.network", "Show the logs of the nodes."),
         "pool": ("shardnet.cli.operate.pool", "List and drop the transactions that wait at the nodes."),
         "prune": ("shardnet.cli.operate.prune", "Delete old history of a stopped network or node."),
+        "backup": ("shardnet.cli.operate.backup", "Copy a stopped network or node to a new folder."),
+        "restore": ("shardnet.cli.operate.backup", "Take a stopped network back to a backup."),
         "genesis": ("shardnet.cli.operate.genesis", "Write the genesis file, configurations and keys of a network."),
         "node": ("shardnet.cli.operate.node", "Run one node in the foreground."),
     },

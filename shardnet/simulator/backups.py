@@ -44,6 +44,21 @@ def restore(world: World, node: SimulatedNode, sources: Mapping[int, Backup], *,
         world.checks.on_release(node, chain)
 
 
+def back_up_folder(world: World, node: SimulatedNode) -> Backup:
+    """Return a copy of all databases of a stopped node. From now on, every vote of the node is checked."""
+    return Backup(back_up(world, node).store, {shard: _copy(node, shard, disk) for shard, disk in node.disks.items()})
+
+
+def restore_folder(world: World, node: SimulatedNode, backup: Backup) -> None:
+    """Replace the whole folder of a stopped node, which cannot notice that. `MISSING` empties it."""
+    for shard in node.disks.keys() - backup.disks.keys() if backup.disks else ():
+        del node.disks[shard]
+        world.checks.on_release(node, shard)
+    node.downloads.clear()
+    chains = (*sorted({*node.disks, *backup.disks}), world.genesis.parameters.beacon)
+    restore(world, node, dict.fromkeys(chains, backup), has_record=False)
+
+
 def _copy(node: SimulatedNode, shard: int, disk: Disk) -> Disk:
     copied = node.new_disk(shard)
     if isinstance(disk, CrashingDatabase) and isinstance(copied, CrashingDatabase):

@@ -13,6 +13,7 @@ from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, 
 from shardnet.simulator.accidents import ACCIDENTS, FAULTY_FIRST, LATE_VOTES, MIXED_DATABASES, Accidents
 from shardnet.simulator.faults import HIDES, PEER_FAULTS
 from shardnet.simulator.overload import Overload, draw_overloads
+from shardnet.simulator.restores.script import RestorePlan, Restoring, draw_restore
 from shardnet.simulator.runs import SimulationReport, play
 from shardnet.simulator.sync_faults import draw_sync_faults
 from shardnet.simulator.upgrades import WALLETS, UpgradePlan, Upgrading, draw_upgrades
@@ -63,6 +64,8 @@ OVERLOADED_SHARE = 0.3
 """Probability that nodes of a random network freeze or run slowly."""
 UPGRADED_SHARE = 0.5
 """Probability that a random network changes its rules or its fork while it runs."""
+RESTORED_SHARE = 0.2
+"""Probability that a random network is backed up and restored at the end of its run."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +86,7 @@ class DrawnNetwork:
     has_staking: bool
     """False if the network follows rules 1."""
     upgrades: UpgradePlan | None
+    restore: RestorePlan | None
 
     @property
     def executors(self) -> str:
@@ -99,6 +103,7 @@ class DrawnNetwork:
         parts += sorted({overload.kind for overload in self.overloads})
         parts += [] if self.peer_fault is None else [f"peer {self.peer_fault[0]} {self.peer_fault[1]}"]
         parts += [] if self.upgrades is None else [str(self.upgrades)]
+        parts += [] if self.restore is None else [str(self.restore)]
         return ", ".join(
             [*parts, {"reference": "real signatures and EVM", "both": "both engines", "stand-in": "stand-ins"}[self.executors]]
         )
@@ -136,6 +141,7 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
     has_staking = is_sampled or (second is None and seed % 2 == 1)
     upgrade_rng = random.Random(f"upgrades {seed}")
     upgrades = draw_upgrades(upgrade_rng, has_staking=has_staking) if upgrade_rng.random() < UPGRADED_SHARE else None
+    restore_rng = random.Random(f"restores {seed}")
     return DrawnNetwork(
         personas=personas,
         epoch_length=epoch_length,
@@ -149,6 +155,7 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
         overloads=overloads,
         has_staking=has_staking,
         upgrades=upgrades,
+        restore=draw_restore(restore_rng) if restore_rng.random() < RESTORED_SHARE else None,
     )
 
 
@@ -242,4 +249,4 @@ def run_drawn(
         for index in drawn.personas:
             world.machines[index].ignores_time = True
     replay = f"shardnet simulate --drawn --seed {seed} --nodes {nodes} --shards {shards} --views {views} --faults {faults}"
-    return play(world, views, replay)
+    return play(world, views, replay, lambda: "" if drawn.restore is None else Restoring(world, drawn.restore).play())

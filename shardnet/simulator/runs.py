@@ -38,7 +38,7 @@ class SimulationReport:
     replay: str
     """The shell command that reproduces this run."""
     events: tuple[str, ...] = ()
-    """Those of the events "upgrade", "pruning", "state-sync", "checkpoint", "handover" and "outdated-node" that happened."""
+    """Those of the events "upgrade", "pruning", "state-sync", "checkpoint", "handover", "outdated-node" and "restore" that happened."""
 
 
 def run(
@@ -83,17 +83,18 @@ def run(
     return play(world, views, replay)
 
 
-def play(world: World, views: int, replay: str) -> SimulationReport:
+def play(world: World, views: int, replay: str, afterwards: Callable[[], str] = lambda: "") -> SimulationReport:
     """Run a prepared simulation until all cross-shard messages are delivered. Return the report.
 
-    The run lasts at least `views` beacon views. Faults are injected during the first two thirds of them.
+    The run lasts at least `views` beacon views. Faults are injected during the first two thirds of them. `afterwards` then
+    continues the run, and returns why it got stuck, or "".
 
     Raises:
         AssertionError: a node hit a bug. A note on the error gives `replay`, the command that reproduces the run.
     """
     violations = world.checks.violations
     try:
-        if (stuck := _play(world, views)) and not violations:
+        if (stuck := _play(world, views) or afterwards()) and not violations:
             violations.append(stuck)
         found = digest(world.honest)
     except AssertionError as error:
@@ -115,6 +116,7 @@ def _events(world: World) -> tuple[str, ...]:
         "checkpoint": any(read_height(node.store.read, JUMP_KEY) for node in world.honest),
         "handover": any(instance_of(state, chain).epoch for chain in range(state.beacon + 1)),
         "outdated-node": bool(checks.versions.stopped),
+        "restore": world.greetings is not None,
     }
     return tuple(name for name, has_happened in happened.items() if has_happened)
 

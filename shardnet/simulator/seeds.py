@@ -60,6 +60,7 @@ class Record:
         self.seconds = 0.0
         self.upgraded = Counter[str]()
         """For each event of `SimulationReport.events`, the number of seeds that had it and an upgrade."""
+        self.restored = 0
         path.parent.mkdir(parents=True, exist_ok=True)
         if not path.exists():
             path.write_text(settings + "\n")
@@ -78,6 +79,7 @@ class Record:
     def _count(self, seed: int, digest: str, seconds: float, events: Sequence[str]) -> None:
         self.digests[seed] = digest
         self.seconds += seconds
+        self.restored += "restore" in events
         if "upgrade" in events:
             self.upgraded.update(events)
 
@@ -134,6 +136,7 @@ def main(seeds: int, nodes: int | None, shards: int, views: int, faults: str, jo
         if len(passed.digests) % 100 == 0:
             click.echo(f"{len(passed.digests)} of {seeds} seeds passed, {passed.seconds / 3600:.2f} processor hours", err=True)
     click.echo(passed.upgrades())
+    click.echo(f"{passed.restored} seeds restored a backup")
     click.echo(
         f"{len(passed.digests)} seeds passed, {failed} failed, {passed.seconds / 3600:.2f} processor hours, digest {passed.digest()}"
     )

@@ -7,7 +7,7 @@ import heapq
 import random
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, Protocol
 
 from consensus.beacon.genesis import build_genesis_state
 from consensus.beacon.state import BeaconState
@@ -69,11 +69,23 @@ def newest_parameters(
     )
 
 
+class Greeter(Protocol):
+    """Makes the connections between nodes, and screens their gossip, in place of `World`."""
+
+    def on_start(self, node: SimulatedNode) -> None: ...
+
+    def on_stop(self, node: SimulatedNode) -> None: ...
+
+    def passes(self, source: SimulatedNode, target: SimulatedNode, message: object) -> bool: ...
+
+
 class World:
     """A simulated network with one node per validator, and optional observer nodes."""
 
     filter_request: Callable[[int, int, Request, Resume], Resume] | None = None
     """A function (source, target, request, receiver of the response) that sees each request first. It returns the receiver to use."""
+    greetings: Greeter | None = None
+    """Set while a script of `shardnet.simulator.restores` runs."""
     is_upgrading: bool = False
     """True while a script of `shardnet.simulator.upgrades` runs."""
     final_version: int | None = None
@@ -263,6 +275,8 @@ class World:
             self.checks.conduct.on_sent(source, event.message)
             extra_ms += 0 if event.message.proposals else self.network.late_votes_ms.get(event.topic.chain, 0)
         for node in self.nodes:
+            if self.greetings is not None and not self.greetings.passes(self.nodes[source], node, event.message):
+                continue
             if node.index != source and (targets is None or node.index in targets):
                 lag_ms = extra_ms if node.persona is None else extra_ms + node.persona.lag_ms()
                 for delay in self.network.delays(source, node.index):
@@ -294,7 +308,10 @@ class World:
             return
         node.start()
         self.checks.after_restart(node, self.now_ms)
-        self._connect(node)
+        if self.greetings is None:
+            self._connect(node)
+        else:
+            self.greetings.on_start(node)
 
     def _connect(self, node: SimulatedNode) -> None:
         for other in self.nodes:
@@ -319,6 +336,8 @@ class World:
     def stop(self, node: SimulatedNode) -> None:
         """Stop a running node as kill -9 would."""
         node.crash()
+        if self.greetings is not None:
+            self.greetings.on_stop(node)
         for other in self.nodes:
             if other.is_alive:
                 other.receive(fx.PeerDisconnected(node.name))

@@ -16,6 +16,7 @@ from shardnet.cluster.environment import node_environment
 from shardnet.cluster.health import fetch_health
 from shardnet.cluster.processes import start_node, stop_nodes
 from tests.e2e import harness
+from tests.e2e.extra_node import ExtraNode
 from tests.e2e.harness import NODES, ROOT, SHARDS, final_blocks, wait_for
 from tests.e2e.message_load import message_load, require_no_protocol_penalty, wait_for_new_messages
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -159,3 +160,39 @@ def test_node_of_0_3_halts_at_a_hard_fork_without_a_conflict_and_catches_up_once
     cluster.start(0)
     cluster.wait_ready(0)
     cluster.audit()
+
+
+def test_restored_network_refuses_a_stale_node_of_the_release_and_keeps_its_others(cluster, released, tmp_path):
+    def start_all():
+        cluster.start(0, 1, 2)
+        start(cluster, 3, released)
+        cluster.wait_ready()
+
+    def stop_all():
+        assert stop_nodes([cluster.processes.pop(node) for node in range(NODES)]) == []
+
+    stale = ExtraNode(cluster, tmp_path / "stale", released)
+    start_all()
+    stop_all()
+    assert cluster.command("backup", str(tmp_path / "backup")).returncode == 0
+    start_all()
+    with stale.running():
+        cluster.wait_growth(0, 10)
+        stale.wait_at_head()
+    stop_all()
+    assert cluster.command("restore", str(tmp_path / "backup")).returncode == 0
+    # An older validator could pass on what the stale node sends, so it stays away meanwhile.
+    cluster.start(0, 1, 2)
+    cluster.wait_growth(0, 2)
+    with stale.running():
+        wait_for("refusal", lambda: cluster.scrape(0)["shardnet_stale_peers_refused_total", ()] or None)
+        cluster.wait_growth(0, 5)
+    start(cluster, 3, released)
+    cluster.wait_ready(3)
+    cluster.kill(2)  # The chains now need the votes of the release.
+    empty = ExtraNode(cluster, tmp_path / "empty", released)
+    with empty.running():
+        cluster.wait_growth(0, 3)
+        empty.wait_at_head()
+    require_no_protocol_penalty(cluster)
+    assert not any(value for (name, _), value in cluster.scrape(0).items() if name == "shardnet_validator_slashed")

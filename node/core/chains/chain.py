@@ -12,10 +12,11 @@ from consensus.committee import Committee
 from consensus.simplex import Simplex
 from consensus.simplex import events as simplex
 from node.core.chains.blocks import BlockHandler, BlockStore, Pacer
+from node.core.chains.conflict import Conflict
 from node.core.chains.instances import Instances, Message
 from node.core.chains.sequencer import Sequencer
 from node.core.chains.tree import BlockEntry, BlockTree, Status
-from node.core.context import Context
+from node.core.context import Context, KeyUse
 from node.core.effects import Notify, Observe
 from node.core.records import HeadRecord, Opening, certificate_key, engine_key, head_key
 from node.core.sync.planner import DATA_WAIT_MS, Position, SyncPlanner
@@ -47,6 +48,7 @@ class Chain(BlockHandler[Outcome]):
         """Finalization certificate of the head, or None at genesis."""
         self.halted: str = ""
         """Reason why this chain has halted on this node, or an empty string while it runs."""
+        self.conflict = Conflict(context, number)
         self.pending_finalization: Certificate | None = None
         """The newest finalization certificate that cannot be applied yet, because its blocks must first be fetched or executed."""
         self.committing: simplex.BlockInfo | None = None
@@ -66,7 +68,7 @@ class Chain(BlockHandler[Outcome]):
         context = self.context
         committee = instances.committee
         instance = instances.instance
-        is_silent = context.imbalance or instances.is_silent or context.vote_recovery.is_silent(instance)
+        is_silent = context.imbalance or context.is_withheld or instances.is_silent or context.vote_recovery.is_silent(instance)
         if context.is_alone and len(committee.members) == 1 and committee.members[0].index in context.local:
             return Sequencer(self, is_silent=bool(is_silent))
         return Simplex(
@@ -90,6 +92,18 @@ class Chain(BlockHandler[Outcome]):
         self.engine = self._make_engine(records)
         self.views_watched = 0
         self._apply(self.engine.start(self.context.now.monotonic_ms))
+
+    def restart_engine(self) -> None:
+        """Start the consensus engine again from the store, because the local validators may now vote."""
+        self.start_engine(self.instances.engine_records())
+        self._report_boundary()
+        for event in self.instances.pop_early():
+            self.post(event)
+
+    def _report_boundary(self) -> None:
+        """Tell a new engine if the final head is the last block of its committee."""
+        if self.tree.head.info.is_boundary and self.certificate is not None and self.certificate.instance == self.instance:
+            self.post(simplex.BlockFinalized(self.certificate))
 
     @property
     def instance(self) -> Instance:
@@ -177,8 +191,7 @@ class Chain(BlockHandler[Outcome]):
         if head.info.root != self.instances.running.base_root:
             head.info = replace(head.info, is_boundary=self.ends_instance(head))
         self._apply(self.engine.start(self.context.now.monotonic_ms))
-        if head.info.is_boundary and self.certificate is not None:
-            self.post(simplex.BlockFinalized(self.certificate))
+        self._report_boundary()
         self._dirty = True
         self.drain()
 
@@ -189,6 +202,8 @@ class Chain(BlockHandler[Outcome]):
         """
         if instance.chain != self.number or instance == self.instance:
             self.post(event)
+            if self.context.keys is KeyUse.UNCHECKED and instance == self.instance:
+                self.instances.buffer(instance, event)  # for the engine that will vote
         elif instance.epoch < self.instance.epoch:
             # a certificate may itself be such a reply, and replying to it would loop forever
             if not isinstance(event, simplex.CertificateReceived):
@@ -365,6 +380,7 @@ class Chain(BlockHandler[Outcome]):
         path, missing = self.tree.path(certificate.root)
         if missing is not None:
             if path and path[0].info.height <= self.tree.head.info.height + 1:
+                self.conflict.record(certificate, self.tree.head.info.height)
                 self._halt(certificate, f"a finalization conflicts with the final block at height {self.tree.head.info.height}")
             elif is_range:
                 self.sync.on_blocked(DATA_WAIT_MS, self.context.now.monotonic_ms)
@@ -418,6 +434,7 @@ class Chain(BlockHandler[Outcome]):
 
     def _record_final(self, head: BlockEntry[Outcome], certificate: Certificate) -> None:
         self.certificate = certificate
+        self.conflict.on_final(certificate, self.engine.newest_finalization)
         record = HeadRecord(head.info.root, head.info.height, certificate)
         self.context.persist(head_key(self.number), record.encode())
         if not self.context.is_alone or certificate.signature != EMPTY_SIGNATURE:  # `Sequencer` leaves most certificates unsigned.

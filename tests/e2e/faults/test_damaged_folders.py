@@ -19,12 +19,12 @@ from shardnet.cluster.processes import stop_nodes
 from tests.damage import DATABASE_FILES, WAYS, damage, data_files
 from tests.e2e.accounts import known_account, next_nonce, sign
 from tests.e2e.faults.stopped_folder import DATABASES, Opened, open_folder
-from tests.e2e.harness import NodeCluster, balance, make_options, running, wait_for
+from tests.e2e.harness import NodeCluster, balance, command_line, make_options, running, wait_for
 from tests.e2e.observer import observing
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 RECEIVER = "0x" + "ab" * 20
-MANUAL = Path(__file__).parents[3] / "docs/guide/running.md"
+MANUAL = Path(__file__).parents[3] / "docs/guide/backups.md"
 GENESIS = "../genesis.json"
 SYNC = "move this folder aside and restart to sync it"
 RESTORE = "aside and restore it from a backup, or move its node, node.synced and shard-* aside to start from genesis"
@@ -106,12 +106,10 @@ def put_back(folder: Path, pattern: str, backup: Path) -> None:
 
 
 def follow_manual(step: str, folder: Path) -> Path:
-    """Run the manual's commands that copy or move a network's folder, for the step "backup" or "restore". Return the newest backup."""
-    section = MANUAL.read_text().partition("## Back up and restore")[2]
-    block = re.findall(r"(?s)```sh\n(.*?)```", section)[("backup", "restore").index(step)]
-    script = "shardnet() { :; }\n" + block.replace(".shardnet", folder.name)
-    subprocess.run(["sh", "-ec", script], cwd=folder.parent, check=True)
-    return max(folder.parent.glob("backup-*"))
+    """Run the manual's command for the step "backup" or "restore" on a network's folder. Return the backup."""
+    words = re.search(rf"(?m)^shardnet ({step} \S+)$", MANUAL.read_text())[1].split()
+    subprocess.run(command_line(*words, "--data-dir", folder.name), cwd=folder.parent, check=True)
+    return folder.parent / words[1]
 
 
 def judge(network: Network, pattern: str, way: str, intact: Opened) -> str:
@@ -254,7 +252,6 @@ def test_network_whose_logs_were_all_deleted_is_refused_and_restored_from_a_back
         run("up", "--detach")
         pay(total=1)
         run("down")
-        (tmp_path / "backup-20200101-000000").mkdir()  # an earlier backup, which the restore must not take
         backup = follow_manual("backup", folder)
         run("up", "--detach")
         pay(total=2)

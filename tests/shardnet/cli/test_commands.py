@@ -19,8 +19,8 @@ from tests.shardnet.cluster.support import reserved_options, running_node
 
 COMMANDS = (
     "init", "dev", "deploy", "call", "trace", "adapter", "jobs", "up", "down", "status", "can-stop", "upgrade", "logs", "pool", "prune",
-    "genesis", "node", "send", "faucet", "balance", "token", "pay", "bridge", "rollup", "zk", "placement", "stake", "gov", "economy",
-    "scenario", "audit", "verify-receipt", "chaos", "fault", "simulate", "bench",
+    "backup", "restore", "genesis", "node", "send", "faucet", "balance", "token", "pay", "bridge", "rollup", "zk", "placement", "stake",
+    "gov", "economy", "scenario", "audit", "verify-receipt", "chaos", "fault", "simulate", "bench",
 )  # fmt: skip
 GROUPS = {"pool": ["list"], "pay": ["list"], "bridge": ["status"], "rollup": ["status"], "zk": ["status"], "scenario": ["run"]}
 """Command groups, each with one of its subcommands, because only those have options."""

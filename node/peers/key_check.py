@@ -1,0 +1,145 @@
+"""Keeps a starting node from voting while another node votes with its keys (docs/decisions/0045-restores-and-copied-keys.md).
+
+The node sends a random challenge to its peers, who pass it on to whoever runs those validators. Only a running holder of a key can sign
+it, so no recorded message can silence a validator.
+"""
+
+from __future__ import annotations
+
+import logging
+import secrets
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from dataclasses import replace
+
+import trio
+
+from node.core.core import Core
+from node.core.effects import Event, KeysChecked
+from p2p.adapter.host import Network
+from p2p.greetings import PROOFS_MAX, VALIDATORS_MAX, Challenge, Proof, Proofs, challenge_root, encode_greeting
+from p2p.network import PeerId, RequestFailed, RequestFailure
+from primitives.errors import InvalidEncoding
+from primitives.support.log_events import LogEvent
+
+RELAY_TIMEOUT_SECONDS = 3.0
+"""Time that a peer waits for the nodes to which it has passed a challenge."""
+WAIT_SECONDS_MAX = 4.0
+"""Longest time from its first connection for which a node withholds its votes without a proof."""
+ASKING_SECONDS = 30.0
+"""Time for which a node that has begun to vote still challenges new peers. Its first peers may not have known the other node."""
+_LOG = logging.getLogger("shardnet.node")
+
+
+class KeyCheck:
+    """Challenges the peers of a starting node, and answers the challenges of others."""
+
+    def __init__(self, core: Core, network: Network, tell: Callable[[Event], Awaitable[None]], leave_network: Callable[[], None]) -> None:
+        """Withhold the core's votes. `leave_network` closes all connections for good."""
+        self._core = core
+        self._network = network
+        self._tell = tell
+        self._leave_network = leave_network
+        context = core.context
+        self._challenge = Challenge(secrets.token_bytes(32), 0, context.local[:VALIDATORS_MAX])
+        self._awaited = 0
+        self._has_peer = trio.Event()
+        self._is_answered = trio.Event()
+        self._has_witness = False
+        self._asks_until = float("-inf")
+        self._is_cleared = True
+        self.found: Proof | None = None
+        """The proof that another node votes with one of the keys."""
+        if context.local and not context.is_dev_node and (context.expected_peers or not core.has_local_quorum):
+            self._asks_until = float("inf")
+            self._is_cleared = False
+            core.withhold_votes()
+
+    async def run(self) -> None:
+        """Let the node vote once its peers have answered without a proof, or have taken too long."""
+        if self._is_cleared:
+            return
+        if not self._core.has_local_quorum:
+            await self._has_peer.wait()
+        with trio.move_on_after(WAIT_SECONDS_MAX):
+            await self._is_answered.wait()
+        if self.found is None:
+            self._is_cleared = True
+            self._asks_until = trio.current_time() + ASKING_SECONDS
+            await self._tell(KeysChecked(are_in_use=False))
+
+    async def ask(self, peer: PeerId) -> None:
+        """Challenge a new peer, unless the node has been voting for a while."""
+        if self.found is not None or trio.current_time() > self._asks_until:
+            return
+        self._has_peer.set()
+        self._awaited += 1
+        try:
+            proofs = await self._send(peer, self._challenge, WAIT_SECONDS_MAX)
+        finally:
+            self._awaited -= 1
+        for proof in proofs or ():
+            if self.found is None and self._is_genuine(proof):
+                await self._on_found(proof)
+        configured = self._core.context.expected_peers
+        self._has_witness |= proofs is not None and (not configured or peer in configured)
+        if self._has_witness and not self._awaited:
+            self._is_answered.set()
+
+    async def answer(self, challenge: Challenge, runners: list[str]) -> Proofs:
+        """Sign a challenge if this node votes with one of its keys, and pass it on to `runners`, the peers that may do so."""
+        context = self._core.context
+        own = next((index for index in challenge.validators if index in context.local), None)
+        if own is not None and self._is_cleared and self.found is None and challenge.nonce != self._challenge.nonce:
+            return Proofs((self._sign(own, challenge.nonce, self._network.peer_id.encode()),))
+        proofs: list[Proof] = []
+
+        async def relay(peer: str) -> None:
+            proofs.extend((await self._send(PeerId(peer), replace(challenge, is_relayed=1), RELAY_TIMEOUT_SECONDS) or ())[:1])
+
+        configured_first = sorted(runners, key=lambda peer: peer not in (context.expected_peers or ()))
+        async with trio.open_nursery() as nursery:
+            for peer in () if challenge.is_relayed else configured_first[:PROOFS_MAX]:
+                nursery.start_soon(relay, peer)
+        return Proofs(tuple(proofs))
+
+    def problems(self) -> list[str]:
+        """Return the reason why this node does not vote, for `/health`."""
+        if self.found is None:
+            return []
+        peer_id = self.found.peer_id.decode(errors="replace")
+        is_copy = peer_id == self._network.peer_id
+        where = "a copy of this node's folder" if is_copy else f"node {peer_id}"
+        outcome = "has left the network" if is_copy else "does not vote"
+        return [
+            f"the key of validator {self.found.validator} already votes on {where}, so this node {outcome}; "
+            "two nodes with one key get it slashed: stop this node, or stop the other for good and restart this one"
+        ]
+
+    async def _send(self, peer: PeerId, challenge: Challenge, timeout_seconds: float) -> list[Proof] | None:
+        """Return a peer's proofs, or None if it gave no answer. An older release has none."""
+        try:
+            responses = await self._network.greet(peer, encode_greeting(challenge), timeout_seconds)
+        except RequestFailed as error:
+            return [] if error.reason is RequestFailure.UNSUPPORTED else None
+        proofs: list[Proof] = []
+        for response in responses:
+            with suppress(InvalidEncoding):  # as good as no proof
+                proofs += Proofs.decode(response).proofs
+        return proofs
+
+    def _sign(self, validator: int, nonce: bytes, peer_id: bytes) -> Proof:
+        context = self._core.context
+        return Proof(validator, peer_id, context.scheme.sign(validator, challenge_root(context.genesis.root, nonce, peer_id)))
+
+    def _is_genuine(self, proof: Proof) -> bool:
+        """Return whether a proof was made with one of this node's keys. A key has only one valid signature of a message."""
+        return proof.validator in self._core.context.local and proof == self._sign(proof.validator, self._challenge.nonce, proof.peer_id)
+
+    async def _on_found(self, proof: Proof) -> None:
+        self.found = proof
+        _LOG.error(LogEvent("key_in_use", "{problem}", problem=self.problems()[0]))
+        if proof.peer_id == self._network.peer_id.encode():
+            self._leave_network()  # Peers would send this node what is meant for the other.
+        with trio.CancelScope(shield=True):
+            await self._tell(KeysChecked(are_in_use=True))

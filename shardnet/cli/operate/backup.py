@@ -1,0 +1,87 @@
+"""`shardnet backup` and `shardnet restore`."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import click
+
+from primitives.errors import InvalidConfig, UserError
+from primitives.settings.restore_ids import is_restore_id
+from primitives.support.disks import is_disk_full
+from primitives.support.texts import printable
+from shardnet.cli.options import as_json, data_dir, print_json
+from shardnet.client.format import counted
+from shardnet.client.hints import own_command
+
+_FOLDER = click.Path(file_okay=False, path_type=Path)
+
+
+@click.command(epilog="Example: shardnet down && shardnet backup before-upgrade && shardnet up --detach")
+@click.argument("target", type=_FOLDER, required=False)
+@data_dir
+@as_json
+def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
+    """Copy a stopped network, machine or observer to the new folder TARGET, by default backup-DATE-TIME.
+
+    The backup contains secret keys. It appears only when it is complete. On several machines, stop all nodes before the first backup.
+    """
+    from shardnet.cluster.backups import actions, copying
+
+    target = target or Path(f"backup-{actions.time_stamp()}")
+    with _explained("no backup was written"):
+        nodes = actions.back_up(data_dir.resolve(), target.resolve())
+        size = copying.size_bytes(target)
+    if as_json:
+        print_json({"backup": str(target.resolve()), "nodes": nodes, "bytes": size})
+        return
+    click.echo(printable(f"backed up {counted(nodes, 'nodes')} to {target} ({size / 10**6:,.1f} MB, with secret keys)"))
+    click.echo(printable(f"restore it with {own_command(f'restore {shlex.quote(str(target))}', data_dir)}"))
+
+
+@click.command(epilog="Example: shardnet down && shardnet restore before-upgrade && shardnet up --detach")
+@click.argument("source", metavar="BACKUP", type=click.Path(exists=True, file_okay=False, path_type=Path))
+@data_dir
+@click.option("--id", "given_id", metavar="ID", help="On several machines: new on the first, and the id that it prints on the others.")
+@click.option("--clear-conflicts", is_flag=True, help="Drop the votes, certificates and pending evidence above the final blocks.")
+@as_json
+def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts: bool, as_json: bool) -> None:
+    """Take a stopped network back to BACKUP, which undoes all later blocks.
+
+    BACKUP may be any copy of a stopped network, or the network's own folder. It stays as it is, and the present folder is renamed.
+    The restored nodes refuse peers that still have the undone blocks.
+    """
+    from shardnet.cluster.backups import actions
+
+    if given_id is not None and given_id != actions.NEW and not is_restore_id(given_id):
+        raise InvalidConfig("--id", f"give {actions.NEW}, or the id that the first machine printed, such as 20261230-130512-6f3a")
+    with _explained("nothing was deleted"):
+        done = actions.restore(source.resolve(), data_dir.resolve(), given_id, clears_conflicts=clear_conflicts)
+    if as_json:
+        replaced = None if done.replaced is None else str(done.replaced)
+        print_json({"data_dir": str(data_dir.resolve()), "restore_id": done.restore_id, "nodes": done.nodes, "replaced": replaced})
+        return
+    click.echo(printable(f"restored {counted(done.nodes, 'nodes')} in {data_dir}, with restore id {done.restore_id}"))
+    if done.replaced is not None:
+        click.echo(printable(f"the previous folder is now {done.replaced}: never start it, and delete it when all is well"))
+    if not done.is_whole_network and given_id == actions.NEW:
+        click.echo(f"restore the other machines with --id {done.restore_id}")
+    click.echo("nodes that are not restored with this id are refused until they start with an empty folder")
+
+
+@contextmanager
+def _explained(outcome: str) -> Iterator[None]:
+    """Turn an interruption or a failed file operation into a message that ends with `outcome`."""
+    try:
+        yield
+    except KeyboardInterrupt:
+        raise UserError(f"interrupted, and {outcome}: run the same command again") from None
+    except OSError as error:
+        if is_disk_full(error):
+            raise
+        raise UserError(
+            f"{error.filename} cannot be used ({error.strerror}), and {outcome}: correct that, or name another folder"
+        ) from error

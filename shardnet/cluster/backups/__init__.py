@@ -1,0 +1,1 @@
+"""Backs up and restores the folder of a stopped network or node (docs/guide/backups.md)."""

@@ -1,0 +1,109 @@
+"""Backup and restore. Both only add folders: the one that a restore replaces is renamed."""
+
+from __future__ import annotations
+
+import secrets
+from contextlib import closing, nullcontext
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+
+from node.core.history import restoring
+from node.core.records import RESTORE_KEY
+from node.hosting.names import STORE
+from primitives.errors import StartupRefused
+from shard.database import LevelDatabase
+from shard.database.interface import prefix_end
+from shardnet.cluster.backups import copying, folders
+from shardnet.cluster.layout import Layout, read_options
+
+NEW = "new"
+"""The value of `--id` on the first of several machines."""
+_REMEDY = "restore another backup"
+
+
+@dataclass(frozen=True, slots=True)
+class Restored:
+    """The result of a restore."""
+
+    restore_id: str
+    nodes: int
+    is_whole_network: bool
+    replaced: Path | None
+    """The new name of the folder that was there before."""
+
+
+def time_stamp() -> str:
+    """Return the current time in UTC, for use in names."""
+    return datetime.now(UTC).strftime("%Y%m%d-%H%M%S")
+
+
+def back_up(folder: Path, target: Path) -> int:
+    """Copy a stopped network, machine or observer to the new folder `target`. Return the number of nodes in it."""
+    nodes = folders.data_folders(folder)
+    if not nodes:
+        raise StartupRefused(f"{folder} holds no chains: name the --data-dir of nodes that have run on this machine")
+    if not copying.is_vacant(target):
+        raise StartupRefused(f"{target} exists, and a backup replaces nothing: choose a new name")
+    with folders.kept_stopped(folder):
+        folders.require_whole(folder)
+        with copying.draft_of(folder, target) as draft:
+            folders.require_stopped(folder)
+            copying.publish(draft, target)
+    return len(nodes)
+
+
+def restore(backup: Path, folder: Path, given_id: str | None, *, clears_conflicts: bool) -> Restored:
+    """Make `folder` a copy of `backup` whose nodes refuse peers that missed this restore. `given_id` is an id, `NEW` or None."""
+    if copying.is_draft(backup):
+        raise StartupRefused(f"{backup} was left by an interrupted command: delete it, and name a complete backup")
+    nodes = len(folders.data_folders(backup))
+    if not nodes:
+        raise StartupRefused(f"{backup} holds no chains: name a folder that shardnet backup wrote, or a copy of a stopped network")
+    options = read_options(Layout(backup))
+    is_whole_network = options is not None and nodes >= options.nodes
+    if given_id is None and not is_whole_network:
+        raise StartupRefused(
+            f"{backup} holds only part of a network, and all parts need one restore id: "
+            f"add --id {NEW} on the first machine, and the id that it prints on the others"
+        )
+    is_occupied = not copying.is_vacant(folder)
+    if is_occupied and not (Layout(folder).genesis.exists() or Layout(folder).network.exists() or _has_node_files(folder)):
+        raise StartupRefused(f"{folder} is not the folder of a network or node: name another --data-dir")
+    is_joining = given_id not in (None, NEW)
+    restore_id = given_id if given_id is not None and is_joining else f"{time_stamp()}-{secrets.token_hex(2)}"
+    # Under an id that exists, these validators may have voted since the backup. The only node of a network has no peer to wait for.
+    has_lost_votes = (is_joining or clears_conflicts) and (options is None or options.nodes > 1)
+    replaced = folder.with_name(f"{folder.name}.replaced-{time_stamp()}-{secrets.token_hex(2)}") if is_occupied else None
+    with folders.kept_stopped(folder) if is_occupied else nullcontext():
+        folders.require_stopped(backup)
+        folders.require_whole(backup)
+        with copying.draft_of(backup, folder) as draft:
+            for data in folders.data_folders(draft):
+                _mark(data / STORE, backup, restore_id, has_lost_votes=has_lost_votes, clears_conflicts=clears_conflicts)
+            if replaced is not None:
+                folders.require_stopped(folder)
+                folder.rename(replaced)
+            copying.publish(draft, folder)
+    return Restored(restore_id, nodes, is_whole_network, replaced)
+
+
+def _has_node_files(folder: Path) -> bool:
+    return (folder / "node.key").exists() or any(folder.glob("node-*/node.key"))
+
+
+def _mark(store: Path, backup: Path, restore_id: str, *, has_lost_votes: bool, clears_conflicts: bool) -> None:
+    with closing(LevelDatabase(store, _REMEDY)) as database:
+
+        def scan(prefix: bytes, start: bytes = b"") -> dict[bytes, bytes]:
+            return dict(database.iterate(max(prefix, start), prefix_end(prefix)))
+
+        earlier = (database.get(RESTORE_KEY) or b"").decode()
+        if restore_id < earlier:
+            raise StartupRefused(f"{backup} is from restore {earlier}, which is later than {restore_id}: check --id, and the clock")
+        if restoring.has_conflict(scan) and not clears_conflicts:
+            raise StartupRefused(f"{backup} holds a conflict between two histories: name an earlier backup, or add --clear-conflicts")
+        changes = restoring.mark_restore(restore_id)
+        changes |= restoring.clear_conflicts(scan) if clears_conflicts else {}
+        changes |= restoring.mark_lost_votes(scan) if has_lost_votes else {}
+        database.write_batch(changes.items(), sync=True)

@@ -1,0 +1,57 @@
+"""Finds the nodes' databases in a folder, and checks that they can be copied."""
+
+from __future__ import annotations
+
+import tomllib
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext, suppress
+from pathlib import Path
+
+from node.hosting.names import STORE
+from primitives.errors import StartupRefused
+from primitives.support.texts import read_text
+from shard.database.files import find_damage, holds_database, is_in_use
+from shardnet.cluster.layout import Layout
+from shardnet.cluster.supervisor import lock_folder
+
+
+def data_folders(folder: Path) -> list[Path]:
+    """Return the data folders of the nodes that have run: `folder` itself for an observer, or else its subfolders."""
+    if holds_database(folder / STORE):
+        return [folder]
+    return sorted(path.parent for path in folder.glob(f"*/{STORE}") if holds_database(path))
+
+
+def databases(folder: Path) -> list[Path]:
+    """Return the LevelDB folders of all nodes in `folder`, also of those that have lost their store."""
+    found = (path for pattern in (STORE, "shard-*", f"*/{STORE}", "*/shard-*") for path in folder.glob(pattern))
+    return sorted(path for path in found if holds_database(path))
+
+
+def require_stopped(folder: Path) -> None:
+    """Raise `StartupRefused` if a process has one of the databases open, also from another container."""
+    for path in databases(folder):
+        if is_in_use(path):
+            raise StartupRefused(f"{path} is in use: stop all nodes of this folder first")
+
+
+@contextmanager
+def kept_stopped(folder: Path) -> Iterator[None]:
+    """Keep `up` from starting the folder's network. Raise `StartupRefused` if any of its nodes runs."""
+    layout = Layout(folder)
+    with lock_folder(layout) if layout.genesis.exists() else nullcontext():
+        require_stopped(folder)
+        yield
+
+
+def require_whole(folder: Path) -> None:
+    """Raise `StartupRefused` if a database lacks files, or if a node is configured to keep its data outside its own folder."""
+    for config in sorted(folder.glob("node-*/node.toml")):
+        data = config.parent
+        with suppress(OSError, ValueError, KeyError):  # the node reports a bad configuration
+            data = config.parent / str(tomllib.loads(read_text(config))["data_dir"])
+        if data.resolve() != config.parent.resolve():
+            raise StartupRefused(f"{config} keeps the node's data in {data}: name that folder instead, and copy this one with cp -a")
+    for path in databases(folder):
+        if damage := find_damage(path):
+            raise StartupRefused(f"{path} is damaged ({damage}): move it out of {folder} if another node has an intact copy")

@@ -1,0 +1,152 @@
+"""`shardnet backup` and `shardnet restore`, on folders with small databases."""
+
+import json
+import shutil
+import subprocess
+import sys
+from contextlib import closing
+
+import pytest
+
+from node.core.records import RESTORE_KEY, conflict_key
+from node.core.sync.vote_recovery import EMPTY_START_KEY
+from shard.database import LevelDatabase
+from shardnet.cli.main import main
+from shardnet.cluster.backups import copying
+from shardnet.cluster.generation.files import write_network
+from shardnet.cluster.layout import Layout, Options
+from shardnet.cluster.supervisor import lock_folder
+
+GIVEN = "20990101-000000-abcd"
+
+
+def write(folder, key, value):
+    for store in (folder / "node-0/node", folder / "node-1/node"):
+        with closing(LevelDatabase(store)) as database:
+            database.write_batch([(key, value)], sync=True)
+
+
+def read(folder, key):
+    with closing(LevelDatabase(folder / "node-1/node")) as database:
+        return database.get(key)
+
+
+def files(folder):
+    return {path.relative_to(folder): path.read_bytes() for path in folder.rglob("*") if path.is_file() and path.name != "supervisor.lock"}
+
+
+@pytest.fixture
+def network(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write_network(tmp_path / ".shardnet", Options(nodes=2, shards=1), None)
+    write(tmp_path / ".shardnet", b"!mark", b"backed up")
+    return tmp_path / ".shardnet"
+
+
+@pytest.fixture
+def run(capsys):
+    """Return a function that runs a command, checks its exit code, and returns its output."""
+
+    def run(*arguments, code=0):
+        with pytest.raises(SystemExit) as caught:
+            main([str(argument) for argument in arguments])
+        output = "".join(capsys.readouterr())
+        assert (caught.value.code or 0) == code, output
+        return output
+
+    return run
+
+
+def test_restore_keeps_the_backup_and_the_replaced_folder_and_draws_a_new_id(network, tmp_path, run):
+    assert "backed up 2 nodes to backup-2" in run("backup")
+    [backup] = tmp_path.glob("backup-*")
+    saved = files(backup)
+    assert saved == files(network)
+    assert (backup / "node-0/validator-keys.json").stat().st_mode & 0o777 == 0o600
+    write(network, b"!mark", b"later")
+    later = files(network)
+    first = json.loads(run("restore", backup, "--json"))
+    assert files(tmp_path / first["replaced"]) == later
+    assert files(backup) == saved
+    assert [read(network, key) for key in (b"!mark", RESTORE_KEY, EMPTY_START_KEY)] == [b"backed up", first["restore_id"].encode(), None]
+    assert json.loads(run("restore", backup, "--json"))["restore_id"] != first["restore_id"]
+
+
+def test_part_of_a_network_needs_an_id_and_a_given_one_counts_as_lost_votes(network, tmp_path, run):
+    shutil.rmtree(network / "node-0")
+    run("backup", "part")
+    assert "add --id new on the first machine" in run("restore", "part", code=2)
+    assert "give new, or the id" in run("restore", "part", "--id", "second", code=2)
+    assert "restore the other machines with --id 2" in run("restore", "part", "--id", "new")
+    run("restore", "part", "--id", GIVEN)
+    assert (read(network, RESTORE_KEY), read(network, EMPTY_START_KEY)) == (GIVEN.encode(), b"\2")
+    assert "which is later than" in run("restore", network, "--id", "20200101-000000-abcd", code=2)
+
+
+def test_conflict_is_cleared_only_on_request(network, run):
+    write(network, conflict_key(1), b"conflict")
+    assert "add --clear-conflicts" in run("restore", network, code=2)
+    assert read(network, conflict_key(1)) == b"conflict"
+    run("restore", network, "--clear-conflicts")
+    assert (read(network, conflict_key(1)), read(network, b"!mark")) == (None, b"backed up")
+
+
+@pytest.mark.parametrize(
+    ("arguments", "advice"),
+    [
+        (("backup", "other"), "choose a new name"),
+        (("backup", ".shardnet/inside"), "name a folder outside it"),
+        (("backup", "new", "--data-dir", "other"), "holds no chains"),
+        (("restore", "other"), "holds no chains"),
+        (("restore", ".shardnet", "--data-dir", "other"), "is not the folder of a network or node"),
+    ],
+)
+def test_wrong_folder_is_refused_and_nothing_changes(network, tmp_path, run, arguments, advice):
+    (tmp_path / "other").mkdir()
+    (tmp_path / "other/notes").write_text("mine")
+    before = files(tmp_path)
+    assert advice in run(*arguments, code=2)
+    assert files(tmp_path) == before
+
+
+def test_running_network_is_refused(network, run):
+    run("backup", "saved")
+    with lock_folder(Layout(network)):
+        assert "already running" in run("backup", "second", code=2)
+    holder = "import plyvel, sys; held = plyvel.DB(sys.argv[1]); print(flush=True); sys.stdin.read()"
+    with subprocess.Popen([sys.executable, "-c", holder, network / "node-1/node"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as node:
+        node.stdout.readline()
+        for arguments in (("backup", "second"), ("restore", "saved"), ("restore", network, "--data-dir", "new")):
+            assert "is in use: stop all nodes" in run(*arguments, code=2)
+
+
+def test_incomplete_backup_is_refused(network, tmp_path, run):
+    run("backup", "saved")
+    next(tmp_path.glob("saved/node-1/node/MANIFEST-*")).unlink()
+    assert "is damaged" in run("restore", "saved", code=2)
+
+
+@pytest.mark.parametrize("command", [("backup", "second"), ("restore", "saved")])
+def test_interrupted_command_leaves_nothing_that_looks_complete(network, tmp_path, run, monkeypatch, command):
+    run("backup", "saved")
+    before = files(network)
+
+    def interrupt(path):
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patched:
+        patched.setattr(copying, "sync", interrupt)
+        assert "run the same command again" in run(*command, code=1)
+        assert {path.name for path in tmp_path.iterdir()} == {".shardnet", "saved"}
+        patched.setattr(copying.shutil, "rmtree", lambda *arguments, **options: None)  # as after kill -9
+        run(*command, code=1)
+    [left] = tmp_path.glob("incomplete-*")
+    for folder in (left, left / "draft"):
+        assert "left by an interrupted command" in run("restore", folder, code=2)
+    assert files(network) == before
+
+
+def test_file_that_changes_during_the_copy_fails_the_backup(network, tmp_path, run, monkeypatch):
+    monkeypatch.setattr(copying, "sync", lambda path: (network / "payments.json").write_text("busy"))
+    assert "payments.json changed during the copy" in run("backup", "saved", code=1)
+    assert not (tmp_path / "saved").exists()
