@@ -5,8 +5,12 @@ from typing import Any
 
 import pytest
 
+from primitives.receipts import Bundle
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.workload import sign
 from tests.simulation.cluster import Cluster
+from tests.simulation.test_state_sync import RECEIVER, withhold_messages
 
 
 def withhold(node: SimulatedNode, source: int, destination: int) -> Any:
@@ -64,6 +68,39 @@ def test_unavailable_receipts_stall_only_their_channel_and_are_reported_by_every
         end()
     assert run_until_recorded(cluster) > stands
     assert [lacking(cluster, index) for index in range(4)] == [{}] * 4
+
+
+@pytest.mark.parametrize(("holders", "stopped"), [((0,), (3,)), ((0, 1), ())], ids=["one of three", "two of four"])
+def test_shard_grows_although_only_some_validators_have_a_receipt_that_nobody_serves(
+    holders: Collection[int], stopped: Collection[int]
+) -> None:
+    """A fault that begins at one node after another has this effect. No quorum is without a holder, and none has only holders."""
+    cluster = Cluster(nodes=4, shards=2, seed=3).run_until_finalized(2)
+    world = cluster.world
+    for index in stopped:
+        world.stop(cluster.node(index))
+    gossip = world.gossip
+    paused = {1}  # The destination waits until the beacon chain has recorded both receipts.
+    world.gossip = lambda node, event, *rest: isinstance(event.message, Bundle) or event.topic.chain in paused or gossip(node, event, *rest)
+    world.filter_request = withhold_messages
+
+    def send(nonce: int) -> None:
+        call = OUTBOX_CONTRACT.encode_call("transfer", 1, RECEIVER)
+        cluster.node(0).submit(0, sign(world.users[nonce], world.genesis.parameters, 0, OUTBOX, 1, call), is_local=True)
+        assert world.run_until(lambda: taken(cluster, 0, 1)[0] > nonce, 120_000)
+        cluster.run(seconds=1)
+
+    for index in set(range(4)) - {*holders, *stopped}:
+        withhold(cluster.node(index), 0, 1)
+    send(0)
+    for index in holders:
+        withhold(cluster.node(index), 0, 1)
+    send(1)
+    assert taken(cluster, 0, 1) == (2, 0)
+    paused.clear()
+    before = cluster.height(1)
+    assert world.run_until(lambda: cluster.height(1) > before + 3, 200_000), "the shard grows"
+    assert taken(cluster.check(), 0, 1) == (2, 1), "the receipt that some have is delivered"
 
 
 def test_outgoing_receipts_are_kept_until_their_delivery_is_crosslinked() -> None:

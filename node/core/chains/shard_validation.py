@@ -80,7 +80,7 @@ class ShardValidation:
                     extra.missing,
                     chain.context.parameters,
                     shard=chain.number,
-                    available=inbound.available(parent.executed.summary, reference),
+                    available=inbound.available_with(parent.executed.summary, reference, block.inbound),
                 )
             except InvalidBlock as error:
                 if self._check_body(entry, header, block):

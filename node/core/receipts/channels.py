@@ -7,6 +7,7 @@ a recorded hash, or the starting hash of a verified batch. A verified batch is c
 from __future__ import annotations
 
 import bisect
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from primitives.errors import InvalidReceipts, ReceiptsReason
@@ -168,6 +169,13 @@ class InboundChannel:
             if cursor + len(found) >= end:
                 break
         return tuple(found[: max(0, end - cursor)])
+
+    def proven_prefix(self, before: ChannelTotals, receipts: Sequence[CrossShardReceipt]) -> tuple[CrossShardReceipt, ...]:
+        """Return the longest prefix of `receipts` that leads from the totals `before` to a known hash. Store nothing."""
+        count = next((count for count in range(len(receipts), 0, -1) if self._known(before.count + count) is not None), 0)
+        prefix = tuple(receipts[:count])
+        is_contiguous = all(receipt.nonce == nonce for nonce, receipt in enumerate(prefix, before.count))
+        return prefix if is_contiguous and before.add(prefix, self.form).accumulator == self._known(before.count + count) else ()
 
     def next(self, cursor: int, end: int) -> CrossShardReceipt | None:
         """Return the verified receipt whose nonce is `cursor`. Return None if there is none yet, or if `cursor >= end`."""

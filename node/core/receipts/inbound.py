@@ -162,6 +162,24 @@ class Inbound:
         }
         return {source: receipts for source, receipts in found.items() if receipts}
 
+    def available_with(
+        self, summary: Summary, reference: ShardReference, proposed: Sequence[CrossShardReceipt]
+    ) -> dict[int, tuple[CrossShardReceipt, ...]]:
+        """Return `available`, extended by the receipts of a proposed block that hash to an earlier crosslink of their source.
+
+        Such a block needs no download. Otherwise receipts that only some validators have, and that nobody serves, would stall the shard:
+        those validators refuse blocks without the receipts, and the others could not check blocks with them.
+        """
+        found = self.available(summary, reference)
+        for source in {receipt.source for receipt in proposed} & self.channels.keys():
+            taken = summary.incoming[source]
+            due = max(0, self._due(source, reference.inbound[source].count) - taken.count)
+            queue = [receipt for receipt in proposed if receipt.source == source][:due]
+            held = len(found.get(source, ()))
+            if len(queue) > held and len(proven := self.channels[source].proven_prefix(taken, queue)) > held:
+                found[source] = proven
+        return found
+
     def available_for_ms(self, source: int, summary: Summary, at_ms: int) -> int:
         """Return how long, in ms up to `at_ms`, this node has held the next undelivered receipt from `source`, or 0 if it lacks it.
 

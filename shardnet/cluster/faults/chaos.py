@@ -39,6 +39,8 @@ class Fault(ABC):
         self.layout = layout
         self.options = options
         self._supervisor = find_supervisor(layout)
+        self.absent = frozenset(range(options.nodes)).difference(find_nodes(layout, options))
+        """The nodes that were not running before the fault. Its end does not bring them back."""
 
     @property
     @abstractmethod
@@ -322,13 +324,14 @@ def parse_groups(text: str, nodes: int) -> list[list[int]]:
 def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, float]]:
     """Wait for the chains to recover from a fault. Yield (chain name, seconds waited) as each one recovers.
 
-    A chain has recovered once its finalized height exceeds `since[chain]` on every node. Raise `UserError` on timeout or shutdown.
+    A chain has recovered once its finalized height exceeds `since[chain]` on every node that ran before the fault.
+    Raise `UserError` on timeout or shutdown.
     """
     started = time.monotonic()
     recovered = set[int]()
     with closing(StatusPoller(fault.options)) as poller:
         while len(recovered) < len(since):
-            statuses = poller.poll_all()
+            statuses = [poller.poll(node) for node in range(fault.options.nodes) if node not in fault.absent]
             seconds = time.monotonic() - started
             if not all(statuses):
                 fault.require_network()

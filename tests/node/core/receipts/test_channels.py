@@ -181,3 +181,14 @@ def test_large_receipt_backlog_is_delivered_in_bounded_memory(step: int, monkeyp
             assert inbound.offer(page(max(gap[0], gap[1] - 8), gap[1]), 0)
             assert sum(len(held.receipts) for held in inbound._pages) <= 80
         assert inbound.available(taken, min(taken + 40, 200)) == RECEIPTS[taken : taken + 40]
+
+
+def test_proposed_receipts_are_proven_up_to_the_newest_crosslink_that_they_reach() -> None:
+    inbound = channel()
+    for count in (3, 5, 9):
+        inbound.advance_target(totals(count), 0)
+    assert inbound.proven_prefix(totals(1), RECEIPTS[1:7]) == RECEIPTS[1:5]
+    assert inbound.proven_prefix(totals(1), RECEIPTS[1:2]) == ()
+    assert inbound.proven_prefix(totals(1), (receipt(1, 10**18), *RECEIPTS[2:5])) == ()
+    assert inbound.proven_prefix(totals(1), RECEIPTS[2:6]) == ()
+    assert inbound.missing() == (0, 9)

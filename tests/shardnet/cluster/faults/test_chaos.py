@@ -1,5 +1,6 @@
 """Chaos faults: parsing partition groups, nodes that are not running, and networks that stop during a fault."""
 
+import itertools
 import json
 import os
 import signal
@@ -7,6 +8,7 @@ import subprocess
 import sys
 import time
 from contextlib import ExitStack
+from types import SimpleNamespace
 from unittest.mock import Mock
 
 import psutil
@@ -54,6 +56,20 @@ def test_injecting_a_fault_into_a_stopped_node_fails_and_suggests_shardnet_up(ki
 
 def test_ending_a_pause_that_never_started_does_nothing(layout):
     Pause(layout, OPTIONS, 0).end()
+
+
+@pytest.mark.parametrize("was_running", [False, True])
+def test_recovery_waits_for_an_unresponsive_node_only_if_it_ran_before_the_fault(was_running, layout, monkeypatch):
+    chain = SimpleNamespace(name="shard 0", finalized=SimpleNamespace(number=8))
+    monkeypatch.setattr(chaos, "find_nodes", lambda layout, options: {0: 100, 1: 101} if was_running else {0: 100})
+    monkeypatch.setattr(chaos.StatusPoller, "poll", lambda self, node, *_: None if node else SimpleNamespace(chains=[chain]))
+    monkeypatch.setattr(chaos, "time", SimpleNamespace(monotonic=itertools.count().__next__, sleep=lambda seconds: None))
+    progress = chaos.await_progress(Pause(layout, OPTIONS, 0), [7])
+    if was_running:
+        with pytest.raises(UserError, match="not every chain recovered"):
+            list(progress)
+    else:
+        assert [name for name, _ in progress] == ["shard 0"]
 
 
 @pytest.fixture
