@@ -239,6 +239,7 @@ class Components:
             make_pool=lambda: Pool(config.pool_limits()),
             folder_of=lambda shard: config.data_dir / store_of(shard),
             prunes=self._identity.retention is not None,
+            subscribe=self._subscriptions.set,
         )
         self._rotation: ShardRotation | None = None
         if not core.context.is_dev_node:

@@ -88,13 +88,13 @@ async def _run_node(
     snapshots = wiring.recover_snapshots(config, identity)
     losses = wiring.make_losses(config, identity)
     store = losses.open_store()
-    shards = wiring.shards_at_start(config, identity, store, has_lost_votes=losses.has_lost_votes)
+    shards = wiring.shards_at_start(config, identity, store)
     links = Links({shard: wiring.make_link(config, identity, shard) for shard in sorted(shards)})
     cores: list[Core] = []  # The node may be stopped before the core exists.
     try:
         # The executors outlive all their callers and shut down cleanly.
         async with trio.open_nursery() as executors, stopping_all(links), _nursery_within(serving) as nursery:
-            heads = await start_all(links, launcher, executors)
+            heads = await start_all(links, launcher, executors, with_spares=wiring.may_replace_shards(identity, store))
             losses.check_shards(store, heads)
             clock = Clock(store.read(CLOCK_KEY))
             core = wiring.make_core(config, identity, heads, store, clock(), has_lost_votes=losses.has_lost_votes)

@@ -16,8 +16,10 @@ from node.config import NodeConfig
 from node.controls.snapshots import Snapshots
 from node.core.core import Core
 from node.core.effects import Now
+from node.core.history.checkpoints import final_state
 from node.core.records import beacon_state_key, head_key
-from node.driver.losses import Losses, is_recovering
+from node.driver.loop import clocks
+from node.driver.losses import Losses
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.inline import InlineExecutor
@@ -33,7 +35,7 @@ from primitives import bls
 from primitives.errors import InvalidConfig, InvalidSignature, StartupRefused
 from primitives.genesis import Genesis
 from primitives.parameters import Committees
-from primitives.settings.retention import Retention, retention_of
+from primitives.settings.retention import Retention, kept_blocks, retention_of
 from primitives.settings.trust import TRUST_REMEDY, TrustedBlock, parse_trusted_root
 from primitives.support.json_depth import exceeds_depth
 from primitives.types import ValidatorIndex
@@ -109,11 +111,12 @@ def make_losses(config: NodeConfig, identity: Identity) -> Losses:
     return Losses(config.data_dir, genesis, identity.shards, is_alone=is_alone)
 
 
-def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore, *, has_lost_votes: bool = False) -> frozenset[int]:
+def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) -> frozenset[int]:
     """Return the shards that this node hosts at startup. Usually these are the shards that it is configured to host.
 
     If validators rotate between shards, a validator node also hosts the shards whose committees it is on, and those that it hosted
-    before the restart. On such a node, this function deletes the folders of all other shards, unless its store has lost records.
+    before the restart. A database that the store does not know counts too, because the store may be an older copy.
+    `ShardRotation` drops the shards that prove to be unneeded.
     """
     genesis = identity.genesis
     kept = frozenset(identity.shards)
@@ -128,11 +131,17 @@ def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore, *,
     else:
         seated = seated_shards(StakedState.decode(stored), identity.local)
     had = frozenset(shard for shard in every if store.read(head_key(shard)) is not None)
-    if has_lost_votes or stored is None or is_recovering(store.read):
-        had |= {shard for shard in every if holds_database(config.data_dir / store_of(shard))}
-    for shard in every - kept - seated - had:
-        folders.remove(config.data_dir / store_of(shard))
-    return kept | seated | had
+    found = frozenset(shard for shard in every if holds_database(config.data_dir / store_of(shard)))
+    return kept | seated | had | found
+
+
+def may_replace_shards(identity: Identity, store: NodeStore) -> bool:
+    """Return whether the node was away for so long that its peers may have pruned the blocks that it needs next."""
+    parameters = identity.genesis.parameters
+    state = final_state(store, parameters)
+    if state is None or parameters.developer_controls:
+        return False
+    return clocks().wall_ms - 1000 * state.timestamp > kept_blocks(parameters) * parameters.block_time_ms
 
 
 def make_link(config: NodeConfig, identity: Identity, shard: int, folder: Path | None = None) -> Executor:

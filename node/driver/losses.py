@@ -6,14 +6,13 @@ A node with peers starts and catches up. The only node of a network refuses, bec
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 
 from consensus.beacon.state import BeaconState
 from node.core.history.checkpoints import final_state
 from node.core.records import WRITE_COUNT_KEY, HeadRecord, beacon_state_key, head_key
 from node.core.sync.older_store import is_store_older
-from node.core.sync.vote_recovery import EMPTY_START_KEY, EPOCH_KEY
 from node.driver.store import NodeStore
 from node.driver.write_count import CountingDatabase, recorded_writes
 from node.hosting.names import STORE, restore_advice, store_of
@@ -29,11 +28,6 @@ _BEHIND = "{folder} {problem}: catching up from peers"
 MISSING = "is missing"
 OLDER = "is older than what this node once wrote to it"
 _SYNC_ADVICE = "if a peer has an intact copy, move this folder aside and restart to sync it; otherwise restore the network from a backup"
-
-
-def is_recovering(read: Callable[[bytes], bytes | None]) -> bool:
-    """Return whether a validator's store has lost records, and its beacon chain has not yet caught up since."""
-    return read(EMPTY_START_KEY) is not None and read(EPOCH_KEY) is None
 
 
 def store_problem(database: CountingDatabase, genesis: Genesis) -> str | None:

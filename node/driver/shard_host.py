@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol
@@ -15,6 +14,7 @@ from node.core.core import Core
 from node.core.effects import Now
 from node.driver.loop import CoreLoop
 from node.executors.executor import Executor, Links
+from node.executors.link import ExecutorLink
 from node.hosting import folders
 from primitives.errors import StartupRefused, Unavailable
 from shard.pool import Pool
@@ -46,6 +46,9 @@ class ProcessHost:
     folder_of: Callable[[int], Path]
     prunes: bool
     """True if an outdated database is deleted. Otherwise it is moved aside, because it holds history."""
+    subscribe: Callable[[int, bool], None]
+    """A function (shard, is_on) that subscribes to a shard's gossip, or unsubscribes."""
+    _downloads: dict[int, Executor] = field(default_factory=dict)
     _turned: trio.Event = field(default_factory=trio.Event)
 
     def after_turn(self) -> None:
@@ -53,6 +56,8 @@ class ProcessHost:
         turned = self._turned
         self._turned = trio.Event()
         turned.set()
+        if self.links.spares and self.core.has_caught_up(self.core.shards):
+            self.executors.start_soon(self.links.spares.close)
 
     async def open(self, shard: int) -> Executor:
         if shard not in self.links:
@@ -72,21 +77,29 @@ class ProcessHost:
         else:
             await trio.to_thread.run_sync(folders.set_aside if is_lost else folders.remove, self.folder_of(shard))
 
-    @asynccontextmanager
-    async def download(self, shard: int) -> AsyncIterator[Executor]:
+    async def open_download(self, shard: int) -> Executor:
         try:
             link = self.make_link(shard, folders.download_of(self.folder_of(shard)))
+            if isinstance(link, ExecutorLink):
+                link.forked = self.links.spares.take()
             await link.start(self.executors)
         except StartupRefused as error:
             await self.discard_download(shard)
             raise Unavailable(f"the unfinished state download of shard {shard} cannot be opened, so it starts again") from error
-        try:
-            yield link
-        finally:
+        self._downloads[shard] = link
+        return link
+
+    async def close_download(self, shard: int) -> None:
+        link = self._downloads.pop(shard, None)
+        if link is not None:
             with trio.CancelScope(shield=True):
                 await link.stop()
 
+    def set_gossip(self, shard: int, is_on: bool) -> None:
+        self.subscribe(shard, is_on)
+
     async def discard_download(self, shard: int) -> None:
+        await self.close_download(shard)
         await trio.to_thread.run_sync(folders.discard_download, self.folder_of(shard))
 
     async def free_bytes(self) -> int | None:
@@ -99,7 +112,11 @@ class ProcessHost:
 
     async def switch(self, shard: int, *, outdated_at: int, must_archive: bool) -> None:
         archives = must_archive or not self.prunes
+        link = self._downloads[shard]
+        await link.hold()
         await trio.to_thread.run_sync(folders.switch, self.folder_of(shard), outdated_at if archives else 0)
+        await link.resume(self.folder_of(shard))
+        self.links[shard] = self._downloads.pop(shard)
 
     async def follow(self, shard: int, head: HeadInfo) -> None:
         self.loop.perform_soon(self.core.host(shard, head, self.make_pool(), self.now()))

@@ -47,8 +47,9 @@ class ShardHost(DownloadHost, Protocol):
         """
 
     async def switch(self, shard: int, *, outdated_at: int, must_archive: bool) -> None:
-        """Put a shard's complete download in the place of its database, whose height is `outdated_at`. Both must be closed.
+        """Put a shard's complete download in the place of its database, which must be closed and has the height `outdated_at`.
 
+        The download's executor becomes the shard's, because starting another one takes long on a busy machine.
         The old database is deleted if it has no blocks or the node prunes, unless `must_archive`. A crash leaves one of the two in place.
         """
 
@@ -119,7 +120,8 @@ class ShardRotation:
         if chain.is_lost or (chain.forks.is_outdated and not (height and is_wanted)):
             return partial(self._give_up, shard, chain.is_lost, height)
         if not is_wanted:
-            return partial(self._drop, shard) if has_successors(state, shard) else None
+            # A database that is newer than the beacon state may hold final blocks that the successors in that state never had.
+            return partial(self._drop, shard) if has_successors(state, shard) and not chain.validation.lacks_head_reference else None
         if chain.forks.is_outdated or chain.sync.must_skip:
             return partial(self._replace, chain)
         return self._cleanup_of(shard) if height >= state.shards[shard].height else None
@@ -177,19 +179,26 @@ class ShardRotation:
 
         self._downloads.add(shard)
         try:
-            outcome = await self._replacement.prepare(chain, await self._host.open(shard), is_wanted)
-        except Unavailable as error:
-            # The core still follows the shard, so its executor must stay open.
-            _LOG.warning(LogEvent("shard_change_failed", shard=shard, reason=error))
-            outcome = Outcome.KEEP
+            outcome = await self._prepare(chain, is_wanted)
+            if outcome is not Outcome.KEEP:
+                chain.forks.mark_outdated()
+                await self._host.release(shard, is_resync=True)
+                await self._host.close(shard)
+                await self._host.switch(shard, outdated_at=chain.tree.head.info.height, must_archive=outcome is Outcome.ARCHIVE)
+        finally:
+            await self._replacement.finish(shard)
         if outcome is Outcome.KEEP:
             await self._runtime.sleep(RETRY_SECONDS)
-            return
-        chain.forks.mark_outdated()
-        await self._host.release(shard, is_resync=True)
-        await self._host.close(shard)
-        await self._host.switch(shard, outdated_at=chain.tree.head.info.height, must_archive=outcome is Outcome.ARCHIVE)
-        await self._add(shard)
+        else:
+            await self._add(shard)
+
+    async def _prepare(self, chain: ShardChain, is_wanted: Callable[[], bool]) -> Outcome:
+        try:
+            return await self._replacement.prepare(chain, await self._host.open(chain.number), is_wanted)
+        except Unavailable as error:
+            # The core still follows the shard, so its executor must stay open.
+            _LOG.warning(LogEvent("shard_change_failed", shard=chain.number, reason=error))
+            return Outcome.KEEP
 
     async def _give_up(self, shard: int, is_lost: bool, height: int) -> None:
         """Stop following a shard whose database has diverged, or is outdated and empty or unneeded. Resync the shard if it is needed."""

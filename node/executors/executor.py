@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections.abc import Mapping
+from pathlib import Path
 
 import trio
 
 from node.executors.requests.base import Request, Result
 from node.executors.requests.work import Hold, Resume
+from node.executors.spares import Spares
 from primitives.errors import ExecutorLost
 from shard.engine.native.loading import warn_of_cache, warn_once
 from shard.results import HeadInfo
@@ -54,9 +57,9 @@ class Executor(ABC):
         """
         await self.request(Hold())
 
-    async def resume(self) -> HeadInfo:
-        """Reopen the database, whose files may have been replaced. Return its head."""
-        return await self.request(Resume())
+    async def resume(self, moved_to: Path | None = None) -> HeadInfo:
+        """Reopen the database, whose files may have been replaced, or whose folder was renamed to `moved_to`. Return its head."""
+        return await self.request(Resume("" if moved_to is None else str(moved_to)))
 
     def note_native_problems(self, problem: str | None, cache_problem: str | None) -> None:
         """Record why native code cannot run in this executor, and why it is not cached. All executors of a process share one warning."""
@@ -72,6 +75,10 @@ class Executor(ABC):
 
 class Links(dict[int, Executor]):
     """Maps each shard to its executor. A shard that this node does not host gets a stub that raises ExecutorLost."""
+
+    def __init__(self, links: Mapping[int, Executor] | None = None) -> None:
+        super().__init__(links or {})
+        self.spares = Spares()
 
     def __missing__(self, shard: int) -> Executor:
         return _NotHosted(shard)

@@ -113,9 +113,11 @@ class ExecutorLink(Executor):
         with suppress(ExecutorLost):
             await super().hold()
 
-    async def resume(self) -> HeadInfo:
+    async def resume(self, moved_to: Path | None = None) -> HeadInfo:
+        if moved_to is not None:
+            self._opening = replace(self._opening, path=str(moved_to))
         self._may_open.set()
-        return await super().resume()
+        return await super().resume(moved_to)
 
     async def request(self, request: Request[Result]) -> Result:
         return await (await self._connected()).request(request)

@@ -6,6 +6,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 from node.executors.gate import Gate
 from node.executors.guarded_builder import GuardedBuilder
@@ -14,7 +15,7 @@ from node.executors.requests import REQUESTS, work
 from node.executors.requests.base import CLIENTS, Lane, Request, Result
 from primitives.errors import Busy, Interrupted
 from primitives.genesis import Genesis
-from shard.database import Database
+from shard.database import Database, LevelDatabase
 from shard.engine.native.loading import COMPILATION
 from shard.engine.precompiles.self_check import check_precompiles
 from shard.engines import make_engine, preload_engine
@@ -169,8 +170,11 @@ class Service:
         self._guard.end()
         self._executor.close()
 
-    def _resume(self) -> HeadInfo:
+    def _resume(self, moved_to: str = "") -> HeadInfo:
         if self._guard.is_closed:
+            if moved_to:
+                assert isinstance(self._database, LevelDatabase), "only a database on disk has a folder"
+                self._database.set_path(Path(moved_to))
             self._database.reopen()
             self._open()
             self._gate.begin()

@@ -188,7 +188,6 @@ def _end_process(arguments: threading.ExceptHookArgs) -> None:
 
 def _configure_process() -> None:
     faulthandler.enable()
-    os.nice(NICE)
     sys.setswitchinterval(SWITCH_SECONDS)
     threading.stack_size(STACK_BYTES)
     threading.excepthook = _end_process
@@ -240,6 +239,8 @@ def serve_node() -> int:
         return 0
     with long_lived():
         import_engine(opening.engine)
+    # Not before the imports, which would take three times as long on a busy machine. Not after a thread has started, which would be exempt.
+    os.nice(NICE)
     try:
         database = LevelDatabase(Path(opening.path), opening.remedy, compresses=opening.compresses)
         service = Service(Genesis.model_validate_json(opening.genesis), opening.shard, database, opening.call_deadline_ms, opening.engine)

@@ -101,6 +101,11 @@ class LevelDatabase:
         self._compaction: Compaction | None = None
         self.reopen()
 
+    def set_path(self, path: Path) -> None:
+        """Record that the folder of this closed database was renamed to `path`. The next `reopen` uses it."""
+        self._path = path
+        self._synced = RecordFile(path / SYNCED)
+
     def reopen(self) -> None:
         path = self._path
         self._failure: StorageFailed | None = None

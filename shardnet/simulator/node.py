@@ -245,7 +245,7 @@ class SimulatedNode:
 
     def hear(self, event: fx.GossipReceived) -> None:
         """Add gossip to the node's inbox, once the node has read the messages that arrived before it."""
-        wait_ms = self.load.queue_message()
+        wait_ms = self.load.queue_gossip(event.topic.chain)
         if wait_ms:
             self.later(wait_ms, self.enqueue, event)
         elif wait_ms is not None:

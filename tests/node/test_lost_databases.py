@@ -9,14 +9,15 @@ import pytest
 import trio
 from msgspec.structs import replace
 
+from consensus.beacon.genesis import build_genesis_state
 from node import wiring
 from node.config import load_config
 from node.controls.snapshots import GENESIS_ID, Snapshots
 from node.core.chains.shard_chain import ShardChain
 from node.core.effects import Now, Persist
-from node.core.records import INCARNATION_KEY, HeadRecord, head_key
+from node.core.records import INCARNATION_KEY, HeadRecord, beacon_state_key, head_key
 from node.driver.losses import Losses
-from node.hosting.shards import _make_head
+from node.hosting.shards import _make_head, genesis_of_shards
 from primitives.errors import ControlReason, InvalidControl, StartupRefused
 from primitives.votes import Instance, base_certificate
 from shard.database import LevelDatabase
@@ -136,12 +137,45 @@ def test_node_with_peers_warns_of_an_older_shard(among_peers, caplog):
     assert not losses.has_lost_votes
 
 
-def test_node_with_a_lost_store_deletes_no_shard_folder(tmp_path):
+@pytest.fixture
+def rotating(tmp_path):
+    """A validator that hosts only the shards of its seats, which are two of four at genesis."""
     node = Stopped(tmp_path, 12, shards=4, committees="sampled")
+    node.identity = dataclasses.replace(node.identity, shards=())
+    return node
+
+
+def test_node_with_a_lost_store_deletes_no_shard_folder(rotating):
+    node = rotating
     for shard in range(4):
         LevelDatabase(node.folder / f"shard-{shard}").close()
     with closing(node.losses().open_store()) as store:
         assert wiring.shards_at_start(node.config, node.identity, store) == {0, 1, 2, 3}
+
+
+def test_node_with_an_older_store_and_no_record_of_its_writes_deletes_no_shard_folder(rotating):
+    node = rotating
+    genesis = node.identity.genesis
+    _, state = build_genesis_state(genesis, genesis_of_shards(genesis, {}))
+    node.run(Persist(beacon_state_key(state.beacon), state.encode()))
+    (node.folder / "node.synced").unlink()
+    for shard in range(4):
+        LevelDatabase(node.folder / f"shard-{shard}").close()
+    losses = node.losses()
+    with closing(losses.open_store()) as store:
+        assert not losses.has_lost_votes
+        hosted = wiring.shards_at_start(node.config, node.identity, store)
+    assert len(list(node.folder.glob("shard-*"))) == 4
+    assert hosted == {0, 1, 2, 3}
+
+
+def test_spare_executors_are_forked_only_after_an_absence_in_which_peers_may_have_pruned(among_peers):
+    genesis = among_peers.identity.genesis
+    _, state = build_genesis_state(genesis, genesis_of_shards(genesis, {}))
+    for timestamp, is_long in ((0, True), (2**40, False)):
+        among_peers.run(Persist(beacon_state_key(state.beacon), dataclasses.replace(state, timestamp=timestamp).encode()))
+        with closing(among_peers.losses().open_store()) as store:
+            assert wiring.may_replace_shards(among_peers.identity, store) == is_long
 
 
 @pytest.mark.parametrize("is_reset", [False, True])

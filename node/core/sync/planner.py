@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from node.core.effects import Peer
 from node.core.sync.fetch import Fetcher
 from node.core.sync.ranges import RangeQueue, is_far
-from node.core.sync.sources import Sources
+from node.core.sync.sources import Source, Sources
 from p2p.messages import BLOCKS_PER_RESPONSE_MAX, BlocksByRange
 from primitives.parameters import Parameters
 
@@ -50,6 +50,11 @@ class FetchRange:
 
     peer: Peer
     request: BlocksByRange
+
+
+def _refuses(source: Source, at: Position) -> bool:
+    # Failures mean little while a shard's committees are unknown.
+    return source.has_pruned if at.awaits_beacon else source.is_refusing
 
 
 class Search:
@@ -156,6 +161,11 @@ class SyncPlanner:
         is_expired = now_ms - max([connected_ms, *delivered]) >= CLAIM_MS_MAX and len(ahead) < len(claims)
         return not at.is_live and not is_expired and (bool(ahead) or self._fetcher.is_greeting)
 
+    def is_refused(self, at: Position) -> bool:
+        """Return whether every connected peer of this chain has refused the next range. Later timeouts do not change that."""
+        peers = self._fetcher.followers(self._chain)
+        return bool(peers) and not self.ranges and all(_refuses(self.sources.of(peer), at) for peer in peers)
+
     def checkpoint_peers(self) -> list[Peer]:
         """Return the peers to ask for a beacon checkpoint, or an empty list if this node does not need one to catch up."""
         return [peer for peer in self.sources.claims() if self.sources.of(peer).has_pruned] if self.must_skip else []
@@ -215,9 +225,7 @@ class SyncPlanner:
         """Count the peers that refuse to send the blocks we lack. The count helps decide whether to switch to state sync."""
         if at.proven <= first and (at.is_live or not (self._is_beacon or at.awaits_beacon or at.proven == first)):
             return 0
-        sources = [source for source in map(self.sources.of, holders) if source.is_reachable(now_ms)]
-        # Failures mean little while a shard's committees are unknown.
-        return len([source for source in sources if (source.has_pruned if at.awaits_beacon else source.is_refusing)])
+        return len([source for source in map(self.sources.of, holders) if source.is_reachable(now_ms) and _refuses(source, at)])
 
     def _may_skip(self, at: Position, now_ms: int) -> bool:
         """Return whether state sync could help this chain catch up.

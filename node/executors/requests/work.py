@@ -127,6 +127,9 @@ class Hold(Control[None], frozen=True):
 class Resume(Control[HeadInfo], frozen=True):
     """Request to reopen the database that a `Hold` request closed. The result is the shard's head block."""
 
+    moved_to: str = ""
+    """The new path of the database's folder, if it was renamed meanwhile."""
+
 
 class Head(OwnRead[HeadInfo], frozen=True):
     """Request for the shard's head block, its genesis, and the height of its newest crosslinked block."""

@@ -58,7 +58,7 @@ async def _start(config: NodeConfig, opened: Opened) -> str:
     losses = wiring.make_losses(config, identity)
     with closing(losses.open_store()) as store:
         opened.has_lost_votes = losses.has_lost_votes
-        shards = wiring.shards_at_start(config, identity, store, has_lost_votes=losses.has_lost_votes)
+        shards = wiring.shards_at_start(config, identity, store)
         links = {shard: wiring.make_link(config, identity, shard) for shard in shards}
         async with trio.open_nursery() as executors, stopping_all(links):
             heads = await start_all(links, None, executors)

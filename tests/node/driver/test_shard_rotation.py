@@ -1,6 +1,7 @@
 """A node starts and stops hosting shards while the beacon chain advances, even if executors crash meanwhile."""
 
 from types import SimpleNamespace
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 import trio
@@ -33,6 +34,12 @@ class Link:
     async def request(self, request):
         return self.node.head
 
+    async def hold(self):
+        self.node.said.append("hold")
+
+    async def resume(self, moved_to):
+        self.node.said.append(f"resume in {moved_to.name}")
+
     async def stop(self):
         self.node.turns_between = self.node.turns - self.node.turns_between
         await trio.sleep(5)
@@ -51,7 +58,9 @@ class Node:
             is_lost=False,
             tree=tree,
             forks=SimpleNamespace(is_outdated=False, mark_outdated=lambda: None),
-            sync=SimpleNamespace(must_skip=False),
+            sync=SimpleNamespace(must_skip=False, ranges=SimpleNamespace(last=0), executed_ms=0),
+            validation=SimpleNamespace(lacks_head_reference=False),
+            position=lambda: SimpleNamespace(final=tree.head.info.height, proven=self.height),
         )
         self.beacon = SimpleNamespace(final_state=None)
         self.height, self.turns, self.turns_between = 100, 0, 0
@@ -71,7 +80,7 @@ class Node:
         monkeypatch.setattr(folders, "switch", self.switch)
         monkeypatch.setattr(folders, "archive", lambda folder, height: self.said.append("set aside"))
         monkeypatch.setattr(folders, "set_aside", lambda folder: self.said.append("set aside"))
-        self.links = Links()
+        self.links, self.subscriptions = Links(), []
         self.discarded, self.downloaded, self.unserved = [], None, None
         self.process_host = ProcessHost(
             self.core,
@@ -84,6 +93,7 @@ class Node:
             make_pool=lambda: None,
             folder_of=lambda shard: tmp_path / "shard",
             prunes=False,
+            subscribe=lambda shard, is_on: self.subscriptions.append(is_on),
         )
         outgoing = SimpleNamespace(complete=self.complete, fetch=self.fetch)
         state_sync = SimpleNamespace(bring=self.bring, fetch_pool=self.fetch_pool, outgoing=outgoing, paused={})
@@ -145,6 +155,26 @@ async def test_node_stops_and_deletes_a_shard_after_leaving_its_committee(node, 
     assert node.turns_between == 2, "first it is written that the shard is gone"
 
 
+async def test_database_that_is_newer_than_the_beacon_state_is_not_deleted(node, autojump_clock):
+    await node.go_on()
+    node.is_seated, node.chain.validation.lacks_head_reference = False, True
+    await node.go_on(20)
+    assert node.said == ["start", "host"]
+    node.chain.validation.lacks_head_reference = False
+    await node.go_on(20)
+    assert node.said[-1] == "remove"
+
+
+async def test_spare_executors_are_closed_once_the_node_has_caught_up(node, autojump_clock):
+    node.links.spares = Mock(close=AsyncMock())
+    node.core.has_caught_up = lambda shards: False
+    await node.go_on()
+    node.links.spares.close.assert_not_awaited()
+    node.core.has_caught_up = lambda shards: True
+    await node.go_on()
+    node.links.spares.close.assert_awaited()
+
+
 async def test_executor_crash_while_starting_a_shard_is_retried(node, autojump_clock):
     node.failures.append(ExecutorLost("out of memory"))
     await node.go_on()
@@ -181,7 +211,8 @@ async def test_outdated_database_is_replaced_only_by_a_complete_download(node, a
     assert node.said == ["start", "host", "start", "join"]
     node.downloaded = node.head
     await node.go_on(20)
-    assert node.said[4:] == ["stop", "release", "stop", fate, "start", "host"]
+    assert node.said[4:] == ["release", "stop", "hold", fate, "resume in shard", "host"]
+    assert node.subscriptions == [False], "following the new database subscribes again"
     assert node.kept_votes
 
 

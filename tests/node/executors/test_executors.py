@@ -35,6 +35,8 @@ from primitives.errors import (
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH, ShardHeader
 from shard.database import MemoryDatabase
+from shard.database.files import SYNCED
+from shard.database.record_file import read_record
 from shard.engine.list_root import list_root
 from shard.results import RequiredStorage
 from shard.simulations import BlockToSimulate, CallToSimulate
@@ -339,6 +341,26 @@ async def test_restarted_executor_resumes_at_its_head(tmp_path, kind):
         assert (head.result.number, head.finalized_number) == (1, 1)
         _, block = await add_block(executor, view=2)
         assert block.number == 2
+
+
+@pytest.mark.parametrize("kind", KINDS)
+async def test_executor_follows_its_renamed_folder(tmp_path, kind):
+    moved = tmp_path / "moved"
+    moved.mkdir()
+    async with started(make(kind, tmp_path)) as executor:
+        await add_block(executor)
+        await executor.hold()
+        (tmp_path / "shard").rename(moved / "shard")
+        synced = read_record(moved / "shard" / SYNCED)
+        assert (await executor.resume(moved / "shard")).result.number == 1
+        await add_block(executor, view=2)
+        assert read_record(moved / "shard" / SYNCED) > synced
+        if kind == "link":
+            os.kill(executor.process_id, signal.SIGKILL)
+            with pytest.raises(ExecutorLost):
+                await executor.request(work.Head())
+        assert (await executor.request(work.Head())).result.number == 2
+    assert not (tmp_path / "shard").exists()
 
 
 @pytest.mark.parametrize("kind", KINDS)

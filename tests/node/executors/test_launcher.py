@@ -9,8 +9,11 @@ import psutil
 import pytest
 import trio
 
+from node.driver.shard_host import ProcessHost
 from node.executors import launcher as launcher_module
+from node.executors.executor import Links
 from node.executors.launcher import Launcher
+from node.executors.lifecycle import start_all, stopping_all
 from node.executors.link import ExecutorLink
 from node.executors.requests import work
 from tests.node.executors.support import GENESIS
@@ -43,6 +46,27 @@ async def test_forked_executor_runs_as_a_child_of_the_node_and_is_restarted_afte
     assert f"exit code {-signal.SIGSEGV}" in caplog.text
     assert "Segmentation fault" in capfd.readouterr().err
     assert not any(psutil.pid_exists(child.process.pid) for child in children)
+
+
+@pytest.mark.long
+async def test_spare_process_can_become_an_executor_and_an_unused_one_ends_with_the_node(tmp_path):
+    links = Links({shard: ExecutorLink(GENESIS, shard, tmp_path / str(shard)) for shard in range(2)})
+    before = set(psutil.Process().children())
+    with closing(Launcher.start("fast")) as launcher:
+        async with trio.open_nursery() as nursery, stopping_all(links):
+            heads = await start_all(links, launcher, nursery, with_spares=True)
+            children = set(psutil.Process().children()) - before
+            assert len(children) == 4
+            host = ProcessHost(None, links, None, None, (), nursery, make_link, None, lambda shard: tmp_path / str(shard), False, None)
+            download = await host.open_download(0)
+            assert download.process_id in {child.pid for child in children}
+            assert await download.request(work.Head()) == heads[0]
+            await host.close_download(0)
+    assert not any(child.is_running() for child in children)
+
+
+def make_link(shard, folder):
+    return ExecutorLink(GENESIS, shard, folder)
 
 
 @pytest.mark.parametrize("program", ["pass", "import os; os.read(0, 1)", "import signal; signal.pause()"], ids=["exits", "reads", "hangs"])
