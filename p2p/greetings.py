@@ -13,8 +13,8 @@ from p2p.limits import GREETING_LIMIT
 from p2p.network import PEER_ID_CHARACTERS_MAX
 from primitives.errors import EncodingReason, InvalidEncoding
 from primitives.hashing import sha256
-from primitives.settings.restore_ids import RESTORE_ID_CHARACTERS, is_restore_id
-from primitives.ssz import ByteList, Bytes32, Bytes96, Container, Repeated, Uint8, Uint32
+from primitives.settings.restore_ids import RESTORE_ID_CHARACTERS, restore_timestamp
+from primitives.ssz import ByteList, Bytes32, Bytes96, Container, Repeated, Uint8, Uint32, Uint64
 
 VALIDATORS_MAX = GREETING_LIMIT.count_max
 """Maximum number of validators that one message names. A node with more names the first ones."""
@@ -33,7 +33,13 @@ class Hello(Container):
     restore_id: Annotated[bytes, ByteList(RESTORE_ID_CHARACTERS)]
     """The newest restore of the network that the node took part in or joined. Empty if there is none."""
     is_empty: Uint8
-    """1 if the node holds no block or certificate."""
+    """1 if the node holds no beacon block or certificate, and has not chosen a history yet."""
+    is_refusing: Uint8
+    """1 if the node takes the receiver's data for stale."""
+    height: Uint64
+    """Height of the node's newest final beacon block. `root` and `timestamp` are that block's too."""
+    root: Bytes32
+    timestamp: Uint64
     validators: Annotated[tuple[Uint32, ...], Repeated(VALIDATORS_MAX)]
 
 
@@ -66,6 +72,8 @@ class Proofs(Container):
     encoded_bytes_max: ClassVar[int] = 256 * PROOFS_MAX
 
     proofs: Annotated[tuple[Proof, ...], Repeated(PROOFS_MAX)]
+    is_complete: Uint8
+    """0 if a node that may run one of the validators has not answered."""
 
 
 _REQUEST_TYPES: tuple[type[Hello | Challenge], ...] = (Hello, Challenge)
@@ -91,6 +99,6 @@ def decode_greeting(payload: bytes) -> Hello | Challenge | None:
 def decode_hello(payload: bytes) -> Hello:
     """Decode a `Hello`. Raise `InvalidEncoding` if it is malformed. Its restore id is then safe to print."""
     hello = Hello.decode(payload)
-    if hello.restore_id and not is_restore_id(hello.restore_id.decode("latin-1")):
+    if hello.restore_id and restore_timestamp(hello.restore_id.decode("latin-1")) is None:
         raise InvalidEncoding(EncodingReason.MALFORMED, "the restore id has the wrong form")
     return hello

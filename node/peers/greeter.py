@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-from collections import OrderedDict
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -21,7 +20,7 @@ from node.peers.restores import Restores, Standing
 from p2p.adapter.host import Network
 from p2p.greetings import Challenge, Hello, decode_greeting, decode_hello, encode_greeting
 from p2p.messages import Finality, Status, request_type
-from p2p.network import GossipReceived, Observe, PeerId, RequestFailed, RequestFailure
+from p2p.network import GossipReceived, Observe, PeerId, RequestFailure
 from primitives.errors import InvalidEncoding
 from primitives.support.log_events import LogEvent
 
@@ -32,7 +31,8 @@ REFUSAL_SECONDS = 10.0
 """Time for which a stale peer is banned. It is short, because the peer may return with an empty folder."""
 NOTICE_SECONDS = 60.0
 """Time for which a node believes a peer that has named a later restore. It is also the interval between log lines on one peer."""
-LOGGED_PEERS_MAX = 256
+LOGGED_PEERS_MAX = 16
+"""Maximum number of refused peers that are logged within `NOTICE_SECONDS`. The metric counts all."""
 _LOG = logging.getLogger("shardnet.node")
 _REFUSED = "refused peer {peer}: its data is from before restore {restore_id}, so its operator must start it with an empty folder"
 
@@ -64,9 +64,9 @@ class Greeter:
         """The peers that the core knows of."""
         self._changed = trio.Event()
         self._nursery: trio.Nursery | None = None
-        self._logged: OrderedDict[str, float] = OrderedDict()
-        self._later_restore = ""
-        self._later_until = 0.0
+        self._logged: dict[str, float] = {}
+        self._notice = ""
+        self._notice_until = 0.0
 
     async def run(self, *, task_status: Any = trio.TASK_STATUS_IGNORED) -> None:
         """Act on the standing of the peers, until cancelled."""
@@ -90,6 +90,7 @@ class Greeter:
         if (greeting := self._greeting.pop(peer, None)) is not None:
             greeting.scope.cancel()
         self._restores.on_disconnected(peer)
+        self._keys.forget(peer)
         self.members.discard(peer)
         self._changed.set()
 
@@ -109,22 +110,16 @@ class Greeter:
         match decode_greeting(payload):
             case Hello() as hello:
                 self._on_hello(peer, hello)
-                return self._restores.hello().encode()
+                return self._restores.hello(peer).encode()
             case Challenge() as challenge:
-                return (await self._keys.answer(challenge, self._restores.runners_of(set(challenge.validators)))).encode()
+                return (await self._keys.answer(peer, challenge, self._restores.runners_of(set(challenge.validators)))).encode()
             case None:
                 return b""
 
     def problems(self) -> list[str]:
         """Return the reasons why this node takes no part, for `/health`. A peer's word alone does not count while blocks arrive."""
-        is_stale = trio.current_time() < self._later_until and not self._core.context.is_recent(self._core.beacon.final_state.timestamp)
-        return self._keys.problems() + ([self._stale_problem()] if is_stale else [])
-
-    def _stale_problem(self) -> str:
-        return (
-            f"this node's data is from before restore {self._later_restore} of the network, so its peers refuse it; stop it, move "
-            f"its {STORE}, {STORE_RECORD} and shard-* aside, and start it with a restored node as its peer"
-        )
+        is_stale = trio.current_time() < self._notice_until and not self._core.context.is_recent(self._core.beacon.final_state.timestamp)
+        return self._keys.problems() + ([self._notice] if is_stale else [])
 
     def _start_greeting(self, peer: PeerId) -> None:
         assert self._nursery is not None, "peers connect after `run` has started"
@@ -136,36 +131,45 @@ class Greeter:
     async def _greet(self, peer: PeerId, greeting: _Greeting) -> None:
         with greeting.scope:
             # The challenge comes first. Peers would take the greeting of a copied folder for that of the original.
-            await self._keys.ask(peer)
+            is_answered = await self._keys.ask(peer)
             greeting.is_challenged = True
             self._changed.set()
-            while not await self._exchange(peer):  # noqa: ASYNC110 - a retry, for which there is no event
+            while True:
+                greeting.is_done = greeting.is_done or await self._exchange(peer)
+                if greeting.is_done and is_answered:
+                    return
                 await trio.sleep(REVIEW_SECONDS)
-            greeting.is_done = True
+                is_answered = is_answered or await self._keys.ask(peer)
 
     async def _exchange(self, peer: PeerId) -> bool:
         """Exchange greetings with a peer. Return False if that must be repeated."""
-        try:
-            responses = await self._network.greet(peer, encode_greeting(self._restores.hello()), GREETING_TIMEOUT_SECONDS)
-        except RequestFailed as error:
-            if error.reason is RequestFailure.UNSUPPORTED:
-                self._on_hello(peer, None)
-            return error.reason in (RequestFailure.UNSUPPORTED, RequestFailure.NOT_CONNECTED)
-        with suppress(InvalidEncoding):  # The peer stays unknown, which never gains it anything.
-            self._on_hello(peer, max(map(decode_hello, responses), key=lambda hello: hello.restore_id))
-        return True
+        results = await self._network.greet(peer, encode_greeting(self._restores.hello(peer)), GREETING_TIMEOUT_SECONDS)
+        responses = [result for result in results if isinstance(result, bytes)]
+        if responses:
+            with suppress(InvalidEncoding):  # The peer stays unknown, which never gains it anything.
+                self._on_hello(peer, max(map(decode_hello, responses), key=lambda hello: hello.restore_id))
+        elif RequestFailure.UNSUPPORTED in results:
+            self._on_hello(peer, None)
+        return bool(responses) or RequestFailure.UNSUPPORTED in results
 
     def _on_hello(self, peer: PeerId, hello: Hello | None) -> None:
         self._restores.on_hello(peer, hello)
+        self._note_missed_restore(peer)
         self._changed.set()
-        own = self._restores.hello()
-        if hello is None or hello.genesis_root != own.genesis_root or hello.restore_id <= own.restore_id:
+
+    def _note_missed_restore(self, peer: PeerId) -> None:
+        """Tell the operator if a configured peer says that this node is stale. A stranger must not make anybody discard data."""
+        configured = self._core.context.expected_peers
+        restore_id = self._restores.has_missed(peer)
+        if not restore_id or (configured and peer not in configured):
             return
-        if own.restore_id or not own.is_empty:
-            self._later_restore = hello.restore_id.decode()
-            self._later_until = trio.current_time() + NOTICE_SECONDS
-            if self._may_log(""):
-                _LOG.warning(LogEvent("restore_missed", "peer {peer} says: {problem}", peer=peer, problem=self._stale_problem()))
+        self._notice = (
+            f"peer {peer} refuses this node, because its data is from before restore {restore_id.decode()}; if the network was restored, "
+            f"stop this node, move its {STORE}, {STORE_RECORD} and shard-* aside, and start it with a restored node as its peer"
+        )
+        self._notice_until = trio.current_time() + NOTICE_SECONDS
+        if self._may_log(""):
+            _LOG.warning(LogEvent("restore_missed", "{problem}", problem=self._notice))
 
     async def _review(self) -> None:
         restores = self._restores
@@ -178,6 +182,7 @@ class Greeter:
         for peer, greeting in list(self._greeting.items()):
             if self._greeting.get(peer) is not greeting:
                 continue  # It has disconnected during this review.
+            self._note_missed_restore(peer)
             standing = restores.standing(peer)
             if standing is Standing.STALE and greeting.is_done:  # By then the peer knows why.
                 self._refuse(peer)
@@ -198,12 +203,10 @@ class Greeter:
 
     def _may_log(self, subject: str) -> bool:
         now = trio.current_time()
-        if now < self._logged.get(subject, float("-inf")) + NOTICE_SECONDS:
+        self._logged = {other: logged_at for other, logged_at in self._logged.items() if now < logged_at + NOTICE_SECONDS}
+        if subject in self._logged or len(self._logged) >= LOGGED_PEERS_MAX:
             return False
         self._logged[subject] = now
-        self._logged.move_to_end(subject)
-        if len(self._logged) > LOGGED_PEERS_MAX:
-            self._logged.popitem(last=False)
         return True
 
 

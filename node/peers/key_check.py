@@ -18,7 +18,8 @@ from node.core.core import Core
 from node.core.effects import Event, KeysChecked
 from p2p.adapter.host import Network
 from p2p.greetings import PROOFS_MAX, VALIDATORS_MAX, Challenge, Proof, Proofs, challenge_root, encode_greeting
-from p2p.network import PeerId, RequestFailed, RequestFailure
+from p2p.limits import GREETING_LIMIT, RateLimiter
+from p2p.network import PeerId, RequestFailure
 from primitives.errors import InvalidEncoding
 from primitives.support.log_events import LogEvent
 
@@ -27,7 +28,9 @@ RELAY_TIMEOUT_SECONDS = 3.0
 WAIT_SECONDS_MAX = 4.0
 """Longest time from its first connection for which a node withholds its votes without a proof."""
 ASKING_SECONDS = 30.0
-"""Time for which a node that has begun to vote still challenges new peers. Its first peers may not have known the other node."""
+"""Time for which a node that has begun to vote still challenges new and slow peers. Its first peers may not have known the other node."""
+STRANGERS_FACTOR = 0.5
+"""Fraction of `GREETING_LIMIT` for which a node relays the challenges of all unconfigured peers together."""
 _LOG = logging.getLogger("shardnet.node")
 
 
@@ -42,7 +45,8 @@ class KeyCheck:
         self._leave_network = leave_network
         context = core.context
         self._challenge = Challenge(secrets.token_bytes(32), 0, context.local[:VALIDATORS_MAX])
-        self._awaited = 0
+        self._awaited: set[PeerId] = set()
+        self._relays = RateLimiter()
         self._has_peer = trio.Event()
         self._is_answered = trio.Event()
         self._has_witness = False
@@ -68,40 +72,50 @@ class KeyCheck:
             self._asks_until = trio.current_time() + ASKING_SECONDS
             await self._tell(KeysChecked(are_in_use=False))
 
-    async def ask(self, peer: PeerId) -> None:
-        """Challenge a new peer, unless the node has been voting for a while."""
+    async def ask(self, peer: PeerId) -> bool:
+        """Challenge a peer, unless the node has been voting for a while. Return False if that must be repeated."""
         if self.found is not None or trio.current_time() > self._asks_until:
-            return
+            return True
         self._has_peer.set()
-        self._awaited += 1
-        try:
-            proofs = await self._send(peer, self._challenge, WAIT_SECONDS_MAX)
-        finally:
-            self._awaited -= 1
-        for proof in proofs or ():
+        self._awaited.add(peer)
+        answer = await self._send(peer, self._challenge, WAIT_SECONDS_MAX)
+        for proof in answer.proofs:
             if self.found is None and self._is_genuine(proof):
                 await self._on_found(proof)
-        configured = self._core.context.expected_peers
-        self._has_witness |= proofs is not None and (not configured or peer in configured)
+        if answer.is_complete:
+            configured = self._core.context.expected_peers
+            self._has_witness |= not configured or peer in configured
+            self.forget(peer)
+        return bool(answer.is_complete)
+
+    def forget(self, peer: PeerId) -> None:
+        """Stop waiting for a peer's answer."""
+        self._awaited.discard(peer)
         if self._has_witness and not self._awaited:
             self._is_answered.set()
 
-    async def answer(self, challenge: Challenge, runners: list[str]) -> Proofs:
-        """Sign a challenge if this node votes with one of its keys, and pass it on to `runners`, the peers that may do so."""
+    async def answer(self, asker: PeerId, challenge: Challenge, runners: list[str]) -> Proofs:
+        """Sign a challenge if this node votes with one of its keys, or else pass it on to `runners`, the peers that may do so."""
         context = self._core.context
         own = next((index for index in challenge.validators if index in context.local), None)
         if own is not None and self._is_cleared and self.found is None and challenge.nonce != self._challenge.nonce:
-            return Proofs((self._sign(own, challenge.nonce, self._network.peer_id.encode()),))
-        proofs: list[Proof] = []
+            return Proofs((self._sign(own, challenge.nonce, self._network.peer_id.encode()),), 1)
+        if challenge.is_relayed or not runners:
+            return Proofs((), 1)
+        configured = context.expected_peers or ()
+        # The receivers limit this node's challenges, and strangers must leave room for those of configured peers.
+        if asker not in configured and not self._relays.take("", "", GREETING_LIMIT, 0, trio.current_time(), STRANGERS_FACTOR):
+            return Proofs((), 0)
+        answers: list[Proofs] = []
 
         async def relay(peer: str) -> None:
-            proofs.extend((await self._send(PeerId(peer), replace(challenge, is_relayed=1), RELAY_TIMEOUT_SECONDS) or ())[:1])
+            answers.append(await self._send(PeerId(peer), replace(challenge, is_relayed=1), RELAY_TIMEOUT_SECONDS))
 
-        configured_first = sorted(runners, key=lambda peer: peer not in (context.expected_peers or ()))
         async with trio.open_nursery() as nursery:
-            for peer in () if challenge.is_relayed else configured_first[:PROOFS_MAX]:
+            for peer in sorted(runners, key=lambda peer: peer not in configured)[:PROOFS_MAX]:
                 nursery.start_soon(relay, peer)
-        return Proofs(tuple(proofs))
+        proofs = tuple(proof for answer in answers for proof in answer.proofs[:1])
+        return Proofs(proofs, int(all(answer.is_complete for answer in answers)))
 
     def problems(self) -> list[str]:
         """Return the reason why this node does not vote, for `/health`."""
@@ -116,17 +130,19 @@ class KeyCheck:
             "two nodes with one key get it slashed: stop this node, or stop the other for good and restart this one"
         ]
 
-    async def _send(self, peer: PeerId, challenge: Challenge, timeout_seconds: float) -> list[Proof] | None:
-        """Return a peer's proofs, or None if it gave no answer. An older release has none."""
-        try:
-            responses = await self._network.greet(peer, encode_greeting(challenge), timeout_seconds)
-        except RequestFailed as error:
-            return [] if error.reason is RequestFailure.UNSUPPORTED else None
+    async def _send(self, peer: PeerId, challenge: Challenge, timeout_seconds: float) -> Proofs:
+        """Return the joint answer of all connections to a peer. An older release has no proofs."""
         proofs: list[Proof] = []
-        for response in responses:
+        is_complete = True
+        for result in await self._network.greet(peer, encode_greeting(challenge), timeout_seconds):
+            if isinstance(result, RequestFailure):
+                is_complete &= result is RequestFailure.UNSUPPORTED
+                continue
             with suppress(InvalidEncoding):  # as good as no proof
-                proofs += Proofs.decode(response).proofs
-        return proofs
+                answer = Proofs.decode(result)
+                proofs += answer.proofs
+                is_complete &= bool(answer.is_complete)
+        return Proofs(tuple(proofs[:PROOFS_MAX]), int(is_complete))
 
     def _sign(self, validator: int, nonce: bytes, peer_id: bytes) -> Proof:
         context = self._core.context

@@ -8,19 +8,19 @@ have the same restore id. They do the same, which makes the gossip that they rel
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 from enum import Enum
 
 from node.core.core import Core
 from node.core.effects import Peer
-from node.core.history.bounds import beacon_begins
-from node.core.records import RESTORE_KEY, beacon_root_key
-from node.core.sync.ranges import is_far
+from node.core.records import RESTORE_KEY
+from node.peers.peer_history import PeerHistory, is_before
 from p2p.greetings import VALIDATORS_MAX, Hello
 from p2p.messages import ConsensusBatch, OperationBatch, Status, TransactionBatch
 
 CHOICE_WAIT_MS = 2_000
-"""Time from its first connection for which an empty node waits for all configured peers, before it chooses a history."""
+"""Time from the first answer for which an empty node waits for its other configured peers, before it chooses a history."""
+CONNECTED_WAIT_MS = 10_000
+"""The same time while a configured peer is connected, but has not answered."""
 OLDER_AHEAD_WAIT_MS = 30_000
 """Time without a peer of its own restore, after which a node syncs from a validator of an older release that is far ahead."""
 
@@ -36,18 +36,6 @@ class Standing(Enum):
     """Its data is from before the node's restore, so it is refused."""
 
 
-@dataclass(slots=True)
-class _Known:
-    """The facts that a connected peer has shown so far."""
-
-    hello: Hello | None = None
-    is_older_release: bool = False
-    has_voted: bool = False
-    is_ahead: bool | None = None
-    """Whether its beacon chain is far ahead of this node's. None before its first status."""
-    contradicts: bool = False
-
-
 class Restores:
     """The restore ids of a node and its peers. It is pure: the daemon and the simulator exchange the greetings, and give the time."""
 
@@ -55,19 +43,30 @@ class Restores:
         self._core = core
         self.own = core.context.read(RESTORE_KEY) or b""
         """This node's restore id, or empty bytes."""
-        self._peers: dict[Peer, _Known] = {}
-        self._is_choosing = not self.own and self._is_empty()
-        self._choice_ms: int | None = None
+        self._peers: dict[Peer, PeerHistory] = {}
+        self._is_choosing = not self.own and not core.context.is_dev_node and not self._has_consensus_data()
+        """True while the node is empty, and listens to no peer that has data. Only then may it take a restore id."""
+        self._answered_ms: int | None = None
         self._member_seen_ms = now_ms
         self._is_lonely = False
 
-    def hello(self) -> Hello:
-        """Return this node's greeting."""
+    def hello(self, peer: Peer) -> Hello:
+        """Return this node's greeting for a peer."""
         context = self._core.context
-        return Hello(context.genesis.root, self.own, int(self._is_empty()), context.local[:VALIDATORS_MAX])
+        head = self._core.beacon.tree.head.info
+        return Hello(
+            genesis_root=context.genesis.root,
+            restore_id=self.own,
+            is_empty=int(self._is_choosing),
+            is_refusing=int(self.standing(peer) is Standing.STALE),
+            height=head.height,
+            root=head.root,
+            timestamp=self._core.beacon.final_state.timestamp,
+            validators=context.local[:VALIDATORS_MAX],
+        )
 
     def on_connected(self, peer: Peer) -> None:
-        self._peers.setdefault(peer, _Known())
+        self._peers.setdefault(peer, PeerHistory())
 
     def on_disconnected(self, peer: Peer) -> None:
         self._peers.pop(peer, None)
@@ -75,48 +74,60 @@ class Restores:
     def on_hello(self, peer: Peer, hello: Hello | None) -> None:
         """Record a connected peer's greeting. None means that its release has no greetings."""
         if (known := self._peers.get(peer)) is not None:
-            known.hello = hello
-            known.is_older_release = hello is None
+            known.on_hello(hello)
+            if self.own:
+                known.compare_hello(self._core, self.own)
 
     def on_status(self, peer: Peer, status: Status) -> None:
-        """Compare a peer's beacon head with this node's chain. That is all that an older release tells about its history."""
-        known = self._peers.get(peer)
-        beacon = self._core.beacon
-        context = self._core.context
-        row = next((row for row in status.chains if row.chain == beacon.number), None)
-        if known is None or row is None or status.genesis_root != context.genesis.root:
-            return
-        height = beacon.tree.head.info.height
-        known.is_ahead = is_far(row.height, height)
-        is_comparable = max(1, beacon_begins(context.read)) <= row.height <= height
-        is_other_block = is_comparable and context.read(beacon_root_key(beacon.number, row.root)) is None
-        known.contradicts = is_other_block or (known.is_ahead and context.is_recent(beacon.final_state.timestamp))
+        if (known := self._peers.get(peer)) is not None:
+            known.compare_status(self._core, status)
 
     def accepts(self, deliverer: Peer, author: Peer, message: object) -> bool:
-        """Return whether gossip may reach the core, and be relayed."""
-        if isinstance(message, TransactionBatch | OperationBatch):
-            return self.standing(deliverer) is not Standing.STALE
-        if isinstance(message, ConsensusBatch) and (message.votes or message.proposals) and author in self._peers:
-            self._peers[author].has_voted = True
-        return self.standing(deliverer) is Standing.MEMBER or (author in self._peers and self.standing(author) is Standing.MEMBER)
+        """Return whether gossip may reach the core, and be relayed. The author proves nothing: it may have signed before the restore."""
+        known = self._peers.get(deliverer) or PeerHistory()
+        if author == deliverer and isinstance(message, ConsensusBatch) and (message.votes or message.proposals):
+            known.has_voted = True
+        standing = self.standing(deliverer)
+        if standing is Standing.GUEST:
+            return known.has_answered and isinstance(message, TransactionBatch | OperationBatch)
+        return standing is Standing.MEMBER
 
     def standing(self, peer: Peer) -> Standing:
-        known = self._peers.get(peer) or _Known()
+        known = self._peers.get(peer) or PeerHistory()
         hello = known.hello
         if hello is not None and hello.genesis_root != self._core.context.genesis.root:
             return Standing.MEMBER  # None of its signatures is valid here, and the core reports the other genesis.
-        if hello is not None and hello.restore_id != self.own:
-            may_join = hello.is_empty and not hello.restore_id
-            return Standing.GUEST if may_join or hello.restore_id > self.own else Standing.STALE
         if self._is_choosing:
             return Standing.MEMBER if hello is not None and hello.is_empty else Standing.GUEST
-        if hello is not None or not self.own:
+        if self.has_missed(peer):
+            return Standing.GUEST
+        if not self.own:
             return Standing.MEMBER
-        if known.is_older_release and known.contradicts:
+        if hello is not None and hello.restore_id:
+            # An operator may have given the id to the wrong backup.
+            is_undone = known.is_on_chain is False and is_before(hello.timestamp, self.own)
+            return Standing.STALE if is_undone or hello.restore_id != self.own else Standing.MEMBER
+        return self._standing_without_id(known)
+
+    def _standing_without_id(self, known: PeerHistory) -> Standing:
+        """Return the standing of a peer that is empty, runs an older release, or has synced through one."""
+        hello = known.hello
+        if not known.has_answered or (hello is not None and hello.is_empty):
+            return Standing.GUEST
+        if known.is_on_chain is False or (hello is not None and is_before(hello.timestamp, self.own)):
             return Standing.STALE
-        # The chains need the votes of an older release, although it may pass on what a stale peer has sent it.
-        is_needed = known.is_older_release and known.has_voted and known.is_ahead is not None
-        return Standing.MEMBER if is_needed and (not known.is_ahead or self._is_lonely) else Standing.GUEST
+        # The chains need a validator's votes, although it may pass on what a stale peer has sent it.
+        is_near = known.is_on_chain or known.is_ahead is False or (known.is_ahead and self._is_lonely)
+        return Standing.MEMBER if known.has_voted and is_near else Standing.GUEST
+
+    def has_missed(self, peer: Peer) -> bytes:
+        """Return the id of a restore that this node has missed according to a peer, or empty bytes."""
+        known = self._peers.get(peer)
+        if known is None or known.hello is None or self._is_choosing or known.hello.genesis_root != self._core.context.genesis.root:
+            return b""
+        theirs = known.hello.restore_id
+        is_later = theirs > self.own and (self.own or is_before(self._core.beacon.final_state.timestamp, theirs))
+        return theirs if is_later or (known.is_refusing and theirs >= self.own) else b""
 
     def runners_of(self, validators: set[int]) -> list[Peer]:
         """Return the peers that say that they run one of these validators."""
@@ -127,31 +138,42 @@ class Restores:
         if any(known.hello and known.hello.restore_id == self.own for known in self._peers.values()):
             self._member_seen_ms = now_ms
         self._is_lonely = now_ms - self._member_seen_ms >= OLDER_AHEAD_WAIT_MS
-        if self.own or not self._is_empty():
-            self._is_choosing = False
+        for known in self._peers.values() if self.own else ():
+            known.compare_hello(self._core, self.own)
+        self._is_choosing = self._is_choosing and not self._has_consensus_data()
+        chosen = self._choose(now_ms) if self._is_choosing else None
+        if chosen is None:
             return None
-        if not self._peers:
-            self._choice_ms = None
-            self._is_choosing = True
-            return None
-        self._choice_ms = self._choice_ms or now_ms + CHOICE_WAIT_MS
-        # A stranger must not decide which history a node follows.
-        asked = [self._peers.get(peer) or _Known() for peer in self._core.context.expected_peers or self._peers]
-        if now_ms < self._choice_ms and not all(known.hello or known.is_older_release for known in asked):
-            return None
-        hellos = [known.hello for known in asked if known.hello and known.hello.genesis_root == self._core.context.genesis.root]
-        counts = Counter(hello.restore_id for hello in hellos if hello.restore_id or not hello.is_empty)
-        chosen = max(counts, key=lambda restore_id: (counts[restore_id], restore_id), default=b"")
-        self._is_choosing = bool(chosen)
-        return chosen or None
+        # A node that has lost only its store may still have undone blocks of shards.
+        heads = [chain.tree.head for chain in self._core.shards.values() if chain.tree.head.info.height]
+        if chosen and not any(is_before(head.executed.result.timestamp, chosen) for head in heads):
+            return chosen
+        self._is_choosing = False
+        return None
 
     def join(self, restore_id: bytes) -> None:
         self.own = restore_id
         self._is_choosing = False
 
-    def _is_empty(self) -> bool:
-        """Return whether the node's store holds nothing that could be from an undone history."""
-        beacon = self._core.beacon
-        if beacon.tree.head.info.height or self._core.context.is_dev_node:
-            return False
-        return all(chain.engine.view <= 1 and not chain.sync.ranges for chain in self._core.chains)
+    def _choose(self, now_ms: int) -> bytes | None:
+        """Return the most common restore id among the configured peers that have data, which may be none. Return None to wait."""
+        context = self._core.context
+        # A stranger must not decide which history a node follows.
+        names = context.expected_peers or self._peers.keys()
+        asked = [self._peers[peer] for peer in names if peer in self._peers]
+        hellos = [known.hello for known in asked if known.hello and known.hello.genesis_root == context.genesis.root]
+        counts = Counter(hello.restore_id for hello in hellos if not hello.is_empty)
+        answers = sum(known.has_answered for known in asked)
+        # If the configured peers are empty too, a stranger may have the last copy of the chains.
+        if not answers or not (counts or any(known.may_have_data_without_id for known in self._peers.values())):
+            self._answered_ms = None
+            return None
+        self._answered_ms = now_ms if self._answered_ms is None else self._answered_ms
+        if answers < len(names) and now_ms < self._answered_ms + (CONNECTED_WAIT_MS if answers < len(asked) else CHOICE_WAIT_MS):
+            return None
+        return max(counts, key=lambda restore_id: (counts[restore_id], restore_id), default=b"")
+
+    def _has_consensus_data(self) -> bool:
+        """Return whether the node has a beacon block or any certificate."""
+        chains = self._core.chains
+        return self._core.beacon.tree.head.info.height > 0 or any(chain.engine.view > 1 or chain.sync.ranges for chain in chains)

@@ -310,33 +310,39 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             guard.blame(msg_forwarder, PeerReason.FORGED_MESSAGE)
             self._ports.on_malformed(msg_forwarder)
             return
-        # Mark the id as seen only after the signature check. Otherwise a forger could suppress another node's messages.
+        received = self._decode(msg_forwarder, msg, topic, subscribed.decoder)
+        if received is not None and not self._ports.screen(peer_id_from(msg_forwarder), received):
+            self._count(topic, "other_history")
+            return
+        # Mark the id as seen only after the signature check and the screen. Otherwise a peer could suppress another node's messages.
         is_from_author = msg_forwarder.to_bytes() == msg.from_id
         self.seen_messages.add(message_id, from_author=is_from_author)
         if not is_from_author:
             self.router.on_first(msg_forwarder, msg.from_id)
-        if msg.from_id == self.my_id.to_bytes():
-            self._count(topic, "own")
-            return
-        try:
-            content = subscribed.decoder(msg.data)
-        except Rejection as error:
-            self._count(topic, "bad_form")
-            guard.blame(msg_forwarder, error.reason)
-            return
-        except Exception:
-            # A bug in our decoder must not let one message stop the node.
-            log.exception(LogEvent("decoder_failed", topic=topic, peer=msg_forwarder))
-            self._count(topic, "decoder_failed")
-            return
-        received = GossipReceived(peer_id_from(ID(msg.from_id)), topic, content, len(msg.data))
-        if not self._ports.screen(peer_id_from(msg_forwarder), received):
-            self._count(topic, "other_history")
+        if received is None:
             return
         self._count(topic, "accepted")
         self._ports.deliver(received, guard.is_stranger(msg_forwarder))
         if guard.may_relay(msg_forwarder, subscribed.limit, len(msg.data), topic):
             await self.router.publish(msg_forwarder, msg)
+
+    def _decode(self, forwarder: ID, message: Any, topic: str, decoder: Decoder) -> GossipReceived | None:
+        """Decode an authentic message. Return None if it is this node's own, or does not decode."""
+        if message.from_id == self.my_id.to_bytes():
+            self._count(topic, "own")
+            return None
+        try:
+            content = decoder(message.data)
+        except Rejection as error:
+            self._count(topic, "bad_form")
+            self._ports.guard.blame(forwarder, error.reason)
+            return None
+        except Exception:
+            # A bug in our decoder must not let one message stop the node.
+            log.exception(LogEvent("decoder_failed", topic=topic, peer=forwarder))
+            self._count(topic, "decoder_failed")
+            return None
+        return GossipReceived(peer_id_from(ID(message.from_id)), topic, content, len(message.data))
 
     def _count(self, topic: str, result: str) -> None:
         self._ports.observe("p2p_messages", {"topic": topic, "result": result}, 1)

@@ -150,16 +150,12 @@ class Network:
             raise RequestFailed(RequestFailure.NOT_CONNECTED)
         return await self._requests.send(identity, payload, timeout_s)
 
-    async def greet(self, peer: PeerId, payload: bytes, timeout_s: float) -> list[bytes]:
-        """Send a greeting on each connection to a peer, and return the responses. Two machines with one peer id both get it.
-
-        Raises:
-            RequestFailed: no connection gave a response.
-        """
+    async def greet(self, peer: PeerId, payload: bytes, timeout_s: float) -> list[bytes | RequestFailure]:
+        """Send a greeting on each connection to a peer, and return each one's result. Two machines with one peer id both get it."""
         identity = identity_of(peer)
         greetings = self._greetings
         if greetings is None or not self._connectivity.is_connected(identity):
-            raise RequestFailed(RequestFailure.NOT_CONNECTED)
+            return [RequestFailure.NOT_CONNECTED]
         return await greetings.send_on_each(identity, payload, timeout_s)
 
     def keep(self, addresses: Iterable[PeerAddress]) -> None:

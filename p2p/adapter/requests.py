@@ -81,23 +81,20 @@ class Requests:
         self._observe("p2p_requests", {"side": "asked", "result": "ok"}, 1)
         return response
 
-    async def send_on_each(self, peer: ID, payload: bytes, timeout_seconds: float) -> list[bytes]:
-        """Send a request on all connections to a peer at once, and return the responses. Raise `RequestFailed` if there is none."""
-        responses: list[bytes] = []
-        failures = [RequestFailure.NOT_CONNECTED]
+    async def send_on_each(self, peer: ID, payload: bytes, timeout_seconds: float) -> list[bytes | RequestFailure]:
+        """Send a request on all connections to a peer at once. Return each one's response, or the reason why it gave none."""
+        results: list[bytes | RequestFailure] = []
 
         async def send_on(connection: INetConn) -> None:
             try:
-                responses.append(await self.send(peer, payload, timeout_seconds, connection))
+                results.append(await self.send(peer, payload, timeout_seconds, connection))
             except RequestFailed as error:
-                failures.append(error.reason)
+                results.append(error.reason)
 
         async with trio.open_nursery() as nursery:
             for connection in list(self._host.get_network().get_connections(peer)):
                 nursery.start_soon(send_on, connection)
-        if not responses:
-            raise RequestFailed(failures[-1])
-        return responses
+        return results or [RequestFailure.NOT_CONNECTED]
 
     async def _send(self, peer: ID, payload: bytes, timeout_seconds: float, connection: INetConn | None) -> bytes:
         if len(payload) > REQUEST_BYTES_MAX:

@@ -7,11 +7,12 @@ import pytest
 from node.backend.health import conflict_problems
 from node.core.effects import GossipReceived, KeysChecked
 from node.core.history import restoring
+from node.core.records import RESTORE_KEY
 from p2p.messages import ConsensusBatch
 from p2p.topics import Topic, TopicKind
 from primitives.parameters import Committees
 from shardnet.simulator.checks import Checks
-from shardnet.simulator.restores.script import RESTORE_ID, RestorePlan, Restoring
+from shardnet.simulator.restores.script import RestorePlan, Restoring, new_restore_id
 from shardnet.simulator.world import World, newest_parameters
 
 PLAN = RestorePlan(undone_blocks=8, return_blocks=2, is_older_release=False, has_stale_validator=False, has_given_id=False)
@@ -33,6 +34,18 @@ def run_for(world, duration_ms):
 def test_stale_observer_is_refused_and_joins_with_an_empty_folder(changes):
     world = started()
     assert Restoring(world, replace(PLAN, **changes)).play() == ""
+    assert world.checks.violations == []
+
+
+def test_undone_history_is_refused_although_it_was_given_the_id():
+    world = started()
+    script = Restoring(world, PLAN)
+    assert script.run_on()
+    script.restore()
+    script.stale[0].store.database.write_batch([(RESTORE_KEY, world.nodes[0].store.read(RESTORE_KEY))], sync=True)
+    assert script.return_stale()
+    assert script.grow(PLAN.undone_blocks + 3)
+    assert script.greetings.refused == {2}
     assert world.checks.violations == []
 
 
@@ -77,11 +90,12 @@ def test_conflict_that_stalls_a_chain_lasts_until_it_is_cleared():
     assert [node.core.beacon.tree.head.info for node in validators] == heads
     assert all("chain 1 has a conflict" in conflict_problems(node.core)[-1] for node in validators)
 
+    restore_id = new_restore_id(world)
     for node in validators:
         world.stop(node)
         scan = node.store.scan
         assert restoring.has_conflict(scan)
-        changes = restoring.mark_restore(RESTORE_ID) | restoring.clear_conflicts(scan) | restoring.mark_lost_votes(scan)
+        changes = restoring.mark_restore(restore_id) | restoring.clear_conflicts(scan) | restoring.mark_lost_votes(scan)
         node.store.database.write_batch(changes.items(), sync=True)
     run_for(world, 10_000)
     checks.conduct._sent.clear()  # The operator has dropped these votes on every node.

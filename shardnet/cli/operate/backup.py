@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from primitives.errors import InvalidConfig, UserError
-from primitives.settings.restore_ids import is_restore_id
+from primitives.settings.restore_ids import restore_timestamp
 from primitives.support.disks import is_disk_full
 from primitives.support.texts import printable
 from shardnet.cli.options import as_json, data_dir, print_json
@@ -56,7 +56,7 @@ def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts:
     """
     from shardnet.cluster.backups import actions
 
-    if given_id is not None and given_id != actions.NEW and not is_restore_id(given_id):
+    if given_id is not None and given_id != actions.NEW and restore_timestamp(given_id) is None:
         raise InvalidConfig("--id", f"give {actions.NEW}, or the id that the first machine printed, such as 20261230-130512-6f3a")
     with _explained("nothing was deleted"):
         done = actions.restore(source.resolve(), data_dir.resolve(), given_id, clears_conflicts=clear_conflicts)
@@ -69,7 +69,7 @@ def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts:
         click.echo(printable(f"the previous folder is now {done.replaced}: never start it, and delete it when all is well"))
     if not done.is_whole_network and given_id == actions.NEW:
         click.echo(f"restore the other machines with --id {done.restore_id}")
-    click.echo("nodes that are not restored with this id are refused until they start with an empty folder")
+    click.echo("nodes that kept later data are refused until they start with an empty folder")
 
 
 @contextmanager

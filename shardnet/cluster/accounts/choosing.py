@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import unicodedata
 from dataclasses import replace
 from pathlib import Path
 
@@ -11,6 +12,8 @@ from primitives.errors import InvalidConfig, StartupRefused
 from primitives.support.texts import read_text
 from shardnet.cluster.accounts.stored import Accounts, is_funded, own_accounts, read_accounts, write_accounts
 from shardnet.cluster.layout import Layout
+
+_PUBLIC_PHRASES = (TEST_MNEMONIC, "abandon " * 11 + "about")
 
 
 def accounts_of(mnemonic: str, source: str = "--mnemonic") -> Accounts:
@@ -37,7 +40,7 @@ def choose_accounts(layout: Layout | None, mnemonic: str | None, funding: Path |
         funded = read_funding(funding)
     if mnemonic is not None:
         accounts = accounts_of(mnemonic)
-        if accounts.mnemonic == TEST_MNEMONIC:
+        if unicodedata.normalize("NFKD", accounts.mnemonic) in _PUBLIC_PHRASES:  # Keys are derived from this form.
             raise InvalidConfig("--mnemonic", "everybody knows this phrase: give a secret one, or leave the option out")
     elif previous is not None and previous.mnemonic:
         accounts = previous

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+import time
 from contextlib import closing, nullcontext
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -12,6 +13,7 @@ from node.core.history import restoring
 from node.core.records import RESTORE_KEY
 from node.hosting.names import STORE
 from primitives.errors import StartupRefused
+from primitives.settings.restore_ids import make_restore_id
 from shard.database import LevelDatabase
 from shard.database.interface import prefix_end
 from shardnet.cluster.backups import copying, folders
@@ -46,7 +48,7 @@ def back_up(folder: Path, target: Path) -> int:
     if not copying.is_vacant(target):
         raise StartupRefused(f"{target} exists, and a backup replaces nothing: choose a new name")
     with folders.kept_stopped(folder):
-        folders.require_whole(folder)
+        folders.require_whole(folder, folder)
         with copying.draft_of(folder, target) as draft:
             folders.require_stopped(folder)
             copying.publish(draft, target)
@@ -68,16 +70,16 @@ def restore(backup: Path, folder: Path, given_id: str | None, *, clears_conflict
             f"add --id {NEW} on the first machine, and the id that it prints on the others"
         )
     is_occupied = not copying.is_vacant(folder)
-    if is_occupied and not (Layout(folder).genesis.exists() or Layout(folder).network.exists() or _has_node_files(folder)):
-        raise StartupRefused(f"{folder} is not the folder of a network or node: name another --data-dir")
+    if is_occupied and not _is_like(folder, backup):
+        raise StartupRefused(f"{folder} is not the folder of {'a node' if options is None else 'a network'}: name another --data-dir")
     is_joining = given_id not in (None, NEW)
-    restore_id = given_id if given_id is not None and is_joining else f"{time_stamp()}-{secrets.token_hex(2)}"
+    restore_id = given_id if given_id is not None and is_joining else make_restore_id(int(time.time()), secrets.token_bytes(2))
     # Under an id that exists, these validators may have voted since the backup. The only node of a network has no peer to wait for.
     has_lost_votes = (is_joining or clears_conflicts) and (options is None or options.nodes > 1)
     replaced = folder.with_name(f"{folder.name}.replaced-{time_stamp()}-{secrets.token_hex(2)}") if is_occupied else None
     with folders.kept_stopped(folder) if is_occupied else nullcontext():
         folders.require_stopped(backup)
-        folders.require_whole(backup)
+        folders.require_whole(backup, folder)
         with copying.draft_of(backup, folder) as draft:
             for data in folders.data_folders(draft):
                 _mark(data / STORE, backup, restore_id, has_lost_votes=has_lost_votes, clears_conflicts=clears_conflicts)
@@ -88,8 +90,11 @@ def restore(backup: Path, folder: Path, given_id: str | None, *, clears_conflict
     return Restored(restore_id, nodes, is_whole_network, replaced)
 
 
-def _has_node_files(folder: Path) -> bool:
-    return (folder / "node.key").exists() or any(folder.glob("node-*/node.key"))
+def _is_like(folder: Path, backup: Path) -> bool:
+    """Return whether `folder` is what `backup` is: the folder of one node, or of a network."""
+    if folders.data_folders(backup) == [backup]:
+        return (folder / "node.key").exists() or (folder / STORE).is_dir()
+    return Layout(folder).genesis.exists() or Layout(folder).network.exists() or any(folder.glob("node-*/node.key"))
 
 
 def _mark(store: Path, backup: Path, restore_id: str, *, has_lost_votes: bool, clears_conflicts: bool) -> None:

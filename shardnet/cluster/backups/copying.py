@@ -19,9 +19,8 @@ _OF_PROCESSES = ("supervisor.json", "supervisor.lock")
 
 
 def is_draft(folder: Path) -> bool:
-    """Return whether `folder` is what an interrupted command left behind."""
-    outer = folder.parent if folder.name == _DRAFT else folder
-    return outer.name.startswith(DRAFT_PREFIX) and (outer / _DRAFT).is_dir()
+    """Return whether `folder` is, or is part of, what an interrupted command left behind."""
+    return any(outer.name.startswith(DRAFT_PREFIX) and (outer / _DRAFT).is_dir() for outer in (folder, *folder.parents))
 
 
 def is_vacant(path: Path) -> bool:

@@ -44,13 +44,14 @@ def kept_stopped(folder: Path) -> Iterator[None]:
         yield
 
 
-def require_whole(folder: Path) -> None:
-    """Raise `StartupRefused` if a database lacks files, or if a node is configured to keep its data outside its own folder."""
+def require_whole(folder: Path, home: Path) -> None:
+    """Raise `StartupRefused` if a database lacks files, or if a node would keep its data elsewhere when `folder` is at `home`."""
     for config in sorted(folder.glob("node-*/node.toml")):
-        data = config.parent
+        own = home / config.parent.name
+        data = own
         with suppress(OSError, ValueError, KeyError):  # the node reports a bad configuration
-            data = config.parent / str(tomllib.loads(read_text(config))["data_dir"])
-        if data.resolve() != config.parent.resolve():
+            data = own / str(tomllib.loads(read_text(config))["data_dir"])
+        if data.resolve() != own.resolve():
             raise StartupRefused(f"{config} keeps the node's data in {data}: name that folder instead, and copy this one with cp -a")
     for path in databases(folder):
         if damage := find_damage(path):

@@ -64,7 +64,7 @@ class Greetings:
                 self._greet(node, peer)
 
     def _greet(self, node: SimulatedNode, peer: SimulatedNode) -> None:
-        self._restores[node].on_hello(peer.name, self._restores[peer].hello() if peer in self._restores else None)
+        self._restores[node].on_hello(peer.name, self._restores[peer].hello(node.name) if peer in self._restores else None)
 
     def _disconnect(self, one: SimulatedNode, other: SimulatedNode) -> None:
         for node, peer in ((one, other), (other, one)):

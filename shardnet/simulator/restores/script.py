@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from node.core.history import restoring
+from primitives.settings.restore_ids import make_restore_id
 from shardnet.simulator.backups import MISSING, back_up_folder, restore_folder
 from shardnet.simulator.checks import Checks
 from shardnet.simulator.executors import Machine
@@ -15,7 +16,6 @@ from shardnet.simulator.restores.greetings import Greetings
 from shardnet.simulator.runs import recover
 from shardnet.simulator.world import SETTLE_TIMEOUT_MS, World
 
-RESTORE_ID = "20231115-000000-0000"
 UNDONE_BLOCKS = (2, 6, 20)
 """Possible numbers of beacon blocks that a restore undoes."""
 DOWN_MS = 15_000
@@ -49,6 +49,11 @@ def draw_restore(rng: random.Random) -> RestorePlan:
         has_stale_validator=rng.random() < 0.5,
         has_given_id=rng.random() < 0.3,
     )
+
+
+def new_restore_id(world: World) -> str:
+    """Return the id of a restore at the present simulated time."""
+    return make_restore_id(world.genesis.timestamp + world.now_ms // 1000, bytes(2))
 
 
 class Restoring:
@@ -95,11 +100,12 @@ class Restoring:
 
     def restore(self, *, is_plain_copy: bool = False) -> None:
         """Put the backups back, and start those nodes."""
+        restore_id = new_restore_id(self._world)
         for number, (node, backup) in enumerate(self._backups.items()):
             if node in self.stale:
                 continue
             restore_folder(self._world, node, backup)
-            changes = {} if is_plain_copy else restoring.mark_restore(RESTORE_ID)
+            changes = {} if is_plain_copy else restoring.mark_restore(restore_id)
             changes |= restoring.mark_lost_votes(node.store.scan) if self._plan.has_given_id and number else {}
             node.store.database.write_batch(changes.items(), sync=True)
         self._start(self._running)

@@ -41,7 +41,7 @@ class Node:
         self.alter = lambda proofs: proofs
 
     async def _answer(self, peer, payload):
-        return self.alter(await self.keys.answer(decode_greeting(payload), self.network.peers())).encode()
+        return self.alter(await self.keys.answer(peer, decode_greeting(payload), self.network.peers())).encode()
 
     async def start(self, nursery, *peers):
         await nursery.start(self.network.run)
@@ -53,7 +53,11 @@ class Node:
     async def _ask_peers(self, nursery):
         async for event in self.network.events:
             if isinstance(event, PeerConnected):
-                nursery.start_soon(self.keys.ask, event.peer)
+                nursery.start_soon(self._ask, event.peer)
+
+    async def _ask(self, peer):
+        while not await self.keys.ask(peer):
+            pass
 
     async def finds_key_in_use(self):
         return (await self.results.receive()).are_in_use
@@ -77,7 +81,25 @@ async def test_copy_finds_the_original_through_a_peer(tmp_path, identity):
         assert await copy.finds_key_in_use()
         assert copy.has_left == (identity == "original")
         assert original.keys.found is None
-        assert await copy.keys.answer(Challenge(bytes(32), 1, (3,)), []) == Proofs(())
+        assert await copy.keys.answer("peer", Challenge(bytes(32), 1, (3,)), []) == Proofs((), 1)
+
+
+async def test_failed_relay_does_not_count_as_a_free_key(tmp_path):
+    async with networks() as nursery:
+        peer = await Node(tmp_path / "peer", has_key=False).start(nursery)
+        original = await Node(tmp_path / "original").start(nursery, peer)
+        assert not await original.finds_key_in_use()
+        failures = [RuntimeError("busy")] * 2
+
+        def fail_twice(proofs):
+            if failures:
+                raise failures.pop()
+            return proofs
+
+        original.alter = fail_twice
+        copy = await Node(tmp_path / "copy").start(nursery, peer)
+        assert await copy.finds_key_in_use()
+        assert not failures
 
 
 @pytest.mark.parametrize("trick", ["replays", "renames"])
@@ -86,11 +108,11 @@ async def test_proof_of_an_earlier_challenge_silences_nobody(tmp_path, trick):
         peer = await Node(tmp_path / "peer", has_key=False).start(nursery)
         earlier = Node(tmp_path / "earlier")
         proof = earlier.keys._sign(3, earlier.keys._challenge.nonce, b"someone")
-        peer.alter = lambda proofs: Proofs((proof if trick == "replays" else replace(proof, validator=4),))
+        peer.alter = lambda proofs: Proofs((proof if trick == "replays" else replace(proof, validator=4),), 1)
         node = await Node(tmp_path / "node").start(nursery, peer)
         assert not await node.finds_key_in_use()
         # Nor can the peer have the voting node sign its own challenge.
-        assert await node.keys.answer(node.keys._challenge, []) == Proofs(())
+        assert await node.keys.answer("peer", node.keys._challenge, []) == Proofs((), 1)
 
 
 async def test_peer_of_an_older_release_causes_no_wait(tmp_path):

@@ -1,6 +1,7 @@
 """`shardnet backup` and `shardnet restore`, on folders with small databases."""
 
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -98,7 +99,8 @@ def test_conflict_is_cleared_only_on_request(network, run):
         (("backup", ".shardnet/inside"), "name a folder outside it"),
         (("backup", "new", "--data-dir", "other"), "holds no chains"),
         (("restore", "other"), "holds no chains"),
-        (("restore", ".shardnet", "--data-dir", "other"), "is not the folder of a network or node"),
+        (("restore", ".shardnet", "--data-dir", "other"), "is not the folder of a network"),
+        (("restore", ".shardnet/node-0", "--id", "new"), "is not the folder of a node"),
     ],
 )
 def test_wrong_folder_is_refused_and_nothing_changes(network, tmp_path, run, arguments, advice):
@@ -118,6 +120,17 @@ def test_running_network_is_refused(network, run):
         node.stdout.readline()
         for arguments in (("backup", "second"), ("restore", "saved"), ("restore", network, "--data-dir", "new")):
             assert "is in use: stop all nodes" in run(*arguments, code=2)
+
+
+def test_data_folder_may_be_named_in_full_but_not_be_elsewhere(network, tmp_path, run):
+    config = network / "node-0/node.toml"
+    settings = re.sub(r"(?m)^data_dir.*\n", "", config.read_text())
+    config.write_text(f'data_dir = "{config.parent}"\n{settings}')
+    run("backup", "saved")
+    run("restore", "saved")
+    assert "keeps the node's data in" in run("restore", "saved", "--data-dir", "elsewhere", code=2)
+    config.write_text(f'data_dir = "{tmp_path}"\n{settings}')
+    assert "keeps the node's data in" in run("backup", "second", code=2)
 
 
 def test_incomplete_backup_is_refused(network, tmp_path, run):
@@ -141,7 +154,7 @@ def test_interrupted_command_leaves_nothing_that_looks_complete(network, tmp_pat
         patched.setattr(copying.shutil, "rmtree", lambda *arguments, **options: None)  # as after kill -9
         run(*command, code=1)
     [left] = tmp_path.glob("incomplete-*")
-    for folder in (left, left / "draft"):
+    for folder in (left, left / "draft", left / "draft/node-0"):
         assert "left by an interrupted command" in run("restore", folder, code=2)
     assert files(network) == before
 

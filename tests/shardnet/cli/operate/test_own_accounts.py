@@ -110,6 +110,8 @@ def test_bad_options_change_nothing_and_quote_no_secret(start, layout, team, cap
         ("--fresh", "--yes", "--mnemonic", ""),
         ("--fresh", "--yes", "--mnemonic", f"@{PHRASE}"),
         ("--fresh", "--yes", "--mnemonic", TEST_MNEMONIC),
+        ("--fresh", "--yes", "--mnemonic", "\uff54" + TEST_MNEMONIC[1:]),
+        ("--fresh", "--yes", "--mnemonic", "abandon " * 11 + "about"),
         ("--fresh", "--yes", "--funded-accounts", huge),
     ):
         assert start(*words) == 2
