@@ -85,7 +85,10 @@ class NodeBackend:
         gates: Mapping[int, RollbackGate] | None = None,
         more_problems: Callable[[], list[str]] = list,
     ) -> None:
-        """Create the backend. `kept` lists the shards that the node hosts permanently. It defaults to the currently hosted shards."""
+        """Create the backend. `kept` lists the shards that the node hosts permanently. It defaults to the currently hosted shards.
+
+        `more_problems` returns the reasons why the node takes no part in its network. It is then neither healthy nor ready.
+        """
         self._kept = frozenset(core.shards) if kept is None else kept
         self._submit = submit
         self._controls = controls
@@ -260,6 +263,7 @@ class NodeBackend:
             and core.has_caught_up(self._kept)
             and not any(chain.lacks_final_blocks for shard, chain in core.shards.items() if shard in self._kept)
             and not self._health_monitor.is_isolated(self._now())
+            and not self._more_problems()
         )
 
     def health(self) -> list[str]:

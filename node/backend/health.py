@@ -43,12 +43,14 @@ RESTORED_BY_COPY = (
 
 def conflict_problems(core: Core) -> list[str]:
     """Return a sentence for each chain whose committee has finalized two histories."""
-    return [
-        f"chain {chain.number} has a conflict: a finalization of view {found.certificate.view} is from another history than "
-        f"this node's final block {found.height}; {RESTORED_BY_COPY}"
-        for chain in core.chains
-        if (found := chain.conflict.found) is not None
-    ]
+    return [f"chain {chain.number} has a conflict: {_conflict(chain)}; {RESTORED_BY_COPY}" for chain in core.chains if chain.has_conflict]
+
+
+def _conflict(chain: Chain[Any]) -> str:
+    found = chain.conflict.found
+    if found is None:
+        return "this node has given up final blocks for another history, and does not vote until the next committee"
+    return f"a finalization of view {found.certificate.view} is from another history than this node's final block {found.height}"
 
 
 def stall_timeout_ms(parameters: Parameters) -> int:

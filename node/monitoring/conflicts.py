@@ -13,10 +13,10 @@ from node.core.core import Core
 def conflict_families(core: Core) -> Iterator[GaugeMetricFamily]:
     """Yield the gauges for conflicting histories and withheld validators."""
     conflicts = GaugeMetricFamily(
-        "shardnet_history_conflict", "1 while a finalization contradicts this node's final blocks, otherwise 0.", labels=("chain",)
+        "shardnet_history_conflict", "1 while two finalized histories hold a chain up at this node, otherwise 0.", labels=("chain",)
     )
     for chain in core.chains:
-        conflicts.add_metric((str(chain.number),), chain.conflict.found is not None)
+        conflicts.add_metric((str(chain.number),), chain.has_conflict)
     yield conflicts
     yield GaugeMetricFamily(
         "shardnet_validators_withheld",

@@ -163,10 +163,7 @@ class Greeter:
         restore_id = self._restores.has_missed(peer)
         if not restore_id or (configured and peer not in configured):
             return
-        self._notice = (
-            f"peer {peer} refuses this node, because its data is from before restore {restore_id.decode()}; if the network was restored, "
-            f"stop this node, move its {STORE}, {STORE_RECORD} and shard-* aside, and start it with a restored node as its peer"
-        )
+        self._notice = _describe_missed(peer, restore_id.decode(), self._restores.own.decode())
         self._notice_until = trio.current_time() + NOTICE_SECONDS
         if self._may_log(""):
             _LOG.warning(LogEvent("restore_missed", "{problem}", problem=self._notice))
@@ -208,6 +205,14 @@ class Greeter:
             return False
         self._logged[subject] = now
         return True
+
+
+def _describe_missed(peer: str, restore_id: str, own: str) -> str:
+    emptying = f"move its {STORE}, {STORE_RECORD}, shard-* and *transactions* aside, and start it with a restored node as its peer"
+    advice = f"if the network was restored, stop this node, {emptying}"
+    if own and own != restore_id:
+        advice = f"it has id {own}: if it was restored along with that peer, restore it again with the newest id; otherwise {emptying}"
+    return f"peer {peer} refuses this node, because its data is from before restore {restore_id}; {advice}"
 
 
 def _now_ms() -> int:

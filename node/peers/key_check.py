@@ -123,7 +123,7 @@ class KeyCheck:
             return []
         peer_id = self.found.peer_id.decode(errors="replace")
         is_copy = peer_id == self._network.peer_id
-        where = "a copy of this node's folder" if is_copy else f"node {peer_id}"
+        where = "another node with this node's peer id" if is_copy else f"node {peer_id}"
         outcome = "has left the network" if is_copy else "does not vote"
         return [
             f"the key of validator {self.found.validator} already votes on {where}, so this node {outcome}; "

@@ -138,11 +138,11 @@ def test_published_ports_are_unique(compose: dict[str, Any]) -> None:
 
 
 def test_variables_give_the_network_its_own_accounts(compose: dict[str, Any], tmp_path: Path) -> None:
-    variables = {"SHARDNET_MNEMONIC": "abandon " * 11 + "about", "FUNDED_ACCOUNTS": f"0x{'c4' * 20} 5\n0x{'c5' * 20}"}
+    variables = {"SHARDNET_MNEMONIC": "zoo " * 11 + "wrong", "FUNDED_ACCOUNTS": f"0x{'c4' * 20} 5\n0x{'c5' * 20}"}
     assert variables.keys() == compose["services"]["genesis"]["environment"].keys()
     _run_genesis(compose, tmp_path, **variables)
     funded = {account["address"] for account in json.loads((tmp_path / "network" / "genesis.json").read_text())["accounts"]}
-    assert {"0x9858effd232b4033e47d90003d41ec34ecaeda94", "0x" + "c4" * 20, "0x" + "c5" * 20} <= funded
+    assert {"0xfc2077ca7f403cbeca41b1b0f62d91b5ea631b5e", "0x" + "c4" * 20, "0x" + "c5" * 20} <= funded
 
 
 def test_second_genesis_run_keeps_the_existing_file(compose: dict[str, Any], written: Path) -> None:

@@ -107,6 +107,16 @@ def test_conflict_that_stalls_a_chain_lasts_until_it_is_cleared():
     assert [conflict_problems(node.core) for node in validators] == [[], []]
 
 
+def test_stall_after_leaving_a_branch_is_a_conflict():
+    world = started()
+    for node in world.nodes:
+        node.core.shards[0].instances.stop_voting()
+        node.core.shards[0].engine.abstain()
+    assert conflict_problems(node.core) == []
+    run_for(world, 20_000)
+    assert "chain 0 has a conflict: this node has given up final blocks" in conflict_problems(node.core)[0]
+
+
 def test_node_whose_keys_are_in_use_follows_without_voting_and_is_careful_after_a_restart():
     world = started(4)
     node = world.nodes[3]

@@ -467,6 +467,11 @@ class Chain(BlockHandler[Outcome]):
         return not self.context.is_dev_node and self.sync.is_behind(self.position(), self.context.now.monotonic_ms)
 
     @property
+    def has_conflict(self) -> bool:
+        """True while two histories hold the chain up. That includes a stall after this node has changed from one to the other."""
+        return self.conflict.found is not None or (self.instances.has_left_branch and not self.position().is_live)
+
+    @property
     def is_proven_behind(self) -> bool:
         at = self.position()
         return is_far(max(at.proven, self.sync.ranges.last), at.final)

@@ -107,7 +107,12 @@ class Instances:
     @property
     def is_silent(self) -> bool:
         """True if this node has stopped voting in the chain's current committee, such as during a change of committee."""
-        return bool(self.next) or self._silent == self.running.members.epoch
+        return bool(self.next) or self.has_left_branch
+
+    @property
+    def has_left_branch(self) -> bool:
+        """True if this node has given up blocks that the current committee had finalized, and so no longer votes in it."""
+        return self._silent == self.running.members.epoch
 
     def stop_voting(self) -> None:
         """Stop voting with the current committee, even after a restart. Delete the engine's stored votes and certificates."""

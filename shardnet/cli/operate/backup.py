@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import shlex
+import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 import click
+from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.settings.restore_ids import restore_timestamp
@@ -35,11 +37,12 @@ def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
     with _explained("no backup was written"):
         nodes = actions.back_up(data_dir.resolve(), target.resolve())
         size = copying.size_bytes(target)
+        given_id = "" if actions.is_whole_network(target) else " --id ID"
     if as_json:
         print_json({"backup": str(target.resolve()), "nodes": nodes, "bytes": size})
         return
     click.echo(printable(f"backed up {counted(nodes, 'nodes')} to {target} ({size / 10**6:,.1f} MB, with secret keys)"))
-    click.echo(printable(f"restore it with {own_command(f'restore {shlex.quote(str(target))}', data_dir)}"))
+    click.echo(printable(f"restore it with {own_command(f'restore {shlex.quote(str(target))}{given_id}', data_dir)}"))
 
 
 @click.command(epilog="Example: shardnet down && shardnet restore before-upgrade && shardnet up --detach")
@@ -58,8 +61,15 @@ def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts:
 
     if given_id is not None and given_id != actions.NEW and restore_timestamp(given_id) is None:
         raise InvalidConfig("--id", f"give {actions.NEW}, or the id that the first machine printed, such as 20261230-130512-6f3a")
+    is_default = click.get_current_context().get_parameter_source("data_dir") is ParameterSource.DEFAULT
+    if given_id is not None and is_default and not data_dir.exists():
+        raise InvalidConfig("--data-dir", f"there is no {data_dir} here: name the folder of this machine's nodes")
     with _explained("nothing was deleted"):
         done = actions.restore(source.resolve(), data_dir.resolve(), given_id, clears_conflicts=clear_conflicts)
+    if done.changed_settings:
+        names = ", ".join(done.changed_settings)
+        warning = f"the settings in {names} went back too, such as the faucet and origins: repeat any later change before you start"
+        click.echo(printable(f"warning: {warning}"), err=True)
     if as_json:
         replaced = None if done.replaced is None else str(done.replaced)
         print_json({"data_dir": str(data_dir.resolve()), "restore_id": done.restore_id, "nodes": done.nodes, "replaced": replaced})
@@ -75,6 +85,7 @@ def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts:
 @contextmanager
 def _explained(outcome: str) -> Iterator[None]:
     """Turn an interruption or a failed file operation into a message that ends with `outcome`."""
+    handler = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         yield
     except KeyboardInterrupt:
@@ -85,3 +96,5 @@ def _explained(outcome: str) -> Iterator[None]:
         raise UserError(
             f"{error.filename} cannot be used ({error.strerror}), and {outcome}: correct that, or name another folder"
         ) from error
+    finally:
+        signal.signal(signal.SIGTERM, handler)

@@ -22,7 +22,8 @@ def accounts_of(mnemonic: str, source: str = "--mnemonic") -> Accounts:
     try:
         *numbered, faucet = derive_accounts(phrase, DERIVATION_PATH, len(TEST_ACCOUNTS) + 1)
     except StartupRefused:
-        raise InvalidConfig("", f"{source} is not a BIP-39 phrase: check its words and their order, and put it in quotes") from None
+        advice = "check its words and their order, and give only the phrase, in quotes or as @FILE"
+        raise InvalidConfig("", f"{source} is not a BIP-39 phrase: {advice}") from None
     return Accounts(phrase, tuple(numbered), faucet)
 
 

@@ -25,7 +25,9 @@ _LINE = re.compile(r"(0x[0-9a-fA-F]{40})(?:[\s,]+([0-9]{1,20})(?:\.([0-9]{1,18})
 
 def read_funding(path: Path) -> dict[str, int]:
     """Return the file's balances in wei, by lower-case address. Raise `InvalidConfig` if it is unreadable or has an invalid line."""
-    refused = {account.address.lower(): "has a public key" for account in derive_accounts(TEST_MNEMONIC, DERIVATION_PATH, PUBLIC_ACCOUNTS)}
+    refused = {
+        account.address.lower(): "has a publicly known key" for account in derive_accounts(TEST_MNEMONIC, DERIVATION_PATH, PUBLIC_ACCOUNTS)
+    }
     refused |= {"0x" + account.address.hex(): "is a predeployed contract" for account in PREDEPLOYED}
     funded: dict[str, int] = {}
     for number, line in enumerate(_read(path).splitlines(), 1):

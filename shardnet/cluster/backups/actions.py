@@ -16,11 +16,13 @@ from primitives.errors import StartupRefused
 from primitives.settings.restore_ids import make_restore_id
 from shard.database import LevelDatabase
 from shard.database.interface import prefix_end
-from shardnet.cluster.backups import copying, folders
+from shardnet.client.files import replace_file
+from shardnet.cluster.backups import copying, folders, replacing
 from shardnet.cluster.layout import Layout, read_options
 
 NEW = "new"
 """The value of `--id` on the first of several machines."""
+_RANDOM_CHARACTERS = 4
 _REMEDY = "restore another backup"
 
 
@@ -33,11 +35,19 @@ class Restored:
     is_whole_network: bool
     replaced: Path | None
     """The new name of the folder that was there before."""
+    changed_settings: list[str]
+    """The configuration files that the restore has changed."""
 
 
 def time_stamp() -> str:
     """Return the current time in UTC, for use in names."""
     return datetime.now(UTC).strftime("%Y%m%d-%H%M%S")
+
+
+def is_whole_network(folder: Path) -> bool:
+    """Return whether a folder holds the data of all genesis nodes, so that its restore needs no id from elsewhere."""
+    options = read_options(Layout(folder))
+    return options is not None and len(folders.data_folders(folder)) >= options.nodes
 
 
 def back_up(folder: Path, target: Path) -> int:
@@ -63,17 +73,20 @@ def restore(backup: Path, folder: Path, given_id: str | None, *, clears_conflict
     if not nodes:
         raise StartupRefused(f"{backup} holds no chains: name a folder that shardnet backup wrote, or a copy of a stopped network")
     options = read_options(Layout(backup))
-    is_whole_network = options is not None and nodes >= options.nodes
-    if given_id is None and not is_whole_network:
+    is_whole = is_whole_network(backup)
+    if given_id is None and not is_whole:
         raise StartupRefused(
             f"{backup} holds only part of a network, and all parts need one restore id: "
             f"add --id {NEW} on the first machine, and the id that it prints on the others"
         )
     is_occupied = not copying.is_vacant(folder)
-    if is_occupied and not _is_like(folder, backup):
-        raise StartupRefused(f"{folder} is not the folder of {'a node' if options is None else 'a network'}: name another --data-dir")
+    if is_occupied:
+        replacing.require_same_nodes(folder, backup)
     is_joining = given_id not in (None, NEW)
     restore_id = given_id if given_id is not None and is_joining else make_restore_id(int(time.time()), secrets.token_bytes(2))
+    if is_joining:
+        replacing.require_unused(folder, restore_id)
+    settings = replacing.changed_settings(folder, backup)
     # Under an id that exists, these validators may have voted since the backup. The only node of a network has no peer to wait for.
     has_lost_votes = (is_joining or clears_conflicts) and (options is None or options.nodes > 1)
     replaced = folder.with_name(f"{folder.name}.replaced-{time_stamp()}-{secrets.token_hex(2)}") if is_occupied else None
@@ -83,18 +96,12 @@ def restore(backup: Path, folder: Path, given_id: str | None, *, clears_conflict
         with copying.draft_of(backup, folder) as draft:
             for data in folders.data_folders(draft):
                 _mark(data / STORE, backup, restore_id, has_lost_votes=has_lost_votes, clears_conflicts=clears_conflicts)
+            replace_file(draft / replacing.ID_FILE, restore_id + "\n")
             if replaced is not None:
                 folders.require_stopped(folder)
                 folder.rename(replaced)
             copying.publish(draft, folder)
-    return Restored(restore_id, nodes, is_whole_network, replaced)
-
-
-def _is_like(folder: Path, backup: Path) -> bool:
-    """Return whether `folder` is what `backup` is: the folder of one node, or of a network."""
-    if folders.data_folders(backup) == [backup]:
-        return (folder / "node.key").exists() or (folder / STORE).is_dir()
-    return Layout(folder).genesis.exists() or Layout(folder).network.exists() or any(folder.glob("node-*/node.key"))
+    return Restored(restore_id, nodes, is_whole, replaced, settings)
 
 
 def _mark(store: Path, backup: Path, restore_id: str, *, has_lost_votes: bool, clears_conflicts: bool) -> None:
@@ -104,7 +111,7 @@ def _mark(store: Path, backup: Path, restore_id: str, *, has_lost_votes: bool, c
             return dict(database.iterate(max(prefix, start), prefix_end(prefix)))
 
         earlier = (database.get(RESTORE_KEY) or b"").decode()
-        if restore_id < earlier:
+        if restore_id[:-_RANDOM_CHARACTERS] < earlier[:-_RANDOM_CHARACTERS]:
             raise StartupRefused(f"{backup} is from restore {earlier}, which is later than {restore_id}: check --id, and the clock")
         if restoring.has_conflict(scan) and not clears_conflicts:
             raise StartupRefused(f"{backup} holds a conflict between two histories: name an earlier backup, or add --clear-conflicts")

@@ -29,7 +29,7 @@ def test_copied_key_and_copied_folder_do_not_vote_until_the_original_is_gone(tmp
             assert "does not vote" in copied_key.problems()
 
         with copied_folder.running():
-            wait_for("reason", lambda: "already votes on a copy of this node's folder" in copied_folder.problems())
+            wait_for("reason", lambda: "already votes on another node with this node's peer id" in copied_folder.problems())
             cluster.wait_growth(0, 4)
         assert problems_of(cluster.options, 3) == ""
 

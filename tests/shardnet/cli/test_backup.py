@@ -81,7 +81,27 @@ def test_part_of_a_network_needs_an_id_and_a_given_one_counts_as_lost_votes(netw
     assert "restore the other machines with --id 2" in run("restore", "part", "--id", "new")
     run("restore", "part", "--id", GIVEN)
     assert (read(network, RESTORE_KEY), read(network, EMPTY_START_KEY)) == (GIVEN.encode(), b"\2")
-    assert "which is later than" in run("restore", network, "--id", "20200101-000000-abcd", code=2)
+    assert "every restore needs a later id" in run("restore", "part", "--id", GIVEN, code=2)
+    assert "which is later than" in run("restore", network, "--id", "20200101-000000-abcd", "--data-dir", "new", code=2)
+
+
+def test_backup_of_another_network_or_machine_is_refused(network, tmp_path, run):
+    run("backup", "saved")
+    write_network(tmp_path / "second", Options(nodes=2, shards=1), None)
+    assert "holds another network" in run("restore", "saved", "--data-dir", "second", code=2)
+    assert "another node than" in run("restore", "saved/node-0", "--data-dir", network / "node-1", "--id", "new", code=2)
+    shutil.rmtree(tmp_path / "saved/node-0")
+    assert "has node-0, which the backup lacks" in run("restore", "saved", "--id", "new", code=2)
+    shutil.rmtree(network)
+    assert "name the folder of this machine's nodes" in run("restore", "saved", "--id", "new", code=2)
+
+
+def test_restore_names_the_settings_that_go_back(network, run):
+    run("backup", "saved")
+    assert "warning" not in run("restore", "saved")
+    with (network / "node-1/node.toml").open("a") as config:
+        config.write("# changed\n")
+    assert "the settings in node-1/node.toml went back" in run("restore", "saved")
 
 
 def test_conflict_is_cleared_only_on_request(network, run):

@@ -21,11 +21,11 @@ from tests.shardnet.cli.operate.test_keep import files
 from tests.shardnet.cli.operate.test_keep import start as start
 from tests.shardnet.cli.test_commands import run
 
-PHRASE = "abandon " * 11 + "about"
-FIRST = "0x9858effd232b4033e47d90003d41ec34ecaeda94"
+PHRASE = "zoo " * 11 + "wrong"
+FIRST = "0xfc2077ca7f403cbeca41b1b0f62d91b5ea631b5e"
 """The phrase's first account, from the published BIP-44 vectors."""
 OWN = accounts_of(PHRASE)
-SECRETS = ("abandon", *(account.key[2:] for account in OWN.by_name.values()))
+SECRETS = ("zoo zoo", *(account.key[2:] for account in OWN.by_name.values()))
 FRIEND = "0x" + "c4" * 20
 SMALL = ("--nodes", 2, "--shards", 1)
 
@@ -116,7 +116,7 @@ def test_bad_options_change_nothing_and_quote_no_secret(start, layout, team, cap
     ):
         assert start(*words) == 2
         [line] = capsys.readouterr().err.splitlines()
-        assert "abandon" not in line
+        assert not any(words in line for words in ("abandon", "zoo zoo"))
     assert files(layout.folder) == before
 
 
@@ -128,7 +128,7 @@ def test_bad_options_change_nothing_and_quote_no_secret(start, layout, team, cap
         (f"{FRIEND} -1", "is malformed"),
         (f"{FRIEND}\n{FRIEND} 1", "line 2 .* is already in line 1"),
         ("0xC4" + FRIEND[4:], "wrong case"),
-        (FAUCET_ACCOUNT.address, "has a public key"),
+        (FAUCET_ACCOUNT.address, "has a publicly known key"),
         ("0x" + "5a01".rjust(40, "0"), "reserved"),
     ],
 )

@@ -1,0 +1,65 @@
+"""Compares a backup with the folder that it is to replace, to catch the wrong backup, machine or id."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from node.hosting.names import STORE
+from primitives.errors import StartupRefused
+from shardnet.cluster.backups.folders import data_folders
+from shardnet.cluster.layout import Layout
+
+ID_FILE = "restore.id"
+"""Name of the file with the id of a folder's last restore. Nodes do not read it: they have the id in their stores."""
+_SETTINGS = ("network.json", "hosts.json", "test-accounts.json", "node.toml", "node-*/node.toml")
+_ASIDE = "check the backup and --data-dir, or move that folder aside yourself"
+
+
+def require_same_nodes(folder: Path, backup: Path) -> None:
+    """Raise `StartupRefused` unless `folder` is that of the backup's network and nodes. A damaged file counts as the same."""
+    if data_folders(backup) == [backup]:
+        if not (folder / "node.key").exists() and not (folder / STORE).is_dir():
+            raise StartupRefused(f"{folder} is not the folder of a node: name another --data-dir")
+        if _differ(_read(folder / "node.id"), _read(backup / "node.id")):
+            raise StartupRefused(f"{folder} is the folder of another node than the backup: {_ASIDE}")
+        return
+    layout = Layout(folder)
+    nodes = [path.parent.name for path in sorted(folder.glob("node-*/node.key"))]
+    if not (layout.genesis.exists() or layout.network.exists() or nodes):
+        raise StartupRefused(f"{folder} is not the folder of a network: name another --data-dir")
+    if _differ(_genesis(folder), _genesis(backup)):
+        raise StartupRefused(f"{folder} holds another network than the backup: {_ASIDE}")
+    if missing := [name for name in nodes if not (backup / name).is_dir()]:
+        raise StartupRefused(f"{folder} has {missing[0]}, which the backup lacks: {_ASIDE}")
+
+
+def require_unused(folder: Path, restore_id: str) -> None:
+    """Raise `StartupRefused` if the folder has had this restore or a later one. Nodes that ran under that id would not be refused."""
+    last = (_read(folder / ID_FILE) or b"").decode(errors="replace").strip()
+    if last >= restore_id:
+        raise StartupRefused(f"{folder} has had restore {last}: every restore needs a later id, so begin with --id new on one machine")
+
+
+def changed_settings(folder: Path, backup: Path) -> list[str]:
+    """Return the configuration files of `folder` that differ in the backup."""
+    names = [path.relative_to(folder) for pattern in _SETTINGS for path in sorted(folder.glob(pattern))]
+    return [str(name) for name in names if _read(folder / name) != _read(backup / name)]
+
+
+def _differ(one: object, other: object) -> bool:
+    return bool(one and other and one != other)
+
+
+def _read(path: Path) -> bytes | None:
+    try:
+        return path.read_bytes()
+    except OSError:
+        return None
+
+
+def _genesis(folder: Path) -> object:
+    try:
+        return json.loads(_read(Layout(folder).genesis) or b"")
+    except (ValueError, RecursionError):
+        return None
