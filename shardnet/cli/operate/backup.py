@@ -22,7 +22,7 @@ from shardnet.client.hints import own_command
 _FOLDER = click.Path(file_okay=False, path_type=Path)
 
 
-@click.command(epilog="Example: shardnet down && shardnet backup before-upgrade && shardnet up --detach")
+@click.command(epilog="Example: shardnet backup before-upgrade   (after shardnet down)")
 @click.argument("target", type=_FOLDER, required=False)
 @data_dir
 @as_json
@@ -45,7 +45,7 @@ def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
     click.echo(printable(f"restore it with {own_command(f'restore {shlex.quote(str(target))}{given_id}', data_dir)}"))
 
 
-@click.command(epilog="Example: shardnet down && shardnet restore before-upgrade && shardnet up --detach")
+@click.command(epilog="Example: shardnet restore before-upgrade   (after shardnet down)")
 @click.argument("source", metavar="BACKUP", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @data_dir
 @click.option("--id", "given_id", metavar="ID", help="On several machines: new on the first, and the id that it prints on the others.")

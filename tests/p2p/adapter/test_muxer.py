@@ -10,7 +10,7 @@ from p2p.adapter import muxer
 from p2p.adapter.frames import frame_of
 from p2p.adapter.identity import identity_of
 from p2p.adapter.muxer import FRAME_WRITE_TIMEOUT_SECONDS
-from p2p.adapter.requests import _NEGOTIATION
+from p2p.adapter.requests import SYNC_PROTOCOL
 from p2p.network import PeerDisconnected, RequestFailed
 from tests.idle_clock import stall
 from tests.p2p.adapter.harness import FAST, connected_pair, connections_of, nodes_in, running
@@ -113,7 +113,7 @@ async def test_served_stream_is_dropped_although_the_peer_never_closes_it(tmp_pa
     async with connected_pair(tmp_path) as (node, peer, connection):
         (served,) = connections_of(peer)
         stream = (await connection.new_stream()).muxed_stream
-        await stream.write(b"".join(map(frame_of, (*_NEGOTIATION, b"?"))))
+        await stream.write(b"".join(map(frame_of, (b"/multistream/1.0.0\n", SYNC_PROTOCOL.encode() + b"\n", b"?"))))
         await node.until(lambda: stream.recv_closed)
         await stream.write(bytes(1000))
         # The peer reads frames in order, so it has seen the late data once it responds.

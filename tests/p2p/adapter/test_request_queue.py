@@ -17,7 +17,7 @@ class SlowPeer(Requests):
         self.results = Counter()
         super().__init__(Mock(), Mock(), Mock(), Mock(), lambda name, labels, value: self.results.update([labels["result"]]), Mock(), 1)
 
-    async def _exchange(self, peer, payload):
+    async def _exchange(self, peer, payload, connection):
         await trio.sleep(EXCHANGE_SECONDS)
         return payload
 
