@@ -4,6 +4,7 @@
 # A port that something else holds (3000 and 9090 are popular; `shardnet up` uses the nodes' own): change the middle number here.
 # The nodes keep all history, unless SHARDNET_KEEP is set in the shell or in .env: `SHARDNET_KEEP=24h docker compose up`.
 # SHARDNET_MNEMONIC and FUNDED_ACCOUNTS give a new network its own accounts (docs/guide/running.md#containers).
+# COMMITTEES chooses a new network's committees, such as wide (docs/guide/sizing.md).
 # `docker compose down --volumes` forgets the chain.
 x-bounded: &bounded
   driver: json-file
@@ -40,13 +41,14 @@ services:
     environment:
       SHARDNET_MNEMONIC:
       FUNDED_ACCOUNTS:
+      COMMITTEES:
     entrypoint: ["/bin/sh", "-euc"]
     command:
       - |
         [ ! -e .complete ] || exit 0
         rm -rf network
         printenv FUNDED_ACCOUNTS | shardnet genesis --out network --nodes 4 --shards 2 --hosts node-0,node-1,node-2,node-3 \
-          --listen-host 0.0.0.0 $${FUNDED_ACCOUNTS:+--funded-accounts /dev/stdin}
+          --listen-host 0.0.0.0 --committees "$${COMMITTEES:-auto}" $${FUNDED_ACCOUNTS:+--funded-accounts /dev/stdin}
         touch .complete
     healthcheck:
       disable: true

@@ -75,7 +75,7 @@ class NodeConfig(BaseModel):
     shards: Annotated[tuple[Annotated[int, Field(ge=0, le=31)], ...], Field(max_length=32)] | None = None
     """Shards to host permanently. A node also hosts every shard whose committee includes one of its validators.
 
-    Without this setting, a node hosts all shards. With sampled committees, a node with validators then hosts only theirs.
+    Without this setting, a node hosts all shards. With sampled or wide committees, a node with validators then hosts only theirs.
     """
     peers: Annotated[tuple[PeerConfig, ...], Field(max_length=PEERS_MAX)] = ()
     """Permanent peers, each with `host`, `port` and `peer_id`."""

@@ -122,7 +122,7 @@ def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) ->
     kept = frozenset(identity.shards)
     parameters = genesis.parameters
     every = frozenset(range(genesis.parameters.shard_count))
-    if kept == every or not identity.local or parameters.committees is not Committees.SAMPLED:
+    if kept == every or not identity.local or parameters.committees is Committees.EVERYONE:
         return kept
     stored = store.read(beacon_state_key(parameters.beacon))
     if stored is None:

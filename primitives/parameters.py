@@ -24,6 +24,9 @@ class Committees(StrEnum):
     EVERYONE = "everyone"
     """Each validator serves on every shard."""
     SAMPLED = "sampled"
+    """The validators are split among the shards at random."""
+    WIDE = "wide"
+    """Sampled, but with so many seats per shard that every quorum contains an honest validator."""
 
 
 Milliseconds = Annotated[int, Field(ge=1, le=3_600_000)]

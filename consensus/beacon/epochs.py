@@ -57,7 +57,7 @@ def first_seats(validators: Sequence[int], seed: bytes, parameters: Parameters) 
     """Draw all shard committees from scratch, regardless of who served on them before."""
     if parameters.committees is Committees.EVERYONE:
         return (tuple(validators),) * parameters.shard_count
-    return draw_seats(validators, parameters.shard_count, seed)
+    return draw_seats(validators, parameters.shard_count, seed, is_wide=parameters.committees is Committees.WIDE)
 
 
 def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Parameters) -> Seats:
@@ -70,7 +70,7 @@ def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Param
     is_stuck = any(long_ago < height <= epoch_began for height in state.crosslinked_at)
     if parameters.committees is Committees.EVERYONE or is_stuck or any(height > max(epoch_began, 0) for height in state.forced_at):
         return first_seats(validators, state.mix, parameters)
-    return redraw_seats(validators, state.seats[-1], state.mix)
+    return redraw_seats(validators, state.seats[-1], state.mix, is_wide=parameters.committees is Committees.WIDE)
 
 
 def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int) -> BeaconState:

@@ -20,14 +20,14 @@ def hosted_shards(genesis: Genesis, listed: Collection[int] | None, *, has_valid
     """Return the shards that a node hosts permanently. `listed` is its `shards` setting. Raise InvalidConfig if it names an unknown shard.
 
     An observer hosts the listed shards, or all shards if `listed` is None. A validator node normally hosts all shards.
-    The exception is a network with rotating (sampled) committees and no developer controls: there it hosts only the listed shards.
+    The exception is a network with sampled or wide committees and no developer controls: there it hosts only the listed shards.
     """
     count = genesis.parameters.shard_count
     for shard in listed or ():
         if not 0 <= shard < count:
             raise InvalidConfig("shards", f"there is no shard {shard}: list only shards from 0 to {count - 1}")
     parameters = genesis.parameters
-    if has_validators and parameters.committees is Committees.SAMPLED and not parameters.developer_controls:
+    if has_validators and parameters.committees is not Committees.EVERYONE and not parameters.developer_controls:
         return tuple(sorted(set(listed or ())))
     if listed is None or has_validators:
         return tuple(range(count))

@@ -89,9 +89,10 @@ network_options = stacked(
     click.option("--chain-id-base", type=int, show_default="735700", help="Chain id of shard 0; shard s has this + s."),
     click.option(
         "--committees",
-        type=click.Choice(["auto", "everyone", "sampled"]),
+        type=click.Choice(["auto", "everyone", "sampled", "wide"]),
         show_default="auto",
-        help="Validators of a shard: everyone, or sampled for each epoch. auto samples if there are 4 nodes for each of 2 or more shards.",
+        help="Validators of a shard: everyone, or sampled for each epoch. wide samples so many that no crosslink can be forged. "
+        "auto samples if there are 4 nodes for each of 2 or more shards. The choice is permanent.",
     ),
     click.option("--rules", type=int, metavar="VERSION", show_default=str(NEWEST), help="Version of the protocol rules. 2 has no Osaka."),
     click.option(

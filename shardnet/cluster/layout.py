@@ -58,7 +58,7 @@ class Options:
     gas_limit: int = 150_000_000
     chain_id_base: int = 735_700
     committees: str = "auto"
-    """How shard committees are chosen: `everyone`, `sampled` or `auto`. With `auto`, the network's size decides (see `is_sampled`)."""
+    """How shard committees are chosen: `everyone`, `sampled`, `wide` or `auto`. With `auto`, the network's size decides."""
     rules: int | None = None
     """Version of the protocol rules, from --rules. If None, a new network gets the newest version."""
     hardfork: str | None = None
@@ -86,11 +86,25 @@ class Options:
     """Each node's host name or address, for a network that spans several machines. Set only in the folder where it was generated."""
 
     @property
-    def is_sampled(self) -> bool:
-        """Whether each shard gets its own random committee. With `--committees auto`, this depends on the number of nodes and shards."""
+    def chosen_committees(self) -> str:
+        """The genesis parameter `committees`. With `--committees auto`, it depends on the number of nodes and shards."""
         if self.committees == "auto":
-            return self.shards >= 2 and self.nodes >= SEATS_MIN * self.shards
-        return self.committees == "sampled"
+            return "sampled" if self.shards >= 2 and self.nodes >= SEATS_MIN * self.shards else "everyone"
+        return self.committees
+
+    @property
+    def is_sampled(self) -> bool:
+        """Whether each shard gets its own random committee. Wide committees are sampled too."""
+        return self.chosen_committees in ("sampled", "wide")
+
+    @property
+    def is_wide(self) -> bool:
+        return self.committees == "wide"
+
+    @property
+    def validators(self) -> int:
+        """The number of genesis validators."""
+        return self.nodes * self.validators_per_node
 
     @property
     def here(self) -> Sequence[int]:
@@ -146,6 +160,8 @@ class Options:
                 scale, unit = (1000, " seconds") if name.endswith("_ms") else (1, "")
                 given = f"{value / scale:,.15g}" if scale > 1 else f"{value:,}"
                 raise InvalidConfig(flag(name), f"must be {least / scale:,.15g} to {most / scale:,.15g}{unit}, not {given}")
+        if self.chosen_committees not in ("everyone", "sampled", "wide"):
+            raise InvalidConfig("--committees", f"must be auto, everyone, sampled or wide, not {self.committees!r}")
         check_fork_options(self.rules, self.hardfork, self.osaka_after, self.amsterdam_after, self.transaction_gas_cap)
         self._check_ports()
 
@@ -440,6 +456,6 @@ def read_copied(layout: Layout) -> Options:
             **{name: parameters[name] for name in same},
         )
         committees = parameters.get("committees", "everyone")
-        return options if options.is_sampled == (committees == "sampled") else replace(options, committees=committees)
+        return options if options.chosen_committees == committees else replace(options, committees=committees)
     except (OSError, ValueError, KeyError, TypeError, ZeroDivisionError) as error:
         raise StartupRefused(f"the files of node {node} in {layout.folder} cannot be used ({error}): copy them there again") from error

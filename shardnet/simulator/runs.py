@@ -54,14 +54,14 @@ def run(
 ) -> SimulationReport:
     """Simulate a network for `views` beacon consensus rounds, wait until all messages are delivered, and return the report.
 
-    Faults are injected during the first two thirds. `committees` is "everyone" (all validators run all shards) or "sampled" (new shard
-    committees every `EPOCH_LENGTH` blocks). See `World` for the other arguments.
+    Faults are injected during the first two thirds. `committees` is "everyone" (all validators run all shards), or "sampled" or
+    "wide" (new shard committees every `EPOCH_LENGTH` blocks). See `World` for the other arguments.
 
     Raises:
         InvalidConfig: a persona or node is unknown, or there are too many personas.
         AssertionError: a node hit a bug. The exception's notes give the replay command.
     """
-    is_sampled = committees == Committees.SAMPLED
+    is_sampled = committees != Committees.EVERYONE
     replay = f"shardnet simulate --seed {seed} --nodes {nodes} --shards {shards} --views {views} --faults {faults}"
     replay += f" --signatures {signatures} --executors {executors}"
     replay += f" --committees {committees}" if is_sampled else ""

@@ -137,11 +137,13 @@ def test_published_ports_are_unique(compose: dict[str, Any]) -> None:
     assert {3000, 9090} <= set(ports)
 
 
-def test_variables_give_the_network_its_own_accounts(compose: dict[str, Any], tmp_path: Path) -> None:
-    variables = {"SHARDNET_MNEMONIC": "zoo " * 11 + "wrong", "FUNDED_ACCOUNTS": f"0x{'c4' * 20} 5\n0x{'c5' * 20}"}
+def test_variables_give_the_network_its_own_accounts_and_committees(compose: dict[str, Any], tmp_path: Path) -> None:
+    variables = {"SHARDNET_MNEMONIC": "zoo " * 11 + "wrong", "FUNDED_ACCOUNTS": f"0x{'c4' * 20} 5\n0x{'c5' * 20}", "COMMITTEES": "wide"}
     assert variables.keys() == compose["services"]["genesis"]["environment"].keys()
     _run_genesis(compose, tmp_path, **variables)
-    funded = {account["address"] for account in json.loads((tmp_path / "network" / "genesis.json").read_text())["accounts"]}
+    genesis = json.loads((tmp_path / "network" / "genesis.json").read_text())
+    assert genesis["parameters"]["committees"] == "wide"
+    funded = {account["address"] for account in genesis["accounts"]}
     assert {"0xfc2077ca7f403cbeca41b1b0f62d91b5ea631b5e", "0x" + "c4" * 20, "0x" + "c5" * 20} <= funded
 
 

@@ -85,6 +85,7 @@ def test_changing_any_genesis_field_changes_the_root(path, value) -> None:
         ("parameters.shard_count", 0, "greater than or equal"),
         ("parameters.shard_count", 33, "less than or equal"),
         ("parameters.shard_count", "2", "integer"),
+        ("parameters.committees", "wide", "rules_version 1 does not support"),
         ("parameters.no_such", 1, "not permitted"),
         ("parameters.block_time_ms", 0, "greater than or equal"),
         ("validators", [], "at least 1"),

@@ -24,9 +24,9 @@ from tests.shard.engine.support import RICH, Shard
 from tests.simulation import corrupted
 
 
-def redraw_all(validators: Any, before: Any, seed: bytes) -> Any:
+def redraw_all(validators: Any, before: Any, seed: bytes, *, is_wide: bool) -> Any:
     """Like `seats.redraw_seats`, but without keeping any previous member."""
-    return draw_seats(validators, len(before), seed)
+    return draw_seats(validators, len(before), seed, is_wide=is_wide)
 
 
 @dataclass(frozen=True)

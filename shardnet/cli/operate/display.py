@@ -14,6 +14,7 @@ from shardnet.cli.options import print_json
 from shardnet.client.format import show_coins, show_gas_price
 from shardnet.cluster.accounts.stored import PUBLIC, own_accounts
 from shardnet.cluster.fork_options import describe_forks
+from shardnet.cluster.generation.forgery import forgery_fields
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.status import NodeStatus
 from shardnet.cluster.supervisor import Statuses, SupervisorObserver
@@ -30,7 +31,7 @@ LINE_SECONDS = 10.0
 
 
 def describe(layout: Layout, options: Options) -> dict[str, Any]:
-    """Return the endpoints and test accounts of a network as JSON data. A secret mnemonic and its keys are null."""
+    """Return a network's endpoints, test accounts and odds of a forged crosslink as JSON. A secret mnemonic and its keys are null."""
     return {
         "data_dir": str(layout.folder),
         "nodes": [
@@ -49,6 +50,7 @@ def describe(layout: Layout, options: Options) -> dict[str, Any]:
             for node in options.here
         ],
         **_describe_accounts(layout),
+        **forgery_fields(options),
     }
 
 

@@ -17,6 +17,7 @@ from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, wa
 from shardnet.client.hints import node_command
 from shardnet.cluster.accounts.choosing import choose_accounts
 from shardnet.cluster.accounts.stored import Accounts
+from shardnet.cluster.generation.forgery import describe_forgery, forgery_fields
 from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
 from shardnet.cluster.layout import Layout, Options, new_options
 from shardnet.cluster.machines import is_host
@@ -89,20 +90,21 @@ def _print_accounts(accounts: Accounts | None, path: Path) -> None:
 
 
 def _odds(options: Options) -> dict[str, object]:
-    """Return JSON fields with the odds that byzantine validators get a third of a shard's seats, or {} if committees are not random."""
+    """Return JSON fields with the odds of a forged crosslink and, if committees are random, of a byzantine third on some shard."""
     if not options.is_sampled:
-        return {}
+        return {**forgery_fields(options)}
     from shardnet.cluster.generation.odds import chances_of_bad_committee
 
-    chances = chances_of_bad_committee(options.nodes * options.validators_per_node, options.shards)
-    return {"bad_committee_chances": [round(chance, 6) for chance in chances]}
+    chances = chances_of_bad_committee(options.validators, options.shards, is_wide=options.is_wide)
+    return {"bad_committee_chances": [round(chance, 6) for chance in chances], **forgery_fields(options)}
 
 
 def _print_odds(options: Options) -> None:
     if options.is_sampled:
         from shardnet.cluster.generation.odds import describe_odds
 
-        click.echo(describe_odds(options.nodes * options.validators_per_node, options.shards))
+        click.echo(describe_odds(options.validators, options.shards, is_wide=options.is_wide))
+    click.echo(describe_forgery(options))
 
 
 def _write_files(out: Path, options: Options, names: Sequence[str] | None, accounts: Accounts | None, as_json: bool) -> None:

@@ -31,10 +31,10 @@ from shardnet.cli.options import as_json, print_json
 )
 @click.option(
     "--committees",
-    type=click.Choice(["everyone", "sampled"]),
+    type=click.Choice(["everyone", "sampled", "wide"]),
     default="everyone",
     show_default=True,
-    help="sampled: shards have committees that change, and nodes run the shards that they serve.",
+    help="sampled: shards have committees that change, and nodes run the shards that they serve. wide: the same, with larger ones.",
 )
 @click.option("--drawn", is_flag=True, help="Choose personas, committees, epochs and stand-ins by the seed, as make seeds does.")
 @click.option("--persona", "personas", multiple=True, metavar="NAME@NODE", help="Make a validator break the rules. May be repeated.")

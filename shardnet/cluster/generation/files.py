@@ -63,7 +63,7 @@ def write_network(
     check_supply(options, accounts or PUBLIC)
     if hosts and len(hosts) != options.nodes:
         raise InvalidConfig("--hosts", f"the list names {len(hosts)} hosts for {options.nodes} nodes: give one per node, or omit --nodes")
-    secret_keys = [_draw_secret_key() for _ in range(options.nodes * options.validators_per_node)]
+    secret_keys = [_draw_secret_key() for _ in range(options.validators)]
     genesis = _make_genesis(options, secret_keys, delta_ms, accounts or PUBLIC)
     layout = Layout(out)
     with sole_writer(out):
@@ -81,7 +81,7 @@ def write_network(
 
 def check_supply(options: Options, accounts: Accounts) -> None:
     """Raise `InvalidConfig` if the balances on all shards and the stakes exceed the supply that a genesis may have."""
-    stakes = options.nodes * options.validators_per_node * STAKE_COINS * COIN
+    stakes = options.validators * STAKE_COINS * COIN
     if options.shards * sum(accounts.balances.values()) + stakes >= SUPPLY_LIMIT:
         problem = f"with the faucet's, the coins on all shards add up to {SUPPLY_LIMIT // COIN:,} or more"
         raise InvalidConfig("--funded-accounts", f"{problem}: lower the amounts")
@@ -214,7 +214,7 @@ def _make_genesis(options: Options, secret_keys: Sequence[bytes], delta_ms: int,
         execution_budget_ms=budget_ms,
         build_budget_ms=max(1, budget_ms // 4),
         epoch_length=options.epoch_length,
-        committees=Committees.SAMPLED if options.is_sampled else Committees.EVERYONE,
+        committees=Committees(options.chosen_committees),
         gas_limit=options.gas_limit,
         inbound_call_gas_max=min(1_000_000, options.gas_limit // 2),
         receipt_gas_max=min(1_000_000, options.gas_limit // 2),

@@ -13,13 +13,12 @@ from typing import Any
 import tomlkit
 import yaml
 
-from consensus.beacon.seats import sizes
+from consensus.beacon.seats import sizes, tolerated
 from primitives.errors import InvalidConfig
 from primitives.genesis import Genesis
 from shardnet.client.files import sole_writer
 from shardnet.cluster.accounts.stored import Accounts, write_accounts
 from shardnet.cluster.generation.files import write_network
-from shardnet.cluster.generation.odds import tolerated
 from shardnet.cluster.layout import Layout, Options, replace_file
 
 NAME = "shardnet"
@@ -140,8 +139,7 @@ def _budget(options: Options) -> dict[str, Any]:
 
     It never allows more than one, because stakes can change after genesis, and with them the number of failures that a chain tolerates.
     """
-    validators = options.nodes * options.validators_per_node
-    smallest = min(sizes(validators, options.shards)) if options.is_sampled else validators
+    smallest = min(sizes(options.validators, options.shards, is_wide=options.is_wide)) if options.is_sampled else options.validators
     evictions = 1 if options.validators_per_node <= tolerated(smallest) else 0
     return _object("policy/v1", "PodDisruptionBudget", NAME, spec={"maxUnavailable": evictions, "selector": {"matchLabels": _LABELS}})
 

@@ -1,11 +1,18 @@
 """The choice of hosted shards, which does not affect the beacon chain's genesis."""
 
+from contextlib import closing
+from pathlib import Path
+
 import pytest
 
 from consensus.beacon.genesis import build_genesis_state
+from node import wiring
+from node.config import load_config
 from node.core.sync.ranges import WALK_BLOCKS_MAX
 from node.hosting.shards import genesis_of_shards, hosted_shards
 from primitives.errors import InvalidConfig
+from shardnet.cluster.generation.files import write_network
+from shardnet.cluster.layout import Layout, Options
 from tests.node.support import make_core, make_genesis
 
 
@@ -17,6 +24,15 @@ def test_validators_host_every_shard_and_observers_only_the_listed_ones(
     listed: tuple[int, ...] | None, has_validators: bool, hosted: tuple[int, ...]
 ) -> None:
     assert hosted_shards(make_genesis(3), listed, has_validators=has_validators) == hosted
+
+
+def test_validator_with_wide_committees_starts_with_the_shards_of_its_seats(tmp_path: Path) -> None:
+    write_network(tmp_path, Options(nodes=12, shards=4, committees="wide"))
+    config = load_config(Layout(tmp_path).config(1), {})
+    identity = wiring.load_identity(config)
+    with closing(wiring.make_losses(config, identity).open_store()) as store:
+        # Twelve validators share twenty seats.
+        assert len(wiring.shards_at_start(config, identity, store)) in (1, 2)
 
 
 @pytest.mark.parametrize("has_validators", [False, True])

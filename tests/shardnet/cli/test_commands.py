@@ -158,6 +158,17 @@ def test_genesis_command_reports_the_probability_of_sampling_a_corrupted_committ
     assert "odds per full draw" not in capsys.readouterr().out
 
 
+@pytest.mark.parametrize(("committees", "verdict", "chance"), [("sampled", "possible", 1), ("wide", "impossible", 0)])
+def test_genesis_command_says_whether_a_crosslink_can_be_forged(
+    committees: str, verdict: str, chance: int, tmp_path: Path, capsys: Captured
+) -> None:
+    network = ("--nodes", 2, "--validators-per-node", 5, "--shards", 3, "--committees", committees)
+    assert run("genesis", "--out", tmp_path / "text", *network) == 0
+    assert f"\na forged crosslink is {verdict}" in capsys.readouterr().out
+    assert run("genesis", "--out", tmp_path / "json", *network, "--json") == 0
+    assert json.loads(capsys.readouterr().out)["forged_crosslink_chance_per_day"] == chance
+
+
 @pytest.mark.parametrize(
     ("words", "told"),
     [

@@ -182,5 +182,15 @@ def test_auto_mode_uses_sampled_committees_if_each_shard_can_have_four_nodes(
     assert ("shards" in tomllib.loads((tmp_path / "node-0" / "node.toml").read_text())) == is_sampled, "node 0 keeps every shard"
 
 
+def test_wide_committees_are_stored_in_the_genesis_and_cannot_change(tmp_path: Path) -> None:
+    options = Options(nodes=2, committees="wide")
+    assert write_network(tmp_path, options).parameters.committees == "wide"
+    assert tomllib.loads((tmp_path / "node-0" / "node.toml").read_text())["shards"] == [0, 1]
+    with pytest.raises(StartupRefused, match="created with --committees wide, not sampled"):
+        merge_options(options, {"committees": "sampled"})
+    with pytest.raises(InvalidConfig, match="must be auto, everyone, sampled or wide, not 'broad'"):
+        Options(committees="broad").check()
+
+
 def test_threshold_for_auto_sampling_equals_the_protocols_minimum_committee_size() -> None:
     assert folders.SEATS_MIN == seats.SEATS_MIN

@@ -52,7 +52,16 @@ def test_options_of_a_copied_host_folder_can_be_read_but_not_changed(hosts: list
             fresh_options(layout, {})
 
 
-@pytest.mark.parametrize("options", [OPTIONS, Options(nodes=4, committees="sampled"), Options(nodes=8, committees="everyone")])
+@pytest.mark.parametrize(
+    "options",
+    [
+        OPTIONS,
+        Options(nodes=4, committees="sampled"),
+        Options(nodes=8, committees="everyone"),
+        Options(nodes=4, committees="wide"),
+        Options(nodes=8, committees="wide"),
+    ],
+)
 def test_network_options_are_recovered_from_the_node_folders_if_network_json_is_missing(options: Options, tmp_path: Path) -> None:
     write_network(tmp_path, options)
     Layout(tmp_path).network.unlink()

@@ -99,6 +99,8 @@ def test_each_pod_gets_its_own_keys_and_the_other_pods_as_peers(objects: dict[st
         (6, 2, 2, "sampled", 0),
         (10, 2, 3, "sampled", 0),
         (7, 2, 2, "sampled", 1),
+        (8, 2, 4, "sampled", 0),
+        (8, 2, 4, "wide", 1),
     ],
 )
 def test_pod_eviction_is_allowed_only_if_every_chain_keeps_its_quorum(

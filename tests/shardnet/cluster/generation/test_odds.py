@@ -1,10 +1,12 @@
 """The computed odds of a corrupted committee, compared with real draws."""
 
+from itertools import combinations
+
 import pytest
 
 from consensus.beacon.seats import Seats, draw_seats
 from primitives.hashing import sha256
-from shardnet.cluster.generation.odds import chances_of_bad_committee, describe_odds
+from shardnet.cluster.generation.odds import chance_of_forgery, chances_of_bad_committee, describe_odds
 
 
 def bad_share(draws: list[Seats], byzantine: int) -> float:
@@ -21,6 +23,20 @@ def test_computed_odds_match_sampled_committee_draws(validators: int, shards: in
     draws = [draw_seats(range(validators), shards, sha256(number.to_bytes(4, "big"))) for number in range(400)]
     for byzantine, chance in enumerate(chances, 1):
         assert bad_share(draws, byzantine) == pytest.approx(chance, abs=0.1)
+
+
+def share_of_groups(seats: Seats, byzantine: int, needed: int) -> float:
+    """Return the share of all groups of `byzantine` among 13 validators that hold `needed` seats on some committee."""
+    groups = list(combinations(range(13), byzantine))
+    return sum(any(len(set(group) & set(committee)) >= needed for committee in seats) for group in groups) / len(groups)
+
+
+def test_estimated_odds_of_overlapping_committees_match_an_exact_count() -> None:
+    wide = draw_seats(range(13), 3, b"\x01" * 32, is_wide=True)
+    exact = [share_of_groups(wide, byzantine, 2) for byzantine in (1, 2, 3, 4)]
+    assert chances_of_bad_committee(13, 3, is_wide=True) == pytest.approx(exact, abs=0.03)
+    assert chance_of_forgery(13, 3, is_wide=True) == share_of_groups(wide, 4, 5) == 0
+    assert chance_of_forgery(13, 7) == pytest.approx(share_of_groups(draw_seats(range(13), 7, b"\x01" * 32), 4, 3), abs=0.03)
 
 
 def test_two_byzantine_validators_out_of_eight_share_a_committee_with_probability_three_sevenths() -> None:
