@@ -27,7 +27,7 @@ AREAS = {
     ),
     "joining": Area(
         tests=("tests/e2e/joining/", "tests/e2e/pruning/", "tests/e2e/test_new_validator.py", "tests/e2e/test_observer.py"),
-        sources=(*_CORE, *_DAEMON, "node/hosting/", "shard/sync/", "shard/pruning/"),
+        sources=(*_CORE, *_DAEMON, "node/hosting/", "shard/sync/", "shard/pruning/", "docs/guide/sizing.md"),
     ),
     "rotation": Area(
         tests=("tests/e2e/recovery/", "tests/e2e/test_rotation.py", "tests/e2e/test_economy.py"),
