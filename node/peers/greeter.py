@@ -16,7 +16,7 @@ from node.core.records import RESTORE_KEY
 from node.driver.store import NodeStore
 from node.hosting.names import STORE, STORE_RECORD
 from node.peers.key_check import KeyCheck
-from node.peers.restores import Restores, Standing
+from node.peers.restores import CONFIGURED_WAIT_MS, Restores, Standing
 from p2p.adapter.host import Network
 from p2p.greetings import Challenge, Hello, decode_greeting, decode_hello, encode_greeting
 from p2p.messages import Finality, Status, request_type
@@ -34,6 +34,7 @@ NOTICE_SECONDS = 60.0
 LOGGED_PEERS_MAX = 16
 """Maximum number of refused peers that are logged within `NOTICE_SECONDS`. The metric counts all."""
 _LOG = logging.getLogger("shardnet.node")
+_WAITING = "this empty node takes the history of a restored network only from a configured peer: start one, or add a restored node to peers"
 _REFUSED = "refused peer {peer}: its data is from before restore {restore_id}, so its operator must start it with an empty folder"
 
 
@@ -65,6 +66,7 @@ class Greeter:
         self._changed = trio.Event()
         self._nursery: trio.Nursery | None = None
         self._logged: dict[str, float] = {}
+        self._started = trio.current_time()
         self._notice = ""
         self._notice_until = 0.0
 
@@ -119,7 +121,8 @@ class Greeter:
     def problems(self) -> list[str]:
         """Return the reasons why this node takes no part, for `/health`. A peer's word alone does not count while blocks arrive."""
         is_stale = trio.current_time() < self._notice_until and not self._core.context.is_recent(self._core.beacon.final_state.timestamp)
-        return self._keys.problems() + ([self._notice] if is_stale else [])
+        is_waiting = self._restores.awaits_restored_peer and trio.current_time() > self._started + CONFIGURED_WAIT_MS / 1000
+        return self._keys.problems() + [self._notice] * is_stale + [_WAITING] * is_waiting
 
     def _start_greeting(self, peer: PeerId) -> None:
         assert self._nursery is not None, "peers connect after `run` has started"

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from node.core.core import Core
 from node.core.history.bounds import beacon_begins
-from node.core.records import beacon_root_key
+from node.core.records import beacon_block_key, beacon_root_key
 from node.core.sync.ranges import is_far
 from p2p.greetings import Hello
 from p2p.messages import Status
@@ -54,7 +54,8 @@ class PeerHistory:
             return
         self.is_on_chain = _is_final(core, self.hello.height, self.hello.root)
         # A chain with a block from after the restore already has all earlier ones.
-        if self.is_on_chain is None and is_before(self.hello.timestamp, restore_id):
+        is_ahead = self.hello.height > core.beacon.tree.head.info.height
+        if is_ahead and is_before(self.hello.timestamp, restore_id):
             self.is_on_chain = None if is_before(core.beacon.final_state.timestamp, restore_id) else False
 
     def compare_status(self, core: Core, status: Status) -> None:
@@ -64,13 +65,15 @@ class PeerHistory:
             return
         self.is_ahead = is_far(row.height, core.beacon.tree.head.info.height)
         if self.hello is None:
-            is_impossible = self.is_ahead and core.context.is_recent(core.beacon.final_state.timestamp)
+            # The peer cannot lead by more blocks than fit into the time since this node's newest one.
+            blocks_max = (core.context.now.wall_ms - 1000 * core.beacon.final_state.timestamp) // core.context.parameters.block_time_ms
+            is_impossible = is_far(row.height, core.beacon.tree.head.info.height + max(0, blocks_max))
             self.is_on_chain = False if is_impossible else _is_final(core, row.height, row.root)
 
 
 def _is_final(core: Core, height: int, root: bytes) -> bool | None:
-    """Return whether a beacon block is final at this node, or None if it is ahead. A block at a pruned height counts as final."""
-    if height > core.beacon.tree.head.info.height:
-        return None
-    is_pruned = height < max(1, beacon_begins(core.context.read))
-    return is_pruned or core.context.read(beacon_root_key(core.beacon.number, root)) is not None
+    """Return whether a beacon block is final at this node, or None if no block is stored at its height yet. A pruned one counts."""
+    read = core.context.read
+    if height < max(1, beacon_begins(read)) or read(beacon_root_key(core.beacon.number, root)) is not None:
+        return True
+    return None if read(beacon_block_key(core.beacon.number, height)) is None else False

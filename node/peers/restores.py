@@ -21,6 +21,8 @@ CHOICE_WAIT_MS = 2_000
 """Time from the first answer for which an empty node waits for its other configured peers, before it chooses a history."""
 CONNECTED_WAIT_MS = 10_000
 """The same time while a configured peer is connected, but has not answered."""
+CONFIGURED_WAIT_MS = 30_000
+"""Time for which an empty node waits for a configured peer, before it follows other peers of a network that was never restored."""
 OLDER_AHEAD_WAIT_MS = 30_000
 """Time without a peer of its own restore, after which a node syncs from a validator of an older release that is far ahead."""
 
@@ -47,6 +49,7 @@ class Restores:
         self._is_choosing = not self.own and not core.context.is_dev_node and not self._has_consensus_data()
         """True while the node is empty, and listens to no peer that has data. Only then may it take a restore id."""
         self._answered_ms: int | None = None
+        self._started_ms = now_ms
         self._member_seen_ms = now_ms
         self._is_lonely = False
 
@@ -155,6 +158,11 @@ class Restores:
         self.own = restore_id
         self._is_choosing = False
 
+    @property
+    def awaits_restored_peer(self) -> bool:
+        """True while this node is empty, and some peer has a restore id that it has not taken."""
+        return self._is_choosing and any(known.hello and known.hello.restore_id for known in self._peers.values())
+
     def _choose(self, now_ms: int) -> bytes | None:
         """Return the most common restore id among the configured peers that have data, which may be none. Return None to wait."""
         context = self._core.context
@@ -165,9 +173,10 @@ class Restores:
         counts = Counter(hello.restore_id for hello in hellos if not hello.is_empty)
         answers = sum(known.has_answered for known in asked)
         # If the configured peers are empty too, a stranger may have the last copy of the chains.
-        if not answers or not (counts or any(known.may_have_data_without_id for known in self._peers.values())):
+        has_data = any(known.may_have_data_without_id for known in self._peers.values())
+        if not answers or not (counts or has_data):
             self._answered_ms = None
-            return None
+            return b"" if has_data and not self.awaits_restored_peer and now_ms >= self._started_ms + CONFIGURED_WAIT_MS else None
         self._answered_ms = now_ms if self._answered_ms is None else self._answered_ms
         if answers < len(names) and now_ms < self._answered_ms + (CONNECTED_WAIT_MS if answers < len(asked) else CHOICE_WAIT_MS):
             return None

@@ -120,12 +120,16 @@ class Network:
         self._topics[topic] = (limit, decoder)
         if self._gossip is not None:
             self._gossip.add_topic(topic, limit, decoder)
-            self._spawn(self._gossip.join_topic, topic)
+            self._spawn(self._update_topic, self._gossip, topic)
 
     def unsubscribe(self, topic: str) -> None:
         self._topics.pop(topic, None)
         if self._gossip is not None:
-            self._spawn(self._gossip.leave_topic, topic)
+            self._spawn(self._update_topic, self._gossip, topic)
+
+    async def _update_topic(self, gossip: Gossip, topic: str) -> None:
+        """Join or leave a topic as it is wanted now, because the tasks of a quick change and its reversal may run in any order."""
+        await (gossip.join_topic(topic) if topic in self._topics else gossip.leave_topic(topic))
 
     def publish(self, topic: str, payload: bytes) -> None:
         """Gossip `payload` on `topic`. The message is queued for a while if the topic has no peers, and dropped if `run` is not active.

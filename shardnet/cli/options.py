@@ -91,8 +91,8 @@ network_options = stacked(
         "--committees",
         type=click.Choice(["auto", "everyone", "sampled", "wide"]),
         show_default="auto",
-        help="Validators of a shard: everyone, or sampled for each epoch. wide samples so many that no crosslink can be forged. "
-        "auto samples if there are 4 nodes for each of 2 or more shards. The choice is permanent.",
+        help="Validators of a shard: everyone, or sampled for each epoch. wide samples so many that under a third of the eligible "
+        "validators cannot forge a crosslink. auto samples if there are 4 nodes for each of 2 or more shards. The choice is permanent.",
     ),
     click.option("--rules", type=int, metavar="VERSION", show_default=str(NEWEST), help="Version of the protocol rules. 2 has no Osaka."),
     click.option(

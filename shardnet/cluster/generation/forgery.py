@@ -12,7 +12,7 @@ SHARDS_SAFE_MAX = 2
 """With at most this many shards, sampled committees are as large as wide ones."""
 VALIDATORS_SAFE_MAX = 9
 """With at most this many validators, the smallest quorum of a sampled committee outnumbers the byzantine ones."""
-_IMPOSSIBLE = "a forged crosslink is impossible while under a third of the validators are byzantine"
+_IMPOSSIBLE = "a forged crosslink is impossible while under a third of the eligible validators are byzantine"
 _REMEDY = "create the network with --committees wide"
 
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from node.core.records import RESTORE_KEY
-from node.peers.restores import CHOICE_WAIT_MS, CONNECTED_WAIT_MS, OLDER_AHEAD_WAIT_MS, Restores, Standing
+from node.peers.restores import CHOICE_WAIT_MS, CONFIGURED_WAIT_MS, CONNECTED_WAIT_MS, OLDER_AHEAD_WAIT_MS, Restores, Standing
 from p2p.greetings import Hello, decode_greeting, encode_greeting
 from p2p.messages import ConsensusBatch, TransactionBatch
 from primitives.errors import InvalidEncoding
@@ -106,14 +106,14 @@ def test_older_release_is_heard_only_if_it_votes_and_is_refused_on_another_chain
     assert restores.accepts("older", "older", VOTES)
     greet_older(restores, node.core.status(), root=bytes(32))
     assert restores.standing("older") is Standing.STALE
-    greet_older(restores, node.core.status(), height=100)
+    greet_older(restores, node.core.status(), height=100, root=bytes(32))
     assert restores.standing("older") is Standing.STALE
 
 
 def test_older_validator_far_ahead_of_a_stalled_node_is_heard_only_when_no_other_peer_comes():
     node, restores = restored()
     node.core.context.now = replace(node.core.context.now, wall_ms=node.core.context.now.wall_ms + 10**6)
-    greet_older(restores, node.core.status(), height=100)
+    greet_older(restores, node.core.status(), height=100, root=bytes(32))
     assert not restores.accepts("older", "older", VOTES)
     restores.advance(OLDER_AHEAD_WAIT_MS)
     assert restores.accepts("older", "older", VOTES)
@@ -140,7 +140,7 @@ def test_empty_node_waits_for_its_configured_peer_and_takes_no_id_once_it_has_he
     restores = Restores(node.core, 0)
     greet(restores, "stranger", b"")
     restores.on_connected("a")
-    assert [restores.advance(now_ms) for now_ms in (1, 10**6)] == [None, None]
+    assert [restores.advance(now_ms) for now_ms in (1, CONFIGURED_WAIT_MS - 1)] == [None, None]
     assert {restores.standing(peer) for peer in ("stranger", "a")} == {Standing.GUEST}
     greet(restores, "b", b"")
     assert [restores.advance(10**6 + wait_ms) for wait_ms in (0, CHOICE_WAIT_MS)] == [None, None]
@@ -161,6 +161,18 @@ def test_node_without_its_store_joins_only_if_its_shard_blocks_are_from_after_th
     greet(restores, "peer", restore_id)
     assert restores.advance(1) == (restore_id if joins else None)
     assert bool(restores.has_missed("peer")) != joins
+
+
+@pytest.mark.parametrize("restore_id", [b"", OWN])
+def test_empty_node_without_its_configured_peers_follows_others_unless_the_network_was_restored(restore_id):
+    node = node_at(0)
+    node.core.context.expected_peers = frozenset("a")
+    restores = Restores(node.core, 0)
+    greet(restores, "one", b"")
+    greet(restores, "other", restore_id)
+    assert restores.advance(CONFIGURED_WAIT_MS) is None
+    assert restores.standing("one") is (Standing.GUEST if restore_id else Standing.MEMBER)
+    assert restores.awaits_restored_peer == bool(restore_id)
 
 
 def test_stranger_cannot_give_a_new_network_an_id():

@@ -106,3 +106,16 @@ async def test_topic_joined_at_runtime_carries_messages_both_ways(tmp_path):
         await second.until_received(b"to the newcomer")
         second.network.publish(TOPIC, b"from the newcomer")
         await first.until_received(b"from the newcomer")
+
+
+async def test_topic_that_is_left_and_joined_again_at_once_stays_joined(tmp_path):
+    one, other = nodes_in(tmp_path, 2)
+    subscribe(one, other)
+    async with running(one, other):
+        one.network.unsubscribe(TOPIC)
+        subscribe(one)
+        keep_each_other(one, other)
+        await other.until_connected(one)
+        assert TOPIC in one.network._gossip.topic_ids
+        other.network.publish(TOPIC, b"heard")
+        await one.until_received(b"heard")

@@ -13,7 +13,7 @@ from shardnet.cluster.generation.forgery import SHARDS_SAFE_MAX, VALIDATORS_SAFE
 from shardnet.cluster.layout import SHARDS_MAX, Options
 
 SAMPLED = Options(nodes=16, shards=4)
-IMPOSSIBLE = "a forged crosslink is impossible while under a third of the validators are byzantine"
+IMPOSSIBLE = "a forged crosslink is impossible while under a third of the eligible validators are byzantine"
 
 
 def per_day(options: Options) -> float:
