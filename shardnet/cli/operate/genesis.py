@@ -17,7 +17,7 @@ from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, wa
 from shardnet.client.hints import node_command
 from shardnet.cluster.accounts.choosing import choose_accounts
 from shardnet.cluster.accounts.stored import Accounts
-from shardnet.cluster.generation.forgery import describe_forgery, forgery_fields
+from shardnet.cluster.generation.forgery import describe_committees, describe_forgery, forgery_fields
 from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
 from shardnet.cluster.layout import Layout, Options, new_options
 from shardnet.cluster.machines import is_host
@@ -104,6 +104,7 @@ def _print_odds(options: Options) -> None:
         from shardnet.cluster.generation.odds import describe_odds
 
         click.echo(describe_odds(options.validators, options.shards, is_wide=options.is_wide))
+    click.echo(describe_committees(options))
     click.echo(describe_forgery(options))
 
 

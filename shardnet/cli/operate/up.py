@@ -30,7 +30,7 @@ from shardnet.cluster.environment import PREFIX
 from shardnet.cluster.fork_options import require_same_forks
 from shardnet.cluster.generation.access import allows_any_origin, store_access, supply_faucet_keys
 from shardnet.cluster.generation.configs import update_configs
-from shardnet.cluster.generation.forgery import describe_forgery
+from shardnet.cluster.generation.forgery import describe_committees, describe_forgery
 from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, store_keep
 from shardnet.cluster.generation.rebuild import rebuild_nodes
 from shardnet.cluster.layout import (
@@ -155,6 +155,7 @@ def _export_settings(log_format: str | None, engine: str | None, abi_paths: tupl
 
 def _announce(layout: Layout, options: Options, followers: list[int], misbehaving: Mapping[int, str]) -> None:
     click.echo(f"starting {counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}")
+    click.echo(describe_committees(options))
     click.echo(describe_forgery(options))
     for node in followers:
         click.echo(f"node {node} starts from scratch and does not vote, because its validator keys were deleted")

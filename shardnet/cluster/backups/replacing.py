@@ -44,7 +44,7 @@ def require_unused(folder: Path, restore_id: str) -> None:
 def changed_settings(folder: Path, backup: Path) -> list[str]:
     """Return the configuration files of `folder` that differ in the backup."""
     names = [path.relative_to(folder) for pattern in _SETTINGS for path in sorted(folder.glob(pattern))]
-    return [str(name) for name in names if _read(folder / name) != _read(backup / name)]
+    return [str(name) for name in names if _differ(_read(folder / name), _read(backup / name))]
 
 
 def _differ(one: object, other: object) -> bool:

@@ -16,14 +16,20 @@ _IMPOSSIBLE = "a forged crosslink is impossible while under a third of the eligi
 _REMEDY = "create the network with --committees wide"
 
 
-def forgery_fields(options: Options) -> dict[str, float]:
-    """Return the JSON field with the odds per day that just under a third of the genesis validators can forge a crosslink."""
+def describe_committees(options: Options) -> str:
+    """Return a line that names the kind of committees, which `auto` would otherwise choose silently."""
+    growth = "" if options.is_sampled else ", so new validators add no capacity"
+    return f"committees are permanently '{options.chosen_committees}'{growth}"
+
+
+def forgery_fields(options: Options) -> dict[str, object]:
+    """Return JSON fields with the kind of committees, and the odds per day that just under a third of the validators forge a crosslink."""
     chance = 0.0
     if _is_possible(options):
         from shardnet.cluster.generation.odds import chance_in_any, chance_of_forgery
 
         chance = chance_in_any(chance_of_forgery(options.validators, options.shards), _draws_per_day(options))
-    return {"forged_crosslink_chance_per_day": float(f"{chance:.6g}")}
+    return {"committees": options.chosen_committees, "forged_crosslink_chance_per_day": float(f"{chance:.6g}")}
 
 
 def describe_forgery(options: Options) -> str:
@@ -32,15 +38,16 @@ def describe_forgery(options: Options) -> str:
         return _IMPOSSIBLE
     if not _is_possible(options):
         return f"{_IMPOSSIBLE}, up to {VALIDATORS_SAFE_MAX} validators: to grow beyond that safely, {_REMEDY}"
-    from consensus.beacon.seats import tolerated
+    from consensus.beacon.seats import sizes, tolerated
     from shardnet.cluster.generation.odds import chance_in_any, chance_of_forgery, percent
 
     chance = chance_of_forgery(options.validators, options.shards)
     draws = _draws_per_day(options)
+    quorum = 2 * min(sizes(options.validators, options.shards)) // 3 + 1
     return (
         f"a forged crosslink is possible: {percent(chance_in_any(chance, draws))} per day, "
-        f"if {tolerated(options.validators)} of {options.validators} validators with equal stakes collude\n"
-        f"that assumes independent draws, {draws:,} per busy day, at {percent(chance)} each; to rule it out, {_REMEDY}"
+        f"if {tolerated(options.validators)} of {options.validators} validators with equal stakes collude, and {quorum} can be enough\n"
+        f"that assumes independent draws, {draws:,} per busy day, at about {percent(chance)} each; to rule it out, {_REMEDY}"
     )
 
 

@@ -14,6 +14,7 @@ from node import wiring
 from node.admission import journal_file, restart
 from node.config import NodeConfig, load_config
 from node.driver.clock import Clock
+from node.executors.executor import Links
 from node.executors.lifecycle import start_all, stopping_all
 from p2p.node_key import load_or_create_identity
 from primitives.errors import UserError
@@ -59,7 +60,7 @@ async def _start(config: NodeConfig, opened: Opened) -> str:
     with closing(losses.open_store()) as store:
         opened.has_lost_votes = losses.has_lost_votes
         shards = wiring.shards_at_start(config, identity, store)
-        links = {shard: wiring.make_link(config, identity, shard) for shard in shards}
+        links = Links({shard: wiring.make_link(config, identity, shard) for shard in shards})
         async with trio.open_nursery() as executors, stopping_all(links):
             heads = await start_all(links, None, executors)
             losses.check_shards(store, heads)

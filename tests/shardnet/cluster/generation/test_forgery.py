@@ -9,7 +9,7 @@ import pytest
 
 from consensus.beacon.seats import sizes
 from primitives.genesis import VALIDATORS_MAX
-from shardnet.cluster.generation.forgery import SHARDS_SAFE_MAX, VALIDATORS_SAFE_MAX, describe_forgery, forgery_fields
+from shardnet.cluster.generation.forgery import SHARDS_SAFE_MAX, VALIDATORS_SAFE_MAX, describe_committees, describe_forgery, forgery_fields
 from shardnet.cluster.layout import SHARDS_MAX, Options
 
 SAMPLED = Options(nodes=16, shards=4)
@@ -30,8 +30,9 @@ def test_thresholds_name_exactly_the_sampled_networks_in_which_byzantine_validat
 def test_unsafe_network_gets_its_odds_per_day_their_assumptions_and_the_option() -> None:
     assert f"```text\n{describe_forgery(SAMPLED)}\n```" in (Path(__file__).parents[4] / "docs/guide/sizing.md").read_text()
     assert describe_forgery(SAMPLED).splitlines() == [
-        "a forged crosslink is possible: 100 % per day, if 5 of 16 validators with equal stakes collude",
-        "that assumes independent draws, 1,440 per busy day, at 25.3 % each; to rule it out, create the network with --committees wide",
+        "a forged crosslink is possible: 100 % per day, if 5 of 16 validators with equal stakes collude, and 3 can be enough",
+        "that assumes independent draws, 1,440 per busy day, at about 25.3 % each; "
+        "to rule it out, create the network with --committees wide",
     ]
 
 
@@ -52,6 +53,12 @@ def test_tiny_odds_are_not_reported_as_zero() -> None:
 )
 def test_safe_network_says_so_and_names_no_option(options: Options) -> None:
     assert (describe_forgery(options), per_day(options)) == (IMPOSSIBLE, 0)
+
+
+def test_choice_of_auto_is_named() -> None:
+    assert describe_committees(Options(nodes=8, shards=8)) == "committees are permanently 'everyone', so new validators add no capacity"
+    assert describe_committees(Options(nodes=8)) == "committees are permanently 'sampled'"
+    assert forgery_fields(Options(nodes=8))["committees"] == "sampled"
 
 
 def test_small_sampled_network_says_when_it_stops_being_safe() -> None:
