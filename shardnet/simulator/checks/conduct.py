@@ -35,7 +35,8 @@ class Conduct:
 
     def watch(self, node: SimulatedNode) -> None:
         """Compare all further votes of an honest node with each other, also those that no peer would notice."""
-        self._sent.setdefault(node.index, {})
+        if node.index not in self._personas:
+            self._sent.setdefault(node.index, {})
 
     def on_lost_votes(self, node: SimulatedNode, others: Sequence[SimulatedNode]) -> None:
         """Record that a node's store was replaced."""
