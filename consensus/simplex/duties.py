@@ -5,7 +5,7 @@ from __future__ import annotations
 from consensus.simplex import intake, journal, voting
 from consensus.simplex.events import BlockInfo, Broadcast, Build, Prepare, Verdict
 from consensus.simplex.limits import VIEWS_AHEAD_MAX
-from consensus.simplex.pacing import RESEND_DELTAS, Schedule, compute_schedule
+from consensus.simplex.pacing import RESEND_DELTAS, Rhythm, Schedule, compute_schedule
 from consensus.simplex.proposals import Entry, Stage
 from consensus.simplex.state import State
 from consensus.simplex.turn import Turn
@@ -30,19 +30,23 @@ def act(state: State, turn: Turn) -> None:
     leader = state.leader(state.view)
     leads = leader.index in state.local
     schedule, sees_work = _plan(state, turn, known, block, leads)
-    state.due_ms = schedule.due
-    if leads and parent is not None and block is not None:
+    state.due_ms = None if schedule is None else schedule.due
+    if leads and parent is not None and block is not None and schedule is not None:
         _propose(state, turn, schedule, parent, block, sees_work)
     elif not leads:
         _watch_leader(state, turn, leader.index)
     for entry in tuple(state.proposals.of(state.view)):
         if entry.stage is Stage.WAITING:
             _try_check(state, turn, entry)
-    moments = _timers(state, turn, schedule, leads, sees_work) if state.local else [_follow(state, turn, schedule)]
+    if not state.local:
+        moments = [] if schedule is None else [_follow(state, turn, schedule)]
+    else:
+        moments = [] if schedule is None else _timers(state, turn, schedule, leads, sees_work)
+        moments += _resend(state, turn, schedule)
     state.deadline_ms = min([moment for moment in moments if moment > turn.now_ms], default=None)
 
 
-def _plan(state: State, turn: Turn, known: Certificate, block: BlockInfo | None, leads: bool) -> tuple[Schedule, bool]:
+def _plan(state: State, turn: Turn, known: Certificate, block: BlockInfo | None, leads: bool) -> tuple[Schedule | None, bool]:
     sees_work = block is not None and (state.chain.sees_work(block.root) or (leads and state.view in state.woken))
     if not sees_work:
         state.work_seen_ms = None
@@ -62,7 +66,7 @@ def _plan(state: State, turn: Turn, known: Certificate, block: BlockInfo | None,
         work_seen_ms=state.work_seen_ms,
         above_boundary=above_boundary,
         requested_ms=state.requested_ms,
-        interval_ms=None if block is None else state.chain.interval_ms(block.root),
+        pace=Rhythm.BLOCK_TIME if block is None else state.chain.pace(block.root),
         extra_ms=state.chain.extra_wait_ms(state.view),
     )
     return schedule, sees_work
@@ -244,23 +248,24 @@ def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work
     moments.append(schedule.advance_timer)
     if now >= schedule.advance_timer:
         voting.nullify(state, turn, "advance_timer")
-    again = _resend_ms(state, schedule)
-    if now >= again:
-        voting.resend(state, turn)
-        again = _resend_ms(state, schedule)
-    moments.append(again)
     return moments
 
 
-def _resend_ms(state: State, schedule: Schedule) -> int:
-    """Return the monotonic time at which this node retransmits its consensus messages if consensus makes no progress."""
-    interval = RESEND_DELTAS * schedule.delta
-    moment = max(schedule.due, state.resent_ms) + interval
+def _resend(state: State, turn: Turn, schedule: Schedule | None) -> list[int]:
+    """Retransmit this node's consensus messages if consensus makes no progress. Return the times for doing so again."""
+    if any([turn.now_ms >= moment for moment in _resend_moments(state, schedule)]):
+        voting.resend(state, turn)
+    return _resend_moments(state, schedule)
+
+
+def _resend_moments(state: State, schedule: Schedule | None) -> list[int]:
+    """Return the earliest monotonic time at which a block or a finalization is overdue, or [] if this node awaits neither."""
+    since = [] if schedule is None else [schedule.due]
     newest = state.certificates.notarized[state.certificates.newest]
     if newest.kind == VoteKind.NOTARIZE:
-        held = state.certificates.first_seen_ms(newest.root, state.entered_ms)
-        moment = min(moment, max(held, state.resent_ms) + interval)
-    return moment
+        since.append(state.certificates.first_seen_ms(newest.root, state.entered_ms))
+    delta = state.delta_ms if schedule is None else schedule.delta
+    return [max(min(since), state.resent_ms) + RESEND_DELTAS * delta] if since else []
 
 
 def _follow(state: State, turn: Turn, schedule: Schedule) -> int:

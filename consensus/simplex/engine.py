@@ -124,6 +124,8 @@ class Simplex:
     def is_overdue(self, now_ms: int) -> bool:
         """Return whether the current view is stalled: it timed out, and the extra time allowed for skip votes to arrive has passed."""
         state = self._state
+        if state.due_ms is None:
+            return False
         timeout_ms = (
             ADVANCE_TIMER_DELTAS * state.delta_ms + state.parameters.execution_budget_ms + 2 * state.chain.extra_wait_ms(state.view)
         )

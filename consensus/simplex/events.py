@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Protocol
 
+from consensus.simplex.pacing import Pace
 from primitives.blocks import Evidence
 from primitives.errors import Reason
 from primitives.types import Height, Root, ValidatorIndex, View
@@ -42,10 +43,10 @@ class ChainView(Protocol):
         """Return whether transactions or other work are waiting for the next block. An idle chain builds blocks less often."""
 
     def wants_now(self, parent: Root) -> bool:
-        """Return whether the next block should be built at once. This happens on a developer's request, or in a new network."""
+        """Return whether the next block should be built at once. This happens on request, or in a new network."""
 
-    def interval_ms(self, parent: Root) -> int | None:
-        """Return the fixed block interval that a developer has set, or None to use the network's normal pacing."""
+    def pace(self, parent: Root) -> Pace:
+        """Return the rule for when the next block is due, unless it is wanted at once."""
 
     def extra_wait_ms(self, view: View) -> int:
         """Return how many ms to add to the time limits for building and for validating the block of `view`. Usually 0."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from enum import Enum
 from typing import NamedTuple
 
 from primitives.parameters import Parameters
@@ -81,6 +82,26 @@ class Backoff:
         return delta_ms(self._parameters, self._sum(self._ended[:-1] if pending else self._ended))
 
 
+class Rhythm(Enum):
+    """A pace that needs no number."""
+
+    BLOCK_TIME = "block time"
+    """A block is due after the network's block time, or after the idle block time if there is no work."""
+    ON_REQUEST = "on request"
+    """No block is due until one is requested. Until then, the view does not time out."""
+
+
+@dataclass(frozen=True, slots=True)
+class Interval:
+    """A pace at which a block is due a fixed time after its parent, even if it is empty."""
+
+    ms: int
+
+
+Pace = Rhythm | Interval
+"""The rule for when a chain's next block is due."""
+
+
 @dataclass(frozen=True, slots=True)
 class Schedule:
     """The deadlines of one view, in local ms."""
@@ -102,27 +123,24 @@ def compute_schedule(
     work_seen_ms: int | None,
     above_boundary: bool,
     requested_ms: int | None = None,
-    interval_ms: int | None = None,
+    pace: Pace = Rhythm.BLOCK_TIME,
     extra_ms: int = 0,
-) -> Schedule:
+) -> Schedule | None:
     """Compute when a view's leader should propose, and when the view times out. `delta` is the assumed network delay. Times are in ms.
 
-    The proposal is due one block time after the parent was seen, or later if the chain is idle (`work_seen_ms` is None).
-    Developers can request a block (`requested_ms`) or fix the block time (`interval_ms`). `extra_ms` extends the timeouts.
+    The proposal is due as `pace` says, or at `requested_ms` if that is earlier. Return None if none is due at any time.
+    `work_seen_ms` is None while the chain is idle. `extra_ms` extends the timeouts.
     `above_boundary` means that the parent is the committee's last block. The wait is then short, to speed up the committee change.
     """
     if above_boundary:
-        wait = min(parameters.block_time_ms, BOUNDARY_WAIT_DELTAS * delta)
-        due = max(entered_ms, parent_seen_ms + wait)
+        moments = [parent_seen_ms + min(parameters.block_time_ms, BOUNDARY_WAIT_DELTAS * delta)]
     else:
-        ready = max(entered_ms, parent_seen_ms + parameters.block_time_ms)
-        due = max(entered_ms, parent_seen_ms + parameters.idle_block_time_ms)
-        if work_seen_ms is not None:
-            due = min(due, max(ready, work_seen_ms))
-        if interval_ms is not None:
-            due = max(entered_ms, parent_seen_ms + interval_ms)
+        moments = _paced_moments(parameters, pace, parent_seen_ms, work_seen_ms)
         if requested_ms is not None:
-            due = min(due, max(entered_ms, requested_ms))
+            moments.append(requested_ms)
+    if not moments:
+        return None
+    due = max(entered_ms, min(moments))
     return Schedule(
         due=due,
         wake=due + delta // 2,
@@ -130,6 +148,18 @@ def compute_schedule(
         advance_timer=due + ADVANCE_TIMER_DELTAS * delta + parameters.execution_budget_ms + 2 * extra_ms,
         delta=delta,
     )
+
+
+def _paced_moments(parameters: Parameters, pace: Pace, parent_seen_ms: int, work_seen_ms: int | None) -> list[int]:
+    """Return the times from which `pace` asks for a block."""
+    match pace:
+        case Rhythm.BLOCK_TIME:
+            idle_ms = parent_seen_ms + parameters.idle_block_time_ms
+            return [idle_ms] if work_seen_ms is None else [idle_ms, max(parent_seen_ms + parameters.block_time_ms, work_seen_ms)]
+        case Rhythm.ON_REQUEST:
+            return []
+        case Interval(ms):
+            return [parent_seen_ms + ms]
 
 
 class Activity:

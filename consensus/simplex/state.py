@@ -60,7 +60,7 @@ class State:
         self.view = View(0)
         self.entered_ms = 0
         self.entered_by: Certificate | None = None
-        self.due_ms = 0
+        self.due_ms: int | None = 0
         """Monotonic time in ms when the current view's leader should propose. It is recomputed after every batch of events."""
         self.backoff = pacing.Backoff(parameters)
         self.ended = False

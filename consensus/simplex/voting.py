@@ -68,7 +68,8 @@ def enter(state: State, turn: Turn, view: int, certificate: Certificate | None) 
     """Move to `view` and persist it. `certificate` is the certificate that ended the previous view, or None in the first view."""
     assert view > state.view, "views never go back"
     if certificate is not None and state.view:
-        state.backoff.leave(EndedView(state.view, certificate.kind == VoteKind.NULLIFY, turn.now_ms - state.due_ms))
+        lasted_ms = 0 if state.due_ms is None else turn.now_ms - state.due_ms
+        state.backoff.leave(EndedView(state.view, certificate.kind == VoteKind.NULLIFY, lasted_ms))
     state.view = View(view)
     state.entered_ms = turn.now_ms
     state.entered_by = certificate

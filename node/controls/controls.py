@@ -8,6 +8,7 @@ import trio
 
 from consensus.beacon.committees import compute_epoch
 from consensus.beacon.crosslinks import GAS_AND_TIME_LIMIT
+from consensus.simplex.pacing import Interval, Rhythm
 from node.admission.impersonated import Impersonated
 from node.backend.controls_interface import BlockFiller, Mining, SnapshotsBackend, UnsignedTransaction
 from node.backend.feed import Feed
@@ -15,7 +16,6 @@ from node.backend.interface import ShardBackend
 from node.backend.shard_reads import Submit
 from node.controls.messages import count_undelivered, shards_with_deliveries
 from node.controls.runner import CommandRunner, check_time, newest_timestamp
-from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.core import Core
 from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Observe, Persist, SetMining, SetTimestamp
 from node.core.records import RESET_KEY
@@ -151,7 +151,7 @@ class Controls:
 
     async def set_mining(self, mining: Mining) -> None:
         async with self.runner.command():
-            await self._tell(SetMining(mining is Mining.AT_ONCE, MANUAL_MINING_INTERVAL_MS if mining is Mining.HELD else None))
+            await self._tell(SetMining(mining is Mining.AT_ONCE, Rhythm.ON_REQUEST if mining is Mining.HELD else Rhythm.BLOCK_TIME))
             # A block that was started before would otherwise appear after the client has seen mining stop.
             try:
                 with trio.move_on_after(HOLD_WAIT_SECONDS):
@@ -165,20 +165,20 @@ class Controls:
     async def set_interval(self, interval_ms: int, *, automine: bool = False) -> None:
         async with self.runner.command():
             if interval_ms:
-                await self._tell(SetMining(automine, interval_ms))
+                await self._tell(SetMining(automine, Interval(interval_ms)))
             elif self.interval_ms is not None:
-                await self._tell(SetMining(automine, None if automine else MANUAL_MINING_INTERVAL_MS))
+                await self._tell(SetMining(automine, Rhythm.BLOCK_TIME if automine else Rhythm.ON_REQUEST))
         self.runner.wake()
 
     @property
     def mining(self) -> Mining:
         context = self._core.context
-        return Mining.AT_ONCE if context.automine else Mining.PACED if context.interval_ms is None else Mining.HELD
+        return Mining.AT_ONCE if context.automine else Mining.PACED if context.pace is Rhythm.BLOCK_TIME else Mining.HELD
 
     @property
     def interval_ms(self) -> int | None:
-        interval_ms = self._core.context.interval_ms
-        return None if interval_ms == MANUAL_MINING_INTERVAL_MS else interval_ms
+        pace = self._core.context.pace
+        return pace.ms if isinstance(pace, Interval) else None
 
     async def drop_transaction(self, shard: int, transaction_hash: bytes) -> bool:
         async with self.runner.command():

@@ -11,6 +11,7 @@ from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.beacon.verifier import Verifier
 from consensus.signatures import SignatureScheme, VerifiedCache
+from consensus.simplex.pacing import Pace, Rhythm
 from node.core.effects import Effect, HoldMessages, Now, Observe, Peer, Penalize, Persist, SetSpacing
 from node.core.message_timing import MessageTimings
 from node.core.records import INCARNATION_VIEW_BITS
@@ -103,8 +104,8 @@ class Context:
     """True if no peer will ever connect (docs/decisions/0028-dev.md). The node then gossips nothing and builds no idle blocks."""
     automine: bool = False
     """True if a developer wants blocks built as soon as there is work, regardless of the block time."""
-    interval_ms: int | None = None
-    """Fixed time in ms between shard blocks, even empty ones, as set by a developer. None means the network's block time."""
+    pace: Pace = Rhythm.BLOCK_TIME
+    """The pace of shard blocks, as set by a developer."""
     spacing: SetSpacing = field(default_factory=SetSpacing)
     """The developer's rule for the seconds between a shard block and its parent."""
     hold: Hold = field(default_factory=Hold)

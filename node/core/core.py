@@ -12,7 +12,6 @@ from consensus.signatures import SignatureScheme
 from consensus.simplex import events as simplex
 from node.core import effects as fx
 from node.core.backfill import Backfill
-from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.bundles import BundleRouter
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.chain import Chain
@@ -100,7 +99,7 @@ class Core:
         """
         self.context = self._make_context(now=now, spacing=self._spacing)
         self.context.automine = self._mining.automine
-        self.context.interval_ms = self._mining.interval_ms
+        self.context.pace = self._mining.pace
         self.context.hold.is_on = self.context.is_alone and self.context.read(HOLD_KEY) is not None
         stored = self.context.read(INCARNATION_KEY)
         self.context.incarnation = 0 if stored is None else int.from_bytes(stored, "big")
@@ -279,10 +278,10 @@ class Core:
                 self.beacon.post(simplex.ChainChanged())
             case fx.DropTransaction(shard, transaction_hash):
                 self.shards[shard].builder.drop(transaction_hash)
-            case fx.SetMining(automine, interval_ms):
+            case fx.SetMining(automine, pace):
                 self._mining = event
                 self.context.automine = automine
-                self.context.interval_ms = interval_ms
+                self.context.pace = pace
                 for chain in self.chains:
                     chain.post(simplex.ChainChanged())
             case fx.HoldMessages(is_on):
@@ -341,13 +340,18 @@ class Core:
         return self._finish_turn()
 
     @property
-    def deadline_ms(self) -> int:
-        """Monotonic time at which the caller must deliver the next `Tick` event."""
+    def deadline_ms(self) -> int | None:
+        """Monotonic time at which the caller must deliver the next `Tick` event, or None if the core only waits for other events."""
         if self.beacon.has_more and not self.beacon.halted:
             return self.context.now.monotonic_ms
         own = (None if self.context.is_alone else self.peer_messages.next_poll_ms, self._retry_ms, self._batcher.due_ms)
         chains = [chain.engine.deadline_ms for chain in self.chains if not chain.halted]
-        return min([due for due in (*own, *chains) if due is not None], default=self.context.now.monotonic_ms + MANUAL_MINING_INTERVAL_MS)
+        return min([due for due in (*own, *chains) if due is not None], default=None)
+
+    def is_due(self, now: fx.Now) -> bool:
+        """Return whether the caller must deliver a `Tick` event."""
+        deadline_ms = self.deadline_ms
+        return deadline_ms is not None and now.monotonic_ms >= deadline_ms
 
     def status(self) -> Status:
         """Return this node's status message: its epoch, view and final head on each followed chain."""

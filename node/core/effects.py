@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from consensus.simplex.pacing import Pace, Rhythm
 from p2p.messages import Finality, GossipPayload, Request, Response
 from p2p.topics import Topic
 from primitives.blocks import ShardReference
@@ -226,8 +227,8 @@ class SetMining:
 
     automine: bool
     """True to build a block on any chain as soon as there is something to include, without waiting for the block time."""
-    interval_ms: int | None = None
-    """Fixed time in ms between shard blocks, even empty ones. None means the network's block time."""
+    pace: Pace = Rhythm.BLOCK_TIME
+    """The pace of shard blocks. `Rhythm.ON_REQUEST` is manual mining."""
 
 
 @dataclass(frozen=True, slots=True)

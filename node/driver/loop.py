@@ -5,6 +5,7 @@ Durable records are synced to disk before the iteration's other effects. Slow wo
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
@@ -209,7 +210,8 @@ class CoreLoop:
 
     async def _turn(self) -> None:
         events: list[Event] = []
-        wait_seconds = (self._core.deadline_ms - self._now().monotonic_ms) / 1000
+        deadline_ms = self._core.deadline_ms
+        wait_seconds = math.inf if deadline_ms is None else (deadline_ms - self._now().monotonic_ms) / 1000
         if not self._extra:
             with trio.move_on_after(max(0.0, wait_seconds)):
                 self._take(await self._receive.receive(), events)
@@ -222,7 +224,7 @@ class CoreLoop:
         if events:
             effects.extend(self._core.handle_all(events, self._now()))
         now = self._now()
-        if now.monotonic_ms >= self._core.deadline_ms:
+        if self._core.is_due(now):
             effects.extend(self._core.handle(Tick(), now))
         await self._perform(effects)
         self._after_turn()

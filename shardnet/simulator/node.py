@@ -359,7 +359,9 @@ class SimulatedNode:
         now_ms = self.world.now_ms
         self.world.checks.after_turn(self, now_ms)
         self.rotation.after_turn()
-        due = max(self.core.deadline_ms, now_ms + 1)
+        deadline_ms = self.core.deadline_ms
+        assert deadline_ms is not None, "a node with peers polls them"
+        due = max(deadline_ms, now_ms + 1)
         if self._tick_ms is None or due < self._tick_ms or self._tick_ms <= now_ms:
             self._tick_ms = due
             self.later(due - now_ms, self._tick, due)

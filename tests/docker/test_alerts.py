@@ -12,6 +12,7 @@ import pytest
 import yaml
 from prometheus_client.parser import text_string_to_metric_families
 
+from consensus.simplex.pacing import Interval, Rhythm
 from node.monitoring.collectors import FLOOD_MIN
 from node.monitoring.disk_forecast import Forecast
 from node.monitoring.metrics import NodeMetrics
@@ -37,7 +38,7 @@ Firing = dict[str, tuple["Network", str, dict[str, str], str]]
 def exported(hosted: tuple[int, ...], interval_ms: int | None = None) -> list[tuple[str, dict[str, str], float]]:
     """Return the samples that a healthy node exports, of the metrics that the rules name."""
     core = make_core(hosted=hosted)
-    core.context.interval_ms = interval_ms
+    core.context.pace = Rhythm.BLOCK_TIME if interval_ms is None else Interval(interval_ms)
     core.start()
     for chain in core.chains:
         chain.engine.missing_voters = lambda _: ()

@@ -10,9 +10,6 @@ from node.core.context import Context
 from node.core.effects import Mine, SetSpacing
 from node.core.records import next_timestamp_key
 
-MANUAL_MINING_INTERVAL_MS = 2**40
-"""Block interval (about 35 years) that in effect stops a shard from producing blocks until a developer mines one."""
-
 
 @dataclass(slots=True)
 class BlockTimes:

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Generic, TypeVar
 
 from consensus.simplex import events as simplex
-from node.core.building.times import MANUAL_MINING_INTERVAL_MS
+from consensus.simplex.pacing import Interval, Pace, Rhythm
 from node.core.chains.tree import BlockEntry, BlockTree, PendingCheck, Status
 from node.core.context import Context
 from node.core.effects import Peer
@@ -294,16 +294,16 @@ class Pacer(Generic[Outcome]):
         entry = self._tree.get(parent)
         return entry is not None and (entry.info.height < self.mine_until or (self._context.automine and self.sees_work(parent)))
 
-    def interval_ms(self, parent: Root) -> int | None:
-        """Return the block interval in ms that a developer has set for this shard, or None to use the network's block time."""
+    def pace(self, parent: Root) -> Pace:
+        """Return the rule for when the block after `parent` is due."""
         is_beacon = self._number == self._context.parameters.beacon
-        if self._context.is_alone and (is_beacon or self._context.interval_ms is None):
+        if self._context.is_alone and (is_beacon or self._context.pace is Rhythm.BLOCK_TIME):
             if (self._context.automine and not is_beacon) or not self.sees_work(parent):
-                return MANUAL_MINING_INTERVAL_MS
-            return 0 if is_beacon else None
+                return Rhythm.ON_REQUEST
+            return Interval(0) if is_beacon else Rhythm.BLOCK_TIME
         if is_beacon:
-            return None
+            return Rhythm.BLOCK_TIME
         entry = self._tree.get(parent)
         if entry is not None and entry.info.height == self.idle_on and not self.sees_work(parent):
-            return MANUAL_MINING_INTERVAL_MS
-        return self._context.interval_ms
+            return Rhythm.ON_REQUEST
+        return self._context.pace

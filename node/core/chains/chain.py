@@ -11,6 +11,7 @@ from typing import TypeVar
 from consensus.committee import Committee
 from consensus.simplex import Simplex
 from consensus.simplex import events as simplex
+from consensus.simplex.pacing import Pace, Rhythm
 from node.core.chains.blocks import BlockHandler, BlockStore, Pacer
 from node.core.chains.conflict import Conflict
 from node.core.chains.instances import Instances, Message
@@ -176,8 +177,8 @@ class Chain(BlockHandler[Outcome]):
         entry = self.tree.get(parent)
         return entry is not None and entry.info.height == 0
 
-    def interval_ms(self, parent: Root) -> int | None:
-        return self.pacer.interval_ms(parent)
+    def pace(self, parent: Root) -> Pace:
+        return self.pacer.pace(parent)
 
     def extra_wait_ms(self, view: View) -> int:
         return 0
@@ -330,7 +331,7 @@ class Chain(BlockHandler[Outcome]):
         if isinstance(build, simplex.Prepare):
             # A prepared block has the timestamp of its due time. Validators would refuse it if it were proposed long before that.
             may_hurry = self.context.expected_peers is not None and self.is_starting(parent.info.root)
-            if not is_ended and not may_hurry and self.context.interval_ms is None and not self.context.is_alone:
+            if not is_ended and not may_hurry and self.context.pace is Rhythm.BLOCK_TIME and not self.context.is_alone:
                 self.prepare(parent, build)
         elif is_ended:
             self.built(build.parent_root, build.view, None)

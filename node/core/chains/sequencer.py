@@ -8,7 +8,7 @@ from typing import Any, Protocol
 
 from consensus.signatures import mark_verified
 from consensus.simplex import events as simplex
-from consensus.simplex.pacing import compute_schedule
+from consensus.simplex.pacing import Rhythm, compute_schedule
 from node.core.chains.instances import Instances
 from node.core.chains.tree import BlockTree
 from node.core.context import Context
@@ -133,7 +133,10 @@ class Sequencer:
         self.deadline_ms = None
         if self._is_busy or self._is_silent or self.ended:
             return []
-        if now_ms < (due_ms := max(self._retry_ms, self._due_ms(now_ms))):
+        due_ms = self._due_ms(now_ms)
+        if due_ms is None:
+            return []
+        if now_ms < (due_ms := max(self._retry_ms, due_ms)):
             self.deadline_ms = due_ms
             return []
         self._is_busy = True
@@ -142,15 +145,15 @@ class Sequencer:
             parent = base_certificate(self.instance, self._base.root)
         return [simplex.Build(parent, self._chain.tree.head.info.root, self.view, self._validator)]
 
-    def _due_ms(self, now_ms: int) -> int:
+    def _due_ms(self, now_ms: int) -> int | None:
         chain = self._chain
         head = self._chain.tree.head.info.root
         if chain.wants_now(head):
             return now_ms
-        interval_ms = chain.interval_ms(head)
-        work_ms = now_ms if interval_ms is None and chain.sees_work(head) else None
+        pace = chain.pace(head)
+        work_ms = now_ms if pace is Rhythm.BLOCK_TIME and chain.sees_work(head) else None
         final_ms = self._final_ms
-        return compute_schedule(
+        schedule = compute_schedule(
             parameters=self._context.parameters,
             delta=self.delta_ms,
             entered_ms=final_ms,
@@ -158,8 +161,9 @@ class Sequencer:
             work_seen_ms=work_ms,
             above_boundary=False,
             requested_ms=None,
-            interval_ms=interval_ms,
-        ).due
+            pace=pace,
+        )
+        return None if schedule is None else schedule.due
 
     def _finalize(self, block: simplex.BlockInfo, *, is_small: bool) -> list[simplex.Effect]:
         self._is_busy = True

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from consensus.committee import Committee, Member
 from consensus.simplex import BlockInfo, Simplex, Verdict
 from consensus.simplex import events as e
+from consensus.simplex.pacing import Rhythm
 from primitives.errors import InvalidSignature, SignatureReason
 from primitives.parameters import Parameters
 from primitives.types import Root
@@ -86,7 +87,7 @@ class Chain:
     """Block bodies by root. Those in `synced` survive a crash."""
 
     def __init__(self):
-        self.blocks, self.synced, self.work, self.wanted, self.interval = {}, {}, True, False, None
+        self.blocks, self.synced, self.work, self.wanted, self.chosen_pace = {}, {}, True, False, Rhythm.BLOCK_TIME
 
     def block(self, root):
         return self.blocks.get(root)
@@ -100,8 +101,8 @@ class Chain:
     def wants_now(self, parent):
         return self.wanted
 
-    def interval_ms(self, parent):
-        return self.interval
+    def pace(self, parent):
+        return self.chosen_pace
 
 
 @dataclass

@@ -1,6 +1,9 @@
 """Block timing: building as leader, waking an idle leader, skipping a silent one, and resending votes."""
 
+import pytest
+
 from consensus.simplex import events as e
+from consensus.simplex.pacing import Interval, Rhythm
 from primitives.types import ZERO_ROOT
 from primitives.votes import Wake
 from tests.consensus.simplex.bench import COMMITTEE, LEADER, NULLIFY, OTHERS, Bench, other
@@ -60,6 +63,32 @@ def test_on_demand_block_is_built_immediately_and_restarts_the_view_timeout():
     assert not bench.cast(), "its own block is being built"
     bench.wait(1)
     assert bench.cast() == [(NULLIFY, 1, ZERO_ROOT)]
+
+
+@pytest.mark.parametrize("local", [(LEADER,), (OTHERS[0],), ()])
+def test_view_without_a_due_block_has_no_timers(local):
+    bench = Bench(local)
+    bench.chain.chosen_pace = Rhythm.ON_REQUEST
+    bench.handle(e.ChainChanged())
+    assert bench.engine.deadline_ms is None
+    bench.wait(2**50)
+    assert not bench.of(e.Build)
+    assert not bench.cast()
+    assert not bench.engine.is_overdue(bench.now)
+    bench.chain.wanted = True
+    bench.handle(e.ChainChanged())
+    assert len(bench.of(e.Build)) == (local == (LEADER,))
+    assert bench.engine.deadline_ms > bench.now
+
+
+def test_block_is_due_after_a_fixed_interval_despite_pending_work():
+    bench = Bench((LEADER,))
+    bench.chain.chosen_pace = Interval(7000)
+    bench.handle(e.ChainChanged())
+    bench.wait(6999)
+    assert not bench.of(e.Build)
+    bench.wait(1)
+    assert len(bench.of(e.Build)) == 1
 
 
 def test_leader_with_pending_work_prepares_its_block_once_before_the_block_is_due():

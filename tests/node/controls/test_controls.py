@@ -7,13 +7,13 @@ from types import SimpleNamespace
 import pytest
 import trio
 
+from consensus.simplex.pacing import Rhythm
 from node.backend.backend import require_dev_mode
 from node.backend.controls_interface import Mining
 from node.backend.feed import Feed
 from node.config import NodeConfig
 from node.controls.controls import HOLD_WAIT_SECONDS, MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, Controls
 from node.controls.runner import COMMAND_TIMEOUT_SECONDS, TIMESTAMP_MAX
-from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.effects import DropTransaction, Mine, Now, SetMining, SetTimestamp
 from node.core.records import CLOCK_KEY
 from node.driver.clock import Clock
@@ -218,16 +218,16 @@ async def test_manual_mining_pauses_shard_blocks_but_not_beacon_blocks():
     shard, beacon = core.shards[0], core.beacon
     assert controls.mining is Mining.PACED
     await controls.set_mining(Mining.HELD)
-    assert loop.told == [SetMining(False, MANUAL_MINING_INTERVAL_MS)]
+    assert loop.told == [SetMining(False, Rhythm.ON_REQUEST)]
     core.handle(loop.told[-1], core.context.now)
     assert (controls.mining, controls.interval_ms) == (Mining.HELD, None)
-    assert shard.interval_ms(shard.tree.head.info.root) == MANUAL_MINING_INTERVAL_MS
-    assert beacon.interval_ms(beacon.tree.head.info.root) is None
+    assert shard.pace(shard.tree.head.info.root) is Rhythm.ON_REQUEST
+    assert beacon.pace(beacon.tree.head.info.root) is Rhythm.BLOCK_TIME
     await controls.set_interval(5000)
     core.handle(loop.told[-1], core.context.now)
     assert (controls.mining, controls.interval_ms) == (Mining.HELD, 5000)
     await controls.set_interval(0)
-    assert loop.told[-1] == SetMining(False, MANUAL_MINING_INTERVAL_MS)
+    assert loop.told[-1] == SetMining(False, Rhythm.ON_REQUEST)
     assert await controls.drop_transaction(0, b"\x01" * 32) is False
     assert loop.told[-1] == DropTransaction(0, b"\x01" * 32)
 

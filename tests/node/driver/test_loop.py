@@ -31,7 +31,10 @@ REFERENCE = ShardReference(bytes(32), 1, 0, bytes(32), (), ())
 class Core:
     """A core stub without effects or deadlines."""
 
-    deadline_ms = 2**62
+    deadline_ms = None
+
+    def is_due(self, now):
+        return False
 
     def start(self):
         return []

@@ -21,13 +21,16 @@ TRANSACTIONS = TransactionBatch((b"one", b"two"))
 
 
 class Core:
-    deadline_ms = 1 << 62
+    deadline_ms = None
 
     def __init__(self):
         self.heard, self.on_event = [], lambda event: None
 
     def start(self):
         return []
+
+    def is_due(self, now):
+        return False
 
     def handle_all(self, events, now):
         self.heard += events
