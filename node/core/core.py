@@ -27,6 +27,8 @@ from node.core.operation_pool.instructions import InstructionPool
 from node.core.operation_pool.readiness import ReadinessPool
 from node.core.operation_pool.shard_heads import ShardHeads
 from node.core.peer_messages import PeerMessages
+from node.core.production.interface import ProductionFactory
+from node.core.production.network.production import NetworkProduction
 from node.core.records import HOLD_KEY, INCARNATION_KEY, Opening, instance_key, released_keys
 from node.core.sync.fetch import GREETING
 from p2p.messages import GOSSIP_BYTES_MAX, ChainStatus, Status
@@ -60,6 +62,7 @@ class Core:
         read: Callable[[bytes], bytes | None],
         scan: Scan,
         now: fx.Now,
+        production: ProductionFactory = NetworkProduction,
         transition: Transition = process_block,
         replay_blocks_max: int | None = None,
         is_alone: bool = False,
@@ -83,6 +86,7 @@ class Core:
             known_versions=known_versions() - unknown_versions,
         )
         self._beacon_genesis = (genesis_block, genesis_state)
+        self._make_production = production
         self._mining = fx.SetMining(False)
         self._spacing = fx.SetSpacing()
         self.reset(heads, pools, now)
@@ -103,10 +107,11 @@ class Core:
         self.context.hold.is_on = self.context.is_alone and self.context.read(HOLD_KEY) is not None
         stored = self.context.read(INCARNATION_KEY)
         self.context.incarnation = 0 if stored is None else int.from_bytes(stored, "big")
-        self.beacon = BeaconChain(self.context, *self._beacon_genesis)
         self.shards: dict[int, ShardChain] = {}
+        self.production = self._make_production(self.context, self.shards)
+        self.beacon = BeaconChain(self.context, *self._beacon_genesis)
         for shard in sorted(heads):
-            self.shards[shard] = ShardChain(self.context, shard, self.beacon, heads[shard], pools[shard], self.shards)
+            self.shards[shard] = self._create_shard(shard, heads[shard], pools[shard])
         self._index_chains()
         self.beacon.crosslinks = self._crosslinks
         self.heads = ShardHeads(self.context)
@@ -151,6 +156,9 @@ class Core:
         """Replace the beacon genesis, effective at the next `reset`. `shardnet dev` does this when it forks a live chain at a new block."""
         self._beacon_genesis = block, state
 
+    def _create_shard(self, shard: int, head: HeadInfo, pool: Pool) -> ShardChain:
+        return ShardChain(self.context, shard, self.beacon, head, pool, self.shards, self.production.create_shard_policy(shard))
+
     def _index_chains(self) -> None:
         self.chains: tuple[Chain[Any], ...] = (*(self.shards[shard] for shard in sorted(self.shards)), self.beacon)
         """All chains that this node follows: the shards in order, then the beacon chain."""
@@ -160,7 +168,7 @@ class Core:
         """Start following a shard whose executor has just started at `head`, and return the resulting effects."""
         self.context.now = now
         state = self.beacon.final_state
-        chain = ShardChain(self.context, shard, self.beacon, head, pool, self.shards)
+        chain = self._create_shard(shard, head, pool)
         self.shards[shard] = chain
         self._index_chains()
         self._lost_votes.check_shard(shard, head)

@@ -125,7 +125,7 @@ def code_gas_family(core: Core) -> Metric:
         labels=("shard",),
     )
     for shard, chain in core.shards.items():
-        limits.add_metric((str(shard),), chain.builder.code_gas_limit.gas_max or 0)
+        limits.add_metric((str(shard),), chain.policy.limits.code_gas_max or 0)
     return limits
 
 

@@ -281,7 +281,7 @@ def test_shard_lacks_final_blocks_until_it_reaches_the_crosslink_of_its_start(am
         assert not core.shards[0].lacks_final_blocks
         state = core.beacon.final_state
         core.beacon.tree.head.outcome = dataclasses.replace(state, shards=(dataclasses.replace(state.shards[0], height=2),))
-        chain = ShardChain(core.context, 0, core.beacon, heads[0], core.pools[0], {0})
+        chain = ShardChain(core.context, 0, core.beacon, heads[0], core.pools[0], {0}, core.production.create_shard_policy(0))
     assert chain.lacks_final_blocks
     chain.tree.head.info = dataclasses.replace(chain.tree.head.info, height=2)
     assert not chain.lacks_final_blocks

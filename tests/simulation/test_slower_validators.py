@@ -5,7 +5,7 @@ from itertools import pairwise
 
 import pytest
 
-from node.core.building.code_gas_limit import LAPSE_BLOCKS, CodeGasLimit
+from node.core.production.network.code_gas_limit import LAPSE_BLOCKS, CodeGasLimit
 from primitives.parameters import Parameters
 from primitives.types import Address
 from shardnet.simulator.executors import standin
@@ -60,7 +60,7 @@ def height(world: World, node: int = 0) -> int:
 
 
 def limits(world: World) -> list[int | None]:
-    return [node.core.shards[0].builder.code_gas_limit.gas_max for node in world.nodes]
+    return [node.core.shards[0].policy.limits.code_gas_max for node in world.nodes]
 
 
 @dataclass(frozen=True)

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import msgspec
 
 from node.core.building.builder import Builder
+from node.core.production.network.limits import AdaptiveLimits
 from primitives.hashing import keccak256
 from shard.executor.blocks.building import OpenBlock
 from shard.executor.queries.call_simulation import CallSimulator
@@ -94,8 +95,8 @@ def test_transaction_that_does_not_fit_beside_messages_is_not_dropped_and_holds_
     large, later = send(pool, 1, raw=b"300", hash=keccak256(b"300"), gas=29_000_000), send(pool, 2, raw=b"3000", gas=2_000_000)
     ordinary = SimpleNamespace(raw=b"1", hash=b"1", to=None, gas_limit=1_000_000)
     decode = {b"1": ordinary, b"300": pool.get(large).transaction, b"3000": pool.get(later).transaction}.get
-    core = SimpleNamespace(now=SimpleNamespace(monotonic_ms=0), parameters=GENESIS.parameters, is_dev_node=False)
-    builder, firsts = Builder(core, 0, pool, SimpleNamespace(cpu_limit_ms=2000)), []
+    core = SimpleNamespace(now=SimpleNamespace(monotonic_ms=0), parameters=GENESIS.parameters)
+    builder, firsts = Builder(core, 0, pool, SimpleNamespace(cpu_limit_ms=2000), AdaptiveLimits(core)), []
     execution.gas_used = 2_000_000
     for view in range(4 * pool.limits.slow_attempts_max):
         work = builder._slow_work(SimpleNamespace(epoch=0, view=view), 0, {})
@@ -133,7 +134,7 @@ def test_slow_transaction_that_runs_out_of_gas_is_mined_and_marked_too_slow():
     transaction = decode_transaction(endless[0])
     pool.add(transaction, endless[1], 0, 10**30, 0)
     core = SimpleNamespace(now=SimpleNamespace(monotonic_ms=0), parameters=GENESIS.parameters)
-    Builder(core, 0, pool, None).drop_rejected(built)
+    Builder(core, 0, pool, None, AdaptiveLimits(core)).drop_rejected(built)
     assert len(pool) == 1
     copies = [send(pool, number, to=LOOP, gas=200_000) for number in range(FLOOD_COPIES_MIN)]
     assert [entry.pooled.hash for entry in pool.slow.repeats.find()] == copies[::-1]

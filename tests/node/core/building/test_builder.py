@@ -1,4 +1,4 @@
-"""The builder drops transactions that the executor could not fit into any block, and times its proposals."""
+"""The builder drops transactions that the executor could not fit into any block."""
 
 import logging
 from types import SimpleNamespace
@@ -6,10 +6,11 @@ from types import SimpleNamespace
 import pytest
 
 from node.core.building.builder import Builder
+from node.core.production.network.limits import AdaptiveLimits
 from node.monitoring.logs import log_observation
 from primitives.parameters import Parameters
 from shard.pool import Pool, PoolLimits
-from shard.results import BuiltBlock, FillProgress
+from shard.results import FillProgress
 from tests.shard.pool.making import ALICE, RICH, make
 
 
@@ -19,17 +20,10 @@ def test_too_slow_transaction_is_dropped_and_logged(caplog: pytest.LogCaptureFix
     )
     pool, slow = Pool(PoolLimits()), make(ALICE, 0)
     pool.add(slow, ALICE, 0, RICH, 0)
-    Builder(context, 1, pool, SimpleNamespace(cpu_limit_ms=2000)).drop_rejected(FillProgress(0, False, 1.0, (), (slow.hash,)))
+    Builder(context, 1, pool, SimpleNamespace(cpu_limit_ms=2000), AdaptiveLimits(context)).drop_rejected(
+        FillProgress(0, False, 1.0, (), (slow.hash,))
+    )
     assert len(pool) == 0
     assert "(more than 2 s of processor time)" in pool.why_dropped(slow.hash).explain()
     told = f"transaction_dropped chain=1 hash=0x{slow.hash.hex()} sender=0x{ALICE.hex()} reason=too_slow limit=build_budget_ms"
     assert [(record.levelno, record.getMessage()) for record in caplog.records] == [(logging.WARNING, told)]
-
-
-@pytest.mark.parametrize("has_all_stake", [False, True])
-def test_stall_is_no_sign_of_slower_validators_if_there_are_none(has_all_stake: bool) -> None:
-    context = SimpleNamespace(now=SimpleNamespace(monotonic_ms=0), parameters=Parameters())
-    builder = Builder(context, 1, Pool(PoolLimits()), SimpleNamespace(has_all_stake=has_all_stake))
-    builder.on_proposed(BuiltBlock(b"", SimpleNamespace(hash=b"own"), (), (), code_gas=20_000_000, worked_ms=20.0), 250)
-    builder.code_gas_limit.on_view(b"own", 10_000)
-    assert (builder.code_gas_limit.gas_max is None) == has_all_stake

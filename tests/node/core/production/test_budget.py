@@ -1,6 +1,6 @@
 """The execution budget shrinks while other validators fail to keep up, and then grows again."""
 
-from node.core.building.builder import MIN_BUDGET_DIVISOR, ExecutionBudget
+from node.core.production.network.execution_budget import MIN_BUDGET_DIVISOR, ExecutionBudget
 
 
 def test_orphaned_block_halves_the_execution_budget_of_the_next_block():

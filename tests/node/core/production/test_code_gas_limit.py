@@ -2,7 +2,7 @@
 
 import pytest
 
-from node.core.building.code_gas_limit import LAPSE_BLOCKS, CodeGasLimit, ProposedBlock
+from node.core.production.network.code_gas_limit import LAPSE_BLOCKS, CodeGasLimit, ProposedBlock
 from primitives.parameters import Parameters
 
 MILLION = 1_000_000

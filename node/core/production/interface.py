@@ -1,0 +1,21 @@
+"""The interface between `Core` and the production policies of its chains."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Protocol
+
+from node.core.chains.policy import ShardPolicy
+from node.core.chains.shard_chain import ShardChain
+from node.core.context import Context
+
+
+class Production(Protocol):
+    """Gives each of a node's chains its policy, and holds what those policies share."""
+
+    def create_shard_policy(self, shard: int) -> ShardPolicy:
+        """Return the policy for a shard that the node starts to follow."""
+
+
+ProductionFactory = Callable[[Context, Mapping[int, ShardChain]], Production]
+"""Creates the `Production` at each `Core.reset`. The mapping has the hosted shards, and changes with them."""

@@ -1,0 +1,20 @@
+"""Gives the chains of a network's node their policies."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from node.core.chains.shard_chain import ShardChain
+from node.core.context import Context
+from node.core.production.interface import Production
+from node.core.production.network.shard import NetworkShard
+
+
+class NetworkProduction(Production):
+    """The production of a node that shares its chains with other validators, or only observes them."""
+
+    def __init__(self, context: Context, shards: Mapping[int, ShardChain]) -> None:
+        self._context = context
+
+    def create_shard_policy(self, shard: int) -> NetworkShard:
+        return NetworkShard(self._context)
