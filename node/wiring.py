@@ -17,7 +17,6 @@ from node.controls.snapshots import Snapshots
 from node.core.core import Core
 from node.core.effects import Now
 from node.core.history.checkpoints import final_state
-from node.core.production.choice import production_for
 from node.core.records import beacon_state_key, head_key
 from node.driver.loop import clocks
 from node.driver.losses import Losses
@@ -200,7 +199,6 @@ def make_core(
         read=store.read,
         scan=store.scan,
         now=now,
-        production=production_for(genesis, identity.local),
         replay_blocks_max=replay_blocks_max(config, genesis),
         trusted=_trusted_block(config, genesis, block.hash_tree_root()),
         has_lost_votes=has_lost_votes,

@@ -27,8 +27,8 @@ from node.core.operation_pool.instructions import InstructionPool
 from node.core.operation_pool.readiness import ReadinessPool
 from node.core.operation_pool.shard_heads import ShardHeads
 from node.core.peer_messages import PeerMessages
+from node.core.production.choice import production_for
 from node.core.production.interface import ProductionFactory
-from node.core.production.network.production import NetworkProduction
 from node.core.records import HOLD_KEY, INCARNATION_KEY, Opening, instance_key, released_keys
 from node.core.sync.fetch import GREETING
 from p2p.messages import GOSSIP_BYTES_MAX, ChainStatus, Status
@@ -62,7 +62,7 @@ class Core:
         read: Callable[[bytes], bytes | None],
         scan: Scan,
         now: fx.Now,
-        production: ProductionFactory = NetworkProduction,
+        production: ProductionFactory | None = None,
         transition: Transition = process_block,
         replay_blocks_max: int | None = None,
         is_alone: bool = False,
@@ -71,7 +71,10 @@ class Core:
         accepted_version: int | None = None,
         unknown_versions: frozenset[int] = frozenset(),
     ) -> None:
-        """Restore the node from its store. Set `has_lost_votes` if the store is known to hold less than the node once wrote to it."""
+        """Restore the node from its store. Set `has_lost_votes` if the store is known to hold less than the node once wrote to it.
+
+        `production` creates the chains' policies. By default, the genesis and the local validators decide which.
+        """
         self._make_context = functools.partial(
             Context,
             genesis=genesis,
@@ -86,7 +89,7 @@ class Core:
             known_versions=known_versions() - unknown_versions,
         )
         self._beacon_genesis = (genesis_block, genesis_state)
-        self._make_production = production
+        self._make_production = production or production_for(genesis, local)
         self._mining = fx.SetMining(False)
         self._spacing = fx.SetSpacing()
         self.reset(heads, pools, now)
@@ -109,7 +112,7 @@ class Core:
         self.context.incarnation = 0 if stored is None else int.from_bytes(stored, "big")
         self.shards: dict[int, ShardChain] = {}
         self.production = self._make_production(self.context, self.shards)
-        self.beacon = BeaconChain(self.context, *self._beacon_genesis)
+        self.beacon = BeaconChain(self.context, *self._beacon_genesis, self.production.beacon)
         for shard in sorted(heads):
             self.shards[shard] = self._create_shard(shard, heads[shard], pools[shard])
         self._index_chains()

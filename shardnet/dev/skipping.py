@@ -6,7 +6,6 @@ from dataclasses import replace
 
 from msgspec import structs
 
-from node.core.chains.sequencer import Sequencer
 from node.core.chains.shard_chain import ShardChain
 from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
 from primitives.parameters import Parameters
@@ -20,6 +19,7 @@ from shard.executor.store.schema import StateReader
 from shard.executor.store.skipped import SkippedRange
 from shard.results import BlockResult
 from shard.views import Big, big
+from shardnet.dev.production.sequencer import Sequencer
 
 SKIPPING_BLOCKS_MAX = 10**10
 """Maximum number of blocks that one request may mine on a shard that can skip blocks."""

@@ -4,7 +4,6 @@ from consensus.beacon.genesis import build_genesis_state
 from consensus.signatures import BlsScheme
 from node.core.core import Core
 from node.core.effects import Now
-from node.core.production.choice import production_for
 from node.hosting.shards import genesis_of_shards
 from primitives import bls
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
@@ -55,5 +54,4 @@ def make_core(
         read=lambda key: None,
         scan=lambda prefix, start=b"": {},
         now=now or Now(1_000, 1_000_000),
-        production=production_for(genesis, [0]),
     )

@@ -21,6 +21,7 @@ from node.core.chains.blocks import is_ahead_of_clock
 from node.core.chains.chain import Chain
 from node.core.chains.evidence import EvidencePool
 from node.core.chains.instances import Instances
+from node.core.chains.policy import BeaconPolicy
 from node.core.chains.proposal_offsets import observe_proposal_offset
 from node.core.chains.supply_checks import state_imbalance
 from node.core.chains.tree import BlockEntry, Status
@@ -72,7 +73,8 @@ def shard_openings(before: Sequence[int], state: BeaconState) -> list[tuple[int,
 class BeaconChain(Chain[BeaconState]):
     """Validates, builds and stores beacon blocks. It reaches the shard chains through callbacks that `Core` sets."""
 
-    def __init__(self, context: Context, genesis_block: BeaconBlock, genesis_state: BeaconState) -> None:
+    def __init__(self, context: Context, genesis_block: BeaconBlock, genesis_state: BeaconState, policy: BeaconPolicy) -> None:
+        self._policy = policy
         number = context.parameters.beacon
         record, state, block = self._load(context, number, genesis_block, genesis_state)
         self.crosslinks: CrosslinkSource = lambda state: []
@@ -109,7 +111,7 @@ class BeaconChain(Chain[BeaconState]):
         head = BlockEntry(self._info(block, Root(record.root)), block.encode(), Status.VALID, state)
         first = records.Opening(self.first_members[number], 0, genesis_block.hash_tree_root())
         instances = Instances(context, number, first, head.info)
-        super().__init__(context, number, instances, head, record.certificate if record.height else None)
+        super().__init__(context, number, instances, head, record.certificate if record.height else None, policy.pacing)
         if record.height == 0:
             self._persist_final(head)
         elif context.trusted is not None and context.trusted.height <= record.height:

@@ -9,13 +9,13 @@ from dataclasses import replace
 from typing import TypeVar
 
 from consensus.committee import Committee
-from consensus.simplex import Simplex
 from consensus.simplex import events as simplex
 from consensus.simplex.pacing import Pace, Rhythm
 from node.core.chains.blocks import BlockHandler, BlockStore, Pacer
 from node.core.chains.conflict import Conflict
+from node.core.chains.engine import Engine
 from node.core.chains.instances import Instances, Message
-from node.core.chains.sequencer import Sequencer
+from node.core.chains.policy import Pacing
 from node.core.chains.tree import BlockEntry, BlockTree, Status
 from node.core.context import Context, KeyUse
 from node.core.effects import Notify, Observe
@@ -36,8 +36,15 @@ class Chain(BlockHandler[Outcome]):
     """Base class of the beacon and shard chains that a node follows. The type parameter `Outcome` is a block's execution result."""
 
     def __init__(
-        self, context: Context, number: int, instances: Instances, head: BlockEntry[Outcome], certificate: Certificate | None
+        self,
+        context: Context,
+        number: int,
+        instances: Instances,
+        head: BlockEntry[Outcome],
+        certificate: Certificate | None,
+        pacing: Pacing,
     ) -> None:
+        self._pacing = pacing
         self.context = context
         self.number = number
         self.tree: BlockTree[Outcome] = BlockTree(head)
@@ -64,29 +71,11 @@ class Chain(BlockHandler[Outcome]):
         """Number of views that the current engine has entered. It knows earlier views only from their certificates."""
         self.engine = self._make_engine(instances.engine_records())
 
-    def _make_engine(self, records: Mapping[bytes, bytes]) -> Simplex | Sequencer:
-        instances = self.instances
+    def _make_engine(self, records: Mapping[bytes, bytes]) -> Engine:
         context = self.context
-        committee = instances.committee
-        instance = instances.instance
-        is_silent = context.imbalance or context.is_withheld or instances.is_silent or context.vote_recovery.is_silent(instance)
-        if context.is_alone and len(committee.members) == 1 and committee.members[0].index in context.local:
-            return Sequencer(self, is_silent=bool(is_silent))
-        return Simplex(
-            instance=instance,
-            committee=committee,
-            seed=instances.seed,
-            base=instances.base,
-            local=() if is_silent else tuple(index for index in context.local if committee.position(index) is not None),
-            scheme=context.scheme,
-            genesis_root=context.genesis.root,
-            parameters=context.parameters,
-            chain=self,
-            records=records,
-            verified=context.verified,
-            first_view=context.first_view,
-            careful_below=context.vote_recovery.careful_below(instance),
-        )
+        instances = self.instances
+        is_silent = context.imbalance or context.is_withheld or instances.is_silent or context.vote_recovery.is_silent(instances.instance)
+        return self._pacing.create_engine(self, records, is_silent=bool(is_silent))
 
     def start_engine(self, records: Mapping[bytes, bytes]) -> None:
         """Create and start the current committee's consensus engine. `records` holds the persisted votes and certificates."""
@@ -438,7 +427,7 @@ class Chain(BlockHandler[Outcome]):
         self.conflict.on_final(certificate, self.engine.newest_finalization)
         record = HeadRecord(head.info.root, head.info.height, certificate)
         self.context.persist(head_key(self.number), record.encode())
-        if not self.context.is_alone or certificate.signature != EMPTY_SIGNATURE:  # `Sequencer` leaves most certificates unsigned.
+        if certificate.signature != EMPTY_SIGNATURE:  # An engine may sign only on demand. Peers have no use for an unsigned certificate.
             self.context.persist(certificate_key(self.number, head.info.height), certificate.encode())
         self.post(simplex.BlockFinalized(certificate))
 

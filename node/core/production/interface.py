@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Protocol
 
-from node.core.chains.policy import ShardPolicy
+from node.core.chains.policy import BeaconPolicy, ShardPolicy
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
 
 
 class Production(Protocol):
     """Gives each of a node's chains its policy, and holds what those policies share."""
+
+    @property
+    def beacon(self) -> BeaconPolicy: ...
 
     def create_shard_policy(self, shard: int) -> ShardPolicy:
         """Return the policy for a shard that the node starts to follow."""

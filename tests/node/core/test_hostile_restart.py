@@ -12,7 +12,7 @@ def test_late_certificate_for_an_already_final_block_is_persisted_once():
     core.start()
     chain = core.shards[0]
     head = chain.tree.head.info
-    certificate = Certificate(chain.instance, 3, VoteKind.FINALIZE, head.root, (True,), EMPTY_SIGNATURE)
+    certificate = Certificate(chain.instance, 3, VoteKind.FINALIZE, head.root, (True,), b"\1" * len(EMPTY_SIGNATURE))
     core.context.effects.clear()
     chain._on_certificate(certificate)
     assert chain.certificate == certificate

@@ -4,7 +4,6 @@ from contextlib import asynccontextmanager
 
 import trio
 
-from node.core.chains.sequencer import UNSIGNED_BLOCK_BYTES_MAX, UNSIGNED_BLOCKS_MAX
 from node.core.chains.shard_chain import ShardChain
 from node.core.effects import DropTransaction, Mine, SetMining, Tick
 from node.core.records import certificate_key, head_key
@@ -13,6 +12,7 @@ from primitives.votes import EMPTY_SIGNATURE, Certificate
 from shardnet.dev.database import UndoDatabase
 from shardnet.dev.genesis import make_genesis
 from shardnet.dev.network import DevNetwork
+from shardnet.dev.production.sequencer import UNSIGNED_BLOCK_BYTES_MAX, UNSIGNED_BLOCKS_MAX
 from shardnet.dev.settings import Settings
 from tests.node.rpc.test_pruned import RECEIVER, SENDER, Node
 

@@ -6,6 +6,8 @@ from collections.abc import Mapping
 
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
+from node.core.production.developer.beacon import DeveloperBeacon
+from node.core.production.developer.pacing import DeveloperPacing
 from node.core.production.developer.shard import DeveloperShard
 from node.core.production.interface import Production
 
@@ -16,6 +18,14 @@ class DeveloperProduction(Production):
     def __init__(self, context: Context, shards: Mapping[int, ShardChain]) -> None:
         self._context = context
         self._chains = shards
+        self._beacon = self._create_beacon_policy()
+
+    @property
+    def beacon(self) -> DeveloperBeacon:
+        return self._beacon
+
+    def _create_beacon_policy(self) -> DeveloperBeacon:
+        return DeveloperBeacon(DeveloperPacing(self._context))
 
     def create_shard_policy(self, shard: int) -> DeveloperShard:
-        return DeveloperShard()
+        return DeveloperShard(self._context, shard, DeveloperPacing(self._context))

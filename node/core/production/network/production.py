@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
 from node.core.production.interface import Production
+from node.core.production.network.beacon import NetworkBeacon
 from node.core.production.network.shard import NetworkShard
 
 
@@ -15,6 +16,11 @@ class NetworkProduction(Production):
 
     def __init__(self, context: Context, shards: Mapping[int, ShardChain]) -> None:
         self._context = context
+        self._beacon = NetworkBeacon(context)
+
+    @property
+    def beacon(self) -> NetworkBeacon:
+        return self._beacon
 
     def create_shard_policy(self, shard: int) -> NetworkShard:
         return NetworkShard(self._context)

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections import deque
 from dataclasses import replace
-from typing import Any, Protocol
 
 from consensus.signatures import mark_verified
 from consensus.simplex import events as simplex
 from consensus.simplex.pacing import Rhythm, compute_schedule
-from node.core.chains.instances import Instances
-from node.core.chains.tree import BlockTree
+from node.core.chains.policy import PacedChain
 from node.core.context import Context
 from primitives.types import ValidatorIndex, View
 from primitives.votes import EMPTY_SIGNATURE, Certificate, VoteKind, base_certificate, vote_signing_root
@@ -23,15 +21,6 @@ A certificate also proves the blocks below it. With these limits, every response
 """
 
 
-class SequencedChain(simplex.ChainView, Protocol):
-    """The parts of a chain that a sequencer reads."""
-
-    context: Context
-    instances: Instances
-    tree: BlockTree[Any]
-    certificate: Certificate | None
-
-
 class Sequencer:
     """The consensus engine of a development node with one validator. It replaces `Simplex`, and finalizes each block at once.
 
@@ -40,15 +29,15 @@ class Sequencer:
 
     leads = True
 
-    def __init__(self, chain: SequencedChain, *, is_silent: bool) -> None:
+    def __init__(self, context: Context, chain: PacedChain, *, is_silent: bool) -> None:
         self._chain = chain
-        self._context = chain.context
+        self._context = context
         self._base = chain.instances.base
         self.instance = chain.instances.instance
         self.committee = chain.instances.committee
         self._validator = self.committee.members[0].index
         self.view = View(0)
-        self.delta_ms = chain.context.parameters.delta_ms
+        self.delta_ms = context.parameters.delta_ms
         self.deadline_ms: int | None = None
         self._is_silent = is_silent
         self._is_busy = False

@@ -1,0 +1,17 @@
+"""The policy of the beacon chain under a developer's control."""
+
+from __future__ import annotations
+
+from node.core.chains.policy import BeaconPolicy
+from node.core.production.developer.pacing import DeveloperPacing
+
+
+class DeveloperBeacon(BeaconPolicy):
+    """Builds beacon blocks as a network does, and without a pause while the developer waits for them."""
+
+    def __init__(self, pacing: DeveloperPacing) -> None:
+        self._pacing = pacing
+
+    @property
+    def pacing(self) -> DeveloperPacing:
+        return self._pacing

@@ -1,0 +1,18 @@
+"""The policy of the beacon chain in a network."""
+
+from __future__ import annotations
+
+from node.core.chains.policy import BeaconPolicy
+from node.core.context import Context
+from node.core.production.network.pacing import NetworkPacing
+
+
+class NetworkBeacon(BeaconPolicy):
+    """Builds a beacon block whenever a shard has something to record."""
+
+    def __init__(self, context: Context) -> None:
+        self._pacing = NetworkPacing(context)
+
+    @property
+    def pacing(self) -> NetworkPacing:
+        return self._pacing
