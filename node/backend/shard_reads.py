@@ -91,7 +91,7 @@ class ShardReads:
         coinbase = self._beacon_state().validators[leader.index].fee_address
         reference = chain.beacon.reference(chain.number, chain.beacon.tree.head.info.root)
         assert reference is not None, "the final head can always be referenced"
-        return outcome.result, chain.times.earliest_timestamp(outcome.result.timestamp, clock, chain.context.spacing), coinbase, reference
+        return outcome.result, chain.policy.predict_timestamp(outcome.result.timestamp, clock), coinbase, reference
 
     def _beacon_state(self) -> BeaconState:
         return self._chain.beacon.final_state

@@ -17,7 +17,8 @@ from node.backend.shard_reads import Submit
 from node.controls.messages import count_undelivered, shards_with_deliveries
 from node.controls.runner import CommandRunner, check_time, newest_timestamp
 from node.core.core import Core
-from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Observe, Persist, SetMining, SetTimestamp
+from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Observe, Persist, SetMining
+from node.core.production.developer.events import SetTimestamp
 from node.core.records import RESET_KEY
 from node.driver.clock import Clock
 from node.executors.requests.reads import Account, BlockReceipts

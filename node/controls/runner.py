@@ -13,6 +13,7 @@ from node.backend.values import FeedEvent, TransactionPooled
 from node.core.chains.chain import Chain
 from node.core.core import Core
 from node.core.effects import Effect, Event, Mine
+from node.core.production.developer.production import DeveloperProduction
 from node.driver.clock import Clock
 from primitives.errors import ControlReason, Interrupted, InvalidControl
 
@@ -20,6 +21,13 @@ COMMAND_TIMEOUT_SECONDS = 120.0
 """Timeout for one development command, including its wait for earlier commands."""
 TIMESTAMP_MAX = 253_402_300_799
 """Maximum block timestamp that a developer may set, in Unix seconds. It is the end of the year 9999, the last that clients can display."""
+
+
+def developer_of(core: Core) -> DeveloperProduction:
+    """Return the production of a node that obeys the developer controls. Do not keep it, because a revert replaces it."""
+    production = core.production
+    assert isinstance(production, DeveloperProduction), "only a development node has controls"
+    return production
 
 
 def newest_timestamp(core: Core) -> int:

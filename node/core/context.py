@@ -12,7 +12,7 @@ from consensus.beacon.transition import process_block
 from consensus.beacon.verifier import Verifier
 from consensus.signatures import SignatureScheme, VerifiedCache
 from consensus.simplex.pacing import Pace, Rhythm
-from node.core.effects import Effect, HoldMessages, Now, Observe, Peer, Penalize, Persist, SetSpacing
+from node.core.effects import Effect, HoldMessages, Now, Observe, Peer, Penalize, Persist
 from node.core.message_timing import MessageTimings
 from node.core.records import INCARNATION_VIEW_BITS
 from node.core.sync.fetch import Fetcher
@@ -106,8 +106,6 @@ class Context:
     """True if a developer wants blocks built as soon as there is work, regardless of the block time."""
     pace: Pace = Rhythm.BLOCK_TIME
     """The pace of shard blocks, as set by a developer."""
-    spacing: SetSpacing = field(default_factory=SetSpacing)
-    """The developer's rule for the seconds between a shard block and its parent."""
     hold: Hold = field(default_factory=Hold)
     incarnation: int = 0
     """Number of times that a developer has reverted the chains to a snapshot. Only a node that runs all validators can revert."""

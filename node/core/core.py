@@ -91,7 +91,6 @@ class Core:
         self._beacon_genesis = (genesis_block, genesis_state)
         self._make_production = production or production_for(genesis, local)
         self._mining = fx.SetMining(False)
-        self._spacing = fx.SetSpacing()
         self.reset(heads, pools, now)
         self.context.accepted_version = accepted_version
         if has_lost_votes:
@@ -104,7 +103,7 @@ class Core:
 
         This withdraws the acceptance of an upgrade. Otherwise a revert to a snapshot from before the upgrade would repeat it at once.
         """
-        self.context = self._make_context(now=now, spacing=self._spacing)
+        self.context = self._make_context(now=now)
         self.context.automine = self._mining.automine
         self.context.pace = self._mining.pace
         self.context.hold.is_on = self.context.is_alone and self.context.read(HOLD_KEY) is not None
@@ -278,7 +277,9 @@ class Core:
                 self._lost_votes.on_keys_checked(are_in_use=are_in_use)
             case fx.Mine(number, until):
                 if (shard_chain := self.shards.get(number)) is not None:
-                    shard_chain.times.on_mine(event, max(shard_chain.tree.head.info.height, shard_chain.pacer.started_height))
+                    shard_chain.policy.times.on_mine(  # type: ignore[attr-defined]
+                        event, max(shard_chain.tree.head.info.height, shard_chain.pacer.started_height)
+                    )
                 if (chain := self.chain(number)) is not None:
                     chain.mine(until)
             case fx.AwaitWork(shard):
@@ -300,11 +301,8 @@ class Core:
                 self.context.persist(HOLD_KEY, b"\x01" if is_on else None)
                 for chain in self.shards.values():
                     chain.post(simplex.ChainChanged())
-            case fx.SetTimestamp(shard, timestamp):
-                self.shards[shard].times.reserve(self.context, shard, timestamp)
-            case fx.SetSpacing():
-                self.context.spacing = event
-                self._spacing = event
+            case fx.Control():
+                self.production.handle(event, self.beacon)
 
     def submit(
         self, shard: int, root: bytes, submissions: Iterable[fx.Submission], now: fx.Now

@@ -203,22 +203,10 @@ class BlocksSkipped:
     head: BlockResult
 
 
-@dataclass(frozen=True, slots=True)
-class SetTimestamp:
-    """Event: a developer sets the timestamp of a shard's next block, which must be later than its parent's."""
+class Control:
+    """Event: a command for the node's production policy. Each policy defines the subclasses that it accepts."""
 
-    shard: int
-    timestamp: int
-
-
-@dataclass(frozen=True, slots=True)
-class SetSpacing:
-    """Event: a developer sets the minimum or exact difference between the timestamps of consecutive shard blocks."""
-
-    least_s: int = 0
-    """Minimum seconds between a block and its parent."""
-    fixed_s: int | None = None
-    """Exact number of seconds between a block and its parent. If None, timestamps follow the clock."""
+    __slots__ = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -278,8 +266,7 @@ Event = (
     | Mine
     | AccountsEdited
     | BlocksSkipped
-    | SetTimestamp
-    | SetSpacing
+    | Control
     | SetMining
     | HoldMessages
     | AwaitWork

@@ -7,6 +7,7 @@ from dataclasses import replace
 from msgspec import structs
 
 from node.core.chains.shard_chain import ShardChain
+from node.core.production.developer.times import BlockTimes
 from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
 from primitives.parameters import Parameters
 from shard.contracts import BLOCK_HASHES, BLOCK_HASHES_CODE
@@ -38,7 +39,7 @@ def can_skip(chain: ShardChain) -> bool:
     return isinstance(chain.engine, Sequencer)
 
 
-def is_steady(chain: ShardChain) -> bool:
+def is_steady(chain: ShardChain, times: BlockTimes) -> bool:
     """Return whether a shard's head is an empty block, and all further blocks would differ from it only in predictable fields."""
     head = chain.tree.head
     result = head.executed.result
@@ -47,7 +48,7 @@ def is_steady(chain: ShardChain) -> bool:
     keeps_committee = head.info.epoch == chain.instance.epoch and not head.info.is_boundary and not chain.instances.next
     # A falling base fee may still admit a pooled transaction.
     is_pool_stuck = not len(chain.pool) or result.next_base_fee == result.base_fee
-    return is_empty and keeps_committee and is_pool_stuck and not chain.has_work(head) and not chain.times.is_reserved(result.timestamp)
+    return is_empty and keeps_committee and is_pool_stuck and not chain.has_work(head) and not times.is_reserved(result.timestamp)
 
 
 def skip_blocks(executor: ShardExecutor, count: int, interval_s: int) -> BlockResult:

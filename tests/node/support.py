@@ -4,6 +4,7 @@ from consensus.beacon.genesis import build_genesis_state
 from consensus.signatures import BlsScheme
 from node.core.core import Core
 from node.core.effects import Now
+from node.core.production.interface import ProductionFactory
 from node.hosting.shards import genesis_of_shards
 from primitives import bls
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
@@ -28,6 +29,11 @@ def make_genesis(shards: int = 2) -> Genesis:
     return Genesis(parameters=Parameters(shard_count=shards), timestamp=1, seed=b"\0" * 32, validators=(validator,), accounts=(account,))
 
 
+def solo_genesis():
+    genesis = make_genesis()
+    return genesis.model_copy(update={"parameters": genesis.parameters.model_copy(update={"developer_controls": True})})
+
+
 def first_head(genesis: Genesis, shard: int) -> HeadInfo:
     """Return the head of a new executor."""
     database = MemoryDatabase()
@@ -36,7 +42,11 @@ def first_head(genesis: Genesis, shard: int) -> HeadInfo:
 
 
 def make_core(
-    now: Now | None = None, hosted: tuple[int, ...] = (0, 1), genesis: Genesis | None = None, limits: PoolLimits | None = None
+    now: Now | None = None,
+    hosted: tuple[int, ...] = (0, 1),
+    genesis: Genesis | None = None,
+    limits: PoolLimits | None = None,
+    production: ProductionFactory | None = None,
 ) -> Core:
     """A core of a one-validator network at genesis, not started."""
     genesis = genesis or make_genesis()
@@ -54,4 +64,5 @@ def make_core(
         read=lambda key: None,
         scan=lambda prefix, start=b"": {},
         now=now or Now(1_000, 1_000_000),
+        production=production,
     )

@@ -49,14 +49,8 @@ class PendingBlock:
         """Set the deadline for finishing the block, on the monotonic clock. The block may be finished earlier."""
         self._seal_by_ms = moment_ms
 
-    def is_outdated(self, fresh: BuildContext, *, is_time_ordered: bool, is_time_exact: bool = False) -> bool:
-        """Return whether to rebuild this unfinished block with the inputs in `fresh`.
-
-        Rebuild if new cross-shard receipts have arrived and little work would be lost. With `is_time_ordered`, also rebuild if the
-        block's timestamp is later than that of `fresh`, or over 1 s earlier. With `is_time_exact` as well, any difference counts.
-        """
-        if is_time_ordered and not 0 <= fresh.timestamp - self.context.timestamp <= (0 if is_time_exact else 1):
-            return True
+    def lacks_receipts(self, fresh: BuildContext) -> bool:
+        """Return whether to rebuild this unfinished block, because `fresh` has new cross-shard receipts and little work would be lost."""
         more = sum(map(len, fresh.available.values())) > sum(map(len, self.context.available.values()))
         return more and self._worked_ms <= RESTART_WORKED_MS_MAX
 

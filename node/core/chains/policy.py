@@ -6,15 +6,19 @@ follow each other's chains.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
 from typing import Any, Protocol
 
+from consensus.beacon.state import BeaconState
 from consensus.simplex.events import ChainView
 from node.core.building.limits import Limits
 from node.core.chains.engine import Engine
 from node.core.chains.instances import Instances
 from node.core.chains.tree import BlockTree
+from primitives.types import Address
 from primitives.votes import Certificate
+from shard.results import BuildContext
 
 
 class PacedChain(ChainView, Protocol):
@@ -39,6 +43,22 @@ class BeaconPolicy(Protocol):
     def pacing(self) -> Pacing: ...
 
 
+@dataclass(frozen=True, slots=True)
+class NextBlock:
+    """The facts from which a policy chooses the timestamp of a shard block."""
+
+    parent_height: int
+    parent_timestamp: int
+    clock: int
+    """Unix time in seconds at which the block is proposed."""
+    beacon: BeaconState
+    """The final beacon state, which the block references."""
+    sources: Collection[int]
+    """The chains from which the block may deliver receipts."""
+    has_content: Callable[[Address | None], bool]
+    """Returns whether the block would have a receipt or a transaction, not counting the transactions of the given sender."""
+
+
 class ShardPolicy(Protocol):
     """Decides when a shard's next block is due, its time, its limits and what it may include."""
 
@@ -47,3 +67,15 @@ class ShardPolicy(Protocol):
 
     @property
     def pacing(self) -> Pacing: ...
+
+    def timestamp(self, block: NextBlock) -> int:
+        """Return the timestamp of a new block."""
+
+    def predict_timestamp(self, parent_timestamp: int, clock: int) -> int:
+        """Return the timestamp that a block with transactions would get at the Unix time `clock`."""
+
+    def only_sender(self, parent_height: int) -> Address | None:
+        """Return the only account whose transactions the next block may include, or None for all."""
+
+    def is_outdated(self, started: BuildContext, fresh: BuildContext, parent_height: int) -> bool:
+        """Return whether a block that was `started` early must be built again, now that it would get the inputs in `fresh`."""

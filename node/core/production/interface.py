@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Protocol
 
+from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.policy import BeaconPolicy, ShardPolicy
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
+from node.core.effects import Control
 
 
 class Production(Protocol):
@@ -18,6 +20,9 @@ class Production(Protocol):
 
     def create_shard_policy(self, shard: int) -> ShardPolicy:
         """Return the policy for a shard that the node starts to follow."""
+
+    def handle(self, control: Control, beacon: BeaconChain) -> None:
+        """Apply a control. Sending one that this production does not define is a bug."""
 
 
 ProductionFactory = Callable[[Context, Mapping[int, ShardChain]], Production]

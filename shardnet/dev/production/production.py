@@ -6,6 +6,7 @@ from node.core.production.developer.beacon import DeveloperBeacon
 from node.core.production.developer.production import DeveloperProduction
 from node.core.production.developer.shard import DeveloperShard
 from shardnet.dev.production.pacing import DevPacing
+from shardnet.dev.production.shard import DevShard
 
 
 class DevProduction(DeveloperProduction):
@@ -14,5 +15,5 @@ class DevProduction(DeveloperProduction):
     def _create_beacon_policy(self) -> DeveloperBeacon:
         return DeveloperBeacon(DevPacing(self._context))
 
-    def create_shard_policy(self, shard: int) -> DeveloperShard:
-        return DeveloperShard(self._context, shard, DevPacing(self._context))
+    def _create_shard_policy(self, shard: int) -> DeveloperShard:
+        return DevShard(self._context, shard, self.settings, DevPacing(self._context), self._chains)

@@ -14,7 +14,8 @@ from node.backend.feed import Feed
 from node.config import NodeConfig
 from node.controls.controls import HOLD_WAIT_SECONDS, MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, Controls
 from node.controls.runner import COMMAND_TIMEOUT_SECONDS, TIMESTAMP_MAX
-from node.core.effects import DropTransaction, Mine, Now, SetMining, SetTimestamp
+from node.core.effects import DropTransaction, Mine, Now, SetMining
+from node.core.production.developer.events import SetTimestamp
 from node.core.records import CLOCK_KEY
 from node.driver.clock import Clock
 from node.driver.loop import clocks
@@ -29,12 +30,7 @@ from shard.executor.executor import ShardExecutor
 from shard.executor.store.schema import StateReader
 from shard.pool import Pool, PoolLimits
 from shard.rollup.replay import replay
-from tests.node.support import make_core, make_genesis
-
-
-def solo_genesis():
-    genesis = make_genesis()
-    return genesis.model_copy(update={"parameters": genesis.parameters.model_copy(update={"developer_controls": True})})
+from tests.node.support import make_core, make_genesis, solo_genesis
 
 
 class Loop:

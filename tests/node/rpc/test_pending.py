@@ -1,11 +1,15 @@
 """Estimates, calls and state reads in the next block, through JSON-RPC on a real backend, pool and executor."""
 
+import functools
+
 import pytest
 
 from node.backend import pool_preview
 from node.backend.backend import NodeBackend
 from node.backend.feed import Feed
 from node.core.effects import Now
+from node.core.production.developer.production import DeveloperProduction
+from node.core.production.developer.settings import MiningSettings
 from node.driver.store import NodeStore
 from primitives.genesis import GenesisAccount
 from shard.database import MemoryDatabase
@@ -47,9 +51,10 @@ def call(to, sender=0, **more):
 class Node(Client):
     """A client of a node at genesis, whose clock and pool only the test changes."""
 
-    def __init__(self, genesis, link):
+    def __init__(self, genesis, link, production=None):
+        self.link = link
         self.genesis, self.seconds = genesis, PARENT_TIME + 60
-        core = make_core(genesis=genesis, hosted=(0,))
+        core = make_core(genesis=genesis, hosted=(0,), production=production)
         self.chain = core.shards[0]
         store = NodeStore(MemoryDatabase(), genesis.root, "memory")
         backend = NodeBackend(
@@ -92,7 +97,8 @@ async def test_call_at_the_pending_tag_sees_the_next_block_header(node):
     assert (await node.header("latest"))[:3] == (await node.header(None))[:3] == [0, PARENT_TIME, GWEI]
     for node.seconds in (PARENT_TIME, PARENT_TIME - 50):
         assert (await node.header({"blockNumber": "pending"}))[1] == PARENT_TIME + 1
-    node.chain.times.next, node.seconds = PARENT_TIME + 7, PARENT_TIME + 9
+    node = Node(node.genesis, node.link, functools.partial(DeveloperProduction, MiningSettings()))
+    node.chain.policy.times.next, node.seconds = PARENT_TIME + 7, PARENT_TIME + 9
     assert (await node.header())[1] == PARENT_TIME + 7
 
 

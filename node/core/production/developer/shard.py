@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
-from node.core.chains.policy import ShardPolicy
+from collections.abc import Mapping
+
+from consensus.simplex.pacing import Rhythm
+from node.core.chains.policy import NextBlock, ShardPolicy
+from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
 from node.core.production.developer.limits import RuleLimits
 from node.core.production.developer.pacing import DeveloperPacing
+from node.core.production.developer.settings import MiningSettings
+from node.core.production.developer.times import BlockTimes
+from primitives.types import Address
+from shard.contracts import DEVELOPER
+from shard.results import BuildContext
 
 _LIMITS = RuleLimits()
 
@@ -13,8 +22,13 @@ _LIMITS = RuleLimits()
 class DeveloperShard(ShardPolicy):
     """Builds blocks as a network's leader does, except where the developer has asked for something else."""
 
-    def __init__(self, context: Context, shard: int, pacing: DeveloperPacing) -> None:
+    def __init__(
+        self, context: Context, shard: int, settings: MiningSettings, pacing: DeveloperPacing, chains: Mapping[int, ShardChain]
+    ) -> None:
         self._context = context
+        self._chains = chains
+        self._settings = settings
+        self.times = BlockTimes.load(context, shard)
         self._shard = shard
         self._pacing = pacing
 
@@ -25,3 +39,27 @@ class DeveloperShard(ShardPolicy):
     @property
     def limits(self) -> RuleLimits:
         return _LIMITS
+
+    def _is_mined(self, parent_height: int) -> bool:
+        return parent_height < self._chains[self._shard].pacer.mine_until
+
+    def timestamp(self, block: NextBlock) -> int:
+        times = self.times
+        height = block.parent_height
+        is_mined = self._is_mined(height) and not times.is_operation
+        has_work = times.is_reserved(block.parent_timestamp) and self.only_sender(height) is None and block.has_content(DEVELOPER)
+        spacing = self._settings.spacing
+        return times.child_timestamp(height, block.parent_timestamp, block.clock, spacing, is_mined=is_mined, has_work=has_work)
+
+    def predict_timestamp(self, parent_timestamp: int, clock: int) -> int:
+        return self.times.earliest_timestamp(parent_timestamp, clock, self._settings.spacing)
+
+    def only_sender(self, parent_height: int) -> Address | None:
+        """Reserve a block that is mined for a state change, unless users' transactions are mined at the network's pace anyway."""
+        is_reserved = self._context.pace is not Rhythm.BLOCK_TIME and self.times.is_operation and self._is_mined(parent_height)
+        return DEVELOPER if is_reserved else None
+
+    def is_outdated(self, started: BuildContext, fresh: BuildContext, parent_height: int) -> bool:
+        """Return whether the block's time is wrong. It may be 1 s early, unless the developer has mined the block or set its time."""
+        is_exact = self._is_mined(parent_height) or self.times.is_reserved(fresh.timestamp - 1)
+        return not 0 <= fresh.timestamp - started.timestamp <= (0 if is_exact else 1)

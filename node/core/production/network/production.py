@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
+from node.core.effects import Control
 from node.core.production.interface import Production
 from node.core.production.network.beacon import NetworkBeacon
 from node.core.production.network.shard import NetworkShard
@@ -24,3 +26,6 @@ class NetworkProduction(Production):
 
     def create_shard_policy(self, shard: int) -> NetworkShard:
         return NetworkShard(self._context)
+
+    def handle(self, control: Control, beacon: BeaconChain) -> None:
+        raise AssertionError(f"a network has no controls, but got {control}")

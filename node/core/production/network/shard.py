@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from node.core.chains.policy import ShardPolicy
+from node.core.chains.policy import NextBlock, ShardPolicy
 from node.core.context import Context
 from node.core.production.network.limits import AdaptiveLimits
 from node.core.production.network.pacing import NetworkPacing
+from shard.results import BuildContext
 
 
 class NetworkShard(ShardPolicy):
@@ -22,3 +23,15 @@ class NetworkShard(ShardPolicy):
     @property
     def pacing(self) -> NetworkPacing:
         return self._pacing
+
+    def timestamp(self, block: NextBlock) -> int:
+        return self.predict_timestamp(block.parent_timestamp, block.clock)
+
+    def predict_timestamp(self, parent_timestamp: int, clock: int) -> int:
+        return max(clock, parent_timestamp)
+
+    def only_sender(self, parent_height: int) -> None:
+        return None
+
+    def is_outdated(self, started: BuildContext, fresh: BuildContext, parent_height: int) -> bool:
+        return False

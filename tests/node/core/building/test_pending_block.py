@@ -14,6 +14,7 @@ from node.core.building.pending_block import (
     PendingBlock,
 )
 from shard.results import BuildContext, FillProgress
+from tests.node.support import make_core, solo_genesis
 from tests.shard.transactions.signing import transaction
 
 TRANSFER = transaction()
@@ -110,15 +111,13 @@ def test_due_block_is_sealed_once_the_pool_is_empty_or_the_sealing_deadline_pass
 def test_new_receipts_restart_a_block_build_only_if_little_work_would_be_lost():
     more = context(available={1: (b"receipt",)})
     block = assemble(0)
-    assert not block.is_outdated(context(), is_time_ordered=True)
-    assert block.is_outdated(more, is_time_ordered=False)
+    assert not block.lacks_receipts(context())
+    assert block.lacks_receipts(more)
     block.filled(FillProgress(0, False, RESTART_WORKED_MS_MAX + 1.0, (), ()))
-    assert not block.is_outdated(more, is_time_ordered=False)
+    assert not block.lacks_receipts(more)
 
 
-def test_timestamp_set_by_a_developer_restarts_the_pending_block():
-    block = assemble(0, timestamp=100)
-    assert not block.is_outdated(context(101), is_time_ordered=True)
-    assert block.is_outdated(context(3_700), is_time_ordered=True)
-    assert block.is_outdated(context(99), is_time_ordered=True)
-    assert not block.is_outdated(context(3_700), is_time_ordered=False)
+def test_only_a_developers_block_is_rebuilt_for_a_changed_time():
+    developer = make_core(genesis=solo_genesis()).shards[0].policy
+    assert [developer.is_outdated(context(100), context(time), 0) for time in (99, 100, 101, 3_700)] == [True, False, False, True]
+    assert not make_core().shards[0].policy.is_outdated(context(100), context(3_700), 0)

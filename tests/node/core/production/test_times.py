@@ -1,7 +1,8 @@
 """Block timestamps when developer controls override the clock."""
 
-from node.core.building.times import BlockTimes
-from node.core.effects import Mine, SetSpacing
+from node.core.effects import Mine
+from node.core.production.developer.events import SetSpacing
+from node.core.production.developer.times import BlockTimes
 
 
 def test_block_timestamp_defaults_to_the_clock():

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import dataclass
 
-from consensus.beacon.state import BeaconState
 from node.core.context import Context
-from node.core.effects import Mine, SetSpacing
+from node.core.effects import Mine
+from node.core.production.developer.events import SetSpacing
 from node.core.records import next_timestamp_key
 
 
 @dataclass(slots=True)
 class BlockTimes:
-    """A developer's timestamp and mining settings for one shard. Unused on networks without development controls."""
+    """A developer's timestamp and mining settings for one shard."""
 
     next: int | None = None
     """Unix timestamp that a developer has set for the next block. Empty blocks do not use it up, unless the developer mines them."""
@@ -64,8 +63,3 @@ class BlockTimes:
         if height > self._mined_from:
             return timestamp + self._interval_s
         return max(clock, timestamp + 1)
-
-
-def newest_source_timestamp(state: BeaconState, sources: Iterable[int]) -> int:
-    """Return the newest block timestamp that `state` records for the chains in `sources`, or 0 if `sources` is empty."""
-    return max((state.timestamp if source == state.beacon else state.shards[source].timestamp for source in sources), default=0)
