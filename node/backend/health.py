@@ -119,8 +119,7 @@ class HealthMonitor:
         found = [self._lack_of_peers()] if self.is_isolated(now) else []
         found += self._late_clock(now)
         limit_ms = stall_timeout_ms(self._core.context.parameters)
-        # a node without peers builds no idle blocks
-        for chain in () if self._core.context.is_alone else self._core.chains:
+        for chain in () if self._core.production.is_on_demand else self._core.chains:
             stalled_ms = now.monotonic_ms - self._heads[chain.number][1]
             if stalled_ms < limit_ms or chain.halted:
                 continue

@@ -15,10 +15,11 @@ from node.backend.feed import Feed
 from node.backend.interface import ShardBackend
 from node.backend.shard_reads import Submit
 from node.controls.messages import count_undelivered, shards_with_deliveries
-from node.controls.runner import CommandRunner, check_time, newest_timestamp
+from node.controls.runner import CommandRunner, check_time, developer_of, newest_timestamp
 from node.core.core import Core
-from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Observe, Persist, SetMining
-from node.core.production.developer.events import SetTimestamp
+from node.core.effects import DropTransaction, Effect, Event, Observe, Persist
+from node.core.production.developer.events import AwaitWork, SetMining, SetTimestamp
+from node.core.production.developer.production import DeveloperProduction
 from node.core.records import RESET_KEY
 from node.driver.clock import Clock
 from node.executors.requests.reads import Account, BlockReceipts
@@ -103,10 +104,11 @@ class Controls:
 
         async def submit_and_wait(shard: int, raws: Sequence[bytes]) -> list[bytes | Exception]:
             outcomes = await submit(shard, raws)
-            if self._core.context.automine:
+            # A node of a network submits through this wrapper too.
+            if isinstance(self._core.production, DeveloperProduction) and self._mode.automine:
                 hashes = {outcome for outcome in outcomes if isinstance(outcome, bytes)}
                 with trio.move_on_after(AUTOMINE_WAIT_SECONDS) as scope:
-                    while self._core.context.automine and self._is_executable(shard, hashes):
+                    while self._mode.automine and self._is_executable(shard, hashes):
                         await self.runner.moved.wait()
                 if scope.cancelled_caught:
                     self._perform([Observe("limit_hits", {"limit": "automine_wait_seconds"}, 1)])
@@ -172,13 +174,17 @@ class Controls:
         self.runner.wake()
 
     @property
+    def _mode(self) -> SetMining:
+        return developer_of(self._core).settings.mining
+
+    @property
     def mining(self) -> Mining:
-        context = self._core.context
-        return Mining.AT_ONCE if context.automine else Mining.PACED if context.pace is Rhythm.BLOCK_TIME else Mining.HELD
+        mode = self._mode
+        return Mining.AT_ONCE if mode.automine else Mining.PACED if mode.pace is Rhythm.BLOCK_TIME else Mining.HELD
 
     @property
     def interval_ms(self) -> int | None:
-        pace = self._core.context.pace
+        pace = self._mode.pace
         return pace.ms if isinstance(pace, Interval) else None
 
     async def drop_transaction(self, shard: int, transaction_hash: bytes) -> bool:
@@ -203,7 +209,7 @@ class Controls:
                     if not count_undelivered(self._core):
                         return
                     moved = self.runner.moved
-                    if not self._core.context.automine and (due := next(shards_with_deliveries(self._core), None)) is not None:
+                    if not self._mode.automine and (due := next(shards_with_deliveries(self._core), None)) is not None:
                         await self.runner.mine_until(due, self.runner.started_height(due) + 1, is_operation=True)
                         continue
                 await moved.wait()
@@ -269,7 +275,7 @@ class Controls:
         backend = self.backend_of(shard)
         async with self.runner.command():
             base_fee = backend.heads().next_base_fee
-            is_awaited = self.runner.chain(shard).pacer.idle_on == self.runner.height(shard)
+            is_awaited = developer_of(self._core).shards[shard].pacing.idle_on == self.runner.height(shard)
             account = await latest_account(backend, operation.address)
             bank = await latest_account(backend, DEVELOPER)
             is_empty = not account.nonce and not small(account.balance) and account.code_hash == EMPTY_CODE_HASH
@@ -310,7 +316,7 @@ class Controls:
         operations = [each for each in operations if not await removes_absent_code(backend, each)]
         for start in range(0, len(operations), OPERATIONS_AT_ONCE_MAX):
             async with self.runner.step(incarnation):
-                is_awaited = self.runner.chain(shard).pacer.idle_on == self.runner.height(shard)
+                is_awaited = developer_of(self._core).shards[shard].pacing.idle_on == self.runner.height(shard)
                 await self._operate_together(shard, backend, operations[start : start + OPERATIONS_AT_ONCE_MAX])
                 if is_awaited:
                     await self._tell(AwaitWork(shard))

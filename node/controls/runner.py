@@ -12,7 +12,8 @@ from node.backend.feed import Feed
 from node.backend.values import FeedEvent, TransactionPooled
 from node.core.chains.chain import Chain
 from node.core.core import Core
-from node.core.effects import Effect, Event, Mine
+from node.core.effects import Effect, Event
+from node.core.production.developer.events import Mine
 from node.core.production.developer.production import DeveloperProduction
 from node.driver.clock import Clock
 from primitives.errors import ControlReason, Interrupted, InvalidControl
@@ -109,7 +110,7 @@ class CommandRunner:
 
     def started_height(self, chain: int) -> int:
         """Return the height of a chain's newest block, including a block that is still being built."""
-        return max(self.height(chain), self.chain(chain).pacer.started_height)
+        return max(self.height(chain), self.chain(chain).started_height)
 
     def height(self, chain: int) -> int:
         """Return the height of a chain's head."""

@@ -11,7 +11,6 @@ from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.beacon.verifier import Verifier
 from consensus.signatures import SignatureScheme, VerifiedCache
-from consensus.simplex.pacing import Pace, Rhythm
 from node.core.effects import Effect, HoldMessages, Now, Observe, Peer, Penalize, Persist
 from node.core.message_timing import MessageTimings
 from node.core.records import INCARNATION_VIEW_BITS
@@ -102,10 +101,6 @@ class Context:
     """Beacon state transition function. The simulator, which runs many nodes in one process, can pass a memoized one."""
     is_alone: bool = False
     """True if no peer will ever connect (docs/decisions/0028-dev.md). The node then gossips nothing and builds no idle blocks."""
-    automine: bool = False
-    """True if a developer wants blocks built as soon as there is work, regardless of the block time."""
-    pace: Pace = Rhythm.BLOCK_TIME
-    """The pace of shard blocks, as set by a developer."""
     hold: Hold = field(default_factory=Hold)
     incarnation: int = 0
     """Number of times that a developer has reverted the chains to a snapshot. Only a node that runs all validators can revert."""

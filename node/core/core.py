@@ -90,7 +90,6 @@ class Core:
         )
         self._beacon_genesis = (genesis_block, genesis_state)
         self._make_production = production or production_for(genesis, local)
-        self._mining = fx.SetMining(False)
         self.reset(heads, pools, now)
         self.context.accepted_version = accepted_version
         if has_lost_votes:
@@ -104,8 +103,6 @@ class Core:
         This withdraws the acceptance of an upgrade. Otherwise a revert to a snapshot from before the upgrade would repeat it at once.
         """
         self.context = self._make_context(now=now)
-        self.context.automine = self._mining.automine
-        self.context.pace = self._mining.pace
         self.context.hold.is_on = self.context.is_alone and self.context.read(HOLD_KEY) is not None
         stored = self.context.read(INCARNATION_KEY)
         self.context.incarnation = 0 if stored is None else int.from_bytes(stored, "big")
@@ -275,27 +272,11 @@ class Core:
                 self.beacon.post(simplex.ChainChanged())
             case fx.KeysChecked(are_in_use):
                 self._lost_votes.on_keys_checked(are_in_use=are_in_use)
-            case fx.Mine(number, until):
-                if (shard_chain := self.shards.get(number)) is not None:
-                    shard_chain.policy.times.on_mine(  # type: ignore[attr-defined]
-                        event, max(shard_chain.tree.head.info.height, shard_chain.pacer.started_height)
-                    )
-                if (chain := self.chain(number)) is not None:
-                    chain.mine(until)
-            case fx.AwaitWork(shard):
-                self.shards[shard].pacer.idle_on = self.shards[shard].tree.head.info.height
-                self.shards[shard].post(simplex.ChainChanged())
             case fx.RequestCrosslinks():
                 self.beacon.wanted_heights = {number: chain.tree.head.info.height for number, chain in self.shards.items()}
                 self.beacon.post(simplex.ChainChanged())
             case fx.DropTransaction(shard, transaction_hash):
                 self.shards[shard].builder.drop(transaction_hash)
-            case fx.SetMining(automine, pace):
-                self._mining = event
-                self.context.automine = automine
-                self.context.pace = pace
-                for chain in self.chains:
-                    chain.post(simplex.ChainChanged())
             case fx.HoldMessages(is_on):
                 self.context.hold.apply(event)
                 self.context.persist(HOLD_KEY, b"\x01" if is_on else None)

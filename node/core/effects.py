@@ -10,7 +10,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from consensus.simplex.pacing import Pace, Rhythm
 from p2p.messages import Finality, GossipPayload, Request, Response
 from p2p.topics import Topic
 from primitives.blocks import ShardReference
@@ -170,24 +169,6 @@ class KeysChecked:
 
 
 @dataclass(frozen=True, slots=True)
-class Mine:
-    """Event: a developer asks a chain to mine until it reaches a height (docs/decisions/0015-developer-controls.md)."""
-
-    chain: int
-    until: int
-    interval_s: int
-    """Seconds between the timestamps of the mined shard blocks."""
-    is_operation: bool = False
-    """True if the blocks are mined only to apply a developer's state change, such as setting a balance.
-
-    These blocks do not use up a timestamp that the developer has set. Under manual or fixed-interval mining, they include no pending user
-    transactions.
-    """
-    spaces_first: bool = False
-    """True if `interval_s` also separates the first mined block from its parent. Otherwise that block gets the current time."""
-
-
-@dataclass(frozen=True, slots=True)
 class AccountsEdited:
     """Event: a developer has edited the state of a shard's head block."""
 
@@ -210,29 +191,12 @@ class Control:
 
 
 @dataclass(frozen=True, slots=True)
-class SetMining:
-    """Event: a developer changes when blocks are produced."""
-
-    automine: bool
-    """True to build a block on any chain as soon as there is something to include, without waiting for the block time."""
-    pace: Pace = Rhythm.BLOCK_TIME
-    """The pace of shard blocks. `Rhythm.ON_REQUEST` is manual mining."""
-
-
-@dataclass(frozen=True, slots=True)
 class HoldMessages:
     """Event: a developer pauses or resumes the delivery of cross-shard messages."""
 
     is_on: bool
     passing: tuple[int, int, int] | None = None
     """The (source, destination, nonce) of one message that may be delivered while delivery is paused."""
-
-
-@dataclass(frozen=True, slots=True)
-class AwaitWork:
-    """Event: a developer asks a shard to build no blocks until a transaction or cross-shard receipt arrives."""
-
-    shard: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -263,13 +227,10 @@ Event = (
     | OutgoingRead
     | AcceptVersion
     | KeysChecked
-    | Mine
     | AccountsEdited
     | BlocksSkipped
     | Control
-    | SetMining
     | HoldMessages
-    | AwaitWork
     | RequestCrosslinks
     | DropTransaction
 )

@@ -19,7 +19,6 @@ from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from consensus.beacon.supply import imbalance
-from consensus.simplex.pacing import Rhythm
 from node.backend.health import stall_timeout_ms
 from node.core.core import Core
 from node.core.history.bounds import beacon_begins
@@ -390,4 +389,4 @@ def _has_own_pace(core: Core) -> bool:
     context = core.context
     real = clocks()
     set_back_ms = (real.wall_ms - real.monotonic_ms) - (context.now.wall_ms - context.now.monotonic_ms)
-    return context.is_alone or context.pace is not Rhythm.BLOCK_TIME or (context.parameters.developer_controls and set_back_ms > 1000)
+    return not core.production.keeps_block_time or (context.parameters.developer_controls and set_back_ms > 1000)

@@ -27,7 +27,7 @@ class Holding:
     async def set(self, is_on: bool) -> None:
         """Hold back cross-shard messages if `is_on`, or else resume delivery. Wait for blocks in progress, which may still deliver some."""
         await self._driver.tell(HoldMessages(is_on))
-        started = {shard: chain.pacer.started_height for shard, chain in self._core.shards.items()}
+        started = {shard: chain.started_height for shard, chain in self._core.shards.items()}
         await self._until(lambda: all(self._core.shards[shard].tree.head.info.height >= height for shard, height in started.items()))
 
     async def messages(self) -> list[CrossShardReceipt]:
@@ -48,7 +48,7 @@ class Holding:
         chain = self._core.shards[destination]
         try:
             for _ in range(DELIVERY_BLOCKS_MAX):
-                height = max(chain.tree.head.info.height, chain.pacer.started_height) + 1
+                height = max(chain.tree.head.info.height, chain.started_height) + 1
                 # Nothing runs between the two requests, so automine adds no second block.
                 self._driver.handle(HoldMessages(True, (source, destination, receipt.nonce)))
                 await mine_until(height)

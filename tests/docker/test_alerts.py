@@ -12,13 +12,14 @@ import pytest
 import yaml
 from prometheus_client.parser import text_string_to_metric_families
 
-from consensus.simplex.pacing import Interval, Rhythm
+from consensus.simplex.pacing import Interval
+from node.core.production.developer.events import SetMining
 from node.monitoring.collectors import FLOOD_MIN
 from node.monitoring.disk_forecast import Forecast
 from node.monitoring.metrics import NodeMetrics
 from tests.docker.dockerfile import ROOT
 from tests.needs import need_program
-from tests.node.support import make_core
+from tests.node.support import make_core, solo_genesis
 
 RULES = ROOT / "docker" / "alerts.yml"
 STEP_SECONDS, END_SECONDS = 30, 1200
@@ -37,8 +38,9 @@ Firing = dict[str, tuple["Network", str, dict[str, str], str]]
 @cache
 def exported(hosted: tuple[int, ...], interval_ms: int | None = None) -> list[tuple[str, dict[str, str], float]]:
     """Return the samples that a healthy node exports, of the metrics that the rules name."""
-    core = make_core(hosted=hosted)
-    core.context.pace = Rhythm.BLOCK_TIME if interval_ms is None else Interval(interval_ms)
+    core = make_core(hosted=hosted, genesis=None if interval_ms is None else solo_genesis())
+    if interval_ms is not None:
+        core.production.settings.mining = SetMining(automine=False, pace=Interval(interval_ms))
     core.start()
     for chain in core.chains:
         chain.engine.missing_voters = lambda _: ()

@@ -1,6 +1,6 @@
 """The chains that a node follows, from proposal to finality.
 
-`Chain` connects a Simplex engine to a `BlockStore` (unfinalized blocks) and a `Pacer` (when to build). `BeaconChain` executes its blocks in
+`Chain` connects an `Engine` to a `BlockStore` (unfinalized blocks) and a `policy` (when to build). `BeaconChain` executes its blocks in
 the core. `ShardChain` sends them to an executor through `ShardValidation`, and adds a `ForkHandler`.
 
 A block is stored, executed on its executed parent, voted on, and committed once a finalization covers it. Only one commit or rollback per

@@ -154,11 +154,6 @@ class BeaconChain(Chain[BeaconState]):
             self.mark_dirty()
             self.post(simplex.ChainChanged())
 
-    def mine(self, until: int) -> None:
-        """Mine beacon blocks up to height `until`. Other events are handled between blocks, so that the node stays responsive."""
-        super().mine(until)
-        self.has_more = True
-
     def wants_now(self, parent: Root) -> bool:
         return self._validated == 0 and super().wants_now(parent)
 
@@ -242,7 +237,7 @@ class BeaconChain(Chain[BeaconState]):
         entry: BlockEntry[BeaconState] = BlockEntry(self.decode(data), data)
         # never deferred: a node that has just used up the turn's validation limit may lead the next view
         self._execute(entry, parent, after if self.context.is_alone else None)
-        self.has_more = self.has_more or self.context.automine or parent.info.height + 1 < self.pacer.mine_until
+        self.has_more = self.has_more or self._policy.hurries_after(parent.info.height + 1)
         assert entry.status is Status.VALID, "a block of our own making is valid"
         self.built(build.parent_root, build.view, entry)
 
@@ -290,7 +285,7 @@ class BeaconChain(Chain[BeaconState]):
         for entry in path:
             self.context.report_imbalance(state_imbalance(entry.executed))
             openings += self._openings(entry)
-            self.outgoing.follow(entry.executed, is_mined=entry.info.height <= self.pacer.mine_until)
+            self.outgoing.follow(entry.executed, is_mined=entry.info.height <= getattr(self._pacing, "mine_until", 0))
         state = path[-1].executed
         self._announce_successor(state, path[-1].info.root)
         self.evidence.prune(state)
@@ -414,7 +409,9 @@ class BeaconChain(Chain[BeaconState]):
         - An upgrade is due on a node without peers. Others propose it in an idle block, because leaders may disagree that it is work.
         """
         state = parent.executed
-        if self.is_at_genesis(parent) or self.evidence.pending(state) or self.pages(state) or self.instructions(state):
+        if self._pacing.needs_first_block(self, parent.info):
+            return True
+        if self.evidence.pending(state) or self.pages(state) or self.instructions(state):
             return True
         if enables_close(state, self.operations(state), self.context.parameters.epoch_length):
             return True

@@ -1,4 +1,4 @@
-"""`BlockStore`, which handles a chain's unfinalized blocks, and `Pacer`, which decides when to build the next block."""
+"""Stores, fetches and executes a chain's unfinalized blocks."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Generic, TypeVar
 
 from consensus.simplex import events as simplex
-from consensus.simplex.pacing import Interval, Pace, Rhythm
 from node.core.chains.tree import BlockEntry, BlockTree, PendingCheck, Status
 from node.core.context import Context
 from node.core.effects import Peer
@@ -28,7 +27,7 @@ FETCHES_WHILE_BEHIND_MAX = 2
 
 
 class BlockHandler(ABC, Generic[Outcome]):
-    """Interface that a chain implements for its `BlockStore` and `Pacer`. The type parameter is the result of executing a block."""
+    """Interface that a chain implements for its `BlockStore`. The type parameter is the result of executing a block."""
 
     @property
     @abstractmethod
@@ -53,10 +52,6 @@ class BlockHandler(ABC, Generic[Outcome]):
     @abstractmethod
     def ends_instance(self, entry: BlockEntry[Outcome]) -> bool:
         """Return whether an executed block is the last block of the current committee (its "boundary" block)."""
-
-    @abstractmethod
-    def has_work(self, parent: BlockEntry[Outcome]) -> bool:
-        """Return whether a block on `parent` would have anything to include, such as transactions. Idle chains build less often."""
 
     @abstractmethod
     def post(self, event: simplex.Event) -> None:
@@ -264,46 +259,3 @@ class BlockStore(Generic[Outcome]):
     def _post_verdict(self, root: bytes, verdict: simplex.Verdict) -> None:
         check = self._checks.pop(root)
         self._handler.post(simplex.BlockChecked(Root(root), check.view, verdict))
-
-
-class Pacer(Generic[Outcome]):
-    """Decides when a chain needs its next block: when there is something to include, or when a developer requests one."""
-
-    def __init__(self, context: Context, number: int, tree: BlockTree[Outcome], handler: BlockHandler[Outcome]) -> None:
-        self._context = context
-        self._number = number
-        self._tree = tree
-        self._handler = handler
-        self.started_height = 0
-        """Height of the highest block that this node has started to build. A request to mine N blocks means N blocks above this one."""
-        self.mine_until = 0
-        """Height up to which a developer has asked to mine. Until it is reached, blocks are built back to back, even if empty."""
-        self.idle_on: int | None = None
-        """Height after which no empty block is built, at a developer's request. None if there is no such request.
-
-        This keeps an empty block from using up a setting that the developer made for the next block, such as its timestamp.
-        """
-
-    def sees_work(self, parent: Root) -> bool:
-        """Return whether a new block on `parent` would have anything to include. Return False if `parent` is not executed yet."""
-        entry = self._tree.get(parent)
-        return entry is not None and entry.status is Status.VALID and self._handler.has_work(entry)
-
-    def wants_now(self, parent: Root) -> bool:
-        """Return whether a block on `parent` must be built at once, because a developer asked to mine or automine is on."""
-        entry = self._tree.get(parent)
-        return entry is not None and (entry.info.height < self.mine_until or (self._context.automine and self.sees_work(parent)))
-
-    def pace(self, parent: Root) -> Pace:
-        """Return the rule for when the block after `parent` is due."""
-        is_beacon = self._number == self._context.parameters.beacon
-        if self._context.is_alone and (is_beacon or self._context.pace is Rhythm.BLOCK_TIME):
-            if (self._context.automine and not is_beacon) or not self.sees_work(parent):
-                return Rhythm.ON_REQUEST
-            return Interval(0) if is_beacon else Rhythm.BLOCK_TIME
-        if is_beacon:
-            return Rhythm.BLOCK_TIME
-        entry = self._tree.get(parent)
-        if entry is not None and entry.info.height == self.idle_on and not self.sees_work(parent):
-            return Rhythm.ON_REQUEST
-        return self._context.pace

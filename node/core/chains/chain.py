@@ -10,8 +10,8 @@ from typing import TypeVar
 
 from consensus.committee import Committee
 from consensus.simplex import events as simplex
-from consensus.simplex.pacing import Pace, Rhythm
-from node.core.chains.blocks import BlockHandler, BlockStore, Pacer
+from consensus.simplex.pacing import Pace
+from node.core.chains.blocks import BlockHandler, BlockStore
 from node.core.chains.conflict import Conflict
 from node.core.chains.engine import Engine
 from node.core.chains.instances import Instances, Message
@@ -49,7 +49,8 @@ class Chain(BlockHandler[Outcome]):
         self.number = number
         self.tree: BlockTree[Outcome] = BlockTree(head)
         self.blocks: BlockStore[Outcome] = BlockStore(context, number, self.tree, self)
-        self.pacer: Pacer[Outcome] = Pacer(context, number, self.tree, self)
+        self.started_height = 0
+        """Height of the highest block that this node has started to build."""
         self._dirty = False
         self.instances = instances
         self.certificate = certificate
@@ -69,7 +70,7 @@ class Chain(BlockHandler[Outcome]):
         """The last (epoch, view) seen on the consensus engine. It is compared with the current pair to detect a new view."""
         self.views_watched = 0
         """Number of views that the current engine has entered. It knows earlier views only from their certificates."""
-        self.engine = self._make_engine(instances.engine_records())
+        self.engine: Engine = self._make_engine(instances.engine_records())
 
     def _make_engine(self, records: Mapping[bytes, bytes]) -> Engine:
         context = self.context
@@ -114,6 +115,10 @@ class Chain(BlockHandler[Outcome]):
         """Start building a block early, before the engine requests it. Does nothing by default."""
 
     @abstractmethod
+    def has_work(self, parent: BlockEntry[Outcome]) -> bool:
+        """Return whether a block on `parent` would have anything to include, such as transactions. Idle chains build less often."""
+
+    @abstractmethod
     def build_block(self, parent: BlockEntry[Outcome], build: simplex.Build) -> None:
         """Build a block on `parent`. Pass the new block to the `built` method, either at once or when the executor has finished."""
 
@@ -143,10 +148,6 @@ class Chain(BlockHandler[Outcome]):
     def position(self) -> Position:
         """Return the chain's sync status, such as its final height. `SyncPlanner` uses this status to decide how to catch up."""
 
-    def is_at_genesis(self, parent: BlockEntry[Outcome]) -> bool:
-        """Return whether the chain has no final block after genesis. On a node without peers, return whether `parent` is genesis."""
-        return (parent if self.context.is_alone else self.tree.head).info.height == 0
-
     # -- queries from the engine
 
     def block(self, root: Root) -> simplex.BlockInfo | None:
@@ -155,11 +156,12 @@ class Chain(BlockHandler[Outcome]):
         return None if entry is None else entry.info
 
     def sees_work(self, parent: Root) -> bool:
-        return self.pacer.sees_work(parent)
+        """Return whether a new block on `parent` would have anything to include. Return False if `parent` is not executed yet."""
+        entry = self.tree.get(parent)
+        return entry is not None and entry.status is Status.VALID and self.has_work(entry)
 
     def wants_now(self, parent: Root) -> bool:
-        # Only the leader hurries at the start. The timers of the other validators stay as they are.
-        return self.pacer.wants_now(parent) or (self.is_starting(parent) and self.context.is_assembled and self.engine.leads)
+        return self._pacing.wants_now(self, parent)
 
     def is_starting(self, parent: Root) -> bool:
         """Return whether the network is still starting up, in which case the block after `parent` may be proposed early."""
@@ -167,7 +169,7 @@ class Chain(BlockHandler[Outcome]):
         return entry is not None and entry.info.height == 0
 
     def pace(self, parent: Root) -> Pace:
-        return self.pacer.pace(parent)
+        return self._pacing.pace(self, parent)
 
     def extra_wait_ms(self, view: View) -> int:
         return 0
@@ -207,11 +209,6 @@ class Chain(BlockHandler[Outcome]):
 
     def mark_dirty(self) -> None:
         self._dirty = True
-
-    def mine(self, until: int) -> None:
-        """Mine blocks back to back up to height `until`, at a developer's request."""
-        self.pacer.mine_until = max(self.pacer.mine_until, until)
-        self.post(simplex.ChainChanged())
 
     @property
     def is_waiting(self) -> bool:
@@ -318,14 +315,12 @@ class Chain(BlockHandler[Outcome]):
     def _build_on(self, parent: BlockEntry[Outcome], build: simplex.Prepare | simplex.Build) -> None:
         is_ended = parent.info.is_boundary and parent.info.epoch == self.instance.epoch
         if isinstance(build, simplex.Prepare):
-            # A prepared block has the timestamp of its due time. Validators would refuse it if it were proposed long before that.
-            may_hurry = self.context.expected_peers is not None and self.is_starting(parent.info.root)
-            if not is_ended and not may_hurry and self.context.pace is Rhythm.BLOCK_TIME and not self.context.is_alone:
+            if not is_ended and self._pacing.builds_early(self, parent.info.root):
                 self.prepare(parent, build)
         elif is_ended:
             self.built(build.parent_root, build.view, None)
         else:
-            self.pacer.started_height = max(self.pacer.started_height, parent.info.height + 1)
+            self.started_height = max(self.started_height, parent.info.height + 1)
             self.build_block(parent, build)
 
     def built(self, parent_root: bytes, view: View, entry: BlockEntry[Outcome] | None) -> None:

@@ -11,12 +11,13 @@ from dataclasses import dataclass
 from typing import Any, Protocol
 
 from consensus.beacon.state import BeaconState
-from consensus.simplex.events import ChainView
+from consensus.simplex.events import BlockInfo, ChainView
+from consensus.simplex.pacing import Pace
 from node.core.building.limits import Limits
 from node.core.chains.engine import Engine
 from node.core.chains.instances import Instances
 from node.core.chains.tree import BlockTree
-from primitives.types import Address
+from primitives.types import Address, Root
 from primitives.votes import Certificate
 from shard.results import BuildContext
 
@@ -27,6 +28,10 @@ class PacedChain(ChainView, Protocol):
     instances: Instances
     tree: BlockTree[Any]
     certificate: Certificate | None
+    engine: Engine
+
+    def is_starting(self, parent: Root) -> bool:
+        """Return whether the network is still starting up, in which case the block after `parent` may be proposed early."""
 
 
 class Pacing(Protocol):
@@ -35,12 +40,27 @@ class Pacing(Protocol):
     def create_engine(self, chain: PacedChain, records: Mapping[bytes, bytes], *, is_silent: bool) -> Engine:
         """Return the engine for the chain's current committee. `records` has its persisted votes. A silent engine signs nothing."""
 
+    def wants_now(self, chain: PacedChain, parent: Root) -> bool:
+        """Return whether the block after `parent` is due at once."""
+
+    def pace(self, chain: PacedChain, parent: Root) -> Pace:
+        """Return the rule for when the block after `parent` is due otherwise."""
+
+    def builds_early(self, chain: PacedChain, parent: Root) -> bool:
+        """Return whether to start on the block after `parent` before it is due."""
+
+    def needs_first_block(self, chain: PacedChain, parent: BlockInfo) -> bool:
+        """Return whether a block on `parent` is worth building only to take the chain past genesis."""
+
 
 class BeaconPolicy(Protocol):
     """Decides when the next beacon block is due."""
 
     @property
     def pacing(self) -> Pacing: ...
+
+    def hurries_after(self, height: int) -> bool:
+        """Return whether another block may be due at once after this node has built the one at `height`. The next turn then checks."""
 
 
 @dataclass(frozen=True, slots=True)

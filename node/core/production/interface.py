@@ -16,6 +16,14 @@ class Production(Protocol):
     """Gives each of a node's chains its policy, and holds what those policies share."""
 
     @property
+    def is_on_demand(self) -> bool:
+        """True if the chains build no idle blocks unless told to. An old head then says nothing about their health."""
+
+    @property
+    def keeps_block_time(self) -> bool:
+        """True if every chain now builds a block at least once per idle block time."""
+
+    @property
     def beacon(self) -> BeaconPolicy: ...
 
     def create_shard_policy(self, shard: int) -> ShardPolicy:

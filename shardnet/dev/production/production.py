@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
+from node.core.chains.shard_chain import ShardChain
+from node.core.context import Context
 from node.core.production.developer.beacon import DeveloperBeacon
 from node.core.production.developer.production import DeveloperProduction
-from node.core.production.developer.shard import DeveloperShard
+from node.core.production.developer.settings import MiningSettings
 from shardnet.dev.production.pacing import DevPacing
 from shardnet.dev.production.shard import DevShard
 
@@ -12,8 +16,10 @@ from shardnet.dev.production.shard import DevShard
 class DevProduction(DeveloperProduction):
     """The production of `shardnet dev`."""
 
-    def _create_beacon_policy(self) -> DeveloperBeacon:
-        return DeveloperBeacon(DevPacing(self._context))
+    is_on_demand = True
 
-    def _create_shard_policy(self, shard: int) -> DeveloperShard:
-        return DevShard(self._context, shard, self.settings, DevPacing(self._context), self._chains)
+    def __init__(self, settings: MiningSettings, context: Context, shards: Mapping[int, ShardChain]) -> None:
+        super().__init__(settings, context, shards, DeveloperBeacon(settings, DevPacing(context, settings, is_beacon=True)))
+
+    def _new_shard_policy(self, shard: int) -> DevShard:
+        return DevShard(self._context, shard, self.settings, DevPacing(self._context, self.settings, is_beacon=False))

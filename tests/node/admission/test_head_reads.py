@@ -14,6 +14,7 @@ from node.admission.submission import Admission
 from node.backend.shard_reads import ShardReads
 from node.core import effects as fx
 from node.core.effects import Submission
+from node.core.production.developer.events import Mine, SetMining
 from node.executors.requests.reads import Accounts, Storage
 from primitives.errors import Busy, ExecutorLost, InvalidTransaction, TransactionReason
 from primitives.headers import ShardHeader
@@ -36,7 +37,7 @@ class Site:
         self.node, self.world = self.cluster.node(0), self.cluster.world
         self.user, self.other = self.world.users[:2]
         self.meanwhile, self.limits, self.returned, self.reads = [], [], [], 0
-        self.node.receive(fx.SetMining(True))
+        self.node.receive(SetMining(True))
         self.cluster.run_until_finalized(1)
         self.admission = Admission(
             self.node.core, {0: self}, self.node.clocks, self.perform, self.observe, lambda peer, reason: None, lambda *pooled: None
@@ -104,7 +105,7 @@ class Site:
     def until_final(self, nonce=None):
         """Run until the user's transaction with `nonce` is final. Without a nonce, finalize one more block."""
         if nonce is None:
-            self.node.receive(fx.Mine(0, self.height + 1, 1))
+            self.node.receive(Mine(0, self.height + 1, 1))
             wanted = self.height + 1
             assert self.world.run_until(lambda: self.height >= wanted, 60_000)
         else:

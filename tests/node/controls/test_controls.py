@@ -14,8 +14,8 @@ from node.backend.feed import Feed
 from node.config import NodeConfig
 from node.controls.controls import HOLD_WAIT_SECONDS, MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, Controls
 from node.controls.runner import COMMAND_TIMEOUT_SECONDS, TIMESTAMP_MAX
-from node.core.effects import DropTransaction, Mine, Now, SetMining
-from node.core.production.developer.events import SetTimestamp
+from node.core.effects import DropTransaction, Now
+from node.core.production.developer.events import Mine, SetMining, SetTimestamp
 from node.core.records import CLOCK_KEY
 from node.driver.clock import Clock
 from node.driver.loop import clocks
@@ -230,7 +230,7 @@ async def test_manual_mining_pauses_shard_blocks_but_not_beacon_blocks():
 
 async def test_switching_to_manual_mining_waits_for_a_block_in_progress(autojump_clock):
     controls, core, _, _ = make_controls()
-    core.shards[0].pacer.started_height, started = 1, trio.current_time()
+    core.shards[0].started_height, started = 1, trio.current_time()
     await controls.set_mining(Mining.HELD)
     assert trio.current_time() - started == HOLD_WAIT_SECONDS
 

@@ -49,7 +49,7 @@ async def test_transaction_sent_while_blocks_are_skipped_is_mined_after_them(mon
                 nursery.start_soon(node, "hardhat_mine", hex(MILLION))
                 await trio.to_thread.run_sync(started.wait)
                 nursery.start_soon(send)
-                await node.network.driver.until(lambda: chain.pacer.started_height > chain.tree.head.info.height)
+                await node.network.driver.until(lambda: chain.started_height > chain.tree.head.info.height)
             finally:
                 released.set()
         assert int(receipts[0]["blockNumber"], 16) == MILLION

@@ -4,14 +4,19 @@ from __future__ import annotations
 
 from node.core.chains.policy import BeaconPolicy
 from node.core.production.developer.pacing import DeveloperPacing
+from node.core.production.developer.settings import MiningSettings
 
 
 class DeveloperBeacon(BeaconPolicy):
     """Builds beacon blocks as a network does, and without a pause while the developer waits for them."""
 
-    def __init__(self, pacing: DeveloperPacing) -> None:
+    def __init__(self, settings: MiningSettings, pacing: DeveloperPacing) -> None:
+        self._settings = settings
         self._pacing = pacing
 
     @property
     def pacing(self) -> DeveloperPacing:
         return self._pacing
+
+    def hurries_after(self, height: int) -> bool:
+        return self._settings.mining.automine or height < self._pacing.mine_until

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from consensus.simplex.pacing import Pace, Rhythm
 from node.core.effects import Control
 
 
@@ -25,4 +26,39 @@ class SetSpacing(Control):
     """Exact number of seconds between a block and its parent. If None, timestamps follow the clock."""
 
 
-DeveloperControl = SetTimestamp | SetSpacing
+@dataclass(frozen=True, slots=True)
+class Mine(Control):
+    """Event: a developer asks a chain to mine until it reaches a height (docs/decisions/0015-developer-controls.md)."""
+
+    chain: int
+    until: int
+    interval_s: int
+    """Seconds between the timestamps of the mined shard blocks."""
+    is_operation: bool = False
+    """True if the blocks are mined only to apply a developer's state change, such as setting a balance.
+
+    These blocks do not use up a timestamp that the developer has set. Under manual or fixed-interval mining, they include no pending user
+    transactions.
+    """
+    spaces_first: bool = False
+    """True if `interval_s` also separates the first mined block from its parent. Otherwise that block gets the current time."""
+
+
+@dataclass(frozen=True, slots=True)
+class SetMining(Control):
+    """Event: a developer changes when blocks are produced."""
+
+    automine: bool
+    """True to build a block on any chain as soon as there is something to include, without waiting for the block time."""
+    pace: Pace = Rhythm.BLOCK_TIME
+    """The pace of shard blocks. `Rhythm.ON_REQUEST` is manual mining."""
+
+
+@dataclass(frozen=True, slots=True)
+class AwaitWork(Control):
+    """Event: a developer asks a shard to build no blocks until a transaction or cross-shard receipt arrives."""
+
+    shard: int
+
+
+DeveloperControl = Mine | SetMining | AwaitWork | SetTimestamp | SetSpacing

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import assert_never
 
+from consensus.simplex import events as simplex
+from consensus.simplex.pacing import Rhythm
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
 from node.core.effects import Control
 from node.core.production.developer.beacon import DeveloperBeacon
-from node.core.production.developer.events import DeveloperControl, SetSpacing, SetTimestamp
+from node.core.production.developer.events import AwaitWork, DeveloperControl, Mine, SetMining, SetSpacing, SetTimestamp
 from node.core.production.developer.pacing import DeveloperPacing
 from node.core.production.developer.settings import MiningSettings
 from node.core.production.developer.shard import DeveloperShard
@@ -20,34 +22,64 @@ from node.core.production.interface import Production
 class DeveloperProduction(Production):
     """The production of a node that runs every validator of a network with developer controls."""
 
-    def __init__(self, settings: MiningSettings, context: Context, shards: Mapping[int, ShardChain]) -> None:
+    is_on_demand = False
+
+    def __init__(
+        self, settings: MiningSettings, context: Context, shards: Mapping[int, ShardChain], beacon: DeveloperBeacon | None = None
+    ) -> None:
+        """Create the policies. A subclass passes its own policy for the `beacon` chain."""
         self.settings = settings
         self._context = context
         self._chains = shards
+        self._beacon = beacon or DeveloperBeacon(settings, DeveloperPacing(context, settings, is_beacon=True))
         self.shards: dict[int, DeveloperShard] = {}
         """The policy of each hosted shard."""
-        self._beacon = self._create_beacon_policy()
+
+    @property
+    def keeps_block_time(self) -> bool:
+        return not self.is_on_demand and self.settings.mining.pace is Rhythm.BLOCK_TIME
 
     @property
     def beacon(self) -> DeveloperBeacon:
         return self._beacon
 
-    def _create_beacon_policy(self) -> DeveloperBeacon:
-        return DeveloperBeacon(DeveloperPacing(self._context))
-
-    def _create_shard_policy(self, shard: int) -> DeveloperShard:
-        return DeveloperShard(self._context, shard, self.settings, DeveloperPacing(self._context), self._chains)
-
     def create_shard_policy(self, shard: int) -> DeveloperShard:
-        self.shards[shard] = self._create_shard_policy(shard)
+        self.shards[shard] = self._new_shard_policy(shard)
         return self.shards[shard]
+
+    def _new_shard_policy(self, shard: int) -> DeveloperShard:
+        return DeveloperShard(self._context, shard, self.settings, DeveloperPacing(self._context, self.settings, is_beacon=False))
 
     def handle(self, control: Control, beacon: BeaconChain) -> None:
         assert isinstance(control, DeveloperControl), f"this node has no control {control}"
         match control:
+            case Mine():
+                self._mine(control, beacon)
+            case SetMining():
+                self.settings.mining = control
+                self._wake_shards()
+                beacon.post(simplex.ChainChanged())
+            case AwaitWork(shard):
+                self.shards[shard].pacing.idle_on = self._chains[shard].tree.head.info.height
+                self._chains[shard].post(simplex.ChainChanged())
             case SetTimestamp(shard, timestamp):
                 self.shards[shard].times.reserve(self._context, shard, timestamp)
             case SetSpacing():
                 self.settings.spacing = control
             case _:
                 assert_never(control)
+
+    def _mine(self, request: Mine, beacon: BeaconChain) -> None:
+        if request.chain == beacon.number:
+            self._beacon.pacing.mine(request.until)
+            beacon.post(simplex.ChainChanged())
+            beacon.has_more = True  # One block per turn, so that other events are handled between blocks.
+        elif (chain := self._chains.get(request.chain)) is not None:
+            policy = self.shards[request.chain]
+            policy.times.on_mine(request, max(chain.tree.head.info.height, chain.started_height))
+            policy.pacing.mine(request.until)
+            chain.post(simplex.ChainChanged())
+
+    def _wake_shards(self) -> None:
+        for chain in self._chains.values():
+            chain.post(simplex.ChainChanged())

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from node.core.production.developer.events import SetSpacing
+from node.core.production.developer.events import SetMining, SetSpacing
 
 
 @dataclass(slots=True)
@@ -12,3 +12,4 @@ class MiningSettings:
     """Settings that belong to the running process and not to the chains, so a revert to a snapshot keeps them."""
 
     spacing: SetSpacing = field(default_factory=SetSpacing)
+    mining: SetMining = field(default_factory=lambda: SetMining(automine=False))

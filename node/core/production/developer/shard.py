@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from consensus.simplex.pacing import Rhythm
 from node.core.chains.policy import NextBlock, ShardPolicy
-from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
 from node.core.production.developer.limits import RuleLimits
 from node.core.production.developer.pacing import DeveloperPacing
@@ -22,11 +19,8 @@ _LIMITS = RuleLimits()
 class DeveloperShard(ShardPolicy):
     """Builds blocks as a network's leader does, except where the developer has asked for something else."""
 
-    def __init__(
-        self, context: Context, shard: int, settings: MiningSettings, pacing: DeveloperPacing, chains: Mapping[int, ShardChain]
-    ) -> None:
+    def __init__(self, context: Context, shard: int, settings: MiningSettings, pacing: DeveloperPacing) -> None:
         self._context = context
-        self._chains = chains
         self._settings = settings
         self.times = BlockTimes.load(context, shard)
         self._shard = shard
@@ -41,7 +35,7 @@ class DeveloperShard(ShardPolicy):
         return _LIMITS
 
     def _is_mined(self, parent_height: int) -> bool:
-        return parent_height < self._chains[self._shard].pacer.mine_until
+        return parent_height < self._pacing.mine_until
 
     def timestamp(self, block: NextBlock) -> int:
         times = self.times
@@ -56,7 +50,7 @@ class DeveloperShard(ShardPolicy):
 
     def only_sender(self, parent_height: int) -> Address | None:
         """Reserve a block that is mined for a state change, unless users' transactions are mined at the network's pace anyway."""
-        is_reserved = self._context.pace is not Rhythm.BLOCK_TIME and self.times.is_operation and self._is_mined(parent_height)
+        is_reserved = self._settings.mining.pace is not Rhythm.BLOCK_TIME and self.times.is_operation and self._is_mined(parent_height)
         return DEVELOPER if is_reserved else None
 
     def is_outdated(self, started: BuildContext, fresh: BuildContext, parent_height: int) -> bool:

@@ -5,8 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from node.core.context import Context
-from node.core.effects import Mine
-from node.core.production.developer.events import SetSpacing
+from node.core.production.developer.events import Mine, SetSpacing
 from node.core.records import next_timestamp_key
 
 

@@ -16,3 +16,6 @@ class NetworkBeacon(BeaconPolicy):
     @property
     def pacing(self) -> NetworkPacing:
         return self._pacing
+
+    def hurries_after(self, height: int) -> bool:
+        return False

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from consensus.simplex import Simplex
+from consensus.simplex.events import BlockInfo
+from consensus.simplex.pacing import Pace, Rhythm
 from node.core.chains.engine import Engine
 from node.core.chains.policy import PacedChain, Pacing
 from node.core.context import Context
+from primitives.types import Root
 
 
 class NetworkPacing(Pacing):
@@ -35,3 +38,18 @@ class NetworkPacing(Pacing):
             first_view=context.first_view,
             careful_below=context.vote_recovery.careful_below(instances.instance),
         )
+
+    def wants_now(self, chain: PacedChain, parent: Root) -> bool:
+        # Only the leader hurries at the start. The timers of the other validators stay as they are.
+        return chain.is_starting(parent) and self._context.is_assembled and chain.engine.leads
+
+    def pace(self, chain: PacedChain, parent: Root) -> Pace:
+        return Rhythm.BLOCK_TIME
+
+    def builds_early(self, chain: PacedChain, parent: Root) -> bool:
+        # A prepared block has the timestamp of its due time. Validators would refuse it if it were proposed long before that.
+        return self._context.expected_peers is None or not chain.is_starting(parent)
+
+    def needs_first_block(self, chain: PacedChain, parent: BlockInfo) -> bool:
+        """Return True until a block is final, because the first ones may still be skipped."""
+        return chain.tree.head.info.height == 0

@@ -16,6 +16,9 @@ from node.core.production.network.shard import NetworkShard
 class NetworkProduction(Production):
     """The production of a node that shares its chains with other validators, or only observes them."""
 
+    is_on_demand = False
+    keeps_block_time = True
+
     def __init__(self, context: Context, shards: Mapping[int, ShardChain]) -> None:
         self._context = context
         self._beacon = NetworkBeacon(context)

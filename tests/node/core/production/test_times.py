@@ -1,7 +1,6 @@
 """Block timestamps when developer controls override the clock."""
 
-from node.core.effects import Mine
-from node.core.production.developer.events import SetSpacing
+from node.core.production.developer.events import Mine, SetSpacing
 from node.core.production.developer.times import BlockTimes
 
 
