@@ -221,7 +221,7 @@ class NodeBackend:
             found = find_crosslink(self._store, source, receipt.block_number, state.shards[source].height)
         except InvalidQuery:
             return ReceiptProgress(None, None, None, is_pruned=True, is_delivered=is_delivered)
-        is_held = self._core.context.hold.is_on and destination < state.beacon and not is_delivered
+        is_held = self._core.production.holds_messages and destination < state.beacon and not is_delivered
         if found is None:
             return ReceiptProgress(None, None, None, is_held=is_held)
         height, timestamp = found

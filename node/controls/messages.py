@@ -16,13 +16,13 @@ def head_summary(core: Core, shard: int) -> Summary:
 def _from_beacon(core: Core, shard: int) -> int:
     """Return how many messages from the beacon chain are due for delivery on a shard."""
     beacon = core.beacon
-    due = beacon.outgoing.due(shard, beacon.final_state.recorded_out(beacon.number, shard).count)
+    due = core.shards[shard].policy.release.due(beacon.number, beacon.final_state.recorded_out(beacon.number, shard).count)
     return max(0, due - head_summary(core, shard).incoming[beacon.number].count)
 
 
 def held_nonces(core: Core) -> dict[tuple[int, int], range]:
     """Return the nonces of the cross-shard messages whose delivery a developer has paused, keyed by (source, destination)."""
-    if not core.context.hold.is_on:
+    if not core.production.holds_messages:
         return {}
     summaries = {shard: head_summary(core, shard) for shard in sorted(core.shards)}
     return {
@@ -47,6 +47,6 @@ def shards_with_deliveries(core: Core) -> Iterator[int]:
     state = core.beacon.final_state
     for shard in core.shards:
         taken = head_summary(core, shard).incoming
-        sources = () if core.context.hold.is_on else core.shards
+        sources = () if core.production.holds_messages else core.shards
         if _from_beacon(core, shard) or any(state.recorded_out(source, shard).count > taken[source].count for source in sources):
             yield shard

@@ -11,7 +11,7 @@ from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.beacon.verifier import Verifier
 from consensus.signatures import SignatureScheme, VerifiedCache
-from node.core.effects import Effect, HoldMessages, Now, Observe, Peer, Penalize, Persist
+from node.core.effects import Effect, Now, Observe, Peer, Penalize, Persist
 from node.core.message_timing import MessageTimings
 from node.core.records import INCARNATION_VIEW_BITS
 from node.core.sync.fetch import Fetcher
@@ -66,25 +66,6 @@ class KeyUse(Enum):
     IN_USE = "in use"
 
 
-@dataclass(slots=True)
-class Hold:
-    """Lets a developer keep cross-shard messages out of new blocks (docs/decisions/0034-message-orders.md). Validation ignores it."""
-
-    is_on: bool = False
-    _passing: tuple[int, int, int] | None = None
-
-    def apply(self, event: HoldMessages) -> None:
-        """Pause or resume the delivery of cross-shard messages, as `event` requests."""
-        self.is_on = event.is_on
-        self._passing = event.passing
-
-    def released(self, source: int, destination: int, count: int) -> int:
-        """Return how many of a channel's first `count` messages may be delivered. This is `count`, unless a developer paused delivery."""
-        if not self.is_on:
-            return count
-        return min(count, self._passing[2] + 1) if self._passing is not None and self._passing[:2] == (source, destination) else 0
-
-
 @dataclass
 class Context:
     """State shared by all chains in a node's `Core`. `effects` and `broadcasts` are emptied after each batch of events."""
@@ -101,7 +82,6 @@ class Context:
     """Beacon state transition function. The simulator, which runs many nodes in one process, can pass a memoized one."""
     is_alone: bool = False
     """True if no peer will ever connect (docs/decisions/0028-dev.md). The node then gossips nothing and builds no idle blocks."""
-    hold: Hold = field(default_factory=Hold)
     incarnation: int = 0
     """Number of times that a developer has reverted the chains to a snapshot. Only a node that runs all validators can revert."""
     replay_blocks_max: int | None = None

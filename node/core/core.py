@@ -29,7 +29,7 @@ from node.core.operation_pool.shard_heads import ShardHeads
 from node.core.peer_messages import PeerMessages
 from node.core.production.choice import production_for
 from node.core.production.interface import ProductionFactory
-from node.core.records import HOLD_KEY, INCARNATION_KEY, Opening, instance_key, released_keys
+from node.core.records import INCARNATION_KEY, Opening, instance_key, released_keys
 from node.core.sync.fetch import GREETING
 from p2p.messages import GOSSIP_BYTES_MAX, ChainStatus, Status
 from p2p.topics import Topic, TopicKind
@@ -103,7 +103,6 @@ class Core:
         This withdraws the acceptance of an upgrade. Otherwise a revert to a snapshot from before the upgrade would repeat it at once.
         """
         self.context = self._make_context(now=now)
-        self.context.hold.is_on = self.context.is_alone and self.context.read(HOLD_KEY) is not None
         stored = self.context.read(INCARNATION_KEY)
         self.context.incarnation = 0 if stored is None else int.from_bytes(stored, "big")
         self.shards: dict[int, ShardChain] = {}
@@ -277,11 +276,6 @@ class Core:
                 self.beacon.post(simplex.ChainChanged())
             case fx.DropTransaction(shard, transaction_hash):
                 self.shards[shard].builder.drop(transaction_hash)
-            case fx.HoldMessages(is_on):
-                self.context.hold.apply(event)
-                self.context.persist(HOLD_KEY, b"\x01" if is_on else None)
-                for chain in self.shards.values():
-                    chain.post(simplex.ChainChanged())
             case fx.Control():
                 self.production.handle(event, self.beacon)
 

@@ -191,15 +191,6 @@ class Control:
 
 
 @dataclass(frozen=True, slots=True)
-class HoldMessages:
-    """Event: a developer pauses or resumes the delivery of cross-shard messages."""
-
-    is_on: bool
-    passing: tuple[int, int, int] | None = None
-    """The (source, destination, nonce) of one message that may be delivered while delivery is paused."""
-
-
-@dataclass(frozen=True, slots=True)
 class RequestCrosslinks:
     """Event: crosslink every shard now, because a client asked for finalized blocks. Used only on a node that runs without peers."""
 
@@ -230,7 +221,6 @@ Event = (
     | AccountsEdited
     | BlocksSkipped
     | Control
-    | HoldMessages
     | RequestCrosslinks
     | DropTransaction
 )

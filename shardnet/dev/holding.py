@@ -6,10 +6,11 @@ from collections.abc import Awaitable, Callable
 
 from node.controls.messages import head_summary, held_nonces
 from node.core.core import Core
-from node.core.effects import HoldMessages, Observe
+from node.core.effects import Observe
 from primitives.errors import ControlReason, Interrupted, InvalidControl
 from primitives.receipts import CrossShardReceipt
 from shardnet.dev.driver import Driver
+from shardnet.dev.production.events import HoldMessages
 
 LISTED_PER_CHANNEL_MAX = 256
 """Maximum number of held messages that are listed for one source and destination. Later ones appear as these are delivered."""
@@ -39,7 +40,7 @@ class Holding:
 
     async def deliver(self, source: int, destination: int, mine_until: Callable[[int], Awaitable[int]]) -> CrossShardReceipt:
         """Deliver and return a channel's oldest held message. `mine_until(height)` must mine the destination shard up to `height`."""
-        if not self._core.context.hold.is_on:
+        if not self._core.production.holds_messages:
             raise InvalidControl(ControlReason.IMPOSSIBLE, "message holding is off: call dev_holdMessages(true) before sending a message")
         receipt = next((each for each in await self.messages() if (each.source, each.destination) == (source, destination)), None)
         if receipt is None:

@@ -106,7 +106,7 @@ class BeaconChain(Chain[BeaconState]):
         self._head_references: tuple[BlockEntry[BeaconState] | None, dict[int, records.ReferenceRecord]] = None, {}
         """Cache of the data that shard blocks read from the final beacon head, as (head block, `ReferenceRecord` by shard)."""
         context.report_imbalance(state_imbalance(state))
-        self.outgoing = Outgoing(context, state)
+        self.outgoing = Outgoing(context, policy.on_sent)
         context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
         head = BlockEntry(self._info(block, Root(record.root)), block.encode(), Status.VALID, state)
         first = records.Opening(self.first_members[number], 0, genesis_block.hash_tree_root())
@@ -285,7 +285,7 @@ class BeaconChain(Chain[BeaconState]):
         for entry in path:
             self.context.report_imbalance(state_imbalance(entry.executed))
             openings += self._openings(entry)
-            self.outgoing.follow(entry.executed, is_mined=entry.info.height <= getattr(self._pacing, "mine_until", 0))
+            self.outgoing.follow(entry.executed)
         state = path[-1].executed
         self._announce_successor(state, path[-1].info.root)
         self.evidence.prune(state)

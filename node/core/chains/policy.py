@@ -17,6 +17,8 @@ from node.core.building.limits import Limits
 from node.core.chains.engine import Engine
 from node.core.chains.instances import Instances
 from node.core.chains.tree import BlockTree
+from node.core.receipts.release import Release
+from primitives.receipts import CrossShardReceipt
 from primitives.types import Address, Root
 from primitives.votes import Certificate
 from shard.results import BuildContext
@@ -62,6 +64,9 @@ class BeaconPolicy(Protocol):
     def hurries_after(self, height: int) -> bool:
         """Return whether another block may be due at once after this node has built the one at `height`. The next turn then checks."""
 
+    def on_sent(self, receipt: CrossShardReceipt, height: int, waiting: int) -> None:
+        """Note a receipt of the final beacon block at `height`. With it, `waiting` receipts for its destination are undelivered."""
+
 
 @dataclass(frozen=True, slots=True)
 class NextBlock:
@@ -87,6 +92,9 @@ class ShardPolicy(Protocol):
 
     @property
     def pacing(self) -> Pacing: ...
+
+    @property
+    def release(self) -> Release: ...
 
     def timestamp(self, block: NextBlock) -> int:
         """Return the timestamp of a new block."""

@@ -24,6 +24,10 @@ class Production(Protocol):
         """True if every chain now builds a block at least once per idle block time."""
 
     @property
+    def holds_messages(self) -> bool:
+        """True while the shards deliver each other's messages only on request."""
+
+    @property
     def beacon(self) -> BeaconPolicy: ...
 
     def create_shard_policy(self, shard: int) -> ShardPolicy:

@@ -11,6 +11,7 @@ from node.core.context import Context
 from node.core.effects import Peer, ReadOutgoing
 from node.core.receipts.channels import InboundChannel
 from node.core.receipts.outgoing import Outgoing
+from node.core.receipts.release import Release
 from p2p.messages import BundleByNonce
 from primitives.blocks import ShardReference
 from primitives.errors import Fault, InvalidReceipts, ReceiptsReason
@@ -34,7 +35,10 @@ class MissingReceipts:
 class Inbound:
     """Tracks the cross-shard receipts that other chains send to one chain, and fetches the missing ones."""
 
-    def __init__(self, context: Context, shard: int, hosted: Container[int], summary: Summary, from_beacon: Outgoing | None = None) -> None:
+    def __init__(
+        self, context: Context, shard: int, hosted: Container[int], summary: Summary, release: Release, from_beacon: Outgoing | None = None
+    ) -> None:
+        self._release = release
         self._context = context
         self._from_beacon = from_beacon
         """Store of the receipts that the beacon chain sends. Each node derives them from beacon blocks instead of asking peers."""
@@ -132,30 +136,19 @@ class Inbound:
             if missing is not None and channel.missing_since_ms is not None:
                 yield MissingReceipts(source, self._shard, *missing, max(0, now_ms - channel.missing_since_ms))
 
-    def _due(self, source: int, recorded: int) -> int:
-        """Return how many of the `recorded` receipts from `source` may be delivered now. Only the beacon chain ever delays its receipts."""
-        if self._from_beacon is None or source != self._context.parameters.beacon:
-            return recorded
-        return self._from_beacon.due(self._shard, recorded)
-
-    def _released(self, source: int, recorded: int) -> int:
-        """Return how many of the `recorded` receipts from `source` may be delivered now, excluding any that a developer has paused."""
-        due = self._due(source, recorded)
-        return due if source == self._context.parameters.beacon else self._context.hold.released(source, self._shard, due)
-
     def is_deliverable(self, summary: Summary, reference: ShardReference) -> bool:
         """Return whether a cross-shard receipt is ready for delivery in the next block."""
         for source, channel in self.channels.items():
             taken = summary.incoming[source]
             recorded = reference.inbound[source]
-            receipt = channel.next(taken.count, self._released(source, recorded.count)) if taken.count < recorded.count else None
+            receipt = channel.next(taken.count, self._release.released(source, recorded.count)) if taken.count < recorded.count else None
             if receipt is not None and is_covered(taken, receipt, recorded):
                 return True
         return False
 
     def available(self, summary: Summary, reference: ShardReference, *, with_held: bool = True) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """Return the verified receipts that the next block may deliver, by source chain. `with_held` includes those a developer paused."""
-        end = self._due if with_held else self._released
+        """Return the verified receipts that the next block may deliver, by source chain. `with_held` includes unreleased ones."""
+        end = self._release.due if with_held else self._release.released
         found = {
             source: channel.available(summary.incoming[source].count, end(source, reference.inbound[source].count))
             for source, channel in self.channels.items()
@@ -173,7 +166,7 @@ class Inbound:
         found = self.available(summary, reference)
         for source in {receipt.source for receipt in proposed} & self.channels.keys():
             taken = summary.incoming[source]
-            due = max(0, self._due(source, reference.inbound[source].count) - taken.count)
+            due = max(0, self._release.due(source, reference.inbound[source].count) - taken.count)
             queue = [receipt for receipt in proposed if receipt.source == source][:due]
             held = len(found.get(source, ()))
             if len(queue) > held and len(proven := self.channels[source].proven_prefix(taken, queue)) > held:
@@ -194,7 +187,7 @@ class BeaconInbound(Inbound):
     """Inbound receipt channels from all shards to the beacon chain (docs/reference/protocol/economy.md#staking-messages)."""
 
     def __init__(self, context: Context, hosted: Container[int], state: BeaconState) -> None:
-        super().__init__(context, state.beacon, hosted, state.own)
+        super().__init__(context, state.beacon, hosted, state.own, Release())
         self._chosen: tuple[BeaconState, int, tuple[Page, ...]] | None = None
         self._changes = 0
         """Incremented whenever a channel changes, so that the `pages` method can tell when its cached result is stale."""

@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import assert_never
 
+from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
-from node.core.production.developer.beacon import DeveloperBeacon
+from node.core.effects import Control
 from node.core.production.developer.production import DeveloperProduction
 from node.core.production.developer.settings import MiningSettings
-from shardnet.dev.production.pacing import DevPacing
+from shardnet.dev.production.beacon import DevBeacon
+from shardnet.dev.production.events import DevControl, HoldMessages
+from shardnet.dev.production.release import Hold
 from shardnet.dev.production.shard import DevShard
 
 
@@ -19,7 +23,24 @@ class DevProduction(DeveloperProduction):
     is_on_demand = True
 
     def __init__(self, settings: MiningSettings, context: Context, shards: Mapping[int, ShardChain]) -> None:
-        super().__init__(settings, context, shards, DeveloperBeacon(settings, DevPacing(context, settings, is_beacon=True)))
+        self._dev_beacon = DevBeacon(context, settings)
+        self._hold = Hold(context)
+        super().__init__(settings, context, shards, self._dev_beacon)
+
+    @property
+    def holds_messages(self) -> bool:
+        return self._hold.is_on
 
     def _new_shard_policy(self, shard: int) -> DevShard:
-        return DevShard(self._context, shard, self.settings, DevPacing(self._context, self.settings, is_beacon=False))
+        return DevShard(self._context, shard, self.settings, self._dev_beacon.deferral, self._hold)
+
+    def handle(self, control: Control, beacon: BeaconChain) -> None:
+        if not isinstance(control, DevControl):
+            super().handle(control, beacon)
+            return
+        match control:
+            case HoldMessages():
+                self._hold.apply(control)
+                self._wake_shards()
+            case _:
+                assert_never(control)

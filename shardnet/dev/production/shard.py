@@ -6,11 +6,25 @@ from collections.abc import Iterable
 
 from consensus.beacon.state import BeaconState
 from node.core.chains.policy import NextBlock
+from node.core.context import Context
+from node.core.production.developer.settings import MiningSettings
 from node.core.production.developer.shard import DeveloperShard
+from shard.results import BuildContext
+from shardnet.dev.production.pacing import DevPacing
+from shardnet.dev.production.release import Deferral, DevRelease, Hold
 
 
 class DevShard(DeveloperShard):
-    """Adds to the developer's policy that a message never arrives before it was sent."""
+    """Adds to the developer's policy that a message never arrives before it was sent, and that messages can be held."""
+
+    def __init__(self, context: Context, shard: int, settings: MiningSettings, deferral: Deferral, hold: Hold) -> None:
+        release = DevRelease(shard, context.parameters.beacon, deferral, hold)
+        super().__init__(context, shard, settings, DevPacing(context, settings, is_beacon=False), release)
+        self._hold = hold
+
+    def is_outdated(self, started: BuildContext, fresh: BuildContext, parent_height: int) -> bool:
+        has_held = self._hold.is_on and started.available != fresh.available
+        return has_held or super().is_outdated(started, fresh, parent_height)
 
     def timestamp(self, block: NextBlock) -> int:
         return max(super().timestamp(block), _newest_source_timestamp(block.beacon, block.sources))

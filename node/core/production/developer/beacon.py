@@ -5,6 +5,7 @@ from __future__ import annotations
 from node.core.chains.policy import BeaconPolicy
 from node.core.production.developer.pacing import DeveloperPacing
 from node.core.production.developer.settings import MiningSettings
+from primitives.receipts import CrossShardReceipt
 
 
 class DeveloperBeacon(BeaconPolicy):
@@ -20,3 +21,6 @@ class DeveloperBeacon(BeaconPolicy):
 
     def hurries_after(self, height: int) -> bool:
         return self._settings.mining.automine or height < self._pacing.mine_until
+
+    def on_sent(self, receipt: CrossShardReceipt, height: int, waiting: int) -> None:
+        pass

@@ -17,6 +17,7 @@ from node.core.production.developer.pacing import DeveloperPacing
 from node.core.production.developer.settings import MiningSettings
 from node.core.production.developer.shard import DeveloperShard
 from node.core.production.interface import Production
+from node.core.receipts.release import Release
 
 
 class DeveloperProduction(Production):
@@ -40,6 +41,10 @@ class DeveloperProduction(Production):
         return not self.is_on_demand and self.settings.mining.pace is Rhythm.BLOCK_TIME
 
     @property
+    def holds_messages(self) -> bool:
+        return False
+
+    @property
     def beacon(self) -> DeveloperBeacon:
         return self._beacon
 
@@ -48,7 +53,8 @@ class DeveloperProduction(Production):
         return self.shards[shard]
 
     def _new_shard_policy(self, shard: int) -> DeveloperShard:
-        return DeveloperShard(self._context, shard, self.settings, DeveloperPacing(self._context, self.settings, is_beacon=False))
+        pacing = DeveloperPacing(self._context, self.settings, is_beacon=False)
+        return DeveloperShard(self._context, shard, self.settings, pacing, Release())
 
     def handle(self, control: Control, beacon: BeaconChain) -> None:
         assert isinstance(control, DeveloperControl), f"this node has no control {control}"

@@ -9,6 +9,7 @@ from node.core.production.developer.limits import RuleLimits
 from node.core.production.developer.pacing import DeveloperPacing
 from node.core.production.developer.settings import MiningSettings
 from node.core.production.developer.times import BlockTimes
+from node.core.receipts.release import Release
 from primitives.types import Address
 from shard.contracts import DEVELOPER
 from shard.results import BuildContext
@@ -19,16 +20,19 @@ _LIMITS = RuleLimits()
 class DeveloperShard(ShardPolicy):
     """Builds blocks as a network's leader does, except where the developer has asked for something else."""
 
-    def __init__(self, context: Context, shard: int, settings: MiningSettings, pacing: DeveloperPacing) -> None:
-        self._context = context
+    def __init__(self, context: Context, shard: int, settings: MiningSettings, pacing: DeveloperPacing, release: Release) -> None:
         self._settings = settings
         self.times = BlockTimes.load(context, shard)
-        self._shard = shard
+        self._release = release
         self._pacing = pacing
 
     @property
     def pacing(self) -> DeveloperPacing:
         return self._pacing
+
+    @property
+    def release(self) -> Release:
+        return self._release
 
     @property
     def limits(self) -> RuleLimits:

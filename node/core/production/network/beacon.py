@@ -5,6 +5,7 @@ from __future__ import annotations
 from node.core.chains.policy import BeaconPolicy
 from node.core.context import Context
 from node.core.production.network.pacing import NetworkPacing
+from primitives.receipts import CrossShardReceipt
 
 
 class NetworkBeacon(BeaconPolicy):
@@ -19,3 +20,6 @@ class NetworkBeacon(BeaconPolicy):
 
     def hurries_after(self, height: int) -> bool:
         return False
+
+    def on_sent(self, receipt: CrossShardReceipt, height: int, waiting: int) -> None:
+        pass

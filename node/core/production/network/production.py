@@ -18,6 +18,7 @@ class NetworkProduction(Production):
 
     is_on_demand = False
     keeps_block_time = True
+    holds_messages = False
 
     def __init__(self, context: Context, shards: Mapping[int, ShardChain]) -> None:
         self._context = context

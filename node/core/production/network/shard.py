@@ -6,11 +6,14 @@ from node.core.chains.policy import NextBlock, ShardPolicy
 from node.core.context import Context
 from node.core.production.network.limits import AdaptiveLimits
 from node.core.production.network.pacing import NetworkPacing
+from node.core.receipts.release import Release
 from shard.results import BuildContext
 
 
 class NetworkShard(ShardPolicy):
     """Builds blocks at the time of the clock, from every transaction and receipt that is ready."""
+
+    release = Release()
 
     def __init__(self, context: Context) -> None:
         self._pacing = NetworkPacing(context)
