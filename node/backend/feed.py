@@ -58,7 +58,7 @@ class Feed:
         state = self._core.beacon.final_state
         record = state.shards[shard]
         found = BlockRef(record.height, record.hash)
-        if (told := self._core.heads.newest(shard)) is not None and (number := _number_of(told.header)) > found.number:
+        if (told := self._core.contents.heads.newest(shard)) is not None and (number := _number_of(told.header)) > found.number:
             found = BlockRef(number, told.finalization.root)
         if (chain := self._core.shards.get(shard)) is not None and chain.tree.head.info.height > found.number:
             found = BlockRef(chain.tree.head.info.height, chain.tree.head.info.root)

@@ -13,7 +13,8 @@ from consensus.beacon.committees import committee_of, instance_of
 from consensus.beacon.lineage import SetProof, check_certificate
 from consensus.beacon.state import BeaconState
 from node.core import records
-from node.core.chains.beacon_chain import VALIDATED_PER_TURN_MAX, BeaconChain, decode_block, shard_openings
+from node.core.chains.beacon_chain import VALIDATED_PER_TURN_MAX, BeaconChain, shard_openings
+from node.core.chains.beacon_records import decode_block
 from node.core.chains.shard_chain import ShardChain
 from node.core.checkpoint_sync import verified_state
 from node.core.context import Context

@@ -7,7 +7,6 @@ from collections.abc import Mapping
 from consensus.simplex import events as simplex
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.shard_chain import ShardChain
-from node.core.context import Context
 from node.core.effects import OutgoingRead, Peer
 from node.core.receipts.inbound import BeaconInbound, Inbound, MissingReceipts
 from primitives.receipts import Bundle
@@ -16,12 +15,11 @@ from primitives.receipts import Bundle
 class BundleRouter:
     """Passes batches of cross-shard receipts from peers and local executors to their destination chain."""
 
-    def __init__(self, context: Context, shards: Mapping[int, ShardChain], beacon: BeaconChain) -> None:
+    def __init__(self, shards: Mapping[int, ShardChain], beacon: BeaconChain, inbox: BeaconInbound) -> None:
         """Create the router for cross-shard receipts. `shards` is not copied, so the router sees later changes to it."""
         self._shards = shards
         self._beacon = beacon
-        self.inbox = BeaconInbound(context, shards, beacon.final_state)
-        beacon.pages = self.inbox.pages
+        self.inbox = inbox
 
     @property
     def _channels(self) -> list[Inbound]:

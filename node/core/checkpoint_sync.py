@@ -12,7 +12,8 @@ from consensus.beacon.lineage import check_certificate
 from consensus.beacon.staked import OutgoingReceipt
 from consensus.beacon.state import BeaconState, EpochSet
 from node.core import records
-from node.core.chains.beacon_chain import BeaconChain, decode_block
+from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.beacon_records import decode_block
 from node.core.chains.lineage import Lineage
 from node.core.context import Context
 from node.core.effects import Peer

@@ -78,6 +78,8 @@ class Context:
     """Function that reads a record from the node's store. Writes made while handling the current events are not visible yet."""
     scan: Scan
     now: Now
+    on_imbalance: Callable[[], None]
+    """Callback that stops all consensus engines from voting when the coin supply is found not to add up."""
     transition: Transition = process_block
     """Beacon state transition function. The simulator, which runs many nodes in one process, can pass a memoized one."""
     is_alone: bool = False
@@ -108,8 +110,6 @@ class Context:
     imbalance: str = ""
     """Error message of the first check that found the coin supply wrong, or "". While it is set, the node does not vote."""
     keys: KeyUse = KeyUse.FREE
-    on_imbalance: Callable[[], None] = lambda: None
-    """Callback that stops all consensus engines from voting when the coin supply is found not to add up."""
 
     def __post_init__(self) -> None:
         self.vote_recovery = VoteRecovery(self.genesis, self.local, self.read, self.persist, self.fetcher.peers)

@@ -14,6 +14,7 @@ from node.core import effects as fx
 from node.core.backfill import Backfill
 from node.core.bundles import BundleRouter
 from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.beacon_records import load_start
 from node.core.chains.chain import Chain
 from node.core.chains.evidence import CLIENT
 from node.core.chains.shard_chain import ShardChain
@@ -23,9 +24,7 @@ from node.core.gossip import TransactionBatcher, consensus_batches
 from node.core.history.gaps import Gaps
 from node.core.history.joiners import Joiners
 from node.core.lost_votes import LostVotes
-from node.core.operation_pool.instructions import InstructionPool
-from node.core.operation_pool.readiness import ReadinessPool
-from node.core.operation_pool.shard_heads import ShardHeads
+from node.core.operation_pool.contents import BeaconContents
 from node.core.peer_messages import PeerMessages
 from node.core.production.choice import production_for
 from node.core.production.interface import ProductionFactory
@@ -33,7 +32,7 @@ from node.core.records import INCARNATION_KEY, Opening, instance_key, released_k
 from node.core.sync.fetch import GREETING
 from p2p.messages import GOSSIP_BYTES_MAX, ChainStatus, Status
 from p2p.topics import Topic, TopicKind
-from primitives.blocks import BeaconBlock, Crosslink, Evidence
+from primitives.blocks import BeaconBlock, Evidence
 from primitives.errors import InvalidTransaction
 from primitives.genesis import Genesis
 from primitives.instructions import Instruction
@@ -85,6 +84,7 @@ class Core:
             transition=transition,
             replay_blocks_max=replay_blocks_max,
             is_alone=is_alone,
+            on_imbalance=self._abstain,
             trusted=trusted,
             known_versions=known_versions() - unknown_versions,
         )
@@ -107,25 +107,21 @@ class Core:
         self.context.incarnation = 0 if stored is None else int.from_bytes(stored, "big")
         self.shards: dict[int, ShardChain] = {}
         self.production = self._make_production(self.context, self.shards)
-        self.beacon = BeaconChain(self.context, *self._beacon_genesis, self.production.beacon)
+        self.chains: tuple[Chain[Any], ...] = ()
+        """All chains that this node follows: the shards in order, then the beacon chain."""
+        start = load_start(self.context, *self._beacon_genesis)
+        self.contents = BeaconContents(self.context, start.state, self.shards)
+        self.beacon = BeaconChain(self.context, start, self.production.beacon, self.contents, self._beacon_final)
         for shard in sorted(heads):
             self.shards[shard] = self._create_shard(shard, heads[shard], pools[shard])
         self._index_chains()
-        self.beacon.crosslinks = self._crosslinks
-        self.heads = ShardHeads(self.context)
-        state = self.beacon.final_state
-        self.readiness = ReadinessPool(self.context, state)
-        self.beacon.operations = self.readiness.pending
-        self.beacon.chain_of = self.chain
-        self.instructions = InstructionPool(self.context, state, self.beacon)
-        self.bundles = BundleRouter(self.context, self.shards, self.beacon)
+        self.contents.inbox.fetch()  # from the shards that are now hosted
+        self.bundles = BundleRouter(self.shards, self.beacon, self.contents.inbox)
         gaps = Gaps(self.context)
         self.checkpoints = CheckpointSync(self.context, self.beacon, gaps)
         self._backfill = Backfill(self.context, self.beacon, self.shards, gaps)
         self._lost_votes = LostVotes(self.context, self.beacon, self.shards)
         self.joiners = Joiners(self.context)
-        self.beacon.listener = self._beacon_final
-        self.context.on_imbalance = self._abstain
         if self.context.imbalance:
             self._abstain()
         self.peer_messages = PeerMessages(
@@ -135,9 +131,7 @@ class Core:
             chains=lambda: self.chains,
             chain=self.chain,
             status=self.status,
-            heads=self.heads,
-            readiness=self.readiness,
-            instructions=self.instructions,
+            contents=self.contents,
             bundles=self.bundles,
             checkpoints=self.checkpoints,
             backfill=self._backfill,
@@ -158,8 +152,7 @@ class Core:
         return ShardChain(self.context, shard, self.beacon, head, pool, self.shards, self.production.create_shard_policy(shard))
 
     def _index_chains(self) -> None:
-        self.chains: tuple[Chain[Any], ...] = (*(self.shards[shard] for shard in sorted(self.shards)), self.beacon)
-        """All chains that this node follows: the shards in order, then the beacon chain."""
+        self.chains = (*(self.shards[shard] for shard in sorted(self.shards)), self.beacon)
         self._by_number = {chain.number: chain for chain in self.chains}
 
     def host(self, shard: int, head: HeadInfo, pool: Pool, now: fx.Now) -> list[fx.Effect]:
@@ -213,7 +206,7 @@ class Core:
         state = self.beacon.final_state
         for chain in self.chains:
             chain.start()
-        self.bundles.inbox.follow_state(state)
+        self.contents.inbox.follow_state(state)
         for shard in self.shards.values():
             shard.follow_beacon(state)
         return self._finish_turn()
@@ -271,9 +264,6 @@ class Core:
                 self.beacon.post(simplex.ChainChanged())
             case fx.KeysChecked(are_in_use):
                 self._lost_votes.on_keys_checked(are_in_use=are_in_use)
-            case fx.RequestCrosslinks():
-                self.beacon.wanted_heights = {number: chain.tree.head.info.height for number, chain in self.shards.items()}
-                self.beacon.post(simplex.ChainChanged())
             case fx.DropTransaction(shard, transaction_hash):
                 self.shards[shard].builder.drop(transaction_hash)
             case fx.Control():
@@ -313,7 +303,7 @@ class Core:
     def submit_instruction(self, instruction: Instruction, now: fx.Now) -> list[fx.Effect]:
         """Pool and gossip a validator's staking or governance request, submitted over JSON-RPC. Raise `InvalidBlock` if it is invalid."""
         self.context.now = now
-        self.instructions.submit(instruction)
+        self.contents.instructions.submit(instruction)
         self.beacon.post(simplex.ChainChanged())
         return self._finish_turn()
 
@@ -372,10 +362,6 @@ class Core:
 
     # -- between the chains
 
-    def _crosslinks(self, state: BeaconState) -> list[Crosslink]:
-        links = self.heads.crosslinks(state) | {number: shard.crosslink(state) for number, shard in self.shards.items()}
-        return [link for link in links.values() if link is not None]
-
     def _publish_head(self, shard: int) -> None:
         """Gossip a shard's newest final header so that the beacon leader can crosslink it. Only the proposer's node does this."""
         if self.context.parameters.committees is not Committees.EVERYONE and self._proposed_head(shard):
@@ -390,15 +376,13 @@ class Core:
             else:
                 # needed if this node hosts the shard later
                 self.context.persist(instance_key(number, opening.members.epoch), opening.encode())
-        self.readiness.follow(state)
-        self.instructions.follow(state)
-        self.bundles.inbox.follow_state(state)
+        self.contents.follow(state)
         for shard in self.shards.values():
             shard.follow_beacon(state)
 
     def _announce_readiness(self) -> bool:
         """Gossip which local validators have synced their next shard. Return True if any did and the beacon chain has work to do."""
-        has_announced = not self.context.is_withheld and self.readiness.announce(self.shards)
+        has_announced = not self.context.is_withheld and self.contents.readiness.announce(self.shards)
         if has_announced:
             self.beacon.post(simplex.ChainChanged())
         return has_announced and self.beacon.is_busy

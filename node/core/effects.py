@@ -191,11 +191,6 @@ class Control:
 
 
 @dataclass(frozen=True, slots=True)
-class RequestCrosslinks:
-    """Event: crosslink every shard now, because a client asked for finalized blocks. Used only on a node that runs without peers."""
-
-
-@dataclass(frozen=True, slots=True)
 class DropTransaction:
     """Event: a developer removes a transaction from a shard's pool."""
 
@@ -221,7 +216,6 @@ Event = (
     | AccountsEdited
     | BlocksSkipped
     | Control
-    | RequestCrosslinks
     | DropTransaction
 )
 

@@ -15,9 +15,7 @@ from node.core.chains.responses import on_block_response, on_range_response
 from node.core.chains.shard_chain import ShardChain
 from node.core.checkpoint_sync import CheckpointSync
 from node.core.context import Context
-from node.core.operation_pool.instructions import InstructionPool
-from node.core.operation_pool.readiness import ReadinessPool
-from node.core.operation_pool.shard_heads import ShardHeads
+from node.core.operation_pool.contents import BeaconContents
 from p2p.messages import (
     Blocks,
     BundleByNonce,
@@ -48,9 +46,7 @@ class PeerMessages:
         chains: Callable[[], tuple[Chain[Any], ...]],
         chain: Callable[[int], Chain[Any] | None],
         status: Callable[[], Status],
-        heads: ShardHeads,
-        readiness: ReadinessPool,
-        instructions: InstructionPool,
+        contents: BeaconContents,
         bundles: BundleRouter,
         checkpoints: CheckpointSync,
         backfill: Backfill,
@@ -61,9 +57,7 @@ class PeerMessages:
         self._chains = chains
         self._chain = chain
         self._status = status
-        self._heads = heads
-        self._readiness = readiness
-        self._instructions = instructions
+        self._contents = contents
         self._bundles = bundles
         self._checkpoints = checkpoints
         self._backfill = backfill
@@ -104,11 +98,13 @@ class PeerMessages:
             self._consensus(peer, topic.chain, message)
             return
         if isinstance(message, ShardHead):
-            if message.finalization.instance.chain not in self._shards and self._heads.add(message, self._beacon.final_state, peer):
+            if message.finalization.instance.chain not in self._shards and self._contents.heads.add(
+                message, self._beacon.final_state, peer
+            ):
                 self._beacon.post(simplex.ChainChanged())
             return
         if isinstance(message, OperationBatch):
-            if self._readiness.add_batch(message, peer) | self._instructions.add_batch(message, peer):
+            if self._contents.readiness.add_batch(message, peer) | self._contents.instructions.add_batch(message, peer):
                 self._beacon.post(simplex.ChainChanged())
             return
         assert isinstance(message, Bundle), "transactions of peers go to admission"

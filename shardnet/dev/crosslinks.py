@@ -13,9 +13,9 @@ import trio
 from node.backend.feed import Feed
 from node.backend.values import HeadMoved
 from node.core.core import Core
-from node.core.effects import RequestCrosslinks
 from node.rpc.context import Context, Method
 from shardnet.dev.driver import Driver
+from shardnet.dev.production.events import RequestCrosslinks
 
 _FINALITY_READERS = ("shard_", "beacon_")
 """Prefixes of the methods whose results may depend on crosslinks, whatever their arguments are."""

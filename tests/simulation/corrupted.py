@@ -153,8 +153,8 @@ class Withholders(Gang):
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        crosslinks = self._core.beacon.crosslinks
-        self._core.beacon.crosslinks = lambda state: [link for link in crosslinks(state) if link.shard or not self.withholds]
+        crosslinks = self._core.contents.crosslinks
+        self._core.contents.crosslinks = lambda state: [link for link in crosslinks(state) if link.shard or not self.withholds]
 
     @property
     def withholds(self) -> bool:

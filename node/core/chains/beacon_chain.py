@@ -4,19 +4,18 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Sequence
-from dataclasses import replace
-from typing import Any
+from typing import Protocol
 
-from consensus.beacon.building import crosslink_is_work, prepare_block
+from consensus.beacon.building import prepare_block
 from consensus.beacon.committees import epoch_set, instance_of, is_boundary, members_in
 from consensus.beacon.crosslinks import is_from_future, shard_reference
 from consensus.beacon.lineage import prove_set
-from consensus.beacon.readiness import enables_close
 from consensus.beacon.staked import OutgoingReceipt, StakedState
 from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.simplex import events as simplex
 from node.core import records
+from node.core.chains.beacon_records import BeaconStart, decode_block
 from node.core.chains.blocks import is_ahead_of_clock
 from node.core.chains.chain import Chain
 from node.core.chains.evidence import EvidencePool
@@ -33,32 +32,16 @@ from node.core.sync.planner import Position
 from primitives.blocks import OPERATIONS_PER_BLOCK_MAX, BeaconBlock, Crosslink, Evidence, ShardReference
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.headers import ShardHeader
-from primitives.instructions import Instruction
-from primitives.operations import Inbound, Operation, Ready
+from primitives.operations import Operation
 from primitives.types import Height, Root, ValidatorIndex, View
 from primitives.upgrades import unknown_version_message
-from primitives.votes import Certificate, base_certificate, randao_signing_root
+from primitives.votes import Certificate, randao_signing_root
 
-CrosslinkSource = Callable[[BeaconState], list[Crosslink]]
-"""Callback that returns the crosslinks this node could include on top of a beacon state, at most one per shard."""
-
-
-BLOCKS_DECODED_MAX = 16
-"""Size of the cache of decoded beacon blocks. Each block is read several times between arrival and finality."""
-UNCROSSLINKED_BLOCKS_MAX = 128
-"""A node without peers crosslinks a shard after at most this many blocks. The limit keeps snapshot reverts fast."""
 VALIDATED_PER_TURN_MAX = 8
 """Maximum number of beacon blocks validated per batch of events. The rest wait for the next batch.
 
 Each block takes a few ms. Without a limit, a syncing node would be too busy to serve its peers.
 """
-
-
-@functools.lru_cache(BLOCKS_DECODED_MAX)
-def decode_block(data: bytes) -> tuple[BeaconBlock, Root]:
-    """Decode a beacon block and return it with its root. Raise `InvalidEncoding` if the data is malformed."""
-    block = BeaconBlock.decode(data)
-    return block, block.hash_tree_root()
 
 
 def shard_openings(before: Sequence[int], state: BeaconState) -> list[tuple[int, records.Opening]]:
@@ -70,32 +53,43 @@ def shard_openings(before: Sequence[int], state: BeaconState) -> list[tuple[int,
     ]
 
 
-class BeaconChain(Chain[BeaconState]):
-    """Validates, builds and stores beacon blocks. It reaches the shard chains through callbacks that `Core` sets."""
+class Contents(Protocol):
+    """The pools from which a new beacon block is filled. Each method takes the state on which the block builds."""
 
-    def __init__(self, context: Context, genesis_block: BeaconBlock, genesis_state: BeaconState, policy: BeaconPolicy) -> None:
-        self._policy = policy
+    def crosslinks(self, state: BeaconState) -> list[Crosslink]:
+        """Return the crosslinks that this node could include, at most one per shard."""
+
+    def with_all_votes(self, link: Crosslink) -> Crosslink:
+        """Return the crosslink with late votes added to its certificate, if this node hosts the shard."""
+
+    def operations(self, state: BeaconState) -> tuple[Operation, ...]:
+        """Return the pending operations, the most urgent first."""
+
+    def has_urgent_operations(self, state: BeaconState) -> bool:
+        """Return whether the pending operations are worth a block of their own."""
+
+
+Listener = Callable[[BeaconState, list[tuple[int, records.Opening]]], None]
+"""Called when a beacon block becomes final, with the new state and the shard committees that take over in it."""
+
+
+class BeaconChain(Chain[BeaconState]):
+    """Validates, builds and stores beacon blocks. It knows the shard chains only through `Contents` and its listener."""
+
+    def __init__(self, context: Context, start: BeaconStart, policy: BeaconPolicy, contents: Contents, listener: Listener) -> None:
         number = context.parameters.beacon
-        record, state, block = self._load(context, number, genesis_block, genesis_state)
-        self.crosslinks: CrosslinkSource = lambda state: []
-        self.chain_of: Callable[[int], Chain[Any] | None] = lambda number: None
-        """Callback that returns a followed chain by its number, or None."""
-        self.operations: Callable[[BeaconState], tuple[Ready, ...]] = lambda state: ()
-        """Callback that supplies a new beacon block with `Ready` messages, in which validators announce that they synced a shard."""
-        self.pages: Callable[[BeaconState], tuple[Inbound, ...]] = lambda state: ()
-        """Callback that takes a beacon state and returns the batches of staking receipts to include in the next block."""
-        self.instructions: Callable[[BeaconState], tuple[Instruction, ...]] = lambda state: ()
-        """Callback that returns the validators' signed staking and governance requests to include in a block on a given state."""
+        record = start.record
+        state = start.state
+        block = start.block
+        self._policy = policy
+        self._contents = contents
+        self._listener = listener
         self.evidence = EvidencePool(context)
         self.upgrades = Upgrades(context, block)
-        self.listener: Callable[[BeaconState, list[tuple[int, records.Opening]]], None] = lambda state, openings: None
-        """Called when a beacon block becomes final, with the new state and a list of the shard committees that take over in it."""
-        self.first_members = tuple(members_in(genesis_state, chain, 0) for chain in range(number + 1))
+        self.first_members = tuple(members_in(start.genesis_state, chain, 0) for chain in range(number + 1))
         """Each chain's committee at genesis, indexed by chain number."""
         self._open = tuple(shard.instance_epoch for shard in state.shards)
         """First epoch of each shard's current committee, as of the newest final beacon block. It is kept to detect committee changes."""
-        self.wanted_heights: dict[int, int] = {}
-        """For each shard, the height up to which a client has requested crosslinks. Used only on a node without peers."""
         self.lineage_height = 0
         """Height of the newest beacon committee change that this node has verified during checkpoint sync."""
         self.is_backfilling = False
@@ -109,29 +103,13 @@ class BeaconChain(Chain[BeaconState]):
         self.outgoing = Outgoing(context, policy.on_sent)
         context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
         head = BlockEntry(self._info(block, Root(record.root)), block.encode(), Status.VALID, state)
-        first = records.Opening(self.first_members[number], 0, genesis_block.hash_tree_root())
+        first = records.Opening(self.first_members[number], 0, start.genesis_block.hash_tree_root())
         instances = Instances(context, number, first, head.info)
         super().__init__(context, number, instances, head, record.certificate if record.height else None, policy.pacing)
         if record.height == 0:
             self._persist_final(head)
         elif context.trusted is not None and context.trusted.height <= record.height:
             self.halted = context.trusted.conflict(context.trusted.height, self.root_at(context.trusted.height))
-
-    @staticmethod
-    def _load(
-        context: Context, number: int, genesis_block: BeaconBlock, genesis_state: BeaconState
-    ) -> tuple[records.HeadRecord, BeaconState, BeaconBlock]:
-        stored = context.read(records.head_key(number))
-        if stored is None:
-            root = genesis_block.hash_tree_root()
-            certificate = base_certificate(instance_of(genesis_state, number), root)
-            return records.HeadRecord(root, 0, certificate), genesis_state, genesis_block
-        record = records.HeadRecord.decode(stored)
-        state = context.read(records.beacon_state_key(number))
-        block = context.read(records.beacon_block_key(number, record.height))
-        assert state is not None, "head, state and block are written in one batch"
-        assert block is not None
-        return record, type(genesis_state).decode(state), decode_block(block)[0]
 
     @staticmethod
     def _info(block: BeaconBlock, root: Root) -> simplex.BlockInfo:
@@ -163,7 +141,7 @@ class BeaconChain(Chain[BeaconState]):
         if self.context.expected_peers is None or entry is None or entry.outcome is None:
             return False
         lacking = {shard for shard, record in enumerate(entry.outcome.shards) if record.height == 0}
-        return bool(lacking) and lacking <= {link.shard for link in self._timely_crosslinks(entry.outcome)}
+        return bool(lacking) and lacking <= {link.shard for link in self.timely_crosslinks(entry.outcome)}
 
     # -- hooks of Chain
 
@@ -218,7 +196,7 @@ class BeaconChain(Chain[BeaconState]):
         parameters = self.context.parameters
         genesis_root = self.context.genesis.root
         message = randao_signing_root(parameters.fork_version, genesis_root, self.number, parent.info.height + 1)
-        operations: tuple[Operation, ...] = (*self.pages(state), *self.operations(state), *self.instructions(state))
+        operations = self._contents.operations(state)
         block, after = prepare_block(
             state,
             view=build.view,
@@ -227,7 +205,7 @@ class BeaconChain(Chain[BeaconState]):
             parent_certificate=self.engine.with_all_votes(build.parent),
             timestamp=self._timestamp(state),
             reveal=self.context.scheme.sign(proposer, message),
-            crosslinks=tuple(map(self._with_all_votes, self._timely_crosslinks(state))),
+            crosslinks=tuple(map(self._contents.with_all_votes, self.timely_crosslinks(state))),
             evidence=self.evidence.pending(state),
             operations=operations[:OPERATIONS_PER_BLOCK_MAX],
             parameters=parameters,
@@ -244,18 +222,15 @@ class BeaconChain(Chain[BeaconState]):
     def _timestamp(self, state: BeaconState) -> int:
         return max(state.timestamp, self.context.now.wall_ms // 1000)
 
-    def _timely_crosslinks(self, state: BeaconState) -> tuple[Crosslink, ...]:
+    def timely_crosslinks(self, state: BeaconState) -> tuple[Crosslink, ...]:
         """Return the crosslinks for a new beacon block. Leave out those whose shard block has a timestamp too far in the future."""
         timestamp = self._timestamp(state)
         parameters = self.context.parameters
         return tuple(
-            link for link in self.crosslinks(state) if not is_from_future(ShardHeader.decode(link.header).timestamp, timestamp, parameters)
+            link
+            for link in self._contents.crosslinks(state)
+            if not is_from_future(ShardHeader.decode(link.header).timestamp, timestamp, parameters)
         )
-
-    def _with_all_votes(self, link: Crosslink) -> Crosslink:
-        """Return the crosslink with late votes added to its certificate. Return it unchanged if this node does not host the shard."""
-        chain = self.chain_of(link.shard)
-        return link if chain is None else replace(link, finalization=chain.engine.with_all_votes(link.finalization))
 
     def commit(self, path: list[BlockEntry[BeaconState]], certificate: Certificate) -> None:
         """Write newly final beacon blocks to the node's store, and make the last one the head. Unlike on a shard, this is synchronous."""
@@ -291,7 +266,7 @@ class BeaconChain(Chain[BeaconState]):
         self.evidence.prune(state)
         for entry in path:
             self._record_timings(entry)
-        self.listener(state, openings)
+        self._listener(state, openings)
 
     def _announce_successor(self, state: BeaconState, root: bytes) -> None:
         """If a final block ends the beacon committee's term, schedule the next committee and store a proof of the change."""
@@ -321,7 +296,7 @@ class BeaconChain(Chain[BeaconState]):
         self._announce_successor(state, head.info.root)
         self.mark_dirty()
         self.evidence.prune(state)
-        self.listener(state, self._openings(head))
+        self._listener(state, self._openings(head))
 
     def _record_timings(self, entry: BlockEntry[BeaconState]) -> None:
         state = entry.outcome
@@ -399,41 +374,18 @@ class BeaconChain(Chain[BeaconState]):
         """Do nothing. The beacon chain has nothing to record when a new view starts."""
 
     def has_work(self, parent: BlockEntry[BeaconState]) -> bool:
-        """Return whether a beacon block on `parent` is worth building.
-
-        It is if any of these holds:
-        - The chain is at genesis.
-        - Enough validators have synced a shard for its committee to change.
-        - Slashing evidence, staking receipts or validators' requests are pending.
-        - A shard needs a crosslink, for example to report new receipts or the end of a committee's term.
-        - An upgrade is due on a node without peers. Others propose it in an idle block, because leaders may disagree that it is work.
-        """
+        """Return whether a beacon block on `parent` is worth building: at genesis, for evidence or operations, or if the policy says so."""
         state = parent.executed
         if self._pacing.needs_first_block(self, parent.info):
             return True
-        if self.evidence.pending(state) or self.pages(state) or self.instructions(state):
+        if self.evidence.pending(state) or self._contents.has_urgent_operations(state):
             return True
-        if enables_close(state, self.operations(state), self.context.parameters.epoch_length):
-            return True
-        if self.context.is_alone:
-            if self.upgrades.is_due(encoded_version(parent.data), state.epoch, self._timestamp(state)):
-                return True
-            return any(self._needs_crosslink(state, shard) for shard in range(self.number)) and bool(self._timely_crosslinks(state))
-        return any(state.shards[link.shard].height == 0 or crosslink_is_work(state, link) for link in self._timely_crosslinks(state))
+        return self._policy.has_work(self, parent)
 
-    def _needs_crosslink(self, state: BeaconState, shard: int) -> bool:
-        """Return whether a shard needs a crosslink.
-
-        The reasons are: a client waiting for finality, an upgrade, a committee change, new receipts, or many uncrosslinked blocks.
-        """
-        record = state.shards[shard]
-        chain = self.chain_of(shard)
-        assert chain is not None, "a node without peers hosts every shard"
-        outcome = chain.tree.head.executed
-        if record.height < max(self.wanted_heights.get(shard, 1), chain.tree.head.info.height - UNCROSSLINKED_BLOCKS_MAX):
-            return True
-        is_upgraded = self.upgrades.awaits_crosslink(shard, outcome.result.header)
-        return is_upgraded or record.closes_from > 0 or outcome.summary.outgoing != record.summary.outgoing
+    def is_upgrade_due(self, parent: BlockEntry[BeaconState]) -> bool:
+        """Return whether a block on `parent` would propose the version that the operator has accepted."""
+        state = parent.executed
+        return self.upgrades.is_due(encoded_version(parent.data), state.epoch, self._timestamp(state))
 
     # -- records
 

@@ -16,8 +16,10 @@ from consensus.simplex.pacing import Pace
 from node.core.building.limits import Limits
 from node.core.chains.engine import Engine
 from node.core.chains.instances import Instances
-from node.core.chains.tree import BlockTree
+from node.core.chains.tree import BlockEntry, BlockTree
+from node.core.chains.upgrades import Upgrades
 from node.core.receipts.release import Release
+from primitives.blocks import Crosslink
 from primitives.receipts import CrossShardReceipt
 from primitives.types import Address, Root
 from primitives.votes import Certificate
@@ -55,11 +57,27 @@ class Pacing(Protocol):
         """Return whether a block on `parent` is worth building only to take the chain past genesis."""
 
 
+class BeaconOutlook(Protocol):
+    """The things that the next beacon block could record, apart from operations and evidence."""
+
+    @property
+    def upgrades(self) -> Upgrades: ...
+
+    def timely_crosslinks(self, state: BeaconState) -> tuple[Crosslink, ...]:
+        """Return the crosslinks for a new block on `state`."""
+
+    def is_upgrade_due(self, parent: BlockEntry[BeaconState]) -> bool:
+        """Return whether a block on `parent` would propose the version that the operator has accepted."""
+
+
 class BeaconPolicy(Protocol):
     """Decides when the next beacon block is due."""
 
     @property
     def pacing(self) -> Pacing: ...
+
+    def has_work(self, outlook: BeaconOutlook, parent: BlockEntry[BeaconState]) -> bool:
+        """Return whether the crosslinks or an upgrade are worth a block on `parent`."""
 
     def hurries_after(self, height: int) -> bool:
         """Return whether another block may be due at once after this node has built the one at `height`. The next turn then checks."""

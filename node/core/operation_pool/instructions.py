@@ -5,7 +5,6 @@ from __future__ import annotations
 from consensus.beacon.instructions import instruction_error, sequence_error
 from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState
-from node.core.chains.beacon_chain import BeaconChain
 from node.core.context import Context
 from node.core.effects import Peer, Publish
 from p2p.messages import OperationBatch
@@ -22,9 +21,7 @@ class InstructionPool:
     A validator's new request replaces its previous one, so nobody can flood the pool.
     """
 
-    def __init__(self, context: Context, state: BeaconState, beacon: BeaconChain) -> None:
-        """Create an empty pool of validator requests. The beacon chain draws from it when it builds a block."""
-        beacon.instructions = self.pending
+    def __init__(self, context: Context, state: BeaconState) -> None:
         self._context = context
         self._state = state
         self._by_validator: dict[int, Instruction] = {}

@@ -16,4 +16,9 @@ class HoldMessages(Control):
     """The (source, destination, nonce) of one message that may be delivered while delivery is paused."""
 
 
-DevControl = HoldMessages
+@dataclass(frozen=True, slots=True)
+class RequestCrosslinks(Control):
+    """Event: crosslink every shard now, because a client asked for finalized blocks."""
+
+
+DevControl = HoldMessages | RequestCrosslinks

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import assert_never
 
+from consensus.simplex import events as simplex
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
@@ -12,7 +13,7 @@ from node.core.effects import Control
 from node.core.production.developer.production import DeveloperProduction
 from node.core.production.developer.settings import MiningSettings
 from shardnet.dev.production.beacon import DevBeacon
-from shardnet.dev.production.events import DevControl, HoldMessages
+from shardnet.dev.production.events import DevControl, HoldMessages, RequestCrosslinks
 from shardnet.dev.production.release import Hold
 from shardnet.dev.production.shard import DevShard
 
@@ -23,7 +24,7 @@ class DevProduction(DeveloperProduction):
     is_on_demand = True
 
     def __init__(self, settings: MiningSettings, context: Context, shards: Mapping[int, ShardChain]) -> None:
-        self._dev_beacon = DevBeacon(context, settings)
+        self._dev_beacon = DevBeacon(context, settings, shards)
         self._hold = Hold(context)
         super().__init__(settings, context, shards, self._dev_beacon)
 
@@ -42,5 +43,8 @@ class DevProduction(DeveloperProduction):
             case HoldMessages():
                 self._hold.apply(control)
                 self._wake_shards()
+            case RequestCrosslinks():
+                self._dev_beacon.request_crosslinks()
+                beacon.post(simplex.ChainChanged())
             case _:
                 assert_never(control)

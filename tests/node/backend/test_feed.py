@@ -43,7 +43,7 @@ def test_feed_publishes_the_highest_known_head_of_a_temporarily_hosted_shard(mon
     core.beacon.tree.head.outcome = replace(state, shards=(state.shards[0], replace(state.shards[1], height=2, hash=b"\2" * 32)))
     assert heights() == [2]
     gossiped = SimpleNamespace(header=header(4).encode(), finalization=SimpleNamespace(root=b"\4" * 32))
-    monkeypatch.setattr(core.heads, "newest", lambda shard: gossiped)
+    monkeypatch.setattr(core.contents.heads, "newest", lambda shard: gossiped)
     assert heights() == [4]
     own = core.shards[1].tree.head
     own.info = replace(own.info, height=3, root=b"\3" * 32)

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from node.core.chains.policy import BeaconPolicy
+from consensus.beacon.state import BeaconState
+from node.core.chains.policy import BeaconOutlook, BeaconPolicy
+from node.core.chains.tree import BlockEntry
 from node.core.production.developer.pacing import DeveloperPacing
 from node.core.production.developer.settings import MiningSettings
+from node.core.production.network.beacon import has_news
 from primitives.receipts import CrossShardReceipt
 
 
@@ -18,6 +21,9 @@ class DeveloperBeacon(BeaconPolicy):
     @property
     def pacing(self) -> DeveloperPacing:
         return self._pacing
+
+    def has_work(self, outlook: BeaconOutlook, parent: BlockEntry[BeaconState]) -> bool:
+        return has_news(outlook, parent.executed)
 
     def hurries_after(self, height: int) -> bool:
         return self._settings.mining.automine or height < self._pacing.mine_until

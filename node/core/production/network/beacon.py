@@ -2,10 +2,21 @@
 
 from __future__ import annotations
 
-from node.core.chains.policy import BeaconPolicy
+from consensus.beacon.building import crosslink_is_work
+from consensus.beacon.state import BeaconState
+from node.core.chains.policy import BeaconOutlook, BeaconPolicy
+from node.core.chains.tree import BlockEntry
 from node.core.context import Context
 from node.core.production.network.pacing import NetworkPacing
 from primitives.receipts import CrossShardReceipt
+
+
+def has_news(outlook: BeaconOutlook, state: BeaconState) -> bool:
+    """Return whether a shard needs a crosslink: its first one, or one that reports new receipts or the end of a committee's term.
+
+    An upgrade does not count, because leaders may disagree that it is work. They propose it in an idle block.
+    """
+    return any(state.shards[link.shard].height == 0 or crosslink_is_work(state, link) for link in outlook.timely_crosslinks(state))
 
 
 class NetworkBeacon(BeaconPolicy):
@@ -17,6 +28,9 @@ class NetworkBeacon(BeaconPolicy):
     @property
     def pacing(self) -> NetworkPacing:
         return self._pacing
+
+    def has_work(self, outlook: BeaconOutlook, parent: BlockEntry[BeaconState]) -> bool:
+        return has_news(outlook, parent.executed)
 
     def hurries_after(self, height: int) -> bool:
         return False

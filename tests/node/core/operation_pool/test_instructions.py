@@ -27,9 +27,9 @@ def signed(core, **changes):
 
 def hear(core, *instructions):
     """Gossip the instructions. Return the pending instructions and whether the peer was penalized."""
-    core.instructions.add_batch(OperationBatch(tuple(map(encode_operation, instructions))), "peer")
+    core.contents.instructions.add_batch(OperationBatch(tuple(map(encode_operation, instructions))), "peer")
     effects = core.context.effects
-    return core.instructions.pending(core.beacon.final_state), any(isinstance(effect, Penalize) for effect in effects)
+    return core.contents.instructions.pending(core.beacon.final_state), any(isinstance(effect, Penalize) for effect in effects)
 
 
 @pytest.mark.parametrize(
