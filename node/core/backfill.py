@@ -14,7 +14,7 @@ from consensus.beacon.lineage import SetProof, check_certificate
 from consensus.beacon.state import BeaconState
 from node.core import records
 from node.core.chains.beacon_chain import VALIDATED_PER_TURN_MAX, BeaconChain, shard_openings
-from node.core.chains.beacon_records import decode_block
+from node.core.chains.beacon_records import decode_block, persist_block
 from node.core.chains.shard_chain import ShardChain
 from node.core.checkpoint_sync import verified_state
 from node.core.context import Context
@@ -225,7 +225,7 @@ class Backfill:
         """Write a skipped block with its records, and pass on the shard committees that have taken over since the state `before`."""
         context = self._context
         root = decode_block(data)[1]
-        self._beacon.persist_block(data, root, state)
+        persist_block(self._context, data, root, state)
         if certificate.root == root:
             context.persist(records.certificate_key(self._beacon.number, state.height), certificate.encode())
         for number, opening in shard_openings([record.instance_epoch for record in before.shards], state):

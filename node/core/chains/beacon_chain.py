@@ -4,18 +4,16 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Sequence
-from typing import Protocol
 
-from consensus.beacon.building import prepare_block
 from consensus.beacon.committees import epoch_set, instance_of, is_boundary, members_in
-from consensus.beacon.crosslinks import is_from_future, shard_reference
 from consensus.beacon.lineage import prove_set
-from consensus.beacon.staked import OutgoingReceipt, StakedState
+from consensus.beacon.staked import OutgoingReceipt
 from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.simplex import events as simplex
 from node.core import records
-from node.core.chains.beacon_records import BeaconStart, decode_block
+from node.core.chains.beacon_proposer import BeaconProposer, Contents
+from node.core.chains.beacon_records import BeaconStart, References, decode_block, persist_block
 from node.core.chains.blocks import is_ahead_of_clock
 from node.core.chains.chain import Chain
 from node.core.chains.evidence import EvidencePool
@@ -29,13 +27,11 @@ from node.core.context import Context
 from node.core.effects import Peer
 from node.core.receipts.outgoing import Outgoing
 from node.core.sync.planner import Position
-from primitives.blocks import OPERATIONS_PER_BLOCK_MAX, BeaconBlock, Crosslink, Evidence, ShardReference
+from primitives.blocks import BeaconBlock, Evidence, ShardReference
 from primitives.errors import BlockReason, InvalidBlock
-from primitives.headers import ShardHeader
-from primitives.operations import Operation
 from primitives.types import Height, Root, ValidatorIndex, View
 from primitives.upgrades import unknown_version_message
-from primitives.votes import Certificate, randao_signing_root
+from primitives.votes import Certificate
 
 VALIDATED_PER_TURN_MAX = 8
 """Maximum number of beacon blocks validated per batch of events. The rest wait for the next batch.
@@ -53,22 +49,6 @@ def shard_openings(before: Sequence[int], state: BeaconState) -> list[tuple[int,
     ]
 
 
-class Contents(Protocol):
-    """The pools from which a new beacon block is filled. Each method takes the state on which the block builds."""
-
-    def crosslinks(self, state: BeaconState) -> list[Crosslink]:
-        """Return the crosslinks that this node could include, at most one per shard."""
-
-    def with_all_votes(self, link: Crosslink) -> Crosslink:
-        """Return the crosslink with late votes added to its certificate, if this node hosts the shard."""
-
-    def operations(self, state: BeaconState) -> tuple[Operation, ...]:
-        """Return the pending operations, the most urgent first."""
-
-    def has_urgent_operations(self, state: BeaconState) -> bool:
-        """Return whether the pending operations are worth a block of their own."""
-
-
 Listener = Callable[[BeaconState, list[tuple[int, records.Opening]]], None]
 """Called when a beacon block becomes final, with the new state and the shard committees that take over in it."""
 
@@ -82,10 +62,10 @@ class BeaconChain(Chain[BeaconState]):
         state = start.state
         block = start.block
         self._policy = policy
-        self._contents = contents
         self._listener = listener
         self.evidence = EvidencePool(context)
         self.upgrades = Upgrades(context, block)
+        self._proposer = BeaconProposer(context, contents, self.evidence, self.upgrades)
         self.first_members = tuple(members_in(start.genesis_state, chain, 0) for chain in range(number + 1))
         """Each chain's committee at genesis, indexed by chain number."""
         self._open = tuple(shard.instance_epoch for shard in state.shards)
@@ -97,8 +77,7 @@ class BeaconChain(Chain[BeaconState]):
         self.has_more = False
         """True if blocks are left to validate or build. Such work is spread over several batches of events to keep the node responsive."""
         self._validated = 0
-        self._head_references: tuple[BlockEntry[BeaconState] | None, dict[int, records.ReferenceRecord]] = None, {}
-        """Cache of the data that shard blocks read from the final beacon head, as (head block, `ReferenceRecord` by shard)."""
+        self._references = References(context)
         context.report_imbalance(state_imbalance(state))
         self.outgoing = Outgoing(context, policy.on_sent)
         context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
@@ -141,7 +120,7 @@ class BeaconChain(Chain[BeaconState]):
         if self.context.expected_peers is None or entry is None or entry.outcome is None:
             return False
         lacking = {shard for shard, record in enumerate(entry.outcome.shards) if record.height == 0}
-        return bool(lacking) and lacking <= {link.shard for link in self.timely_crosslinks(entry.outcome)}
+        return bool(lacking) and lacking <= {link.shard for link in self._proposer.timely_crosslinks(entry.outcome)}
 
     # -- hooks of Chain
 
@@ -191,26 +170,7 @@ class BeaconChain(Chain[BeaconState]):
         return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, timestamp, before) else None
 
     def build_block(self, parent: BlockEntry[BeaconState], build: simplex.Build) -> None:
-        state = parent.executed
-        proposer = build.leader
-        parameters = self.context.parameters
-        genesis_root = self.context.genesis.root
-        message = randao_signing_root(parameters.fork_version, genesis_root, self.number, parent.info.height + 1)
-        operations = self._contents.operations(state)
-        block, after = prepare_block(
-            state,
-            view=build.view,
-            proposer=proposer,
-            parent_root=build.parent_root,
-            parent_certificate=self.engine.with_all_votes(build.parent),
-            timestamp=self._timestamp(state),
-            reveal=self.context.scheme.sign(proposer, message),
-            crosslinks=tuple(map(self._contents.with_all_votes, self.timely_crosslinks(state))),
-            evidence=self.evidence.pending(state),
-            operations=operations[:OPERATIONS_PER_BLOCK_MAX],
-            parameters=parameters,
-            version=self.upgrades.propose(encoded_version(parent.data), state.epoch, self._timestamp(state)),
-        )
+        block, after = self._proposer.prepare(parent, build, self.engine.with_all_votes(build.parent))
         data = block.encode()
         entry: BlockEntry[BeaconState] = BlockEntry(self.decode(data), data)
         # never deferred: a node that has just used up the turn's validation limit may lead the next view
@@ -218,19 +178,6 @@ class BeaconChain(Chain[BeaconState]):
         self.has_more = self.has_more or self._policy.hurries_after(parent.info.height + 1)
         assert entry.status is Status.VALID, "a block of our own making is valid"
         self.built(build.parent_root, build.view, entry)
-
-    def _timestamp(self, state: BeaconState) -> int:
-        return max(state.timestamp, self.context.now.wall_ms // 1000)
-
-    def timely_crosslinks(self, state: BeaconState) -> tuple[Crosslink, ...]:
-        """Return the crosslinks for a new beacon block. Leave out those whose shard block has a timestamp too far in the future."""
-        timestamp = self._timestamp(state)
-        parameters = self.context.parameters
-        return tuple(
-            link
-            for link in self._contents.crosslinks(state)
-            if not is_from_future(ShardHeader.decode(link.header).timestamp, timestamp, parameters)
-        )
 
     def commit(self, path: list[BlockEntry[BeaconState]], certificate: Certificate) -> None:
         """Write newly final beacon blocks to the node's store, and make the last one the head. Unlike on a shard, this is synchronous."""
@@ -375,68 +322,25 @@ class BeaconChain(Chain[BeaconState]):
 
     def has_work(self, parent: BlockEntry[BeaconState]) -> bool:
         """Return whether a beacon block on `parent` is worth building: at genesis, for evidence or operations, or if the policy says so."""
-        state = parent.executed
-        if self._pacing.needs_first_block(self, parent.info):
+        if self._pacing.needs_first_block(self, parent.info) or self._proposer.has_urgent_content(parent.executed):
             return True
-        if self.evidence.pending(state) or self._contents.has_urgent_operations(state):
-            return True
-        return self._policy.has_work(self, parent)
-
-    def is_upgrade_due(self, parent: BlockEntry[BeaconState]) -> bool:
-        """Return whether a block on `parent` would propose the version that the operator has accepted."""
-        state = parent.executed
-        return self.upgrades.is_due(encoded_version(parent.data), state.epoch, self._timestamp(state))
+        return self._policy.has_work(self._proposer, parent)
 
     # -- records
 
     def _persist_final(self, entry: BlockEntry[BeaconState]) -> None:
-        self.persist_block(entry.data, entry.info.root, entry.executed)
+        persist_block(self.context, entry.data, entry.info.root, entry.executed)
         self.upgrades.follow(decode_block(entry.data)[0])
         self.context.persist(records.beacon_state_key(self.number), entry.executed.encode())
-
-    def persist_block(self, data: bytes, root: Root, state: BeaconState) -> None:
-        """Write a final block, and the records that follow from the `state` after it."""
-        height = state.height
-        context = self.context
-        context.persist(records.beacon_block_key(self.number, height), data)
-        context.persist(records.beacon_root_key(self.number, root), height.to_bytes(8, "big"))
-        if isinstance(state, StakedState):
-            for answer in state.economy.answers:
-                context.persist(records.answer_key(answer.receipt), answer.encode())
-            if height and height % context.parameters.epoch_length == 0:
-                context.persist(records.accounts_key(state.epoch), state.economy.last_accounts.encode())
-        for shard in range(context.parameters.shard_count):
-            context.persist(records.reference_key(shard, root), self._reference_record(state, root, shard).encode())
-        block = decode_block(data)[0]
-        for link in block.crosslinks:
-            stamp = height.to_bytes(8, "big") + block.timestamp.to_bytes(8, "big")
-            context.persist(records.crosslink_key(link.shard, state.shards[link.shard].height), stamp)
-            # range sync must be able to end at this block, because the next instance may start from it
-            context.persist(records.certificate_key(link.shard, state.shards[link.shard].height), link.finalization.encode())
 
     def root_at(self, height: int) -> Root | None:
         """Return the root of the final beacon block at `height`, or None if there is none yet."""
         stored = self.context.read(records.beacon_block_key(self.number, height))
         return None if stored is None else decode_block(stored)[1]
 
-    @staticmethod
-    def _reference_record(state: BeaconState, root: Root, shard: int) -> records.ReferenceRecord:
-        record = state.shards[shard]
-        return records.ReferenceRecord(shard_reference(state, root, shard), record.instance_epoch, int(record.closes_from > 0))
-
     def reference_record(self, shard: int, root: bytes) -> records.ReferenceRecord | None:
         """Return the data that a shard needs from a finalized beacon block, or None if this node has not finalized that block."""
-        head = self.tree.head
-        if root == head.info.root:
-            if self._head_references[0] is not head:
-                self._head_references = head, {}
-            record = self._head_references[1].get(shard)
-            if record is None:
-                record = self._reference_record(head.executed, head.info.root, shard)
-                self._head_references[1][shard] = record
-            return record
-        stored = self.context.read(records.reference_key(shard, root))
-        return None if stored is None else records.ReferenceRecord.decode(stored)
+        return self._references.get(self.tree.head, shard, root)
 
     def reference(self, shard: int, root: bytes) -> ShardReference | None:
         """Return the data that a shard block reads from the beacon block `root`, or None if that block is not final on this node."""

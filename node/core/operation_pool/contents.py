@@ -18,7 +18,7 @@ from primitives.operations import Operation
 
 
 class BeaconContents:
-    """The pools from which the beacon chain fills its blocks. Implements `node.core.chains.beacon_chain.Contents`."""
+    """The pools from which the beacon chain fills its blocks. Implements `node.core.chains.beacon_proposer.Contents`."""
 
     def __init__(self, context: Context, state: BeaconState, shards: Mapping[int, ShardChain]) -> None:
         """Create empty pools at the final `state`. `shards` is not copied, so later changes to it are seen."""
