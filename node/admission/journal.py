@@ -18,8 +18,9 @@ from node.admission.journal_file import REMOVED, Change
 from node.admission.queue import Outcome
 from node.admission.submission import Admission
 from node.core.core import Core
-from node.core.effects import DropTransaction, Effect, Event
+from node.core.effects import Effect, Event
 from node.core.gossip import TransactionBatcher
+from node.core.production.developer.events import DropTransaction
 from primitives.errors import Busy, InvalidTransaction, TransactionReason
 from primitives.hashing import keccak256
 from primitives.support.log_events import LogEvent

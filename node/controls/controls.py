@@ -17,8 +17,8 @@ from node.backend.shard_reads import Submit
 from node.controls.messages import count_undelivered, shards_with_deliveries
 from node.controls.runner import CommandRunner, check_time, developer_of, newest_timestamp
 from node.core.core import Core
-from node.core.effects import DropTransaction, Effect, Event, Observe, Persist
-from node.core.production.developer.events import AwaitWork, SetMining, SetTimestamp
+from node.core.effects import Effect, Event, Observe, Persist
+from node.core.production.developer.events import AwaitWork, DropTransaction, SetMining, SetTimestamp
 from node.core.production.developer.production import DeveloperProduction
 from node.core.records import RESET_KEY
 from node.driver.clock import Clock

@@ -255,17 +255,11 @@ class Core:
                 self.shards[event.shard].truncated(event)
             case fx.OutgoingRead():
                 self._outgoing(event)
-            case fx.AccountsEdited(shard, edited):
-                self.shards[shard].edited(edited)
-            case fx.BlocksSkipped(shard, head):
-                self.shards[shard].skipped_to(head)
             case fx.AcceptVersion(version):
                 self.beacon.upgrades.accept(version)
                 self.beacon.post(simplex.ChainChanged())
             case fx.KeysChecked(are_in_use):
                 self._lost_votes.on_keys_checked(are_in_use=are_in_use)
-            case fx.DropTransaction(shard, transaction_hash):
-                self.shards[shard].builder.drop(transaction_hash)
             case fx.Control():
                 self.production.handle(event, self.beacon)
 

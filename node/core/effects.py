@@ -16,7 +16,7 @@ from primitives.blocks import ShardReference
 from primitives.errors import InvalidBlock, Reason
 from primitives.receipts import Bundle
 from primitives.types import Address
-from shard.results import BlockResult, BuildContext, BuiltBlock, Edited, FillProgress, FinalizedBlock
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock
 from shard.transactions import Transaction
 from shard.transactions.handover import CheckedTransaction
 
@@ -168,34 +168,10 @@ class KeysChecked:
     are_in_use: bool
 
 
-@dataclass(frozen=True, slots=True)
-class AccountsEdited:
-    """Event: a developer has edited the state of a shard's head block."""
-
-    shard: int
-    edited: Edited
-
-
-@dataclass(frozen=True, slots=True)
-class BlocksSkipped:
-    """Event: `shardnet dev` has extended a shard's stored chain by a range of empty blocks, which ends in `head`."""
-
-    shard: int
-    head: BlockResult
-
-
 class Control:
     """Event: a command for the node's production policy. Each policy defines the subclasses that it accepts."""
 
     __slots__ = ()
-
-
-@dataclass(frozen=True, slots=True)
-class DropTransaction:
-    """Event: a developer removes a transaction from a shard's pool."""
-
-    shard: int
-    hash: bytes
 
 
 Event = (
@@ -213,10 +189,7 @@ Event = (
     | OutgoingRead
     | AcceptVersion
     | KeysChecked
-    | AccountsEdited
-    | BlocksSkipped
     | Control
-    | DropTransaction
 )
 
 

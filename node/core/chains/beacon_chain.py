@@ -166,7 +166,8 @@ class BeaconChain(Chain[BeaconState]):
             return BlockReason.UPGRADE_NOT_ACCEPTED
         before = None if parent is None or parent.outcome is None else parent.outcome.timestamp
         timestamp = decode_block(entry.data)[0].timestamp
-        observe_proposal_offset(self.context, entry, timestamp, before)
+        if self._policy.follows_clocks:
+            observe_proposal_offset(self.context, entry, timestamp, before)
         return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, timestamp, before) else None
 
     def build_block(self, parent: BlockEntry[BeaconState], build: simplex.Build) -> None:
@@ -174,7 +175,7 @@ class BeaconChain(Chain[BeaconState]):
         data = block.encode()
         entry: BlockEntry[BeaconState] = BlockEntry(self.decode(data), data)
         # never deferred: a node that has just used up the turn's validation limit may lead the next view
-        self._execute(entry, parent, after if self.context.is_alone else None)
+        self._execute(entry, parent, None if self._policy.reapplies_own_blocks else after)
         self.has_more = self.has_more or self._policy.hurries_after(parent.info.height + 1)
         assert entry.status is Status.VALID, "a block of our own making is valid"
         self.built(build.parent_root, build.view, entry)

@@ -74,6 +74,14 @@ class BeaconPolicy(Protocol):
     """Decides when the next beacon block is due."""
 
     @property
+    def reapplies_own_blocks(self) -> bool:
+        """True if a block that this node has built is applied a second time, as its peers will, instead of reusing the builder's state."""
+
+    @property
+    def follows_clocks(self) -> bool:
+        """True if other proposers' timestamps come from their machines' clocks, so that they reveal a wrong clock."""
+
+    @property
     def pacing(self) -> Pacing: ...
 
     def has_work(self, outlook: BeaconOutlook, parent: BlockEntry[BeaconState]) -> bool:

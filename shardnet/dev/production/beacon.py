@@ -23,6 +23,8 @@ UNCROSSLINKED_BLOCKS_MAX = 128
 class DevBeacon(DeveloperBeacon):
     """Builds a beacon block only if something depends on it."""
 
+    reapplies_own_blocks = False
+
     def __init__(self, context: Context, settings: MiningSettings, shards: Mapping[int, ShardChain]) -> None:
         super().__init__(settings, DevPacing(context, settings, is_beacon=True))
         self._shards = shards

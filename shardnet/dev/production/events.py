@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from node.core.effects import Control
+from shard.results import BlockResult, Edited
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,4 +22,20 @@ class RequestCrosslinks(Control):
     """Event: crosslink every shard now, because a client asked for finalized blocks."""
 
 
-DevControl = HoldMessages | RequestCrosslinks
+@dataclass(frozen=True, slots=True)
+class AccountsEdited(Control):
+    """Event: a developer has edited the state of a shard's head block."""
+
+    shard: int
+    edited: Edited
+
+
+@dataclass(frozen=True, slots=True)
+class BlocksSkipped(Control):
+    """Event: `shardnet dev` has extended a shard's stored chain by a range of empty blocks, which ends in `head`."""
+
+    shard: int
+    head: BlockResult
+
+
+DevControl = AccountsEdited | BlocksSkipped | HoldMessages | RequestCrosslinks

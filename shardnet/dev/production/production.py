@@ -3,17 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import assert_never
 
+from msgspec import structs
+
 from consensus.simplex import events as simplex
+from node.core.building.builder import Builder
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
 from node.core.effects import Control
 from node.core.production.developer.production import DeveloperProduction
 from node.core.production.developer.settings import MiningSettings
+from primitives.types import Address
+from shard.results import Edited
+from shard.views import small
 from shardnet.dev.production.beacon import DevBeacon
-from shardnet.dev.production.events import DevControl, HoldMessages, RequestCrosslinks
+from shardnet.dev.production.events import AccountsEdited, BlocksSkipped, DevControl, HoldMessages, RequestCrosslinks
 from shardnet.dev.production.release import Hold
 from shardnet.dev.production.shard import DevShard
 
@@ -46,5 +53,24 @@ class DevProduction(DeveloperProduction):
             case RequestCrosslinks():
                 self._dev_beacon.request_crosslinks()
                 beacon.post(simplex.ChainChanged())
+            case AccountsEdited(shard, edited):
+                self._on_edited(self._chains[shard], edited)
+            case BlocksSkipped(shard, head):
+                self._chains[shard].restart_at(head)  # `Sequencer` certifies it.
             case _:
                 assert_never(control)
+
+    def _on_edited(self, chain: ShardChain, edited: Edited) -> None:
+        """Update a shard's head and transaction pool after the developer has edited its state."""
+        head = chain.tree.head
+        # A new `outcome` object invalidates the cached account data.
+        head.outcome = replace(head.executed, result=structs.replace(head.executed.result, next_base_fee=edited.next_base_fee))
+        if len(chain.pool):
+            for address, (nonce, balance) in edited.accounts.items():
+                chain.pool.update(Address(address), nonce, small(balance), self._context.now.monotonic_ms)
+            chain.post(simplex.ChainChanged())
+
+    def _abandon_block(self, builder: Builder) -> None:
+        # `Sequencer` has no timeout, and would wait for ever for a block that it has requested.
+        if builder.pending_block is None or not builder.pending_block.is_due:
+            builder.close()

@@ -14,7 +14,8 @@ from node.admission import journal as journals
 from node.admission import journal_file
 from node.admission.journal import Journal
 from node.backend.shard_reads import ShardReads
-from node.core.effects import DropTransaction, Publish
+from node.core.effects import Publish
+from node.core.production.developer.events import DropTransaction
 from primitives.errors import Busy
 from primitives.hashing import keccak256
 from shard.pool import DropReason, Pool, PoolLimits

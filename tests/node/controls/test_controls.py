@@ -14,8 +14,8 @@ from node.backend.feed import Feed
 from node.config import NodeConfig
 from node.controls.controls import HOLD_WAIT_SECONDS, MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, Controls
 from node.controls.runner import COMMAND_TIMEOUT_SECONDS, TIMESTAMP_MAX
-from node.core.effects import DropTransaction, Now
-from node.core.production.developer.events import Mine, SetMining, SetTimestamp
+from node.core.effects import Now
+from node.core.production.developer.events import DropTransaction, Mine, SetMining, SetTimestamp
 from node.core.records import CLOCK_KEY
 from node.driver.clock import Clock
 from node.driver.loop import clocks

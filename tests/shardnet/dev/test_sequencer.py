@@ -5,8 +5,8 @@ from contextlib import asynccontextmanager
 import trio
 
 from node.core.chains.shard_chain import ShardChain
-from node.core.effects import DropTransaction, Tick
-from node.core.production.developer.events import Mine, SetMining
+from node.core.effects import Tick
+from node.core.production.developer.events import DropTransaction, Mine, SetMining
 from node.core.records import certificate_key, head_key
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.votes import EMPTY_SIGNATURE, Certificate

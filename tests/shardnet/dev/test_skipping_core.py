@@ -70,7 +70,7 @@ async def test_rollback_stops_above_a_skipped_range(short_end):
 
 
 async def test_request_that_can_never_skip_is_bounded(monkeypatch):
-    monkeypatch.setattr(controls, "is_steady", lambda chain: False)
+    monkeypatch.setattr(controls, "is_steady", lambda chain, times: False)
     monkeypatch.setattr(node_controls, "MINED_BLOCKS_MAX", 16)
     async with running() as node:
         with pytest.raises(InvalidControl, match=f"mined only 16 of {MILLION} blocks"):

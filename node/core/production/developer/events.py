@@ -61,4 +61,12 @@ class AwaitWork(Control):
     shard: int
 
 
-DeveloperControl = Mine | SetMining | AwaitWork | SetTimestamp | SetSpacing
+@dataclass(frozen=True, slots=True)
+class DropTransaction(Control):
+    """Event: a developer removes a transaction from a shard's pool."""
+
+    shard: int
+    hash: bytes
+
+
+DeveloperControl = DropTransaction | Mine | SetMining | AwaitWork | SetTimestamp | SetSpacing

@@ -7,17 +7,19 @@ from typing import assert_never
 
 from consensus.simplex import events as simplex
 from consensus.simplex.pacing import Rhythm
+from node.core.building.builder import Builder
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
 from node.core.effects import Control
 from node.core.production.developer.beacon import DeveloperBeacon
-from node.core.production.developer.events import AwaitWork, DeveloperControl, Mine, SetMining, SetSpacing, SetTimestamp
+from node.core.production.developer.events import AwaitWork, DeveloperControl, DropTransaction, Mine, SetMining, SetSpacing, SetTimestamp
 from node.core.production.developer.pacing import DeveloperPacing
 from node.core.production.developer.settings import MiningSettings
 from node.core.production.developer.shard import DeveloperShard
 from node.core.production.interface import Production
 from node.core.receipts.release import Release
+from shard.pool import DropReason
 
 
 class DeveloperProduction(Production):
@@ -68,6 +70,10 @@ class DeveloperProduction(Production):
             case AwaitWork(shard):
                 self.shards[shard].pacing.idle_on = self._chains[shard].tree.head.info.height
                 self._chains[shard].post(simplex.ChainChanged())
+            case DropTransaction(shard, transaction_hash):
+                chain = self._chains[shard]
+                if chain.pool.discard(transaction_hash, DropReason.DROPPED, self._context.now.monotonic_ms):
+                    self._abandon_block(chain.builder)
             case SetTimestamp(shard, timestamp):
                 self.shards[shard].times.reserve(self._context, shard, timestamp)
             case SetSpacing():
@@ -85,6 +91,10 @@ class DeveloperProduction(Production):
             policy.times.on_mine(request, max(chain.tree.head.info.height, chain.started_height))
             policy.pacing.mine(request.until)
             chain.post(simplex.ChainChanged())
+
+    def _abandon_block(self, builder: Builder) -> None:
+        """Discard the block under construction, which may contain a dropped transaction."""
+        builder.close()
 
     def _wake_shards(self) -> None:
         for chain in self._chains.values():
