@@ -242,7 +242,7 @@ class Components:
             subscribe=self._subscriptions.set,
         )
         self._rotation: ShardRotation | None = None
-        if not core.context.is_dev_node:
+        if not core.production.is_sole_producer:
             self._rotation = ShardRotation(core, self._host, self._state_sync, self._nursery.start_soon, frozenset(self._identity.shards))
 
     def _create_request_handlers(self) -> None:

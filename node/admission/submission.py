@@ -18,6 +18,7 @@ from node.admission.stateless import StatelessValidator, ValidationJob, Validati
 from node.core.chains.shard_chain import ShardChain
 from node.core.core import Core
 from node.core.effects import Admit, Effect, Now, Submission
+from node.core.production.developer.production import DeveloperProduction
 from node.executors.executor import Executor
 from node.executors.requests.reads import Storage
 from primitives.errors import Busy, ExecutorLost, Fault, InvalidTransaction, Reason, TransactionReason, Unavailable
@@ -278,7 +279,7 @@ class Admission:
 
         `validated` holds the results of the earlier, stateless checks. It omits transactions that were already in the pool.
         """
-        if self._core.context.is_dev_node:
+        if isinstance(self._core.production, DeveloperProduction):
             validated = await self._within_gas_limit(shard, validated)
         while True:
             senders = {found[1] for found in validated.values() if not isinstance(found, Exception)}

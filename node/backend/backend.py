@@ -20,6 +20,7 @@ from node.backend.versions import versions_of
 from node.core.chains.beacon_records import decode_block
 from node.core.core import Core
 from node.core.effects import Effect, Now
+from node.core.production.developer.production import DeveloperProduction
 from node.driver.loop import clocks
 from node.driver.state_sync import StateSync
 from node.driver.store import NodeStore
@@ -294,5 +295,5 @@ def require_dev_mode(core: Core) -> None:
             "this network has no development controls, because several validators must agree on every block: start a network of one "
             "node with shardnet up --nodes 1 --data-dir .shardnet-solo",
         )
-    if not context.is_dev_node:
+    if not isinstance(core.production, DeveloperProduction):
         raise InvalidControl(ControlReason.NOT_ALONE, "this node is an observer: use the node that runs the validators")

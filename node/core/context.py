@@ -82,10 +82,10 @@ class Context:
     """Callback that stops all consensus engines from voting when the coin supply is found not to add up."""
     transition: Transition = process_block
     """Beacon state transition function. The simulator, which runs many nodes in one process, can pass a memoized one."""
-    is_alone: bool = False
-    """True if no peer will ever connect (docs/decisions/0028-dev.md). The node then gossips nothing and builds no idle blocks."""
+    has_peers: bool = True
+    """False if no peer will ever connect. The node then gossips nothing and polls nobody."""
     incarnation: int = 0
-    """Number of times that a developer has reverted the chains to a snapshot. Only a node that runs all validators can revert."""
+    """Number of times that the store was reverted to a snapshot. Only a node that runs all validators can revert."""
     replay_blocks_max: int | None = None
     """Maximum number of blocks to replay from genesis when the node starts hosting a shard. None means no limit.
 
@@ -123,11 +123,6 @@ class Context:
         return Verifier(self.scheme, self.genesis.root, self.parameters.fork_version, self.verified)
 
     @property
-    def is_dev_node(self) -> bool:
-        """True if developer controls are on and this node runs every validator. Such a node never needs to sync blocks from peers."""
-        return self.parameters.developer_controls and len(self.local) == len(self.genesis.validators)
-
-    @property
     def is_withheld(self) -> bool:
         """True while another node may be voting with this node's keys. The node then follows the chains without signing or gossiping."""
         return self.keys is not KeyUse.FREE
@@ -157,7 +152,7 @@ class Context:
 
     def broadcast(self, chain: int, message: ConsensusMessage) -> None:
         """Queue a chain's consensus message, to be gossiped once the current batch of events has been handled."""
-        if not self.is_alone and not self.is_withheld:
+        if self.has_peers and not self.is_withheld:
             self.broadcasts.setdefault(chain, []).append(message)
 
     def report_imbalance(self, problem: str) -> None:

@@ -64,7 +64,7 @@ class Core:
         production: ProductionFactory | None = None,
         transition: Transition = process_block,
         replay_blocks_max: int | None = None,
-        is_alone: bool = False,
+        has_peers: bool = True,
         trusted: TrustedBlock | None = None,
         has_lost_votes: bool = False,
         accepted_version: int | None = None,
@@ -83,7 +83,7 @@ class Core:
             scan=scan,
             transition=transition,
             replay_blocks_max=replay_blocks_max,
-            is_alone=is_alone,
+            has_peers=has_peers,
             on_imbalance=self._abstain,
             trusted=trusted,
             known_versions=known_versions() - unknown_versions,
@@ -120,7 +120,7 @@ class Core:
         gaps = Gaps(self.context)
         self.checkpoints = CheckpointSync(self.context, self.beacon, gaps)
         self._backfill = Backfill(self.context, self.beacon, self.shards, gaps)
-        self._lost_votes = LostVotes(self.context, self.beacon, self.shards)
+        self._lost_votes = LostVotes(self.context, self.beacon, self.shards, is_sole_producer=self.production.is_sole_producer)
         self.joiners = Joiners(self.context)
         if self.context.imbalance:
             self._abstain()
@@ -145,7 +145,7 @@ class Core:
         self._abstain()
 
     def set_beacon_genesis(self, block: BeaconBlock, state: BeaconState) -> None:
-        """Replace the beacon genesis, effective at the next `reset`. `shardnet dev` does this when it forks a live chain at a new block."""
+        """Replace the beacon genesis, effective at the next `reset`. This is needed when the shards get new first blocks."""
         self._beacon_genesis = block, state
 
     def _create_shard(self, shard: int, head: HeadInfo, pool: Pool) -> ShardChain:
@@ -286,7 +286,7 @@ class Core:
             results.append(added)
             has_added = True
             has_work |= added.is_pending
-            if is_local and not self.context.is_alone:
+            if is_local and self.context.has_peers:
                 self._batcher.add(shard, transaction.raw, now.monotonic_ms)
         if not has_added:
             return results, []
@@ -312,7 +312,7 @@ class Core:
         """Monotonic time at which the caller must deliver the next `Tick` event, or None if the core only waits for other events."""
         if self.beacon.has_more and not self.beacon.halted:
             return self.context.now.monotonic_ms
-        own = (None if self.context.is_alone else self.peer_messages.next_poll_ms, self._retry_ms, self._batcher.due_ms)
+        own = (self.peer_messages.next_poll_ms if self.context.has_peers else None, self._retry_ms, self._batcher.due_ms)
         chains = [chain.engine.deadline_ms for chain in self.chains if not chain.halted]
         return min([due for due in (*own, *chains) if due is not None], default=None)
 
@@ -352,7 +352,7 @@ class Core:
 
     def _proposed_head(self, source: int) -> bool:
         """Return whether this node proposed the finalized head of shard `source`. If so, it must gossip the header and receipts."""
-        return not self.context.is_alone and source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
+        return self.context.has_peers and source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
 
     # -- between the chains
 

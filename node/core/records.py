@@ -29,9 +29,9 @@ RESTORE_KEY = b"E"
 
 
 CLOCK_KEY = b"k"
-"""Store key for a developer's offset to the node's clock, in milliseconds (8 bytes, signed)."""
+"""Store key for the offset of the node's clock from the machine's, in milliseconds (8 bytes, signed)."""
 HOLD_KEY = b"H"
-"""Store key that is present while a developer holds the messages between shards. Only `shardnet dev` writes it."""
+"""Store key that is present while the production policy holds the messages between shards."""
 
 BEGINS_KEY = b"B"
 """Store key for the height below which beacon blocks are pruned (8 bytes)."""
@@ -43,11 +43,11 @@ CHECKPOINT_KEYS = b"C0", b"C1"
 """Store keys of the older and the newer beacon `Checkpoint` that this node offers to peers."""
 
 RESET_KEY = b"I"
-"""Store key for the value of `INCARNATION_KEY` just after a developer last reset the chains. Absent before the first reset."""
+"""Store key for the value of `INCARNATION_KEY` just after the chains were last reset to genesis. Absent before the first reset."""
 INCARNATION_KEY = b"j"
-"""Store key for the number of times that a developer has reverted to a snapshot (8 bytes)."""
+"""Store key for the number of times that the store was reverted to a snapshot (8 bytes)."""
 INCARNATION_VIEW_BITS = 32
-"""Each time a developer reverts to a snapshot, view numbers jump to the next multiple of 2 to this power.
+"""At each revert to a snapshot, view numbers jump to the next multiple of 2 to this power.
 
 View numbers are thus never reused, so no validator votes twice in one view.
 """
@@ -95,7 +95,7 @@ def body_key(chain: int, root: bytes = b"") -> bytes:
 
 
 def next_timestamp_key(shard: int) -> bytes:
-    """Return the store key of the timestamp that a developer has set for a shard's next block (8 bytes)."""
+    """Return the store key of the timestamp that the production policy has reserved for a shard's next block (8 bytes)."""
     return _key(b"T", shard)
 
 

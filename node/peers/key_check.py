@@ -54,7 +54,7 @@ class KeyCheck:
         self._is_cleared = True
         self.found: Proof | None = None
         """The proof that another node votes with one of the keys."""
-        if context.local and not context.is_dev_node and (context.expected_peers or not core.has_local_quorum):
+        if context.local and not core.production.is_sole_producer and (context.expected_peers or not core.has_local_quorum):
             self._asks_until = float("inf")
             self._is_cleared = False
             core.withhold_votes()

@@ -46,7 +46,7 @@ class Restores:
         self.own = core.context.read(RESTORE_KEY) or b""
         """This node's restore id, or empty bytes."""
         self._peers: dict[Peer, PeerHistory] = {}
-        self._is_choosing = not self.own and not core.context.is_dev_node and not self._has_consensus_data()
+        self._is_choosing = not self.own and not core.production.is_sole_producer and not self._has_consensus_data()
         """True while the node is empty, and listens to no peer that has data. Only then may it take a restore id."""
         self._answered_ms: int | None = None
         self._started_ms = now_ms

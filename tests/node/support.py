@@ -47,6 +47,7 @@ def make_core(
     genesis: Genesis | None = None,
     limits: PoolLimits | None = None,
     production: ProductionFactory | None = None,
+    local: tuple[int, ...] = (0,),
 ) -> Core:
     """A core of a one-validator network at genesis, not started."""
     genesis = genesis or make_genesis()
@@ -60,7 +61,7 @@ def make_core(
         heads=heads,
         pools=pools,
         scheme=BlsScheme({0: KEY}),
-        local=(ValidatorIndex(0),),
+        local=tuple(map(ValidatorIndex, local)),
         read=lambda key: None,
         scan=lambda prefix, start=b"": {},
         now=now or Now(1_000, 1_000_000),

@@ -443,13 +443,13 @@ class Chain(BlockHandler[Outcome]):
     def catch_up(self) -> None:
         """Request the next range of final blocks from a peer, if `SyncPlanner` decides that one is needed."""
         context = self.context
-        if not context.is_alone and not context.is_dev_node and (step := self.sync.plan(self.position(), context.now.monotonic_ms)):
+        if not self._pacing.is_sole_producer and (step := self.sync.plan(self.position(), context.now.monotonic_ms)):
             context.request_from(step.peer, self.sync.sources.need(step.peer), step.request)
 
     @property
     def is_behind(self) -> bool:
         """True if the chain is far behind its peers."""
-        return not self.context.is_dev_node and self.sync.is_behind(self.position(), self.context.now.monotonic_ms)
+        return not self._pacing.is_sole_producer and self.sync.is_behind(self.position(), self.context.now.monotonic_ms)
 
     @property
     def has_conflict(self) -> bool:

@@ -41,6 +41,10 @@ class PacedChain(ChainView, Protocol):
 class Pacing(Protocol):
     """The part of a policy that shards and the beacon chain have in common: when a block is due, and which engine asks for it."""
 
+    @property
+    def is_sole_producer(self) -> bool:
+        """True if no other node ever builds a block. This node is then never behind, and has nothing to sync or to wait for."""
+
     def create_engine(self, chain: PacedChain, records: Mapping[bytes, bytes], *, is_silent: bool) -> Engine:
         """Return the engine for the chain's current committee. `records` has its persisted votes. A silent engine signs nothing."""
 

@@ -16,6 +16,10 @@ class Production(Protocol):
     """Gives each of a node's chains its policy, and holds what those policies share."""
 
     @property
+    def is_sole_producer(self) -> bool:
+        """True if no other node ever builds a block. This node is then never behind, and has nothing to sync or to wait for."""
+
+    @property
     def is_on_demand(self) -> bool:
         """True if the chains build no idle blocks unless told to. An old head then says nothing about their health."""
 

@@ -55,9 +55,8 @@ class _Core:
     """A fake core that only adds transactions to its pool."""
 
     def __init__(self, genesis: Genesis, chain: Any) -> None:
-        self.context = SimpleNamespace(
-            is_dev_node=False, parameters=genesis.parameters, genesis=genesis, local=range(len(genesis.validators))
-        )
+        self.context = SimpleNamespace(parameters=genesis.parameters, genesis=genesis, local=range(len(genesis.validators)))
+        self.production = None
         self.shards = {0: chain}
 
     def submit(self, shard: int, root: bytes, submissions: Any, now: Any) -> Any:

@@ -1,7 +1,6 @@
 """Developer controls on a single-node network, and the networks that do not grant them."""
 
 import itertools
-from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -65,9 +64,8 @@ def test_developer_controls_are_refused_unless_the_genesis_enables_them():
 
 
 def test_node_without_validators_has_no_controls():
-    core = make_core(genesis=solo_genesis())
-    require_dev_mode(core)
-    core.context = replace(core.context, local=())
+    require_dev_mode(make_core(genesis=solo_genesis()))
+    core = make_core(genesis=solo_genesis(), local=())
     with pytest.raises(InvalidControl) as caught:
         require_dev_mode(core)
     assert reason_of(caught) is ControlReason.NOT_ALONE

@@ -32,9 +32,11 @@ class Node:
     def __init__(self, identity, *, has_key=True, greets=True):
         greeter = self._answer if greets else None
         self.network = Network(identity, "127.0.0.1", 0, echo, lambda *arguments: None, FAST, greeter=greeter)
-        context = SimpleNamespace(local=(3,) * has_key, is_dev_node=False, expected_peers=None, scheme=BlsScheme({3: KEY}))
+        context = SimpleNamespace(local=(3,) * has_key, expected_peers=None, scheme=BlsScheme({3: KEY}))
         context.genesis = SimpleNamespace(root=bytes(32))
-        core = SimpleNamespace(context=context, has_local_quorum=False, withhold_votes=lambda: None)
+        core = SimpleNamespace(
+            context=context, production=SimpleNamespace(is_sole_producer=False), has_local_quorum=False, withhold_votes=lambda: None
+        )
         self._told, self.results = trio.open_memory_channel(4)
         self.has_left = False
         self.keys = KeyCheck(core, self.network, self._told.send, lambda: setattr(self, "has_left", True))

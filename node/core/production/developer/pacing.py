@@ -13,6 +13,8 @@ from primitives.types import Root
 class DeveloperPacing(NetworkPacing):
     """Keeps the network's pace until the developer mines blocks or chooses a mining mode."""
 
+    is_sole_producer = True
+
     def __init__(self, context: Context, settings: MiningSettings, *, is_beacon: bool) -> None:
         super().__init__(context)
         self._settings = settings

@@ -25,6 +25,7 @@ from shard.pool import DropReason
 class DeveloperProduction(Production):
     """The production of a node that runs every validator of a network with developer controls."""
 
+    is_sole_producer = True
     is_on_demand = False
 
     def __init__(

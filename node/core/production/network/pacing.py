@@ -16,6 +16,8 @@ from primitives.types import Root
 class NetworkPacing(Pacing):
     """Runs Simplex at the network's block time."""
 
+    is_sole_producer = False
+
     def __init__(self, context: Context) -> None:
         self._context = context
 

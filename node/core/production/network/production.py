@@ -16,6 +16,7 @@ from node.core.production.network.shard import NetworkShard
 class NetworkProduction(Production):
     """The production of a node that shares its chains with other validators, or only observes them."""
 
+    is_sole_producer = False
     is_on_demand = False
     keeps_block_time = True
     holds_messages = False
