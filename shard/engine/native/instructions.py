@@ -23,7 +23,7 @@ def _each(instruction: Instruction, *opcodes: Op) -> dict[int, Instruction]:
     return dict.fromkeys(opcodes, instruction)
 
 
-_ENVIRONMENT = Instruction(2, 0, 1, Op.ADDRESS)
+_ENVIRONMENT = Instruction(2, 0, 1)
 _PRAGUE_INSTRUCTIONS: Mapping[int, Instruction] = {
     **_each(Instruction(0, 0, 0), Op.STOP, Op.ACCOUNTS, Op.REPLAY),
     **_each(Instruction(3, 2, 1), Op.ADD, Op.SUB, Op.LT, Op.GT, Op.SLT, Op.SGT, Op.EQ),

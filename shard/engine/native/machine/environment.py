@@ -14,49 +14,52 @@ from shard.engine.native.machine.tables import ask, find_accessed_account, find_
 from shard.engine.native.subset import BIG_WORDS, Word
 
 
-def read_environment(frame: Frame) -> Word:
-    """Return the result of an instruction that has no operands and needs nothing from the host."""
+def push_environment(frame: Frame) -> Step:
+    """Run an instruction that has no operands and needs nothing from the host. Any other opcode is invalid here."""
     match frame.opcode:
         case Op.ADDRESS:
-            return frame.address
+            word = frame.address
         case Op.CALLER:
-            return frame.sender
+            word = frame.sender
         case Op.CALLVALUE:
-            return frame.value
+            word = frame.value
         case Op.CALLDATASIZE:
-            return Word(frame.data_size)
+            word = Word(frame.data_size)
         case Op.CODESIZE:
-            return Word(frame.code.size)
+            word = Word(frame.code.size)
         case Op.RETURNDATASIZE:
-            return Word(REGISTERS.returned_size)
+            word = Word(REGISTERS.returned_size)
         case Op.PC:
-            return Word(frame.pc - 1 - first_byte(frame.code))
+            word = Word(frame.pc - 1 - first_byte(frame.code))
         case Op.MSIZE:
-            return Word(frame.memory_size)
+            word = Word(frame.memory_size)
         case Op.GAS:
-            return Word(frame.gas)
+            word = Word(frame.gas)
         case Op.ORIGIN:
-            return START.origin
+            word = START.origin
         case Op.GASPRICE:
-            return START.gas_price
+            word = START.gas_price
         case Op.COINBASE:
-            return BLOCK.coinbase
+            word = BLOCK.coinbase
         case Op.TIMESTAMP:
-            return BLOCK.timestamp
+            word = BLOCK.timestamp
         case Op.NUMBER:
-            return BLOCK.number
+            word = BLOCK.number
         case Op.PREVRANDAO:
-            return BLOCK.prevrandao
+            word = BLOCK.prevrandao
         case Op.GASLIMIT:
-            return BLOCK.gas_limit
+            word = BLOCK.gas_limit
         case Op.CHAINID:
-            return BLOCK.chain_id
+            word = BLOCK.chain_id
         case Op.BASEFEE:
-            return BLOCK.base_fee
+            word = BLOCK.base_fee
         case Op.SLOTNUM:
-            return BLOCK.slot_number
+            word = BLOCK.slot_number
+        case Op.BLOBBASEFEE:
+            word = BLOCK.blob_base_fee
         case _:
-            return BLOCK.blob_base_fee
+            return Step.INVALID_INSTRUCTION
+    return push(frame, word)
 
 
 def load_call_data(frame: Frame) -> Step:

@@ -11,7 +11,7 @@ from shard.engine.native.machine.logs import emit_log
 from shard.engine.native.machine.loop import fail_jump, rule_of
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
-from shard.engine.native.machine.stack import push, reach_deep, replace
+from shard.engine.native.machine.stack import reach_deep, replace
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import ask, is_full
 from shard.engine.native.subset import Word
@@ -27,8 +27,6 @@ def run_instruction(frame: Frame) -> Step:
             return Step.RETURN
         case Op.SDIV | Op.SMOD | Op.ADDMOD | Op.MULMOD | Op.EXP | Op.SIGNEXTEND | Op.SAR | Op.CLZ:
             return calculate_slowly(frame)
-        case Op.ADDRESS:
-            return push(frame, environment.read_environment(frame))
         case Op.CALLDATALOAD:
             return environment.load_call_data(frame)
         case Op.SELFBALANCE:
@@ -72,5 +70,8 @@ def run_instruction(frame: Frame) -> Step:
             return ask(Step.PRIVILEGED_INSTRUCTION, frame.opcode)
         case Op.JUMP | Op.JUMPI:
             return fail_jump(frame)
-        case _:
+        case Op.INVALID:
+            # This is the action of every opcode that the fork lacks.
             return Step.INVALID_INSTRUCTION
+        case _:
+            return environment.push_environment(frame)
