@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from primitives.evm.instructions import PRAGUE_INSTRUCTIONS, Instruction
+from primitives.evm.opcodes import Op
 from primitives.prices import AMSTERDAM_DELIVERY_PRICES, AMSTERDAM_PRICES, OSAKA_PRICES, PRAGUE_PRICES, Prices
 
 TRANSACTION_GAS_CAP = 2**24
@@ -25,24 +27,65 @@ class Fork:
     name: str
     number: int
     """The fork's position in `FORKS`. A correction of a released fork is a new fork with the next number."""
+    instructions: Mapping[int, Instruction]
+    """The defined instructions, by opcode."""
     precompiles: frozenset[bytes]
     """Addresses of the precompiled contracts. They are warm in every transaction (EIP-2929)."""
     prices: Prices
     """The prices of users' transactions."""
     delivery_prices: Prices
     """The prices of calls from other shards, callbacks and system calls."""
-    is_provisional: bool = False
+    is_provisional: bool
     """True until the fork has passed Ethereum's public test vectors."""
 
 
-def _addresses(*numbers: int) -> frozenset[bytes]:
-    return frozenset(number.to_bytes(20, "big") for number in numbers)
+class _Entry(NamedTuple):
+    """A fork as it is written in `FORKS`. It lists only the instructions and precompiles that it adds or changes."""
+
+    name: str
+    instructions: Mapping[int, Instruction]
+    precompiles: tuple[int, ...]
+    prices: Prices
+    delivery_prices: Prices
+    is_provisional: bool = False
 
 
-PRAGUE = Fork("prague", 0, _addresses(*range(0x01, 0x12)), PRAGUE_PRICES, PRAGUE_PRICES)
-OSAKA = Fork("osaka", 1, PRAGUE.precompiles | _addresses(0x100), OSAKA_PRICES, OSAKA_PRICES)
-AMSTERDAM = Fork("amsterdam", 2, OSAKA.precompiles, AMSTERDAM_PRICES, AMSTERDAM_DELIVERY_PRICES, is_provisional=True)
-FORKS = (PRAGUE, OSAKA, AMSTERDAM)
+def _in_sequence(*entries: _Entry) -> tuple[Fork, ...]:
+    """Return a fork for each entry. It inherits the instructions and precompiles of the forks before it."""
+    forks = []
+    instructions: dict[int, Instruction] = {}
+    precompiles: frozenset[bytes] = frozenset()
+    for number, entry in enumerate(entries):
+        instructions = {**instructions, **entry.instructions}
+        precompiles = precompiles | {address.to_bytes(20, "big") for address in entry.precompiles}
+        forks.append(Fork(entry.name, number, instructions, precompiles, entry.prices, entry.delivery_prices, entry.is_provisional))
+    return tuple(forks)
+
+
+FORKS = _in_sequence(
+    _Entry(
+        "prague",
+        instructions=PRAGUE_INSTRUCTIONS,
+        precompiles=tuple(range(0x01, 0x12)),
+        prices=PRAGUE_PRICES,
+        delivery_prices=PRAGUE_PRICES,
+    ),
+    _Entry("osaka", instructions={Op.CLZ: Instruction(5, 1, 1)}, precompiles=(0x100,), prices=OSAKA_PRICES, delivery_prices=OSAKA_PRICES),
+    _Entry(
+        "amsterdam",
+        instructions={
+            Op.SLOTNUM: Instruction(2, 0, 1),
+            # These check the stack themselves, because the byte after the opcode decides what they need.
+            **dict.fromkeys((Op.DUPN, Op.SWAPN, Op.EXCHANGE), Instruction(3, 0, 0)),
+        },
+        precompiles=(),
+        prices=AMSTERDAM_PRICES,
+        delivery_prices=AMSTERDAM_DELIVERY_PRICES,
+        is_provisional=True,
+    ),
+)
+"""Every fork, oldest first. All other code derives its forks from this list."""
+PRAGUE, OSAKA, AMSTERDAM = FORKS[:3]
 
 
 class Upgrade(NamedTuple):

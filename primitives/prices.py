@@ -4,13 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-CLZ = 0x1E
-SLOTNUM = 0x4B
-DUPN = 0xE6
-SWAPN = 0xE7
-EXCHANGE = 0xE8
-LATER_OPCODES = frozenset({CLZ, SLOTNUM, DUPN, SWAPN, EXCHANGE})
-"""The opcodes that Prague lacks."""
 _STATE_BYTE_GAS = 1530
 _STATE_GAS_FACTOR = 8
 """No instruction and no byte of data or code costs this many times its price under Osaka."""
@@ -20,8 +13,6 @@ _STATE_GAS_FACTOR = 8
 class Prices:
     """The prices in gas, the limits and the behaviour that a message runs under. The defaults are Prague's."""
 
-    later_opcodes: frozenset[int] = frozenset()
-    """Those of `LATER_OPCODES` that are defined."""
     logs_transfers: bool = False
     """True if a transfer of coins to another account emits a log (EIP-7708)."""
     keeps_destroyed_balance: bool = False
@@ -102,10 +93,9 @@ class Prices:
 
 
 PRAGUE_PRICES = Prices()
-OSAKA_PRICES = replace(PRAGUE_PRICES, later_opcodes=frozenset({CLZ}))
+OSAKA_PRICES = PRAGUE_PRICES
 AMSTERDAM_DELIVERY_PRICES = replace(
     OSAKA_PRICES,
-    later_opcodes=LATER_OPCODES,
     logs_transfers=True,
     keeps_destroyed_balance=True,
     creates_over_storage=True,

@@ -1,4 +1,4 @@
-"""The opcodes that Osaka and Amsterdam have added. Under an earlier fork each fails like any undefined opcode."""
+"""The opcodes that the forks after Prague have added. Under an earlier fork each fails like any undefined opcode."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from eth.abc import OpcodeAPI
 from eth.vm.logic.invalid import InvalidOpcode
 from eth.vm.opcode import as_opcode
 
-from primitives.prices import CLZ, DUPN, EXCHANGE, SLOTNUM, SWAPN
+from primitives.evm.opcodes import Op
+from primitives.forks import FORKS, PRAGUE
 
 
 def _count_leading_zeros(frame: Any) -> None:
@@ -29,36 +30,46 @@ def _immediate(frame: Any, opcode: int, first_invalid: int) -> int:
 
 
 def _duplicate(frame: Any) -> None:
-    position = (_immediate(frame, DUPN, 0x5B) + 145) % 256
+    position = (_immediate(frame, Op.DUPN, 0x5B) + 145) % 256
     frame.stack_dup(position)
 
 
 def _swap(frame: Any) -> None:
-    frame.stack_swap((_immediate(frame, SWAPN, 0x5B) + 145) % 256)
+    frame.stack_swap((_immediate(frame, Op.SWAPN, 0x5B) + 145) % 256)
 
 
 def _exchange(frame: Any) -> None:
-    row, column = divmod(_immediate(frame, EXCHANGE, 0x52) ^ 0x8F, 16)
+    row, column = divmod(_immediate(frame, Op.EXCHANGE, 0x52) ^ 0x8F, 16)
     upper, lower = (row + 1, column + 1) if row < column else (column + 1, 29 - row)
     # Three swaps with the top exchange two items and leave the top in place.
     for position in (upper, lower, upper):
         frame.stack_swap(position)
 
 
-def _if_defined(opcode: int, name: str, gas: int, run: Callable[[Any], None]) -> OpcodeAPI:
+_IMPLEMENTATIONS: Mapping[int, Callable[[Any], None]] = {
+    Op.CLZ: _count_leading_zeros,
+    Op.SLOTNUM: _push_slot_number,
+    Op.DUPN: _duplicate,
+    Op.SWAPN: _swap,
+    Op.EXCHANGE: _exchange,
+}
+
+
+def _if_defined(opcode: int) -> OpcodeAPI:
+    name = Op(opcode).name
+    assert opcode in _IMPLEMENTATIONS, f"the reference engine lacks {name}: add it to _IMPLEMENTATIONS in {__name__}"
+    run = _IMPLEMENTATIONS[opcode]
+
     def step(frame: Any) -> None:
-        if opcode not in frame.state.prices.later_opcodes:
+        instruction = frame.state.fork.instructions.get(opcode)
+        if instruction is None:
             InvalidOpcode(opcode)(frame)
-        frame.consume_gas(gas, name)
+        frame.consume_gas(instruction.gas, name)
         run(frame)
 
     return as_opcode(step, name, 0)
 
 
 LATER_INSTRUCTIONS: Mapping[int, OpcodeAPI] = {
-    CLZ: _if_defined(CLZ, "CLZ", 5, _count_leading_zeros),
-    SLOTNUM: _if_defined(SLOTNUM, "SLOTNUM", 2, _push_slot_number),
-    DUPN: _if_defined(DUPN, "DUPN", 3, _duplicate),
-    SWAPN: _if_defined(SWAPN, "SWAPN", 3, _swap),
-    EXCHANGE: _if_defined(EXCHANGE, "EXCHANGE", 3, _exchange),
+    opcode: _if_defined(opcode) for opcode in map(int, FORKS[-1].instructions) if opcode not in PRAGUE.instructions
 }

@@ -10,8 +10,8 @@ from node.rpc.limits import INDEX_BITS
 from node.rpc.params.forms import parse_bool, parse_filter, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.pending import read_block, read_outline
 from node.rpc.render import Json, render_block, render_logs, render_outline
+from primitives.evm.opcodes import Op
 from primitives.headers import ShardHeader
-from primitives.prices import SLOTNUM
 from shard.views import BlockOutline, BlockView
 
 
@@ -32,7 +32,7 @@ def _with_slot(context: Context, block: BlockView | BlockOutline, fields: Json) 
     """
     chain = context.chain_config
     header = ShardHeader.decode(block.header)
-    if SLOTNUM not in chain.fork_at(header.timestamp, header.version).prices.later_opcodes:
+    if Op.SLOTNUM not in chain.fork_at(header.timestamp, header.version).instructions:
         return fields
     return fields | {"evmSlotNumber": hex(chain.slot_number(header.number))}
 

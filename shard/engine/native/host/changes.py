@@ -7,12 +7,12 @@ from typing import Any, cast
 from eth.exceptions import OutOfGas, VMError
 from eth_typing import Address
 
+from primitives.evm.opcodes import Op
 from primitives.hashing import keccak256
 from shard.engine.native.host.arena import cell_of
 from shard.engine.native.host.execution import FRAME, RESERVOIR, SUBJECT, Execution
 from shard.engine.native.host.reads import GAS, read_address
 from shard.engine.native.machine.layout import WORD_BYTES
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.steps import Step
 from shard.engine.state.accounts import Accounts

@@ -6,13 +6,13 @@ import functools
 import secrets
 from mmap import mmap
 
+from primitives.evm.instructions import Instruction
+from primitives.evm.opcodes import Op
 from primitives.forks import Fork
 from primitives.prices import Prices
-from shard.engine.native.instructions import Instruction, instructions_of
 from shard.engine.native.machine import layout
 from shard.engine.native.machine.keccak import ROUNDS
 from shard.engine.native.machine.layout import STACK_ITEMS_MAX, WORD_BYTES
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import PriceTable, Registers, Rule
 
 _UNDEFINED = Instruction(0, 0, 0, Op.INVALID)
@@ -36,15 +36,14 @@ def write_constants(memory: mmap) -> None:
 
 
 def write_fork(memory: mmap, fork: Fork, prices: Prices) -> None:
-    """Give an arena the precompiles of a fork, and the instructions and prices of a message."""
+    """Give an arena the instructions and precompiles of a fork, and the prices of a message."""
     for at, data in _fork_tables(fork, prices):
         write(memory, at, data)
 
 
 @functools.cache
 def _fork_tables(fork: Fork, prices: Prices) -> tuple[tuple[int, bytes], ...]:
-    instructions = instructions_of(prices)
-    rules = b"".join(_rule(opcode, instructions.get(opcode, _UNDEFINED)) for opcode in range(256))
+    rules = b"".join(_rule(opcode, fork.instructions.get(opcode, _UNDEFINED)) for opcode in range(256))
     price_table = _PRICE_TABLE.pack(*(getattr(prices, name) for name in PriceTable.FIELDS))
     warm = bytearray(layout.PRECOMPILE_ADDRESS_END)
     for address in fork.precompiles:

@@ -6,12 +6,12 @@ from eth.constants import ZERO_ADDRESS
 from eth.exceptions import Halt, VMError
 from eth.vm.message import Message
 
+from primitives.evm.opcodes import Op
 from shard.contracts import ACCOUNTS, MOVER, REPLAY
 from shard.engine.native.host.execution import FRAME, SUBJECT, Execution
 from shard.engine.native.host.reads import GAS
 from shard.engine.native.host.results import ERRORS
 from shard.engine.native.host.slots import write_early
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.steps import Step
 from shard.engine.reference.computation import InboundComputation, ShardComputation

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.host.arena import RegionFull
 from shard.engine.native.host.execution import Execution
 from shard.engine.native.machine import layout
 from shard.engine.native.machine.layout import WORD_BYTES
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Block, Frame, Start
 from shard.engine.reference.state import ShardState
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import cast
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.host.arena import register
 from shard.engine.native.host.execution import Execution
 from shard.engine.native.host.results import ERRORS, read_logs
 from shard.engine.native.machine.layout import SLOTS, TRACE
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Event, Slot
 from shard.engine.reference.tracing.frames import CallTracer
 from shard.engine.reference.tracing.prestate import TouchedAccounts

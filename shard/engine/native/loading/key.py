@@ -9,8 +9,13 @@ from shard.engine.native.loading.linking import toolchain
 
 ROOT = Path(__file__).parents[4]
 """The folder that holds shardnet's packages."""
-SOURCES = ("shard/engine/native/subset/**/*.py", "shard/engine/native/compiler/**/*.py", "shard/engine/native/machine/**/*.py")
-"""The subset, its compiler and the interpreter. A test compares this list with their imports."""
+SOURCES = (
+    "shard/engine/native/subset/**/*.py",
+    "shard/engine/native/compiler/**/*.py",
+    "shard/engine/native/machine/**/*.py",
+    "primitives/evm/opcodes.py",
+)
+"""The subset, its compiler, the interpreter and the opcodes. A test compares this list with their imports."""
 
 
 def source_files() -> list[Path]:

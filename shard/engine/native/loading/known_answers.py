@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from primitives.blocks import ShardReference
+from primitives.evm.opcodes import Op
 from primitives.forks import GENESIS_VERSION, ChainConfig
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
@@ -14,7 +15,6 @@ from shard.engine.native.host.runner import run_execution
 from shard.engine.native.host.start import encode_block
 from shard.engine.native.loading.linking import Resume
 from shard.engine.native.loading.problems import REINSTALL, NativeUnavailable
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.reference.state import ShardState
 from shard.engine.state.accounts import Accounts
 

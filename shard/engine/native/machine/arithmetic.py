@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.division import add_modulo, divide, multiply_modulo, remainder
 from shard.engine.native.machine.layout import PRICES
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import operand, replace
 from shard.engine.native.machine.steps import Step

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.code import delegate_of, is_delegation
 from shard.engine.native.machine.frames import callee_of, enter_callee, passable_gas, refuse
 from shard.engine.native.machine.journal import access_price, warm_account
 from shard.engine.native.machine.layout import DEPTH_MAX, PRICES, WORD_BYTES
 from shard.engine.native.machine.logs import log_transfer
 from shard.engine.native.machine.memory import use_memory
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Account, Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand
 from shard.engine.native.machine.state_gas import pay_state_gas, refill_state_gas

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from shard.engine.native.machine.opcodes import Op
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.records import Code
 from shard.engine.native.subset import BIG_WORDS, BYTES, Word, clear, inline, never_inline
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.code import first_byte, room_for_code
 from shard.engine.native.machine.frames import callee_of, enter_callee, is_creation, passable_gas, refuse
 from shard.engine.native.machine.journal import warm_account
 from shard.engine.native.machine.layout import DEPTH_MAX, MEMORY_END, PRICES, REGISTERS, RETURNED
 from shard.engine.native.machine.logs import log_transfer
 from shard.engine.native.machine.memory import use_memory, word_count
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Code, Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand
 from shard.engine.native.machine.state_gas import pay_state_gas

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.code import first_byte
 from shard.engine.native.machine.journal import access_price, warm_account
 from shard.engine.native.machine.layout import BLOCK, BLOCK_HASHES_MAX, PRICES, REGISTERS, START, WORD_BYTES
 from shard.engine.native.machine.memory import copy_padded, use_memory, word_count
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand, push, replace
 from shard.engine.native.machine.steps import Step

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.code import analyse, first_byte
 from shard.engine.native.machine.journal import undo
 from shard.engine.native.machine.layout import PRICES, REGISTERS, RETURNED, START
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import push
 from shard.engine.native.machine.state_gas import settle_state_gas, undo_state_gas

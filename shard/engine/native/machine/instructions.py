@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine import environment, memory, storage
 from shard.engine.native.machine.arithmetic import calculate_slowly
 from shard.engine.native.machine.calls import call
@@ -9,7 +10,6 @@ from shard.engine.native.machine.creations import create, self_destruct
 from shard.engine.native.machine.layout import REGISTERS
 from shard.engine.native.machine.logs import emit_log
 from shard.engine.native.machine.loop import fail_jump, rule_of
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import reach_deep, replace
 from shard.engine.native.machine.steps import Step

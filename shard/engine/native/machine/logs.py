@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.layout import LOGS_END, PRICES, REGISTERS, START, WORD_BYTES
 from shard.engine.native.machine.memory import use_memory
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame, LogEntry
 from shard.engine.native.machine.stack import drop, offset_operand, operand
 from shard.engine.native.machine.steps import Step

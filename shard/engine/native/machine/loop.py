@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.arithmetic import calculate
 from shard.engine.native.machine.code import first_byte, is_destination
 from shard.engine.native.machine.layout import PRICES, PUSH_MASKS, REGISTERS, RULES, SLICE_GAS, WORD_BYTES
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame, Rule
 from shard.engine.native.machine.stack import as_offset, offset_operand
 from shard.engine.native.machine.steps import Step

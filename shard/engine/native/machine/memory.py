@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.code import first_byte
 from shard.engine.native.machine.keccak import keccak
 from shard.engine.native.machine.layout import FRAME_MEMORY_BYTES_MAX, MEMORY_BYTES_MAX, MEMORY_END, PRICES, REGISTERS, RETURNED, WORD_BYTES
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand, replace
 from shard.engine.native.machine.steps import Step

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.layout import STACK_ITEMS_MAX, WORD_BYTES
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.subset import BYTES, WORDS, Word, inline, never_inline

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from primitives.evm.opcodes import Op
 from shard.engine.native.machine.layout import REGISTERS, START, TRACE_END
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Event, Frame
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.subset import Word, clear, copy, inline, never_inline

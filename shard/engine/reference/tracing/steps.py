@@ -10,8 +10,7 @@ from eth.abc import ComputationAPI, MessageAPI
 from eth.exceptions import OutOfGas, Revert, VMError
 from eth.vm import opcode_values
 
-from primitives.forks import FORKS
-from primitives.prices import LATER_OPCODES
+from primitives.forks import FORKS, Fork
 from shard.engine.reference.computation import ShardComputation
 from shard.engine.reference.tracing.computation import InboundStepsComputation, StepsComputation, stack_item
 from shard.engine.reference.tracing.step_fields import FIELDS
@@ -35,17 +34,15 @@ def _state_gas_cost(gas: int) -> str:
     return f',"stateGasCost":{gas}' if gas else ""
 
 
-def _name(code: int) -> str:
-    opcode: Any = ShardComputation.opcodes.get(code)
-    if opcode is None:
+def _name(code: int, fork: Fork) -> str:
+    if code not in fork.instructions:
         return "INVALID" if code == _INVALID else _undefined(code)
+    opcode: Any = ShardComputation.opcodes[code]
     name = str(getattr(opcode, "mnemonic", None) or opcode.__wrapped__.mnemonic)
     return _GETH_NAMES.get(name, name)
 
 
-_NAMES = {
-    fork: [_undefined(code) if code in LATER_OPCODES - fork.prices.later_opcodes else _name(code) for code in range(256)] for fork in FORKS
-}
+_NAMES = {fork: [_name(code, fork) for code in range(256)] for fork in FORKS}
 """For each fork, the names of the opcodes as geth's traces show them."""
 
 

@@ -6,9 +6,9 @@ returns that memory. It has no loops. The size of its call data is its depth, so
 
 import random
 
+from primitives.evm.opcodes import Op
 from primitives.hashing import keccak256
 from shard.contracts import ACCOUNTS, MOVER, REPLAY
-from shard.engine.native.machine.opcodes import Op
 from tests.shard.engine.fast.operands import division_operands
 from tests.shard.engine.fast.random_bytes import push
 

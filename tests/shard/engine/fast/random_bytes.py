@@ -2,13 +2,12 @@
 
 import random
 
-from primitives.forks import AMSTERDAM
-from shard.engine.native.instructions import instructions_of
-from shard.engine.native.machine.opcodes import Op
+from primitives.evm.opcodes import Op
+from primitives.forks import FORKS
 from tests.shard.engine.fast.operands import limbed_word
 from tests.shard.engine.fast.random_programs import WORDS, deep_immediate
 
-_INSTRUCTIONS = instructions_of(AMSTERDAM.prices)
+_INSTRUCTIONS = FORKS[-1].instructions
 _ENDINGS = (Op.STOP, Op.RETURN, Op.REVERT, Op.SELFDESTRUCT, Op.ACCOUNTS, Op.REPLAY)
 _CONTINUING = [opcode for opcode in _INSTRUCTIONS if opcode not in _ENDINGS]
 _WEIGHTS = [1 if Op.PUSH1 <= opcode < Op.LOG0 else 5 for opcode in _CONTINUING]

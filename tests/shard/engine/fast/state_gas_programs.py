@@ -5,7 +5,7 @@ They share two slots, mostly through DELEGATECALL, so one frame often clears the
 
 import random
 
-from shard.engine.native.machine.opcodes import Op
+from primitives.evm.opcodes import Op
 from tests.shard.engine.fast.random_bytes import push
 
 _ENDINGS = (*[b""] * 8, *[bytes((Op.PUSH0, Op.PUSH0, Op.REVERT))] * 3, bytes([Op.INVALID]))

@@ -10,11 +10,11 @@ import msgspec
 from eth_abi import encode
 
 from primitives.errors import InvalidQuery, InvalidTransaction
+from primitives.evm.opcodes import Op
 from primitives.forks import TRANSACTION_GAS_CAP
 from primitives.hashing import keccak256
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import MOVER, REPLAY
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.reference import ReferenceEngine, replay
 from shard.engine.reference.effects import RIPEMD
 from shard.engine.state.account import DELEGATION_PREFIX, EMPTY_ACCOUNT

@@ -15,7 +15,14 @@ for name in set(sys.modules) - before:
     if name.partition(".")[0] not in (*sys.stdlib_module_names, "llvmlite"):
         print(getattr(sys.modules[name], "__file__", ""))
 """
-WITHOUT_CONSTANTS = ("shard/__init__.py", "shard/engine/__init__.py", "shard/engine/library.py", "shard/engine/native/__init__.py")
+WITHOUT_CONSTANTS = (
+    "primitives/__init__.py",
+    "primitives/evm/__init__.py",
+    "shard/__init__.py",
+    "shard/engine/__init__.py",
+    "shard/engine/library.py",
+    "shard/engine/native/__init__.py",
+)
 
 
 def test_key_covers_every_module_that_the_interpreter_and_its_compiler_import():

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 import pytest
 from eth.vm.stack import Stack
 
+from primitives.evm.opcodes import Op
 from primitives.forks import OSAKA
 from shard.engine.fast import FastEngine
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.reference.computation import ShardComputation
 from shard.views import AccountOverride
 from tests.shard.engine.fast.both import request
@@ -32,7 +32,7 @@ def by_library(opcode, operands):
         stack_push_int=stack.push_int,
         stack_push_bytes=stack.push_bytes,
         consume_gas=lambda *_, **__: None,
-        state=SimpleNamespace(prices=OSAKA.prices),
+        state=SimpleNamespace(fork=OSAKA, prices=OSAKA.prices),
     )
     for operand in reversed(operands):
         stack.push_int(operand)

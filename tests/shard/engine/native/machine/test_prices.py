@@ -4,12 +4,10 @@ import json
 
 import pytest
 
+from primitives.evm.opcodes import Op
 from primitives.forks import AMSTERDAM, FORKS, OSAKA, PRAGUE
-from primitives.prices import LATER_OPCODES
 from shard.engine.interface import CALL_PAIRS_MAX, MEMORY_BYTES_MAX
-from shard.engine.native.instructions import instructions_of
 from shard.engine.native.machine import layout
-from shard.engine.native.machine.opcodes import Op
 from shard.engine.precompiles import BY_FORK
 from shard.engine.reference.computation import ShardComputation
 from shard.views import AccountOverride, TraceConfig
@@ -38,10 +36,8 @@ def test_both_engines_count_calls_for_the_same_number_of_pairs():
     ids=["Prague", "Osaka", "Amsterdam"],
 )
 def test_each_instruction_has_the_price_and_the_stack_effect_that_it_has_in_py_evm(fork, times):
-    instructions = instructions_of(fork.prices)
-    assert instructions.keys() - {Op.INVALID} == ShardComputation.opcodes.keys() - {Op.INVALID} - (
-        LATER_OPCODES - fork.prices.later_opcodes
-    )
+    instructions = fork.instructions
+    assert FORKS[-1].instructions.keys() == ShardComputation.opcodes.keys() - {Op.INVALID}
     both = Both({}, rules_version=3, **times)
     shard = both.reference
     for opcode, instruction in instructions.items():

@@ -1,4 +1,4 @@
-"""The EVM's opcodes. Of a family such as DUP1 to DUP16, only the members that the interpreter names are listed."""
+"""The numbers of the opcodes of all forks. Of a family such as DUP1 to DUP16, only the members that other code names are listed."""
 
 from enum import IntEnum
 

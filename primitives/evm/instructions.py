@@ -1,12 +1,11 @@
-"""The fixed price and the stack use of each instruction. No fork has changed them. All other prices are in `primitives.prices`."""
+"""The fixed price and the stack use of each instruction. All other prices are in `primitives.prices`."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from primitives.prices import Prices
-from shard.engine.native.machine.opcodes import Op
+from primitives.evm.opcodes import Op
 
 
 class Instruction(NamedTuple):
@@ -16,7 +15,7 @@ class Instruction(NamedTuple):
     inputs: int
     outputs: int
     family: Op | None = None
-    """The opcode whose implementation this one shares, if any."""
+    """The first opcode of a numbered family, such as DUP1 for DUP16. Its members share one implementation."""
 
 
 def _each(instruction: Instruction, *opcodes: Op) -> dict[int, Instruction]:
@@ -24,7 +23,7 @@ def _each(instruction: Instruction, *opcodes: Op) -> dict[int, Instruction]:
 
 
 _ENVIRONMENT = Instruction(2, 0, 1)
-_PRAGUE_INSTRUCTIONS: Mapping[int, Instruction] = {
+PRAGUE_INSTRUCTIONS: Mapping[int, Instruction] = {
     **_each(Instruction(0, 0, 0), Op.STOP, Op.ACCOUNTS, Op.REPLAY),
     **_each(Instruction(3, 2, 1), Op.ADD, Op.SUB, Op.LT, Op.GT, Op.SLT, Op.SGT, Op.EQ),
     **_each(Instruction(3, 2, 1), Op.AND, Op.OR, Op.XOR, Op.BYTE, Op.SHL, Op.SHR, Op.SAR),
@@ -60,14 +59,4 @@ _PRAGUE_INSTRUCTIONS: Mapping[int, Instruction] = {
     **{Op.SWAP1 + i: Instruction(3, i + 2, i + 2, Op.SWAP1) for i in range(16)},
     **{Op.LOG0 + topics: Instruction(375, 2 + topics, 0, Op.LOG0) for topics in range(5)},
 }
-_LATER_INSTRUCTIONS: Mapping[int, Instruction] = {
-    Op.CLZ: Instruction(5, 1, 1),
-    Op.SLOTNUM: _ENVIRONMENT,
-    # These check the stack themselves, because the byte after the opcode decides what they need.
-    **_each(Instruction(3, 0, 0), Op.DUPN, Op.SWAPN, Op.EXCHANGE),
-}
-
-
-def instructions_of(prices: Prices) -> Mapping[int, Instruction]:
-    """Return the instructions that are defined at the given prices, by opcode."""
-    return {**_PRAGUE_INSTRUCTIONS, **{opcode: _LATER_INSTRUCTIONS[opcode] for opcode in prices.later_opcodes}}
+"""The instructions of the first fork, by opcode. Later ones belong to their fork's entry in `primitives.forks.FORKS`."""

@@ -1,0 +1,1 @@
+"""The opcodes, instructions and precompiles of which `primitives.forks` composes each hard fork. The engines implement them."""
