@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from primitives.evm.instructions import PRAGUE_INSTRUCTIONS, Instruction
 from primitives.evm.opcodes import Op
+from primitives.evm.precompiles import PRAGUE_PRECOMPILES, PrecompileSpec
 from primitives.prices import AMSTERDAM_DELIVERY_PRICES, AMSTERDAM_PRICES, OSAKA_PRICES, PRAGUE_PRICES, Prices
 
 TRANSACTION_GAS_CAP = 2**24
@@ -29,8 +30,8 @@ class Fork:
     """The fork's position in `FORKS`. A correction of a released fork is a new fork with the next number."""
     instructions: Mapping[int, Instruction]
     """The defined instructions, by opcode."""
-    precompiles: frozenset[bytes]
-    """Addresses of the precompiled contracts. They are warm in every transaction (EIP-2929)."""
+    precompiles: Mapping[bytes, PrecompileSpec]
+    """The precompiled contracts, by address. They are warm in every transaction (EIP-2929)."""
     prices: Prices
     """The prices of users' transactions."""
     delivery_prices: Prices
@@ -44,7 +45,7 @@ class _Entry(NamedTuple):
 
     name: str
     instructions: Mapping[int, Instruction]
-    precompiles: tuple[int, ...]
+    precompiles: tuple[PrecompileSpec, ...]
     prices: Prices
     delivery_prices: Prices
     is_provisional: bool = False
@@ -54,23 +55,26 @@ def _in_sequence(*entries: _Entry) -> tuple[Fork, ...]:
     """Return a fork for each entry. It inherits the instructions and precompiles of the forks before it."""
     forks = []
     instructions: dict[int, Instruction] = {}
-    precompiles: frozenset[bytes] = frozenset()
+    precompiles: dict[bytes, PrecompileSpec] = {}
     for number, entry in enumerate(entries):
         instructions = {**instructions, **entry.instructions}
-        precompiles = precompiles | {address.to_bytes(20, "big") for address in entry.precompiles}
+        precompiles = precompiles | {spec.address.to_bytes(20, "big"): spec for spec in entry.precompiles}
         forks.append(Fork(entry.name, number, instructions, precompiles, entry.prices, entry.delivery_prices, entry.is_provisional))
     return tuple(forks)
 
 
 FORKS = _in_sequence(
+    _Entry("prague", instructions=PRAGUE_INSTRUCTIONS, precompiles=PRAGUE_PRECOMPILES, prices=PRAGUE_PRICES, delivery_prices=PRAGUE_PRICES),
     _Entry(
-        "prague",
-        instructions=PRAGUE_INSTRUCTIONS,
-        precompiles=tuple(range(0x01, 0x12)),
-        prices=PRAGUE_PRICES,
-        delivery_prices=PRAGUE_PRICES,
+        "osaka",
+        instructions={Op.CLZ: Instruction(5, 1, 1)},
+        precompiles=(
+            PrecompileSpec(0x05, "MODEXP", inbound_factor=1, variant="OSAKA_MODEXP"),
+            PrecompileSpec(0x100, "P256VERIFY", inbound_factor=1),
+        ),
+        prices=OSAKA_PRICES,
+        delivery_prices=OSAKA_PRICES,
     ),
-    _Entry("osaka", instructions={Op.CLZ: Instruction(5, 1, 1)}, precompiles=(0x100,), prices=OSAKA_PRICES, delivery_prices=OSAKA_PRICES),
     _Entry(
         "amsterdam",
         instructions={

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from types import MappingProxyType
 
 from primitives.blocks import INBOUND_PER_BLOCK_MAX
 from primitives.errors import BlockReason, InvalidBlock
@@ -21,14 +20,6 @@ MOVE_GAS = 100_000
 """Gas charged to a block for each contract that moves in from another shard, at most `receipt_gas_max`. The work takes up to 10 ms."""
 PRICE_FLOOR_QUOTIENT = 8
 """A cross-shard call or callback does not run if its gas price is below the base fee divided by this number."""
-
-PRECOMPILE_GAS_FACTORS: Mapping[int, int] = MappingProxyType(
-    {0x07: 3, 0x08: 6, 0x09: 10, 0x0A: 64, 0x0C: 4, 0x0D: 2, 0x0E: 8, 0x0F: 16, 0x11: 6}
-)
-"""Gas multiplier for slow precompiles in cross-shard calls, by address.
-
-Inbound calls are mandatory and have no timeout, so gas must bound their time (docs/decisions/0009-call-receipts-priced-by-time.md).
-"""
 
 
 def is_call(receipt: CrossShardReceipt) -> bool:

@@ -22,7 +22,7 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.engine.interface import BlockContext
 from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.code import opcode_marks
-from shard.inbound import CREDIT_GAS, PRECOMPILE_GAS_FACTORS
+from shard.inbound import CREDIT_GAS
 from shard.rollup.replay import replay
 
 SHOWN = 8
@@ -184,7 +184,8 @@ def measure_inbound_worst() -> list[Figure]:
     for family, programs in FAMILIES.items():
         measured = sorted(((seconds_per_million(program), program) for program in programs()), key=lambda pair: -pair[0])
         for seconds, program in measured[:SHOWN]:
-            factor = PRECOMPILE_GAS_FACTORS.get(program.precompile, 1)
+            factors = {spec.address: spec.inbound_factor for spec in program.fork.precompiles.values()}
+            factor = factors.get(program.precompile, 1)
             words = f" ({factor} x its gas)" if factor > 1 else ""
             figures.append(Figure("inbound-worst", f"{family}: {program.name}{words}", seconds, "s a million gas"))
         worst = measured[0][1]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from primitives.forks import OSAKA
+from primitives.forks import FORKS
 from primitives.headers import EMPTY_CODE_HASH
 from primitives.parameters import Parameters
 from shard.contracts import DEVELOPER, OUTBOX, SYSTEM_ADDRESS
@@ -21,7 +21,7 @@ from shard.engine.state.account import Account, is_delegation
 from shard.transactions import Transaction
 from shard.views import Log
 
-_NOT_SIMPLE = frozenset({*OSAKA.precompiles, DEVELOPER})
+_NOT_SIMPLE = frozenset({*FORKS[-1].precompiles, DEVELOPER})
 """Addresses that have no code but are special in some fork, such as precompiles. Transactions to them never take the fast path."""
 
 

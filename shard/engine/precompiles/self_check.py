@@ -6,10 +6,10 @@ import functools
 import hashlib
 
 from primitives.errors import StartupRefused
-from primitives.forks import OSAKA
+from primitives.forks import FORKS
 from shard.engine.precompiles import BY_FORK
 
-PRECOMPILES = BY_FORK[OSAKA]
+PRECOMPILES = BY_FORK[FORKS[-1]]
 """The precompiles to check: those of the newest fork. Older forks use no additional native code."""
 P256_SIGNATURE = bytes.fromhex(
     "af2bdbe1aa9b6ec1e2ade1d694f41fc71a831d0268e9891562113d8a62add1bf"
@@ -45,7 +45,7 @@ _OUTPUT_HASHES = (
     "4c797321 4f8b42c2 8ec875de ba7816bf 6eaa28f3 28b9678b af9b5dd8 ec4916dd 033dfd11 "
     "41981f51 a505bbdd 52a380a6 423377d8 da3a16ad 66687aad 0647fec9 c13325ff ec4916dd"
 ).split()
-"""Expected result of each precompile's self-test, in address order: the first eight hex digits of the output's SHA-256."""
+"""Expected result of each precompile's self-test, in the order of `PRECOMPILES`: the first eight hex digits of the output's SHA-256."""
 
 
 @functools.cache

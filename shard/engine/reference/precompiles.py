@@ -7,9 +7,8 @@ from typing import Any
 
 from eth.exceptions import VMError
 
-from primitives.forks import Fork
+from primitives.forks import FORKS, Fork
 from shard.engine.precompiles import BY_FORK, InvalidInput, Precompile
-from shard.inbound import PRECOMPILE_GAS_FACTORS
 
 PrecompileFunction = Callable[[Any], None]
 """A function that runs a precompile in a call frame: it charges the gas and sets the output."""
@@ -35,7 +34,7 @@ def _adapter(precompile: Precompile, inbound_factor: int) -> PrecompileFunction:
 
 
 PRECOMPILES: Mapping[Fork, Mapping[bytes, PrecompileFunction]] = {
-    fork: {number.to_bytes(20, "big"): _adapter(contract, PRECOMPILE_GAS_FACTORS.get(number, 1)) for number, contract in table.items()}
-    for fork, table in BY_FORK.items()
+    fork: {address: _adapter(BY_FORK[fork][spec.address], spec.inbound_factor) for address, spec in fork.precompiles.items()}
+    for fork in FORKS
 }
 """The precompiles of each fork, by address. In cross-shard calls, slow precompiles charge a multiple of their price."""

@@ -8,16 +8,15 @@ import pytest
 from primitives.errors import Interrupted
 from primitives.forks import OSAKA
 from primitives.receipts import CrossShardReceipt, ReceiptKind
-from shard.engine.precompiles import BY_FORK
 from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.effects import Effects
-from shard.inbound import PRECOMPILE_GAS_FACTORS
 from tests.shard.engine.support import GWEI, Shard
 
 # CALLDATACOPY everything, then CALL precompile 9 with it
 CALLER = b"\xa6" * 20
 CALLER_CODE = bytes.fromhex("365f5f375f5f365f5f60095af100")
 ROUNDS = 10_000
+BLAKE2_FACTOR = OSAKA.precompiles[(9).to_bytes(20)].inbound_factor
 BLAKE2_INPUT = ROUNDS.to_bytes(4, "big") + bytes(208) + b"\1"
 
 
@@ -35,14 +34,14 @@ def test_slow_precompile_costs_more_gas_in_a_cross_shard_call_than_in_a_transact
     user = shard.send(shard.begin(), 0, CALLER, data=BLAKE2_INPUT)
     inbound = delivered(shard, CALLER, BLAKE2_INPUT)
     assert (user.status, inbound.status) == (1, 1)
-    assert inbound.gas_used - user.gas_used == (PRECOMPILE_GAS_FACTORS[9] - 1) * ROUNDS
+    assert inbound.gas_used - user.gas_used == (BLAKE2_FACTOR - 1) * ROUNDS
 
 
 def test_precompile_gas_factor_applies_when_receipt_targets_the_precompile_directly(shard):
     user = shard.send(shard.begin(), 0, b"\x09".rjust(20, b"\0"), data=BLAKE2_INPUT)
     inbound = delivered(shard, b"\x09".rjust(20, b"\0"), BLAKE2_INPUT)
     assert (user.status, inbound.status) == (1, 1)
-    assert inbound.gas_used - user.gas_used == (PRECOMPILE_GAS_FACTORS[9] - 1) * ROUNDS
+    assert inbound.gas_used - user.gas_used == (BLAKE2_FACTOR - 1) * ROUNDS
 
 
 def test_precompile_call_that_cannot_pay_the_raised_price_runs_out_of_gas(shard):
@@ -59,11 +58,6 @@ def test_user_transaction_after_a_delivery_pays_the_normal_precompile_price(shar
     block = shard.begin()
     block.deliver(CrossShardReceipt(1, 0, 0, ReceiptKind.CALL, b"\xb0" * 20, CALLER, 0, 200_000, 10**15, b"\xfe" * 20, BLAKE2_INPUT))
     assert shard.send(block, 0, CALLER, data=BLAKE2_INPUT).gas_used == alone.gas_used
-
-
-def test_precompile_gas_multipliers_exceed_one_and_name_only_existing_precompiles():
-    assert PRECOMPILE_GAS_FACTORS.keys() <= BY_FORK[OSAKA].keys()
-    assert min(PRECOMPILE_GAS_FACTORS.values()) > 1
 
 
 @pytest.mark.parametrize("helper", ["c3", "c4"])

@@ -11,7 +11,8 @@ import { orNull } from "./rpc.js";
 
 export const DEPLOYER = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
 const PROXIES_CACHED_MAX = 200;
-const PRECOMPILES_END = 0x11n, P256_VERIFY = 0x100n;
+/** The first and last address of each run of precompiles. A test compares them with `primitives/forks.py`. */
+const PRECOMPILE_RANGES = [[0x1n, 0x11n], [0x100n, 0x100n]];
 const DEVELOPER = "0x0000000000000000000000000000000000005a03";
 const implementations = cached(PROXIES_CACHED_MAX);
 const PROXY_DEPTH_MAX = 4, EMITTERS_MAX = 40;
@@ -21,7 +22,7 @@ const IMPLEMENTATION_CALL = "0x5c60da1b";
 /** An EIP-7702 delegation, or short code with PUSH20, GAS, DELEGATECALL, such as an ERC-1167 clone. */
 const FORWARDER = /^0x(?:ef0100(.{40})|(?:..){0,64}73(.{40})5af4(?:..){0,64})$/;
 
-const isPrecompile = (address) => (BigInt(address) > 0n && BigInt(address) <= PRECOMPILES_END) || BigInt(address) === P256_VERIFY;
+const isPrecompile = (address) => PRECOMPILE_RANGES.some(([first, last]) => first <= BigInt(address) && BigInt(address) <= last);
 
 const addressIn = (word) => (word?.length === 66 && BigInt(`0x${word.slice(26)}`) ? `0x${word.slice(26)}` : "");
 

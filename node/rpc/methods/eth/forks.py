@@ -15,11 +15,6 @@ from primitives.forks import AMSTERDAM, FORKS, GENESIS_VERSION, OSAKA, UPGRADES,
 from primitives.headers import ShardHeader
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES
 
-_PRECOMPILE_NAMES = {
-    0x01: "ECREC", 0x02: "SHA256", 0x03: "RIPEMD160", 0x04: "ID", 0x05: "MODEXP", 0x06: "BN254_ADD", 0x07: "BN254_MUL",
-    0x08: "BN254_PAIRING", 0x09: "BLAKE2F", 0x0A: "KZG_POINT_EVALUATION", 0x0B: "BLS12_G1ADD", 0x0C: "BLS12_G1MSM", 0x0D: "BLS12_G2ADD",
-    0x0E: "BLS12_G2MSM", 0x0F: "BLS12_PAIRING_CHECK", 0x10: "BLS12_MAP_FP_TO_G1", 0x11: "BLS12_MAP_FP2_TO_G2", 0x100: "P256VERIFY",
-}  # fmt: skip
 _NO_BLOBS = {"baseFeeUpdateFraction": 5_007_716, "max": 0, "target": 0}
 """The blob schedule of a chain without blobs. Clients divide by `baseFeeUpdateFraction`, so it has Ethereum's value (EIP-7691), not 0."""
 _Times = dict[Fork, int | None]
@@ -109,6 +104,6 @@ def _describe(chain: ChainConfig, fork: Fork, genesis: ShardHeader, times: _Time
         "blobSchedule": _NO_BLOBS,
         "chainId": hex(chain.chain_id),
         "forkId": None if None in passed else f"{fork_id:#010x}",
-        "precompiles": dict(sorted((_PRECOMPILE_NAMES[int.from_bytes(address, "big")], data(address)) for address in fork.precompiles)),
+        "precompiles": dict(sorted((spec.name, data(address)) for address, spec in fork.precompiles.items())),
         "systemContracts": {"BEACON_ROOTS_ADDRESS": data(BEACON_ROOTS), "HISTORY_STORAGE_ADDRESS": data(BLOCK_HASHES)},
     }

@@ -8,7 +8,6 @@ from primitives.evm.opcodes import Op
 from primitives.forks import AMSTERDAM, FORKS, OSAKA, PRAGUE
 from shard.engine.interface import CALL_PAIRS_MAX, MEMORY_BYTES_MAX
 from shard.engine.native.machine import layout
-from shard.engine.precompiles import BY_FORK
 from shard.engine.reference.computation import ShardComputation
 from shard.views import AccountOverride, TraceConfig
 from tests.shard.engine.fast.both import Both, no_meter, request
@@ -16,10 +15,6 @@ from tests.shard.engine.fast.both import Both, no_meter, request
 TARGET = b"\xe7" * 20
 ENDINGS = (Op.STOP, Op.RETURN, Op.REVERT, Op.SELFDESTRUCT, Op.JUMP, Op.ACCOUNTS, Op.REPLAY, Op.DUPN, Op.SWAPN, Op.EXCHANGE)
 """The instructions after which no other one runs here."""
-
-
-def test_each_fork_has_precompiles():
-    assert tuple(BY_FORK) == FORKS
 
 
 def test_both_engines_have_the_same_memory_limit():
