@@ -10,6 +10,7 @@ from primitives.evm.instructions import PRAGUE_INSTRUCTIONS, Instruction
 from primitives.evm.opcodes import Op
 from primitives.evm.precompiles import PRAGUE_PRECOMPILES, PrecompileSpec
 from primitives.prices import AMSTERDAM_DELIVERY_PRICES, AMSTERDAM_PRICES, OSAKA_PRICES, PRAGUE_PRICES, Prices
+from primitives.rules import VERSIONS
 
 TRANSACTION_GAS_CAP = 2**24
 """Highest gas limit of a transaction under EIP-7825. Under Amsterdam it limits only the execution gas."""
@@ -102,14 +103,13 @@ class Upgrade(NamedTuple):
         return f"rules {self.rules_version}, {self.fork.name}"
 
 
+assert len(FORKS) <= 10, "a block version has one decimal digit for the fork: extend the encoding before adding an eleventh"
 UPGRADES: Mapping[int, Upgrade] = {
-    11: Upgrade(1, OSAKA),
-    12: Upgrade(1, AMSTERDAM),
-    21: Upgrade(2, OSAKA),
-    22: Upgrade(2, AMSTERDAM),
-    30: Upgrade(3, PRAGUE),
-    31: Upgrade(3, OSAKA),
-    32: Upgrade(3, AMSTERDAM),
+    10 * rules_version + fork.number: Upgrade(rules_version, fork)
+    for rules_version in VERSIONS
+    for fork in FORKS
+    # No upgrade leads to Prague under rules 1 or 2, because a network of rules 1 cannot adopt later rules.
+    if fork is not PRAGUE or rules_version > 2
 }
 """The block versions that this release knows, besides `GENESIS_VERSION`. Each is 10 x the rules version + the fork's number."""
 
