@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from primitives.evm.instructions import PRAGUE_INSTRUCTIONS, Instruction
 from primitives.evm.opcodes import Op
@@ -39,6 +39,16 @@ class Fork:
     """The prices of calls from other shards, callbacks and system calls."""
     is_provisional: bool
     """True until the fork has passed Ethereum's public test vectors."""
+
+    @property
+    def title(self) -> str:
+        """The name for use in a sentence, such as `Osaka`."""
+        return self.name.capitalize()
+
+    @property
+    def time_field(self) -> str:
+        """The genesis parameter that schedules this fork, such as `osaka_time`. Prague has none."""
+        return f"{self.name}_time"
 
 
 class _Entry(NamedTuple):
@@ -91,6 +101,14 @@ FORKS = _in_sequence(
 )
 """Every fork, oldest first. All other code derives its forks from this list."""
 PRAGUE, OSAKA, AMSTERDAM = FORKS[:3]
+LATER_FORKS = FORKS[1:]
+"""The forks that a genesis file can schedule. A chain follows Prague until then."""
+FORKS_BY_NAME: Mapping[str, Fork] = {fork.name: fork for fork in FORKS}
+
+
+def genesis_times(first: Fork) -> dict[str, Any]:
+    """Return the genesis parameters with which a network follows `first` from the start, and schedules no later fork."""
+    return {fork.time_field: 0 if fork.number <= first.number else None for fork in LATER_FORKS}
 
 
 class Upgrade(NamedTuple):
@@ -119,11 +137,10 @@ class ChainConfig:
     """The chain id and the genesis file's fork schedule of one chain."""
 
     chain_id: int
-    osaka_time: int | None
-    """Unix time in seconds from which blocks follow Osaka. None means that Osaka is not scheduled."""
+    schedule: Mapping[Fork, int]
+    """The Unix time in seconds from which blocks follow each scheduled fork, oldest fork first."""
     has_gas_cap: bool = False
     """True if the per-transaction gas cap of EIP-7825 is enforced once the Osaka fork is active."""
-    amsterdam_time: int | None = None
     slot_offset: int = 0
     """The slot number minus the block number. It is 0, except on a shard of `dev` that continues another chain."""
 
@@ -133,12 +150,11 @@ class ChainConfig:
 
     def fork_at(self, timestamp: int, version: int) -> Fork:
         """Return the fork of a block with the given Unix time in seconds and block version: the later of the scheduled and the adopted."""
-        scheduled = PRAGUE
-        if self.amsterdam_time is not None and timestamp >= self.amsterdam_time:
-            scheduled = AMSTERDAM
-        elif self.osaka_time is not None and timestamp >= self.osaka_time:
-            scheduled = OSAKA
-        return scheduled if version == GENESIS_VERSION else FORKS[max(scheduled.number, UPGRADES[version].fork.number)]
+        number = PRAGUE.number if version == GENESIS_VERSION else UPGRADES[version].fork.number
+        for fork, time in self.schedule.items():
+            if timestamp >= time and fork.number > number:
+                number = fork.number
+        return FORKS[number]
 
     def execution_gas_max(self, fork: Fork) -> int:
         """Return the most gas that one transaction may use under `fork`, apart from state gas. This ignores the block gas limit."""

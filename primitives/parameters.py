@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from enum import StrEnum
 from functools import cached_property
+from itertools import pairwise
 from typing import Annotated, Any, Self
 
 from pydantic import BaseModel, ConfigDict, Field, SerializerFunctionWrapHandler, model_serializer, model_validator
@@ -12,9 +13,10 @@ from pydantic import BaseModel, ConfigDict, Field, SerializerFunctionWrapHandler
 from primitives.blocks import SHARDS_MAX
 from primitives.callbacks import OUTCOME_HEAD_BYTES
 from primitives.economy import ORDER_BYTES_MAX, EconomyRules
-from primitives.forks import GENESIS_VERSION, UPGRADES, ChainConfig
+from primitives.forks import GENESIS_VERSION, LATER_FORKS, OSAKA, UPGRADES, ChainConfig, Fork, genesis_times
 from primitives.receipts import RECEIPT_DATA_BYTES_MAX, RECEIPT_FIXED_BYTES, ReceiptForm
 from primitives.rules import BLOCK_RULES, VERSIONS, BlockRules, Rules
+from primitives.support.fields import declare_fields
 from primitives.votes import BLOCK_BYTES_MAX
 
 
@@ -31,6 +33,7 @@ class Committees(StrEnum):
 
 Milliseconds = Annotated[int, Field(ge=1, le=3_600_000)]
 Gas = Annotated[int, Field(ge=21_000, le=2**40)]
+_TIME_FIELDS = {fork: fork.time_field for fork in LATER_FORKS}
 
 
 class Parameters(BaseModel):
@@ -114,13 +117,9 @@ class Parameters(BaseModel):
     replay_gas: Annotated[int, Field(ge=100_000, le=2**32)] = 400_000  # not in version 1 of the rules
     """Gas limit of a rollup block (docs/decisions/0026-rollups.md). It is low, since a shard may have to re-execute the block."""
 
-    osaka_time: Annotated[int, Field(ge=0, lt=2**63)] | None = 0
-    """Unix time in seconds at which the shards switch from the Prague fork to Osaka. 0 means at genesis, and None means never.
-
-    Use `chain_config` instead of reading this field directly: rules versions 1 and 2 ignore the field and stay on Prague.
-    """
-    amsterdam_time: Annotated[int, Field(ge=0, lt=2**63)] | None = None
-    """Unix time in seconds at which the shards switch to the Amsterdam fork. 0 means at genesis, and None that it is not scheduled."""
+    # One field per fork after Prague, such as `osaka_time`: the Unix time in seconds at which the shards switch to it. 0 means at genesis,
+    # and None that it is not scheduled. Read them through `chain_config`, because rules versions 1 and 2 ignore them and stay on Prague.
+    declare_fields(vars(), Annotated[int, Field(ge=0, lt=2**63)] | None, genesis_times(OSAKA))
     transaction_gas_cap: bool = False
     """True to cap each transaction's gas limit at 16,777,216 (EIP-7825) once Osaka is active. Requires rules version 3 or later."""
 
@@ -195,8 +194,10 @@ class Parameters(BaseModel):
 
     def chain_config(self, chain: int) -> ChainConfig:
         """Return the EVM chain id and the hard fork schedule of one of the network's chains."""
-        osaka_time = self.osaka_time if self.rules.has_osaka else None
-        return ChainConfig(self.chain_id(chain), osaka_time, self.transaction_gas_cap, self.amsterdam_time)
+        return ChainConfig(self.chain_id(chain), self._fork_times() if self.rules.has_osaka else {}, self.transaction_gas_cap)
+
+    def _fork_times(self) -> dict[Fork, int]:
+        return {fork: time for fork, field in _TIME_FIELDS.items() if (time := getattr(self, field)) is not None}
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
@@ -205,9 +206,10 @@ class Parameters(BaseModel):
         if self.rules_version == 1:
             del values["rules_version"], values["rules_draft"], values["economy"], values["replay_gas"]
         if not self.rules.has_osaka:
-            del values["osaka_time"], values["transaction_gas_cap"]
-        if self.amsterdam_time is None:
-            del values["amsterdam_time"]
+            del values[OSAKA.time_field], values["transaction_gas_cap"]
+        for fork, field in _TIME_FIELDS.items():
+            if fork is not OSAKA and getattr(self, field) is None:
+                del values[field]
         return values
 
     @model_validator(mode="after")
@@ -224,14 +226,22 @@ class Parameters(BaseModel):
             raise ValueError("version 1 of the rules does not support the economy parameters: raise rules_version, or remove them")
         if self.rules_version > 1 and self.beacon_receipt_bytes_max < ORDER_BYTES_MAX:
             raise ValueError(f"beacon_receipt_bytes_max is too small to hold one staking message: use at least {ORDER_BYTES_MAX}")
-        if not self.rules.has_osaka and (fields := sorted(self.model_fields_set & {"osaka_time", "transaction_gas_cap"})):
-            raise ValueError(f"rules_version {self.rules_version} has no Osaka fork: remove {fields[0]}, or raise rules_version")
-        if self.transaction_gas_cap and self.osaka_time is None:
-            raise ValueError("transaction_gas_cap is set, but the Osaka fork is not scheduled: set osaka_time, or remove the cap")
-        if self.amsterdam_time is not None and not self.rules.has_osaka:
-            raise ValueError(f"rules_version {self.rules_version} cannot schedule Amsterdam: remove amsterdam_time, or raise rules_version")
-        if self.amsterdam_time is not None and (self.osaka_time is None or self.osaka_time > self.amsterdam_time):
-            raise ValueError("amsterdam_time comes before the Osaka fork: set osaka_time to at most amsterdam_time")
+        self._check_forks()
         if self.idle_block_time_ms < self.block_time_ms:
             raise ValueError("idle_block_time_ms is below block_time_ms: raise it to at least block_time_ms")
         return self
+
+    def _check_forks(self) -> None:
+        times = self._fork_times()
+        if not self.rules.has_osaka and (fields := sorted(self.model_fields_set & {OSAKA.time_field, "transaction_gas_cap"})):
+            raise ValueError(f"rules_version {self.rules_version} has no Osaka fork: remove {fields[0]}, or raise rules_version")
+        if self.transaction_gas_cap and OSAKA not in times:
+            raise ValueError("transaction_gas_cap is set, but the Osaka fork is not scheduled: set osaka_time, or remove the cap")
+        for previous, fork in pairwise(LATER_FORKS):
+            if fork not in times:
+                continue
+            field = fork.time_field
+            if not self.rules.has_osaka:
+                raise ValueError(f"rules_version {self.rules_version} cannot schedule {fork.title}: remove {field}, or raise rules_version")
+            if previous not in times or times[previous] > times[fork]:
+                raise ValueError(f"{field} comes before the {previous.title} fork: set {previous.time_field} to at most {field}")

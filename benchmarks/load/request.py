@@ -13,7 +13,7 @@ import coincurve
 from benchmarks.load.pools import Pool, find_pool
 from benchmarks.load.workload import Kind, Workload
 from primitives.errors import InvalidConfig
-from primitives.forks import AMSTERDAM, OSAKA
+from primitives.forks import LATER_FORKS, OSAKA
 from shardnet.client.format import counted
 from shardnet.cluster.layout import Options, flag
 
@@ -104,7 +104,7 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
         seed=seed,
         pool=pool,
         # Both sides of a comparison get the same transactions, with the gas limits of the more expensive fork.
-        prices=(AMSTERDAM if AMSTERDAM.name in (values["hardfork"], values["against"]) else OSAKA).prices,
+        prices=next((fork for fork in reversed(LATER_FORKS) if fork.name in (values["hardfork"], values["against"])), OSAKA).prices,
     )
     settings = Options(
         nodes=values["nodes"],

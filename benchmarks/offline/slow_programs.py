@@ -11,7 +11,7 @@ from eth_utils import keccak
 from py_ecc import optimized_bls12_381 as bls12_381
 from py_ecc import optimized_bn128 as bn128
 
-from primitives.forks import AMSTERDAM, OSAKA, PRAGUE, Fork
+from primitives.forks import AMSTERDAM, OSAKA, PRAGUE, Fork, genesis_times
 from primitives.parameters import Parameters
 from primitives.rules import DRAFT, NEWEST
 from shard.engine.precompiles.self_check import P256_SIGNATURE
@@ -51,7 +51,7 @@ class Program:
         """The parameters of a network that follows the program's fork."""
         if self.fork is PRAGUE:
             return Parameters()
-        return Parameters(rules_version=NEWEST, rules_draft=DRAFT, amsterdam_time=0 if self.fork is AMSTERDAM else None)
+        return Parameters(rules_version=NEWEST, rules_draft=DRAFT, **genesis_times(self.fork))
 
 
 def push(value: int) -> bytes:

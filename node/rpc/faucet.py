@@ -142,7 +142,7 @@ class Faucet:
 async def _highest_prices(shard: ShardBackend, chain: ChainConfig) -> Prices:
     """Return the prices of the last fork that the shard has adopted or scheduled. That fork may begin while a transfer waits."""
     latest = ShardHeader.decode(require_block(await shard.request(Header(shard.heads().latest.number))))
-    return chain.fork_at(max(latest.timestamp, chain.amsterdam_time or 0), latest.version).prices
+    return chain.fork_at(max([latest.timestamp, *chain.schedule.values()]), latest.version).prices
 
 
 async def _stuck(shard: ShardBackend, payer: bytes, base_fee: int) -> Transaction | None:

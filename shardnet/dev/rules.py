@@ -13,7 +13,7 @@ from typing import Annotated
 from pydantic import Field
 
 from consensus.beacon.crosslinks import GAS_AND_TIME_LIMIT
-from primitives.forks import ChainConfig
+from primitives.forks import AMSTERDAM, ChainConfig
 from primitives.genesis import Genesis
 from primitives.parameters import Parameters
 from primitives.rules import VERSIONS, Rules
@@ -63,8 +63,8 @@ class DevParameters(Parameters):
         inherited = self.inherited
         if not (inherited.is_amsterdam or inherited.slot_offsets):
             return config
-        amsterdam_time = 0 if inherited.is_amsterdam else config.amsterdam_time
-        return replace(config, amsterdam_time=amsterdam_time, slot_offset=inherited.slot_offsets.get(chain, 0))
+        schedule = {**config.schedule, AMSTERDAM: 0} if inherited.is_amsterdam else config.schedule
+        return replace(config, schedule=schedule, slot_offset=inherited.slot_offsets.get(chain, 0))
 
     def _dev_rules(self) -> Rules:
         # With several shards, a transaction without a chain id could be replayed on another one.

@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from random import Random
 
 from consensus.beacon.committees import committee_of
 from node.core.chains.upgrades import encoded_version
 from node.core.effects import AcceptVersion
-from primitives.forks import AMSTERDAM, GENESIS_VERSION, UPGRADES
+from primitives.forks import GENESIS_VERSION, LATER_FORKS, OSAKA, UPGRADES, Fork
 from primitives.parameters import Parameters
 from primitives.rules import VERSIONS
 from primitives.upgrades import upgrade_error, version_name
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.runtime import SimulatedRuntime
-from shardnet.simulator.workload import AMSTERDAM_GAS_FACTOR, sign
+from shardnet.simulator.workload import gas_factor, sign
 from shardnet.simulator.world import GENESIS_TIME, World
 
 WALLETS = 2
@@ -56,15 +56,13 @@ class UpgradePlan:
     """The rules that a network starts with, and the versions that its operators accept one after the other."""
 
     rules_version: int
-    osaka_seconds: int | None
-    """Time after genesis for which the genesis file schedules Osaka, or None."""
-    amsterdam_seconds: int | None
+    schedule: Mapping[Fork, int]
+    """The forks that the genesis file schedules, with their time after genesis in seconds."""
     versions: tuple[int, ...]
     has_real_engines: bool = False
 
     def __str__(self) -> str:
-        schedule = [("osaka", self.osaka_seconds), ("amsterdam", self.amsterdam_seconds)]
-        start = f"rules {self.rules_version}" + "".join([f" with {name} at {at} s" for name, at in schedule if at is not None])
+        start = f"rules {self.rules_version}" + "".join([f" with {fork.name} at {at} s" for fork, at in self.schedule.items()])
         return " to ".join([start, *[f"({version_name(version)})" for version in self.versions]])
 
     def apply_to(self, parameters: Parameters) -> Parameters:
@@ -75,7 +73,7 @@ class UpgradePlan:
         values = {name: getattr(parameters, name) for name in parameters.model_fields_set}
         values.update(rules_version=self.rules_version, rules_draft=rules.draft)
         if rules.has_osaka:
-            values.update(osaka_time=_unix_time(self.osaka_seconds), amsterdam_time=_unix_time(self.amsterdam_seconds))
+            values.update({fork.time_field: _unix_time(self.schedule.get(fork)) for fork in LATER_FORKS})
         return Parameters(**values)
 
 
@@ -86,20 +84,17 @@ def _unix_time(seconds: int | None) -> int | None:
 def draw_upgrades(rng: Random, *, has_staking: bool) -> UpgradePlan:
     """Return a random plan that starts from rules 2 or 3 if `has_staking` is true, and otherwise from rules 1."""
     soon = rng.randint(*SCHEDULED_SECONDS)
-    starts: list[tuple[int, int | None, int | None]] = [(2, None, None)] * 4 + [
-        (3, None, None),
-        (3, 0, None),
-        (3, soon, None),
-        (3, 0, soon),
-    ]
-    rules_version, osaka, amsterdam = rng.choice(starts) if has_staking else (1, None, None)
-    genesis = UpgradePlan(rules_version, osaka, amsterdam, ()).apply_to(Parameters())
+    starts: list[tuple[int, dict[Fork, int]]] = [(2, {})] * 4
+    starts += [(3, {}), (3, {OSAKA: 0})]
+    starts += [(3, {**dict.fromkeys(LATER_FORKS[:index], 0), fork: soon}) for index, fork in enumerate(LATER_FORKS)]
+    rules_version, schedule = rng.choice(starts) if has_staking else (1, {})
+    genesis = UpgradePlan(rules_version, schedule, ()).apply_to(Parameters())
     versions = [GENESIS_VERSION]
     for share in (1.0, SECOND_SHARE):
         later = [version for version in UPGRADES if not upgrade_error(genesis, versions[-1], version, GENESIS_TIME + soon)]
         if later and rng.random() < share:
             versions.append(rng.choice(later))
-    return UpgradePlan(rules_version, osaka, amsterdam, tuple(versions[1:]), rng.random() < REAL_ENGINES_SHARE)
+    return UpgradePlan(rules_version, schedule, tuple(versions[1:]), rng.random() < REAL_ENGINES_SHARE)
 
 
 def accept(world: World, node: SimulatedNode, version: int) -> None:
@@ -124,8 +119,9 @@ class Upgrading:
             if plan.versions and self._rng.random() < OUTDATED_SHARE:
                 node.unknown_versions = frozenset(plan.versions[self._rng.randrange(len(plan.versions)) :])
                 self._runtime.spawn(functools.partial(self._install_when_stopped, node))
-        if plan.amsterdam_seconds is not None or any(UPGRADES[version].fork is AMSTERDAM for version in plan.versions):
-            world.gas_factor = AMSTERDAM_GAS_FACTOR
+        factor = gas_factor([*plan.schedule, *[UPGRADES[version].fork for version in plan.versions]])
+        if factor > 1:
+            world.gas_factor = factor
             self._runtime.spawn(self._send_tight_transactions)
 
     async def _play(self) -> None:
@@ -134,7 +130,8 @@ class Upgrading:
             self._runtime.spawn(functools.partial(self._crash_at_activation, version))
             await self._upgrade(version)
             await self._runtime.sleep(self._rng.choice(PAUSE_SECONDS))
-        await self._runtime.sleep(max(0, (self._plan.amsterdam_seconds or 0) - self._runtime.now()) + 2 * WALLET_SECONDS)
+        repriced = max([0, *[at for fork, at in self._plan.schedule.items() if fork.prices.has_state_gas]])
+        await self._runtime.sleep(max(0, repriced - self._runtime.now()) + 2 * WALLET_SECONDS)
         self._world.is_upgrading = False
 
     async def _upgrade(self, version: int) -> None:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from random import Random
 
 import coincurve
 
 from primitives.economy import COIN, STAKING
+from primitives.forks import Fork
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256, sha256
 from primitives.parameters import Parameters
@@ -21,8 +23,6 @@ _MAX_FEE = 20 * 10**9
 _TIP = 10**9
 _CALL_GAS = 100_000
 STAKING_GAS = 300_000
-AMSTERDAM_GAS_FACTOR = 8
-"""Factor for the gas limits of transactions that may run under Amsterdam. Messages keep their limits, as deliveries keep their prices."""
 _CALLBACK_GAS = 30_000
 _FEE_MULTIPLE = 4
 """A simulated cross-shard call prepays this many times its gas cost at the initial base fee. The minimum is 2x the current base fee."""
@@ -34,6 +34,11 @@ class User:
 
     secret: bytes
     address: bytes
+
+
+def gas_factor(forks: Iterable[Fork]) -> int:
+    """Return the factor for the gas limits of transactions that may run under any of `forks`. Messages keep their limits and prices."""
+    return max([1, *[fork.prices.enough_for(1) for fork in forks]])
 
 
 def make_users(seed: int, count: int) -> list[User]:

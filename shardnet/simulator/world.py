@@ -35,7 +35,7 @@ from shardnet.simulator.runtime import Resume
 from shardnet.simulator.signatures import SIGNATURES, Keys
 from shardnet.simulator.stakers import INSTRUCTIONS, OWN_STAKE, deposit_validator, send_instruction
 from shardnet.simulator.transitions import TransitionCache
-from shardnet.simulator.workload import AMSTERDAM_GAS_FACTOR, STAKING_GAS, Arrival, User, draw, genesis_accounts, make_users, sign
+from shardnet.simulator.workload import STAKING_GAS, Arrival, User, draw, gas_factor, genesis_accounts, make_users, sign
 
 USERS = 24
 GENESIS_TIME = 1_700_000_000
@@ -156,7 +156,7 @@ class World:
         self.honest = [node for node in self.nodes if node.persona_type is None]
         self.has_accidents = False
         """True while a script of `shardnet.simulator.accidents` runs."""
-        self.gas_factor = 1 if self.genesis.parameters.amsterdam_time is None else AMSTERDAM_GAS_FACTOR
+        self.gas_factor = gas_factor(self.genesis.parameters.chain_config(0).schedule)
         self.sent: list[Arrival] = []
         """The account balances to expect once all simulated user transactions and their cross-shard effects are complete."""
         self._plan_starts(len(known), observers_join_ms)

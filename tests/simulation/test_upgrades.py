@@ -22,7 +22,7 @@ from shardnet.simulator.workload import sign
 from shardnet.simulator.world import World, newest_parameters
 from tests.simulation.cluster import Cluster
 
-RULES_2 = UpgradePlan(2, None, None, ()).apply_to(newest_parameters(1, 6, Committees.EVERYONE))
+RULES_2 = UpgradePlan(2, {}, ()).apply_to(newest_parameters(1, 6, Committees.EVERYONE))
 OSAKA = 31
 AMSTERDAM = 32
 UNKNOWN = 99
@@ -199,7 +199,7 @@ def test_drawn_networks_start_from_all_rules_and_reach_every_version():
 
 @pytest.mark.parametrize("executors", ["stand-in", pytest.param("both", marks=pytest.mark.long)])
 def test_users_are_served_through_two_upgrades_and_pools_drop_what_the_fork_invalidates(executors):
-    plan = UpgradePlan(2, None, None, (21, AMSTERDAM))
+    plan = UpgradePlan(2, {}, (21, AMSTERDAM))
     parameters = plan.apply_to(newest_parameters(2, 8, Committees.EVERYONE))
     world = World(1, 4, 2, "none", executors=executors, parameters=parameters, wallets=WALLETS)
     Upgrading(world, plan)

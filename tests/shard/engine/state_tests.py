@@ -6,7 +6,7 @@ from typing import Any
 
 from primitives.blocks import ShardReference
 from primitives.errors import InvalidTransaction
-from primitives.forks import GENESIS_VERSION, ChainConfig
+from primitives.forks import FORKS_BY_NAME, GENESIS_VERSION, ChainConfig, genesis_times
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
 from primitives.parameters import Parameters
@@ -79,7 +79,7 @@ class _FastBlock(_ReferenceBlock, FastBlock):
 
 @cache
 def _parameters(fork: str) -> Parameters:
-    times = {"Prague": {"osaka_time": None}, "Osaka": {"osaka_time": 0}, "Amsterdam": {"osaka_time": 0, "amsterdam_time": 0}}[fork]
+    times = genesis_times(FORKS_BY_NAME[fork.lower()])
     return Parameters(rules_version=3, transaction_gas_cap=fork != "Prague", **times)
 
 
@@ -101,7 +101,7 @@ class StateTestBlock:
         self._chain_id = chain_id
         self._base_fees = 0
         parameters = _parameters(fork)
-        config = ChainConfig(chain_id, parameters.osaka_time, has_gas_cap=True, amsterdam_time=parameters.amsterdam_time)
+        config = ChainConfig(chain_id, parameters.chain_config(0).schedule, has_gas_cap=True)
         state = _State(accounts, context, config, replay) if counts is None else _NativeState(accounts, context, config, replay, counts)
         state.slot_number = number(env.get("slotNumber", env["currentNumber"]))
         self._block = _ReferenceBlock(state, parameters, 0) if counts is None else _FastBlock(state, accounts, parameters, 0)

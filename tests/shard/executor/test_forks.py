@@ -99,7 +99,7 @@ def test_networks_without_osaka_time_stay_on_prague(parameters):
 
 
 def test_rollups_stay_on_prague():
-    assert parameters_of(777, 400_000).chain_config(ROLLUP).osaka_time is None
+    assert not parameters_of(777, 400_000).chain_config(ROLLUP).schedule
 
 
 def test_state_override_can_replace_the_p256_precompile():

@@ -13,7 +13,7 @@ RULES = {"chain_id": CHAIN_ID, "chain_id_base": CHAIN_ID, "shard_count": 3, "blo
 
 def check_under_osaka(tx, **rules) -> None:
     check_stateless(tx, **(RULES | rules))
-    check_for_fork(tx, recover_sender(tx), ChainConfig(CHAIN_ID, osaka_time=0), OSAKA)
+    check_for_fork(tx, recover_sender(tx), ChainConfig(CHAIN_ID, {OSAKA: 0}), OSAKA)
 
 
 def stateless_refusal(tx, **rules) -> InvalidTransaction:

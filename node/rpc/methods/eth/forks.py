@@ -11,7 +11,7 @@ from node.rpc.errors import require_block
 from node.rpc.history import first_block
 from node.rpc.params.forms import data
 from primitives.errors import InvalidQuery, QueryReason
-from primitives.forks import AMSTERDAM, FORKS, GENESIS_VERSION, OSAKA, UPGRADES, ChainConfig, Fork
+from primitives.forks import FORKS, GENESIS_VERSION, UPGRADES, ChainConfig, Fork
 from primitives.headers import ShardHeader
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES
 
@@ -34,7 +34,7 @@ async def config(context: Context, arguments: list[object]) -> object:
     for fork in FORKS[_fork_of(chain, genesis).number + 1 : current.number + 1]:
         times[fork] = await _activation_time(context, fork, genesis.number, latest)
     # Of two forks with the same time, only the later one is ever active.
-    later = {time: fork for fork, time in _schedule(chain).items() if fork.number > current.number and time is not None}
+    later = {time: fork for fork, time in chain.schedule.items() if fork.number > current.number}
     times |= {fork: time for time, fork in later.items()}
     scheduled = [_describe(chain, fork, genesis, times) for fork in later.values()]
     return {
@@ -42,10 +42,6 @@ async def config(context: Context, arguments: list[object]) -> object:
         "next": next(iter(scheduled), None),
         "last": next(reversed(scheduled), None),
     }
-
-
-def _schedule(chain: ChainConfig) -> _Times:
-    return {OSAKA: chain.osaka_time, AMSTERDAM: chain.amsterdam_time}
 
 
 def _fork_of(chain: ChainConfig, header: ShardHeader) -> Fork:
@@ -68,8 +64,7 @@ async def _stored_header(context: Context, number: int) -> ShardHeader | None:
 
 async def _activation_time(context: Context, fork: Fork, genesis_number: int, latest: ShardHeader) -> int | None:
     """Return when an active fork began: at its scheduled time, or with the first block of an upgrade. Return None if that is pruned."""
-    chain = context.chain_config
-    scheduled = _schedule(chain)[fork]
+    scheduled = context.chain_config.schedule.get(fork)
     if not _is_adopted(fork, latest):
         return scheduled
     before = genesis_number

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from primitives.blocks import ShardReference
 from primitives.evm.opcodes import Op
-from primitives.forks import GENESIS_VERSION, ChainConfig
+from primitives.forks import GENESIS_VERSION, OSAKA, ChainConfig
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
 from shard.engine.fast.frames import OutermostCall, PlainContext
@@ -95,7 +95,7 @@ def new_state() -> ShardState:
     )
     accounts = Accounts(_NoNodes(), EMPTY_TRIE_ROOT)
     accounts.set_code(_CALLEE.to_bytes(20), _CALLEE_CODE)
-    return ShardState(accounts, context, ChainConfig(chain_id=1, osaka_time=0), replay=lambda *_: b"")
+    return ShardState(accounts, context, ChainConfig(chain_id=1, schedule={OSAKA: 0}), replay=lambda *_: b"")
 
 
 def check_answers(resume: Resume) -> None:

@@ -16,7 +16,7 @@ BASE = header(10)
 
 
 def placed(*blocks: dict) -> tuple[BlockToSimulate, ...]:
-    return place(parse_simulation({"blockStateCalls": list(blocks)}, "argument 0"), BASE, ChainConfig(CHAIN_ID, None), "argument 0")
+    return place(parse_simulation({"blockStateCalls": list(blocks)}, "argument 0"), BASE, ChainConfig(CHAIN_ID, {}), "argument 0")
 
 
 def test_simulated_blocks_are_consecutive_and_gaps_are_filled() -> None:
