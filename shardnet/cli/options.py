@@ -14,6 +14,7 @@ from click.core import ParameterSource
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS, DevAccount
 from primitives.errors import StartupRefused
+from primitives.forks import FORKS, OSAKA
 from primitives.rules import NEWEST
 from primitives.support.texts import printable
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, current_accounts
@@ -22,7 +23,7 @@ from shardnet.cli.option_types import Float
 from shardnet.client.format import with_checksum
 from shardnet.client.hints import DEFAULT_FOLDER, CommandTarget, own_command
 from shardnet.client.rpc import Client
-from shardnet.cluster.fork_options import FORK_NAMES
+from shardnet.cluster.fork_options import FORK_NAMES, HARDFORK_HELP, delay_flag
 from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
 from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
 
@@ -95,11 +96,12 @@ network_options = stacked(
         "validators cannot forge a crosslink. auto samples if there are 4 nodes for each of 2 or more shards. The choice is permanent.",
     ),
     click.option("--rules", type=int, metavar="VERSION", show_default=str(NEWEST), help="Version of the protocol rules. 2 has no Osaka."),
-    click.option(
-        "--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help="Ethereum fork of the shards. Amsterdam is provisional."
-    ),
+    click.option("--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help=HARDFORK_HELP),
     click.option("--osaka-after", type=int, metavar="SECONDS", help="Start on Prague, and change to Osaka this long after genesis."),
-    click.option("--amsterdam-after", type=int, metavar="SECONDS", help="Change to Amsterdam this long after genesis."),
+    *(
+        click.option(delay_flag(fork), type=int, metavar="SECONDS", help=f"Change to {fork.title} this long after genesis.")
+        for fork in FORKS[OSAKA.number + 1 :]
+    ),
     click.option(
         "--transaction-gas-cap/--no-transaction-gas-cap",
         default=None,

@@ -13,7 +13,7 @@ from primitives.support.texts import printable
 from shardnet.client.abis import Abis, Contract, load_abis
 from shardnet.client.abis.freshness import stale_warning
 from shardnet.cluster.environment import explain_ignored
-from shardnet.cluster.fork_options import Schedule
+from shardnet.cluster.fork_options import schedule_of
 from shardnet.cluster.layout import Options
 from shardnet.cluster.upgrading.consequences import LARGEST_GAS, describe_low_gas_limit
 
@@ -48,8 +48,8 @@ def warn_if_unreachable(options: Options, hosts: Sequence[str]) -> None:
 
 def warn_of_low_gas_limit(options: Options) -> None:
     """Warn if the genesis has or schedules Amsterdam, and its block gas limit is too low for some contracts at that fork's prices."""
-    has_amsterdam = Schedule.of(options.hardfork, options.osaka_after, options.amsterdam_after).amsterdam is not None
-    if has_amsterdam and (problem := describe_low_gas_limit(options.gas_limit)):
+    has_state_gas = any(fork.prices.has_state_gas for fork in schedule_of(options.fork_options))
+    if has_state_gas and (problem := describe_low_gas_limit(options.gas_limit)):
         click.echo(f"warning: {problem}: for larger ones, create the network with --gas-limit {LARGEST_GAS} or more", err=True)
 
 

@@ -5,85 +5,102 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 from primitives.errors import InvalidConfig, StartupRefused
-from primitives.forks import AMSTERDAM, FORKS, OSAKA, PRAGUE, Fork, Upgrade
+from primitives.forks import FORKS, FORKS_BY_NAME, LATER_FORKS, OSAKA, PRAGUE, Fork, Upgrade
 from primitives.rules import NEWEST, VERSIONS
 
-SCHEDULE_OPTIONS = ("hardfork", "osaka_after", "amsterdam_after")
+DELAY_OPTIONS = {fork: f"{fork.name}_after" for fork in LATER_FORKS}
+"""For each fork, the field of `Options` with its delay after genesis, such as `osaka_after`."""
+SCHEDULE_OPTIONS = ("hardfork", *DELAY_OPTIONS.values())
 """The fields of `Options` that together say when each hard fork begins."""
 FORK_OPTIONS = ("rules", *SCHEDULE_OPTIONS, "transaction_gas_cap")
 """The fields of `Options` that select the rules version and the hard fork."""
 FORK_NAMES = tuple(fork.name for fork in FORKS)
+HARDFORK_HELP = " ".join(["Ethereum fork of the shards.", *(f"{fork.title} is provisional." for fork in FORKS if fork.is_provisional)])
 RULES_MIN = 2
 """The oldest rules version with which a new network can be created."""
 FORK_AFTER_SECONDS_MAX = 10**9
 _UNREADABLE = (OSError, ValueError, KeyError, TypeError, AttributeError)
+Schedule = Mapping[Fork, int]
+"""The seconds from genesis to each scheduled hard fork, oldest fork first."""
 
 
-class Schedule(NamedTuple):
-    """The seconds from genesis to each hard fork. None means that the fork is not scheduled."""
-
-    osaka: int | None
-    amsterdam: int | None
-
-    @classmethod
-    def of(cls, hardfork: str | None = None, osaka_after: int | None = None, amsterdam_after: int | None = None) -> Schedule:
-        """Return the schedule that the options select. Options that the user left out are None."""
-        return cls(None if hardfork == PRAGUE.name else osaka_after or 0, 0 if hardfork == AMSTERDAM.name else amsterdam_after)
-
-    def flags(self) -> str:
-        """Return the shortest command-line flags that select this schedule."""
-        if self.osaka is None:
-            return "--hardfork prague"
-        if self.amsterdam == 0:
-            return "--hardfork amsterdam"
-        delays = (("osaka", self.osaka), ("amsterdam", self.amsterdam))
-        return " ".join(f"--{name}-after {seconds}" for name, seconds in delays if seconds) or "--hardfork osaka"
+def delay_flag(fork: Fork) -> str:
+    """Return the flag that schedules a fork, such as `--osaka-after`."""
+    return f"--{fork.name}-after"
 
 
-def check_fork_options(
-    rules: int | None, hardfork: str | None, osaka_after: int | None, amsterdam_after: int | None, transaction_gas_cap: bool
-) -> None:
-    """Raise `InvalidConfig` if a fork option is out of range or contradicts another. Options that the user left out are None."""
+def schedule_of(options: Mapping[str, Any]) -> Schedule:
+    """Return the schedule that the `SCHEDULE_OPTIONS` select. Options that the user left out are None or missing."""
+    first = FORKS_BY_NAME.get(options.get("hardfork") or "", OSAKA)
+    if first is PRAGUE:
+        return {}
+    delays = {OSAKA: 0, **_given_delays(options), **dict.fromkeys(FORKS[OSAKA.number + 1 : first.number + 1], 0)}
+    last = max(fork.number for fork in delays)
+    # A fork without a delay begins with the next one that has a delay.
+    return {fork: next(delays[later] for later in FORKS[fork.number :] if later in delays) for fork in LATER_FORKS[:last]}
+
+
+def _given_delays(options: Mapping[str, Any]) -> dict[Fork, int]:
+    return {fork: options[name] for fork, name in DELAY_OPTIONS.items() if options.get(name) is not None}
+
+
+def _flags(schedule: Schedule) -> str:
+    """Return command-line flags that select a schedule. They leave out the default fork if they can."""
+    first = [PRAGUE, *(fork for fork, seconds in schedule.items() if not seconds)][-1]
+    flags = [f"{delay_flag(fork)} {seconds}" for fork, seconds in schedule.items() if fork.number > first.number]
+    if not flags or first.number > OSAKA.number:
+        flags.insert(0, f"--hardfork {first.name}")
+    return " ".join(flags)
+
+
+def check_fork_options(options: Mapping[str, Any]) -> None:
+    """Raise `InvalidConfig` if one of the `FORK_OPTIONS` is out of range or contradicts another. Those that the user left out are None."""
+    rules = options["rules"]
+    hardfork = options["hardfork"]
+    delays = _given_delays(options)
     if rules is not None and not RULES_MIN <= rules <= NEWEST:
         raise InvalidConfig("--rules", f"must be {RULES_MIN} to {NEWEST}, not {rules}")
-    _check_schedule(hardfork, osaka_after, amsterdam_after)
+    _check_delays(hardfork, delays)
     if not VERSIONS[rules or NEWEST].has_osaka:
-        if hardfork == AMSTERDAM.name or amsterdam_after is not None:
-            raise InvalidConfig("--rules", f"protocol version {rules} cannot schedule Amsterdam at genesis: use --rules {NEWEST}")
-        if hardfork == OSAKA.name or osaka_after is not None:
+        newest = [PRAGUE, *(fork for fork in LATER_FORKS if fork.name == hardfork or fork in delays)][-1]
+        if newest is OSAKA:
             raise InvalidConfig("--rules", f"protocol version {rules} has no Osaka hard fork: use --rules {NEWEST}, or --hardfork prague")
-        if transaction_gas_cap:
+        if newest is not PRAGUE:
+            raise InvalidConfig("--rules", f"protocol version {rules} cannot schedule {newest.title} at genesis: use --rules {NEWEST}")
+        if options["transaction_gas_cap"]:
             raise InvalidConfig("--rules", f"protocol version {rules} does not support --transaction-gas-cap: use --rules {NEWEST}")
-    if transaction_gas_cap and hardfork == PRAGUE.name:
+    if options["transaction_gas_cap"] and hardfork == PRAGUE.name:
         raise InvalidConfig("--hardfork", "Prague does not support --transaction-gas-cap (EIP-7825): omit it, or use --hardfork osaka")
 
 
-def _check_schedule(hardfork: str | None, osaka_after: int | None, amsterdam_after: int | None) -> None:
-    for option, seconds in (("--osaka-after", osaka_after), ("--amsterdam-after", amsterdam_after)):
-        if seconds is not None and not 0 <= seconds <= FORK_AFTER_SECONDS_MAX:
-            raise InvalidConfig(option, f"must be 0 to {FORK_AFTER_SECONDS_MAX:,} seconds, not {seconds:,}")
-    if hardfork is not None and osaka_after is not None:
-        raise InvalidConfig("--osaka-after", f"a scheduled switch to Osaka conflicts with --hardfork {hardfork}: use only one of the two")
-    if amsterdam_after is None:
-        return
-    if hardfork not in (None, OSAKA.name):
-        remedy = "use --osaka-after to start on Prague" if hardfork == PRAGUE.name else "use only one of the two"
-        raise InvalidConfig("--amsterdam-after", f"a scheduled switch to Amsterdam conflicts with --hardfork {hardfork}: {remedy}")
-    if amsterdam_after < (osaka_after or 0):
-        raise InvalidConfig("--amsterdam-after", f"Amsterdam cannot begin before Osaka: give at least the {osaka_after} s of --osaka-after")
+def _check_delays(hardfork: str | None, delays: Mapping[Fork, int]) -> None:
+    for fork, seconds in delays.items():
+        if not 0 <= seconds <= FORK_AFTER_SECONDS_MAX:
+            raise InvalidConfig(delay_flag(fork), f"must be 0 to {FORK_AFTER_SECONDS_MAX:,} seconds, not {seconds:,}")
+    for fork, seconds in delays.items():
+        earlier = FORKS[OSAKA.number : fork.number]
+        if hardfork not in (None, *(each.name for each in earlier)):
+            remedy = "use --osaka-after to start on Prague" if hardfork == PRAGUE.name and earlier else "use only one of the two"
+            raise InvalidConfig(delay_flag(fork), f"a scheduled switch to {fork.title} conflicts with --hardfork {hardfork}: {remedy}")
+        for each in earlier:
+            if seconds < delays.get(each, 0):
+                remedy = f"give at least the {delays[each]} s of {delay_flag(each)}"
+                raise InvalidConfig(delay_flag(fork), f"{fork.title} cannot begin before {each.title}: {remedy}")
 
 
-def fork_parameters(rules: int | None, schedule: Schedule, transaction_gas_cap: bool, genesis_time: int) -> dict[str, Any]:
-    """Convert the hard fork options of the command line into keyword arguments for `Parameters`. `genesis_time` is Unix time."""
-    version = rules or NEWEST
+def fork_parameters(options: Mapping[str, Any], genesis_time: int) -> dict[str, Any]:
+    """Convert the `FORK_OPTIONS` into keyword arguments for `Parameters`. `genesis_time` is Unix time."""
+    version = options["rules"] or NEWEST
     values: dict[str, Any] = {"rules_version": version, "rules_draft": VERSIONS[version].draft}
     if VERSIONS[version].has_osaka:
-        values["osaka_time"] = genesis_time + schedule.osaka if schedule.osaka else schedule.osaka
-        values["amsterdam_time"] = genesis_time + schedule.amsterdam if schedule.amsterdam else schedule.amsterdam
-        values["transaction_gas_cap"] = transaction_gas_cap
+        schedule = schedule_of(options)
+        for fork in LATER_FORKS:
+            seconds = schedule.get(fork)
+            values[fork.time_field] = genesis_time + seconds if seconds else seconds
+        values["transaction_gas_cap"] = options["transaction_gas_cap"]
     return values
 
 
@@ -97,15 +114,14 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any], read_upgrad
         return
     try:
         genesis = json.loads(genesis_file.read_bytes())
-        schedule = _schedule_of(genesis)
+        schedule = _genesis_schedule(genesis)
         rules = genesis["parameters"].get("rules_version", 1)
         has_cap = genesis["parameters"].get("transaction_gas_cap", False)
     except _UNREADABLE as error:
         raise StartupRefused(f"{genesis_file} cannot be used ({error}): restore it, or delete the chains with --fresh") from error
-    chosen = {name: given[name] for name in SCHEDULE_OPTIONS if name in given}
     for actual, wanted in (
         (f"--rules {rules}", f"--rules {given.get('rules', rules)}"),
-        (schedule.flags(), (Schedule.of(**chosen) if chosen else schedule).flags()),
+        (_flags(schedule), _flags(schedule_of(given) if given.keys() & SCHEDULE_OPTIONS else schedule)),
         (_cap_flag(has_cap), _cap_flag(given.get("transaction_gas_cap", has_cap))),
     ):
         if wanted == actual:
@@ -123,7 +139,7 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any], read_upgrad
 
 def _later_flags(rules: int, schedule: Schedule, upgrade: Upgrade | None) -> list[str]:
     """Return the flags of the rules and forks to which a network can still be upgraded, given its genesis and its `upgrade` so far."""
-    scheduled = PRAGUE if schedule.osaka is None else OSAKA if schedule.amsterdam is None else AMSTERDAM
+    scheduled = [PRAGUE, *schedule][-1]
     now = upgrade or Upgrade(rules, scheduled)
     later_rules = range(now.rules_version + 1, NEWEST + 1) if rules >= RULES_MIN else ()
     later_forks = FORKS[max(now.fork.number, scheduled.number) + 1 :]
@@ -135,8 +151,7 @@ def describe_forks(genesis_file: Path, now: float, upgrade: Upgrade | None = Non
     try:
         genesis = json.loads(genesis_file.read_bytes())
         age = max(0, now - genesis["timestamp"])
-        delays = zip((OSAKA, AMSTERDAM), _schedule_of(genesis), strict=True)
-        waits = {fork: int(seconds - age) for fork, seconds in delays if seconds is not None}
+        waits = {fork: int(seconds - age) for fork, seconds in _genesis_schedule(genesis).items()}
     except _UNREADABLE:
         return ""
     begun = [PRAGUE if upgrade is None else upgrade.fork, *(fork for fork, seconds in waits.items() if seconds <= 0)]
@@ -149,15 +164,16 @@ def describe_forks(genesis_file: Path, now: float, upgrade: Upgrade | None = Non
 
 def fork_title(fork: Fork) -> str:
     """Return a hard fork's name for use in a sentence, such as `Amsterdam (provisional)`."""
-    return fork.name.capitalize() + (" (provisional)" if fork.is_provisional else "")
+    return fork.title + (" (provisional)" if fork.is_provisional else "")
 
 
-def _schedule_of(genesis: Any) -> Schedule:
+def _genesis_schedule(genesis: Any) -> Schedule:
     """Return the schedule of a genesis file, given as JSON."""
     parameters = genesis["parameters"]
-    osaka_time = parameters.get("osaka_time", 0) if VERSIONS[parameters.get("rules_version", 1)].has_osaka else None
-    times = (osaka_time, parameters.get("amsterdam_time"))
-    return Schedule(*(None if time is None else max(0, time - genesis["timestamp"]) for time in times))
+    if not VERSIONS[parameters.get("rules_version", 1)].has_osaka:
+        return {}
+    times = {fork: parameters.get(fork.time_field, 0 if fork is OSAKA else None) for fork in LATER_FORKS}
+    return {fork: max(0, time - genesis["timestamp"]) for fork, time in times.items() if time is not None}
 
 
 def _cap_flag(has_cap: bool) -> str:

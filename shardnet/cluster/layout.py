@@ -14,10 +14,11 @@ from typing import Any, ClassVar, get_args, get_type_hints
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.settings.origins import ANY_ORIGIN
 from primitives.settings.retention import KEEP_ALL
+from primitives.support.fields import declare_fields
 from primitives.support.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import own_command
-from shardnet.cluster.fork_options import FORK_OPTIONS, SCHEDULE_OPTIONS, check_fork_options
+from shardnet.cluster.fork_options import DELAY_OPTIONS, FORK_OPTIONS, SCHEDULE_OPTIONS, check_fork_options
 from shardnet.cluster.machines import HOSTS_FILE, HOSTS_FOLDER, find_hosts, unusable_hosts
 
 NODES_MAX = 100
@@ -63,10 +64,8 @@ class Options:
     """Version of the protocol rules, from --rules. If None, a new network gets the newest version."""
     hardfork: str | None = None
     """The EVM fork to use from genesis on. If None, use Osaka, or Prague if the protocol version has no Osaka."""
-    osaka_after: int | None = None
-    """Number of seconds after genesis at which the EVM switches from Prague to Osaka. None if no switch was requested."""
-    amsterdam_after: int | None = None
-    """Number of seconds after genesis at which the EVM switches to Amsterdam. None if no switch was requested."""
+    # One field per fork after Prague, such as `osaka_after`: the seconds from genesis to the switch, or None if none was requested.
+    declare_fields(vars(), int | None, dict.fromkeys(DELAY_OPTIONS.values()))
     transaction_gas_cap: bool = False
     """True if the per-transaction gas cap of EIP-7825 is enforced once the Osaka fork is active."""
     listen_host: str = "127.0.0.1"
@@ -162,8 +161,13 @@ class Options:
                 raise InvalidConfig(flag(name), f"must be {least / scale:,.15g} to {most / scale:,.15g}{unit}, not {given}")
         if self.chosen_committees not in ("everyone", "sampled", "wide"):
             raise InvalidConfig("--committees", f"must be auto, everyone, sampled or wide, not {self.committees!r}")
-        check_fork_options(self.rules, self.hardfork, self.osaka_after, self.amsterdam_after, self.transaction_gas_cap)
+        check_fork_options(self.fork_options)
         self._check_ports()
+
+    @property
+    def fork_options(self) -> dict[str, Any]:
+        """The values of the `FORK_OPTIONS`, by name."""
+        return {name: getattr(self, name) for name in FORK_OPTIONS}
 
     def _check_ports(self) -> None:
         taken: dict[int, str] = {}
@@ -377,7 +381,8 @@ def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
     If the user gave one of the `SCHEDULE_OPTIONS`, the old values of all of them are discarded.
     """
     if given.keys() & SCHEDULE_OPTIONS:
-        base = replace(base, hardfork=None, osaka_after=None, amsterdam_after=None)
+        cleared: dict[str, Any] = dict.fromkeys(SCHEDULE_OPTIONS)
+        base = replace(base, **cleared)
     options = replace(base, **given)
     if "idle_block_time_ms" not in given and options.block_time_ms > options.idle_block_time_ms:
         options = replace(options, idle_block_time_ms=options.block_time_ms)

@@ -11,8 +11,8 @@ import click
 
 from primitives.dev_accounts import TEST_ACCOUNT_COINS
 from primitives.errors import StartupRefused
-from primitives.forks import AMSTERDAM, OSAKA
-from shardnet.cluster.fork_options import FORK_NAMES
+from primitives.forks import AMSTERDAM, FORKS, FORKS_BY_NAME, OSAKA
+from shardnet.cluster.fork_options import FORK_NAMES, HARDFORK_HELP
 from shardnet.dev.settings import ANVIL_GAS_LIMIT, DERIVATION_PATH, GAS_LIMIT
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
@@ -49,7 +49,8 @@ _REFUSED = {
 """Flags that would change results, in the notation of `_HARMLESS`, each with its remedy."""
 _OUR_VALUES = {"number": "0", "order": "fees", "network": "ethereum"}
 """For some unsupported flags, the one value that is accepted because it matches our behaviour."""
-_FORKS = {name: name for name in FORK_NAMES} | {"latest": "osaka", "bpo1": "osaka", "bpo2": "osaka"}
+_LATEST = [fork.name for fork in FORKS if not fork.is_provisional][-1]
+_FORKS = {name: name for name in FORK_NAMES} | {"latest": _LATEST, "bpo1": "osaka", "bpo2": "osaka"}
 """The EVM fork to use for each hard fork name. `latest` is the newest that is not provisional. BPO forks only change blobs."""
 
 
@@ -58,7 +59,7 @@ def _unimplemented(notation: str, remedy: str | None = None) -> Decorator:
     names = notation.rstrip("=?").split()
 
     def check(context: click.Context, option: click.Parameter, value: object) -> None:
-        fork = AMSTERDAM if context.params.get("hardfork") == AMSTERDAM.name else OSAKA
+        fork = FORKS_BY_NAME.get(context.params.get("hardfork", ""), OSAKA)
         ours = _OUR_VALUES | {"code_size_limit": str(fork.prices.code_bytes_max)}
         if remedy is not None and value not in (None, False) and str(value).lower() != ours.get(option.name or ""):
             raise StartupRefused(f"anvil's {next(name for name in names if name.startswith('--'))} is not supported: {remedy}")
@@ -69,7 +70,8 @@ def _unimplemented(notation: str, remedy: str | None = None) -> Decorator:
 
 def _fork(context: click.Context, option: click.Parameter, name: str | None) -> str | None:
     if name is not None and name.lower() not in _FORKS:
-        raise StartupRefused(f"--hardfork {name} is not supported: use prague, osaka or amsterdam, which also run earlier forks' code")
+        choices = f"{', '.join(FORK_NAMES[:-1])} or {FORK_NAMES[-1]}"
+        raise StartupRefused(f"--hardfork {name} is not supported: use {choices}, which also run earlier forks' code")
     return None if name is None else _FORKS[name.lower()]
 
 
@@ -96,7 +98,7 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
         callback=_fork,
         is_eager=True,  # The check of --code-size-limit reads it.
         show_default="osaka",
-        help="Ethereum fork of the shards. Amsterdam is provisional. A forked chain that follows Amsterdam selects it.",
+        help=f"{HARDFORK_HELP} A forked chain that follows Amsterdam selects it.",
     ),
     click.option(
         "--gas-limit",

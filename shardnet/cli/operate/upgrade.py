@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from primitives.errors import InvalidConfig, UserError
-from primitives.forks import AMSTERDAM, FORKS
+from primitives.forks import FORKS
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import as_json, data_dir, require_network, running_dev, url_or_file
 from shardnet.cli.steps import print_steps
@@ -24,6 +24,8 @@ from shardnet.cluster.upgrading.consequences import amsterdam_warnings
 from shardnet.cluster.upgrading.nodes import Node
 from shardnet.cluster.upgrading.steps import UNFINISHED, Upgrade
 from shardnet.cluster.upgrading.versions import Version
+
+_WITH_STATE_GAS = [fork.name for fork in FORKS if fork.prices.has_state_gas]
 
 
 def _urls(context: click.Context, parameter: click.Parameter, values: Sequence[str]) -> list[str | None]:
@@ -104,7 +106,7 @@ def _check(network: Upgrade, version: Version, is_forced: bool, is_partial: bool
     yield from _warnings(left_behind)
     if version.is_provisional:
         yield Step(ADVICE, f"warning: {version.hardfork} is provisional: a correction of it would need another upgrade", {})
-    if version.hardfork == AMSTERDAM.name != active.hardfork:
+    if version.hardfork in _WITH_STATE_GAS and active.hardfork not in _WITH_STATE_GAS:
         yield from _warnings(amsterdam_warnings(network.limits()))
     if network.is_dev:
         yield Step(ADVICE, "warning: there is no way back, except a revert to an earlier snapshot or a reset", {})

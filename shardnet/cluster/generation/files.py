@@ -24,7 +24,7 @@ from primitives.parameters import Committees, Parameters
 from primitives.settings.retention import is_unlimited
 from shardnet.client.files import sole_writer
 from shardnet.cluster.accounts.stored import PUBLIC, Accounts, write_accounts
-from shardnet.cluster.fork_options import Schedule, fork_parameters
+from shardnet.cluster.fork_options import fork_parameters
 from shardnet.cluster.generation.access import supply_faucet_keys
 from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.keep import check_keep
@@ -199,12 +199,7 @@ def _make_genesis(options: Options, secret_keys: Sequence[bytes], delta_ms: int,
     budget_ms = max(options.block_time_ms, SOLO_BUDGET_MS) if options.nodes == 1 else options.block_time_ms
     timestamp = int(time.time())
     parameters = Parameters(
-        **fork_parameters(
-            options.rules,
-            Schedule.of(options.hardfork, options.osaka_after, options.amsterdam_after),
-            options.transaction_gas_cap,
-            timestamp,
-        ),
+        **fork_parameters(options.fork_options, timestamp),
         developer_controls=options.nodes == 1,
         shard_count=options.shards,
         chain_id_base=options.chain_id_base,
