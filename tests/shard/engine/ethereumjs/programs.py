@@ -50,7 +50,7 @@ class _BlockWriter:
             return StateGasWriter(self.chance, CONTRACTS, WITHOUT_CODE).write()
         if self.kind == "accounts":
             return self.accounts.init_code(len(INIT_CODES))
-        return random_code(self.chance, PLACES) if self.kind == "bytes" else Writer(self.chance, PLACES, is_amsterdam=True).write()
+        return random_code(self.chance, PLACES) if self.kind == "bytes" else Writer(self.chance, PLACES, AMSTERDAM).write()
 
     def pre(self) -> dict:
         """Return the accounts. None is empty, because Ethereum has had no such account since the merge (EIP-7523)."""

@@ -17,13 +17,13 @@ from eth.vm.forks.prague.constants import DELEGATION_DESIGNATION_PREFIX
 
 from primitives.callbacks import Outcome
 from primitives.errors import InvalidTransaction
-from primitives.forks import AMSTERDAM, GENESIS_VERSION
+from primitives.forks import FORKS, GENESIS_VERSION, OSAKA, genesis_times
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.views import CallRequest, big
 from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.fast.mutated import Mutator
-from tests.shard.engine.fast.random_programs import Writer
+from tests.shard.engine.fast.random_programs import LATER_PRECOMPILES, Writer
 from tests.shard.engine.fast.real_contracts import HAS_UNISWAP, compare_kit, compare_uniswap
 from tests.shard.engine.fast.structured_programs import compare_structured
 from tests.shard.engine.fast.traces import compare_traces
@@ -33,17 +33,18 @@ from tests.shard.engine.support import GWEI, Shard, address
 
 CONTRACTS = tuple(bytes([0xC1 + i]) * 20 for i in range(5))
 DELEGATED = b"\xd1" * 20
-PRECOMPILES = tuple(number.to_bytes(20, "big") for number in (1, 2, 3, 4, 5, 9, 0x100))
+PRECOMPILES = (*(number.to_bytes(20, "big") for number in (1, 2, 3, 4, 5, 9)), *LATER_PRECOMPILES)
 PLACES = (*CONTRACTS, *CONTRACTS, DELEGATED, *PRECOMPILES, address(0), address(1), b"\xee" * 20, OUTBOX, b"\xc0" * 20)
 GASES = (0, 25_000, 50_000, 300_000, 500_000, 1_000_000, 1_000_000)
+_AFTER_OSAKA = FORKS[OSAKA.number + 1 :]
 RULES = (
-    *({"rules_version": version} for version in (1, 2, 3, 3)),
-    *({"rules_version": version, "upgrade": 10 * version + AMSTERDAM.number} for version in (1, 2, 3)),
-    {"rules_version": 3, "osaka_time": 0, "amsterdam_time": 0},
-    {"rules_version": 3, "osaka_time": 1002},
-    {"rules_version": 3, "osaka_time": 0, "amsterdam_time": 1001},
+    *((OSAKA, {"rules_version": version}) for version in (1, 2, 3, 3)),
+    *((fork, {"rules_version": version, "upgrade": 10 * version + fork.number}) for fork in _AFTER_OSAKA for version in (1, 2, 3)),
+    *((fork, {"rules_version": 3, **genesis_times(fork)}) for fork in _AFTER_OSAKA),
+    (OSAKA, {"rules_version": 3, "osaka_time": 1002}),
+    *((fork, {"rules_version": 3, **genesis_times(fork), fork.time_field: 1001}) for fork in _AFTER_OSAKA),
 )
-"""The networks to choose from. Several change their fork in an early block."""
+"""The networks to choose from, each with the fork that its contracts are written for. Several change their fork in an early block."""
 RECEIPT_GASES = (40_000, 100_000, 300_000, 600_000)
 
 
@@ -63,9 +64,8 @@ class Pair:
 
     def __init__(self, chance: random.Random) -> None:
         self.chance = chance
-        rules = chance.choice(RULES)
-        is_amsterdam = "upgrade" in rules or "amsterdam_time" in rules
-        codes = {place: Writer(chance, PLACES, is_amsterdam).write() for place in CONTRACTS}
+        fork, rules = chance.choice(RULES)
+        codes = {place: Writer(chance, PLACES, fork).write() for place in CONTRACTS}
         codes[DELEGATED] = DELEGATION_DESIGNATION_PREFIX + chance.choice((*CONTRACTS, PRECOMPILES[0]))
         self.codes = codes
         self.reference, self.fast = UpgradedShard(codes, **rules), UpgradedShard(codes, engine=NativeEngine, **rules)

@@ -2,6 +2,10 @@
 
 import random
 
+from primitives.forks import FORKS, OSAKA, PRAGUE, Fork
+
+LATER_PRECOMPILES = tuple(address for address in FORKS[-1].precompiles if address not in PRAGUE.precompiles)
+"""The addresses of the precompiles that some forks lack."""
 ARITHMETIC = tuple(range(0x01, 0x0C)) + tuple(range(0x10, 0x1F))
 POPS = {**dict.fromkeys(ARITHMETIC, 2), 0x08: 3, 0x09: 3, 0x15: 1, 0x19: 1, 0x1E: 1}
 CONTEXT = (0x30, 0x32, 0x33, 0x34, 0x36, 0x38, 0x3A, 0x3D, 0x41, 0x42, 0x43, 0x44, 0x45, 0x46, 0x47, 0x48, 0x4A, 0x58, 0x59, 0x5A)
@@ -44,10 +48,11 @@ def deep_immediate(chance: random.Random, opcode: int) -> int:
 
 
 class Writer:
-    """Writes one contract. Without `is_amsterdam`, that fork's instructions are as rare as other undefined ones."""
+    """Writes one contract. The instructions of forks after `fork` are as rare as other undefined ones."""
 
-    def __init__(self, chance: random.Random, places: tuple[bytes, ...], is_amsterdam: bool = False) -> None:
-        self.chance, self.places, self.is_amsterdam = chance, places, is_amsterdam
+    def __init__(self, chance: random.Random, places: tuple[bytes, ...], fork: Fork = OSAKA) -> None:
+        self.chance, self.places, self.fork = chance, places, fork
+        self.later_opcodes = [opcode for opcode in fork.instructions if opcode not in OSAKA.instructions]
         self.code = bytearray()
         self.labels: list[int] = []
         self.jumps: list[int] = []
@@ -237,19 +242,22 @@ class Writer:
         else:
             self.code.append(0xFE)
 
-    def amsterdam(self) -> None:
-        """Write one of Amsterdam's new instructions."""
-        opcode = self.chance.choice((0x4B, 0xE6, 0xE7, 0xE8))
-        if opcode != 0x4B and self.chance.random() < 0.2:
+    def later(self) -> None:
+        """Write one of the instructions that were added after Osaka."""
+        opcode = self.chance.choice(self.later_opcodes)
+        is_deep = opcode in (0xE6, 0xE7, 0xE8)
+        if is_deep and self.chance.random() < 0.2:
             # Each of these items is different.
             self.code += b"\x58" * 236
-        self.code += bytes([opcode] if opcode == 0x4B else [opcode, deep_immediate(self.chance, opcode)])
+        for _ in range(self.fork.instructions[opcode].inputs):
+            self.word()
+        self.code += bytes([opcode, deep_immediate(self.chance, opcode)] if is_deep else [opcode])
         self.keep()
 
     def step(self, deep: bool = True) -> None:
         kind = self.chance.random()
-        if kind < 0.04 and self.is_amsterdam:
-            self.amsterdam()
+        if kind < 0.04 and self.later_opcodes:
+            self.later()
         elif kind < 0.12:
             self.arithmetic()
             self.keep()

@@ -8,6 +8,7 @@ import msgspec
 from eth.vm.opcode_values import SELFDESTRUCT
 
 from primitives.errors import InvalidQuery, InvalidTransaction
+from primitives.forks import AMSTERDAM
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.engine.reference import ReferenceEngine
 from shard.engine.state.account import DELEGATION_PREFIX
@@ -15,7 +16,7 @@ from shard.views import AccountOverride, CallRequest, TraceConfig, big
 from tests.shard.engine.fast.both import no_meter
 from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.fast.random_programs import WORDS, Writer
-from tests.shard.engine.fast.twins import AMSTERDAM
+from tests.shard.engine.fast.twins import NETWORKS
 from tests.shard.engine.support import GWEI, Shard, address
 
 BUSY = tuple(bytes([0xB1 + i]) * 20 for i in range(3))
@@ -50,7 +51,7 @@ class Traces:
         self.chance = chance
         codes = {place: busy_contract(chance) for place in BUSY} | {place: Writer(chance, PLACES).write() for place in WILD}
         codes[DELEGATED] = DELEGATION_PREFIX + chance.choice(BUSY)
-        fork = chance.choice(({}, AMSTERDAM))
+        fork = chance.choice(({}, *NETWORKS[AMSTERDAM.number :]))
         self.shards = Shard(codes, engine=ReferenceEngine, **fork), Shard(codes, engine=NativeEngine, **fork)
         self.gas_max = GAS_MAX * (4 if fork else 1)
         self.root, self.context = self.shards[0].root, self.shards[0].context()

@@ -5,16 +5,16 @@ import random
 
 import msgspec
 
+from primitives.forks import FORKS, genesis_times
 from shard.engine.reference import ReferenceEngine
 from shard.views import CallRequest, TraceConfig, big
 from tests.shard.engine.fast.both import no_meter
 from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.support import Shard, address
 
-OSAKA = {"rules_version": 3, "osaka_time": 0}
-AMSTERDAM = {**OSAKA, "amsterdam_time": 0}
-FORKS = ({**OSAKA, "osaka_time": None}, OSAKA, AMSTERDAM)
+NETWORKS = tuple({"rules_version": 3, **genesis_times(fork)} for fork in FORKS)
 """Genesis parameters for each fork."""
+OSAKA, AMSTERDAM = NETWORKS[1:3]
 GAS_MAX = 1_000_000
 BLOCK_TRANSACTIONS = 5
 
@@ -24,7 +24,7 @@ class Twins:
 
     def __init__(self, chance: random.Random, origin: Shard) -> None:
         """Start from a copy of the state of `origin`, in a random fork."""
-        self.chance, fork = chance, chance.choice(FORKS)
+        self.chance, fork = chance, chance.choice(NETWORKS)
         self.shards = [Shard(engine=engine, **fork) for engine in (ReferenceEngine, NativeEngine)]
         for shard in self.shards:
             shard.nodes.update(origin.nodes)

@@ -11,7 +11,7 @@ from eth_abi import encode
 
 from primitives.errors import InvalidQuery, InvalidTransaction
 from primitives.evm.opcodes import Op
-from primitives.forks import TRANSACTION_GAS_CAP
+from primitives.forks import GENESIS_VERSION, TRANSACTION_GAS_CAP
 from primitives.hashing import keccak256
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import MOVER, REPLAY
@@ -24,22 +24,23 @@ from shard.system import REPLAY_GAS_SLOT
 from shard.transactions.model import intrinsic_gas_of
 from shard.transactions.rlp import creation_address
 from shard.views import AccountOverride, CallRequest, TraceConfig, big
+from tests.shard.engine.fast import twins
 from tests.shard.engine.fast.account_programs import CONTRACTS, CROWD, INIT_CODES, ORDERS, UNDOER, WITNESS, AccountWriter
 from tests.shard.engine.fast.both import no_meter
 from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.fast.random_bytes import push, random_code
+from tests.shard.engine.fast.random_programs import LATER_PRECOMPILES
 from tests.shard.engine.fast.state_gas_programs import state_gas_contracts
-from tests.shard.engine.fast.twins import AMSTERDAM, FORKS
 from tests.shard.engine.support import COINBASE, GWEI, Shard, address
 
 EMPTY, ABSENT, DONOR = b"\xe0" * 20, b"\xee" * 20, b"\xe1" * 20
 """An account that exists although it is empty, one that does not exist, and one whose storage arrives with moved contracts."""
 DELEGATING = (b"\xd1" * 20, b"\xd2" * 20)
-PRECOMPILES = tuple(number.to_bytes(20) for number in (2, 3, 3, 4, 9, 0x100))
+PRECOMPILES = (*(number.to_bytes(20) for number in (2, 3, 3, 4, 9)), *LATER_PRECOMPILES)
 PLACES = (*CONTRACTS * 3, *DELEGATING, *PRECOMPILES, MOVER, MOVER, EMPTY, EMPTY, ABSENT, COINBASE, address(1))
 TRACERS = ("callTracer", "callTracer", "parity", "parity", "flat", "internal", "error")
 """The tracers that run natively."""
-NETWORKS = (*FORKS, {**AMSTERDAM, "transaction_gas_cap": True, "gas_limit": 100_000_000})
+NETWORKS = (*twins.NETWORKS, {**twins.NETWORKS[-1], "transaction_gas_cap": True, "gas_limit": 100_000_000})
 """Genesis parameters. Only the last network has a reservoir."""
 
 
@@ -63,6 +64,7 @@ class World:
     def __init__(self, chance: random.Random, has_random_bytes: bool) -> None:
         self.chance, self.has_random_bytes = chance, has_random_bytes
         self.origin = _origin(chance.randrange(len(NETWORKS)))
+        self.has_state_gas = self.origin.parameters.chain_config(0).fork_at(0, GENESIS_VERSION).prices.has_state_gas
         self.nodes = dict(self.origin.nodes)
         self.engines = [engine(self.origin.parameters, 0, self.nodes, _replay) for engine in (ReferenceEngine, NativeEngine)]
         if chance.random() < 0.5:
@@ -78,7 +80,7 @@ class World:
     def _populate(self, accounts: Accounts) -> bytes:
         chance = self.chance
         codes = {place: self._code(place) for place in (*CONTRACTS, MOVER, *[REPLAY] * (chance.random() < 0.3))}
-        if self.origin.parameters.amsterdam_time is not None and not self.has_random_bytes and chance.random() < 0.4:
+        if self.has_state_gas and not self.has_random_bytes and chance.random() < 0.4:
             codes |= state_gas_contracts(chance, CONTRACTS, (*PRECOMPILES, EMPTY, ABSENT, COINBASE))
         elif not self.has_random_bytes and chance.random() < 0.2:
             codes[MOVER] = self.writer.hook_call()
@@ -138,7 +140,7 @@ class World:
         listed = [(place, (chance.randrange(3).to_bytes(32),)) for place in places]
         least = max(intrinsic_gas_of(data, to is None, tuple(listed), 0))
         gas = chance.choice((60_000, 150_000) if self.has_random_bytes else (chance.randrange(150_000), 500_000, 6_000_000, 6_000_000))
-        if self.origin.parameters.amsterdam_time is not None:
+        if self.has_state_gas:
             gas += chance.choice((0, 200_000))
         if self.origin.parameters.transaction_gas_cap and not self.has_random_bytes and chance.random() < 0.5:
             gas = TRANSACTION_GAS_CAP - least + chance.choice((chance.randrange(400_000), 40_000_000))
