@@ -20,10 +20,10 @@ def request(to: bytes | None, gas: int = 1_000_000, data: bytes = b"", value: in
 class Both:
     """Each method does the same on both engines, asserts that the results are equal, and returns one of them."""
 
-    def __init__(self, codes: dict[bytes, bytes | str], **parameters) -> None:
+    def __init__(self, codes: dict[bytes, bytes | str], fast_engine=FastEngine, **parameters) -> None:
         """`codes` has each contract's code as bytes or in hexadecimal."""
         contracts = {place: bytes.fromhex(code) if isinstance(code, str) else code for place, code in codes.items()}
-        self.shards = [Shard(contracts, engine=engine, **parameters) for engine in (ReferenceEngine, FastEngine)]
+        self.shards = [Shard(contracts, engine=engine, **parameters) for engine in (ReferenceEngine, fast_engine)]
         self.reference, self.fast = self.shards
         self.counts = self.fast.engine.counts
 
