@@ -17,11 +17,21 @@ NO_ROOM = "no_room"
 """Code of a `RejectedTransaction` whose turn it was in a long view, but for which the block had too little gas or too few bytes left."""
 
 
-class SlowWork(msgspec.Struct, frozen=True):
+class SlowWork(msgspec.Struct, frozen=True, kw_only=True):
     """Settings for a block that gets extra build time to run slow transactions (docs/decisions/0027-slow-transactions.md)."""
 
     cpu_limit_ms: int
     """CPU time above which a transaction is too slow to be mined at all."""
+    retries_all_left_out: bool
+    """True to retry every transaction that the block was offered but left out, in the order of the offers, whether it timed out or not.
+
+    False to retry only the slow ones. Repeats then run last, if at all.
+    """
+    detects_endless_loops: bool
+    """True to spend extra time on proving a transaction too slow, and to report one that runs out of gas as too slow.
+
+    Both help the pool to recognize a flood. With False, a transaction is too slow only if it is interrupted beyond `cpu_limit_ms`.
+    """
     candidates: tuple[tuple[bytes, bytes], ...] = ()
     """The transactions to run in the extra time, as (signed bytes, sender) in execution order. Those already in the block are skipped."""
     repeats: tuple[tuple[bytes, bytes], ...] = ()
@@ -51,7 +61,7 @@ class BuildContext(msgspec.Struct, frozen=True):
     available: dict[int, tuple[bytes, ...]]
     """Undelivered cross-shard receipts that this node has, SSZ-encoded, by source chain. Each list starts at the next nonce to deliver."""
     work_ms_max: int | None = None
-    """CPU time limit for the block's transactions, or None. It ensures that other validators can execute the block in time."""
+    """CPU time limit for the block's transactions, so that other validators can execute it in time. None for no limit."""
     slow_work: SlowWork | None = None
     """The slow transactions to retry in this block, with their CPU time limit. None for an ordinary block, which has no time for them."""
     code_gas_max: int | None = None

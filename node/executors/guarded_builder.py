@@ -122,7 +122,7 @@ class GuardedBuilder:
         slow = draft.context.slow_work
         senders = dict([*draft.block.offered, *(slow.candidates + slow.repeats if slow else ())])
         included = [(raw, senders[raw]) for raw in draft.block.transactions]
-        slow = slow and replace(slow, candidates=(), repeats=(), reserved_gas=0)
+        slow = slow and replace(slow, candidates=(), repeats=(), reserved_gas=0, retries_all_left_out=True, detects_endless_loops=False)
         context = replace(context, work_ms_max=None, slow_work=slow, code_gas_max=None)
 
         def crashes(count: int) -> bool:

@@ -259,25 +259,25 @@ class OpenBlock:
         self._reserved_gas = 0
         self._reserved_bytes = 0
         self._code_gas.gas_max += slow_work.extra_code_gas
-        if self._work_ms_max is None:
-            # A developer who mines a block by hand expects it to contain all sent transactions, so everything left out is retried.
+        if slow_work.retries_all_left_out:
             initial = self._slow.pairs[: self._slow.initial_count]
-            self._run_slow([pair for pair in dict.fromkeys([*initial, *self.offered]) if pair[0] not in included], limit_ms, wall_end)
+            self._run_slow([pair for pair in dict.fromkeys([*initial, *self.offered]) if pair[0] not in included], slow_work, wall_end)
             return
         left_out = [pair for pair in dict.fromkeys(self._slow.pairs) if pair[0] not in included]
-        has_time = self._run_slow([pair for pair in left_out if pair[1] not in slow_work.repeat_senders], limit_ms, wall_end)
+        has_time = self._run_slow([pair for pair in left_out if pair[1] not in slow_work.repeat_senders], slow_work, wall_end)
         if has_time and len(self.transactions) == len(included):
-            self._run_slow([pair for pair in left_out if pair[1] in slow_work.repeat_senders], limit_ms, wall_end)
+            self._run_slow([pair for pair in left_out if pair[1] in slow_work.repeat_senders], slow_work, wall_end)
 
-    def _run_slow(self, pairs: Sequence[tuple[bytes, bytes]], limit_ms: int, wall_end: float) -> bool:
+    def _run_slow(self, pairs: Sequence[tuple[bytes, bytes]], slow_work: SlowWork, wall_end: float) -> bool:
         """Execute slow transactions until their CPU allowance is used up, or until the time `wall_end`. Return whether all were tried.
 
-        Mark a transaction as too slow if it has used more than `limit_ms` of CPU time when it is interrupted. A block with a CPU time
-        limit has two more rules. A transaction that starts within half of `limit_ms` may run until it exceeds that limit. One that runs
+        Mark a transaction as too slow if it has used more than `limit_ms` of CPU time when it is interrupted. Detecting endless
+        loops adds two more rules. A transaction that starts within half of `limit_ms` may run until it exceeds that limit. One that runs
         out of gas is marked too, because it may be an endless loop.
 
         A transaction that exceeds the limit on code gas only loses its turn. Gas does not prove that a slower validator cannot mine it.
         """
+        limit_ms = slow_work.cpu_limit_ms
         first_began = self._cpu_time()
         was_replaying = False
 
@@ -290,7 +290,7 @@ class OpenBlock:
             began = self._cpu_time()
             used_ms = 1000 * (began - first_began)
             cpu_ms = cpu_allowance_ms(limit_ms) - used_ms
-            if self._work_ms_max is not None and used_ms <= limit_ms / 2:
+            if slow_work.detects_endless_loops and used_ms <= limit_ms / 2:
                 cpu_ms = max(cpu_ms, limit_ms + VERDICT_MARGIN_MS)
             timer = CpuTimer(self._monotonic, self._cpu_time, cpu_ms, 1000 * (wall_end - self._monotonic()))
             was_replaying = False
@@ -299,7 +299,7 @@ class OpenBlock:
                 if sender not in self._skipped_senders and (transaction := self._admit(raw, sender)) is not None:
                     is_included = self._apply(transaction, raw, sender, check_time) is None
                     self.worked_ms += 1000 * (self._cpu_time() - began) * is_included
-                    if is_included and self._work_ms_max is not None and self._has_used_up_gas(transaction):
+                    if is_included and slow_work.detects_endless_loops and self._has_used_up_gas(transaction):
                         self._too_slow.append(transaction.hash)
             except TooMuchCodeGas:
                 self._skipped_senders.add(sender)

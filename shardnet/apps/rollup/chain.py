@@ -298,7 +298,8 @@ class RollupChain:
         context = BuildContext.of(
             reference=reference, coinbase=self.coinbase, epoch=0, view=0, proposer=0, timestamp=self.now(), available={CONTRACT: deposits}
         )
-        context = msgspec.structs.replace(context, slow_work=SlowWork(CPU_LIMIT_MS))
+        slow_work = SlowWork(cpu_limit_ms=CPU_LIMIT_MS, retries_all_left_out=True, detects_endless_loops=False)
+        context = msgspec.structs.replace(context, slow_work=slow_work)
         built = await self._executor.request(Build(self._latest.hash, context, tuple(candidates), BUILD_MS))
         for rejected in built.rejected:
             self.pool.discard(rejected.hash, DropReason.INVALID, _now_ms(), rejected.message)

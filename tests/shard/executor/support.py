@@ -14,7 +14,7 @@ from shard.database import MemoryDatabase
 from shard.engine.reference import ReferenceEngine
 from shard.executor.executor import ShardExecutor
 from shard.executor.store.schema import StateReader
-from shard.results import BuildContext
+from shard.results import BuildContext, SlowWork
 from shard.rollup.replay import replay
 
 GWEI = 10**9
@@ -87,6 +87,13 @@ def reference(root=b"\1" * 32, mix=b"\2" * 32, inbound=(EMPTY_CHANNEL,) * (SHARD
 def context(view=1, timestamp=1001, available=None, work_ms_max=None, **fields):
     made = BuildContext.of(reference(**fields), COINBASE, 0, view, 0, timestamp, available or {})
     return msgspec.structs.replace(made, work_ms_max=work_ms_max)
+
+
+def slow_work(cpu_limit_ms, candidates=(), *, is_dev=False, **fields):
+    """Return the settings of a long view, as a validator of a network or a development node would choose them."""
+    return SlowWork(
+        cpu_limit_ms=cpu_limit_ms, retries_all_left_out=is_dev, detects_endless_loops=not is_dev, candidates=tuple(candidates), **fields
+    )
 
 
 def transfer(genesis, i, nonce, to=b"\x99" * 20, value=1, gas=21_000, data=b"", tip=GWEI, shard=0):

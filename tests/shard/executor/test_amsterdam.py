@@ -16,11 +16,22 @@ from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.message_simulation import MessageSimulator
 from shard.executor.queries.reads import ShardReader
 from shard.executor.queries.tracing import BlockTracer
-from shard.results import SlowWork
 from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.views import AccountOverride, CallRequest, NextBlock, TraceConfig, big
 from tests.shard.engine.tracing.support import message, no_meter
-from tests.shard.executor.support import COINBASE, LOOP, Clock, address, build, context, make_executor, make_genesis, reference, transfer
+from tests.shard.executor.support import (
+    COINBASE,
+    LOOP,
+    Clock,
+    address,
+    build,
+    context,
+    make_executor,
+    make_genesis,
+    reference,
+    slow_work,
+    transfer,
+)
 
 NEW, SETTER, CLEARER, PAYER = (bytes([0x70 + i]) * 20 for i in range(4))
 CODES = {
@@ -150,7 +161,7 @@ def test_endless_loops_do_not_crowd_out_a_transfer_to_a_new_account():
 def test_slow_transaction_with_a_reservoir_is_reported_if_it_runs_out_of_gas():
     chain = Chain(transaction_gas_cap=True)
     halting = transfer(chain.genesis, 0, 0, b"", 0, TRANSACTION_GAS_CAP + 1_000_000, b"\xfe")
-    long_view = msgspec.structs.replace(context(work_ms_max=500), slow_work=SlowWork(60_000, (halting,)))
+    long_view = msgspec.structs.replace(context(work_ms_max=500), slow_work=slow_work(60_000, (halting,)))
     built = chain.executor.build(chain.executor.latest.result.hash, long_view, [], 1000)
     assert len(built.too_slow) == 1
 

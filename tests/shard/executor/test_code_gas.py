@@ -4,7 +4,7 @@ import msgspec
 
 from primitives.hashing import keccak256
 from primitives.rules import DRAFT, NEWEST
-from shard.results import NO_ROOM, SlowWork
+from shard.results import NO_ROOM
 from tests.shard.executor import test_more_inbound as more
 from tests.shard.executor.support import (
     COINBASE,
@@ -16,6 +16,7 @@ from tests.shard.executor.support import (
     make_genesis,
     outbox_transfer,
     reference,
+    slow_work,
     transfer,
 )
 
@@ -30,8 +31,8 @@ def hashes(*pairs):
     return tuple(keccak256(raw) for raw, _ in pairs)
 
 
-def build(candidates, code_gas_max, slow_work=None, **given):
-    limited = msgspec.structs.replace(context(work_ms_max=ROOM_MS, **given), code_gas_max=code_gas_max, slow_work=slow_work)
+def build(candidates, code_gas_max, slow=None, **given):
+    limited = msgspec.structs.replace(context(work_ms_max=ROOM_MS, **given), code_gas_max=code_gas_max, slow_work=slow)
     executor = make_executor(GENESIS)
     return executor.build(executor.latest.result.hash, limited, candidates, ROOM_MS)
 
@@ -67,7 +68,7 @@ def test_high_gas_limit_alone_does_not_delay_a_transaction():
 
 def test_long_view_passes_over_a_transaction_that_exceeds_its_extra_gas():
     huge, large = loop(0, 30_001), loop(1, 30_000)
-    built = build([], 10_000, SlowWork(2000, (huge, large), extra_code_gas=20_000))
+    built = build([], 10_000, slow_work(2000, (huge, large), extra_code_gas=20_000))
     assert built.result.transaction_hashes == hashes(large)
     assert [(each.hash, each.code) for each in built.rejected] == [(*hashes(huge), NO_ROOM)]
     assert keccak256(huge[0]) not in built.too_slow

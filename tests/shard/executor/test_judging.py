@@ -6,7 +6,7 @@ import pytest
 
 from primitives.errors import InvalidTransaction, TransactionReason
 from shard.executor.blocks.building import OpenBlock
-from shard.results import SlowWork
+from tests.shard.executor.support import slow_work
 
 RAW, SENDER = b"\1", b"\2"
 GAS = 1_000_000
@@ -39,10 +39,10 @@ class Execution:
             raise InvalidTransaction(self._refusal)
 
 
-def build(execution, slow_work=None):
+def build(execution, slow=None):
     clock = lambda: execution.now  # noqa: E731
     block = OpenBlock(
-        execution, 30_000_000, 10_000, None, 125, lambda raw: SimpleNamespace(hash=raw, to=None, gas_limit=GAS), clock, clock, slow_work
+        execution, 30_000_000, 10_000, None, 125, lambda raw: SimpleNamespace(hash=raw, to=None, gas_limit=GAS), clock, clock, slow
     )
     block.offer([(RAW, SENDER)])
     block.work(250)
@@ -62,7 +62,7 @@ def test_time_outside_rollup_replay_counts_toward_the_transaction_timeout(after)
 
 
 def test_rollup_replay_in_the_slow_queue_is_exempt_from_the_time_limit():
-    block = build(Execution(), SlowWork(100, ((b"\3", b"\4"),)))
+    block = build(Execution(), slow_work(100, ((b"\3", b"\4"),), is_dev=True))
     assert block.transactions == [RAW]
     assert block.take_rejected() == ((), (), ())
 

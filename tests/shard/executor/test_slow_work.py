@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 import msgspec
+import pytest
 
 from node.core.building.builder import Builder
 from node.core.production.network.limits import AdaptiveLimits
@@ -12,10 +13,10 @@ from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.reads import ShardReader
 from shard.pool import Pool, PoolLimits
 from shard.pool.repeats import FLOOD_COPIES_MIN
-from shard.results import FillProgress, SlowWork
+from shard.results import FillProgress
 from shard.transactions import decode_transaction
 from tests.shard.executor.queries.test_reads import request
-from tests.shard.executor.support import LOOP, Clock, context, make_executor, transfer
+from tests.shard.executor.support import LOOP, Clock, context, make_executor, slow_work, transfer
 from tests.shard.executor.test_executor import GENESIS
 from tests.shard.pool.test_slow_queue import send
 
@@ -37,13 +38,13 @@ class Execution:
             meter()
 
 
-def run(candidates, postponed=(), **slow_work):
+def run(candidates, postponed=(), **fields):
     """Build the block of a long view. Return its transactions, and the hashes of the too slow and of the postponed transactions."""
     execution = Execution()
     clock = lambda: execution.now_ms / 1000  # noqa: E731
     decode = lambda raw: SimpleNamespace(raw=raw, hash=raw, to=None, gas_limit=1_000_000)  # noqa: E731
-    work_ms_max = 500 if slow_work else None
-    block = OpenBlock(execution, 30_000_000, 10_000, work_ms_max, 125, decode, clock, clock, SlowWork(2000, tuple(postponed), **slow_work))
+    work = slow_work(2000, postponed, is_dev=not fields, **fields)
+    block = OpenBlock(execution, 30_000_000, 10_000, 500 if fields else None, 125, decode, clock, clock, work)
     block.offer(candidates)
     block.work(250, is_last=True)
     block.work_on_slow()
@@ -118,9 +119,18 @@ def test_slow_transactions_do_not_displace_others_from_a_dev_block():
     assert run(sent)[0] == [raw for raw, _ in sent]
 
 
+@pytest.mark.parametrize("work_ms_max", [None, 500])
+@pytest.mark.parametrize("is_dev", [False, True])
+def test_limit_on_cpu_time_does_not_decide_how_slow_transactions_run(work_ms_max, is_dev):
+    executor, endless = make_executor(GENESIS), transfer(GENESIS, 0, 0, LOOP, 0, 200_000)
+    long_view = msgspec.structs.replace(context(work_ms_max=work_ms_max), slow_work=slow_work(60_000, [endless], is_dev=is_dev))
+    assert executor.build(executor.latest.result.hash, long_view, [], 1000).too_slow == (() if is_dev else (keccak256(endless[0]),))
+
+
 def test_ordinary_transactions_leave_block_space_for_the_oldest_slow_transaction():
     executor, whole_block = make_executor(GENESIS), transfer(GENESIS, 0, 0, gas=GENESIS.parameters.gas_limit)
-    long_view = msgspec.structs.replace(context(), slow_work=SlowWork(2000, (whole_block,), reserved_gas=GENESIS.parameters.gas_limit))
+    work = slow_work(2000, (whole_block,), is_dev=True, reserved_gas=GENESIS.parameters.gas_limit)
+    long_view = msgspec.structs.replace(context(), slow_work=work)
     built = executor.build(executor.latest.result.hash, long_view, [transfer(GENESIS, 1, 0)], 1000)
     assert built.result.transaction_hashes[0] == keccak256(whole_block[0])
 
@@ -128,7 +138,7 @@ def test_ordinary_transactions_leave_block_space_for_the_oldest_slow_transaction
 def test_slow_transaction_that_runs_out_of_gas_is_mined_and_marked_too_slow():
     executor, pool = make_executor(GENESIS), Pool(PoolLimits())
     endless, transfer_with_exact_gas = transfer(GENESIS, 0, 0, LOOP, 0, 200_000), transfer(GENESIS, 1, 0)
-    long_view = msgspec.structs.replace(context(work_ms_max=500), slow_work=SlowWork(60_000, (endless, transfer_with_exact_gas)))
+    long_view = msgspec.structs.replace(context(work_ms_max=500), slow_work=slow_work(60_000, (endless, transfer_with_exact_gas)))
     built = executor.build(executor.latest.result.hash, long_view, [], 1000)
     assert (len(built.result.transaction_hashes), built.too_slow) == (2, (keccak256(endless[0]),))
     transaction = decode_transaction(endless[0])

@@ -12,6 +12,7 @@ class RuleLimits(Limits):
     """Lets a block take all that the rules allow, in the order of sending. So its content does not depend on the machine's speed."""
 
     keeps_sending_order = True
+    detects_endless_loops = False
 
     @property
     def code_gas_max(self) -> None:

@@ -21,6 +21,7 @@ class AdaptiveLimits(Limits):
     """
 
     keeps_sending_order = False
+    detects_endless_loops = True
 
     def __init__(self, context: Context) -> None:
         self._context = context
