@@ -104,7 +104,7 @@ class SlowQueue:
             del self._offenders[next(iter(self._offenders))]
 
     def plan(
-        self, view: tuple[int, int], base_fee: int, nonces: Mapping[Address, int], attempts_max: int, *, is_dev: bool = False
+        self, view: tuple[int, int], base_fee: int, nonces: Mapping[Address, int], attempts_max: int, *, retries_in_order: bool = False
     ) -> SlowPlan:
         """Choose the slow transactions for a long view that this node leads. Calling it again for the same view uses up no turn.
 
@@ -113,7 +113,7 @@ class SlowQueue:
             base_fee: the block's base fee in wei per gas.
             nonces: the next nonce of each sender that has transactions in unfinalized blocks.
             attempts_max: number of long views in which a transaction may run first as the oldest.
-            is_dev: whether to take only timed-out transactions, oldest first. A developer expects the order of sending.
+            retries_in_order: True to take only timed-out transactions, oldest first, which keeps the order of sending.
         """
         is_new_view = view != self._view
         if is_new_view:
@@ -121,10 +121,10 @@ class SlowQueue:
         if not self._is_contended and not self.entries:
             self._passes_over = False
             return SlowPlan([], [], [])
-        waiting, repeats = self._waiting(base_fee, nonces, takes_untried=not is_dev)
+        waiting, repeats = self._waiting(base_fee, nonces, takes_untried=not retries_in_order)
         exhausted = [entry.pooled for entry in waiting if entry.slow_attempts >= attempts_max]
         line = [entry for entry in waiting if entry.slow_attempts < attempts_max]
-        order = line if is_dev else sorted(reversed(line), key=lambda entry: entry.account.address in self._offenders)
+        order = line if retries_in_order else sorted(reversed(line), key=lambda entry: entry.account.address in self._offenders)
         if is_new_view:
             is_served = bool(line) and (self._passes_over or (order[0] is line[0] and not _is_untried(line[0])))
             self._served = line[0] if is_served else None

@@ -12,9 +12,9 @@ class Limits(Protocol):
     """Sets the limits of this node's blocks on one shard. It hears what becomes of each block, so that it can adapt them."""
 
     keeps_sending_order: bool
-    """True if slow transactions are retried oldest first, and a block retries all that it left out. It then has all that was sent."""
+    """True if slow transactions are retried oldest first, and a block retries all that it left out."""
     detects_endless_loops: bool
-    """True if a slow transaction that uses up its gas counts as a sign that its copies will do the same."""
+    """True to spend extra time on proving a transaction too slow, which helps the pool to recognize a flood."""
 
     @property
     def code_gas_max(self) -> int | None:

@@ -110,7 +110,7 @@ def test_untried_transactions_do_not_displace_a_timed_out_one():
 def test_development_node_keeps_the_order_of_sending():
     pool = Pool(PoolLimits())
     first, second, _ = send(pool, 1), send(pool, 2), send(pool, 3, is_slow=False)
-    assert [order(pool, is_dev=True) for _ in range(2)] == [[first, second]] * 2
+    assert [order(pool, retries_in_order=True) for _ in range(2)] == [[first, second]] * 2
 
 
 ABUSE = st.fixed_dictionaries(
