@@ -18,7 +18,8 @@ from node.executors.handlers import Handlers
 from node.executors.requests import work
 from primitives.errors import RequestCrashed, ShardnetError
 from primitives.hashing import keccak256
-from shard.executor.blocks.building import Candidates, Checked, Draft
+from shard.executor.building.body import Candidates, Checked
+from shard.executor.building.open_block import Draft
 from shard.executor.executor import ShardExecutor
 from shard.results import BuildContext, BuiltBlock, FillProgress
 

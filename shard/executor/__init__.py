@@ -3,7 +3,8 @@
 The entry point is `shard.executor.executor.ShardExecutor`. A proposer calls `fill` and `build`, and other nodes call `execute`. Both paths
 store the block under its hash. Once consensus has decided, `finalize` makes it canonical.
 
-`blocks` has the steps of that work, and `store` the tables. `queries` serves JSON-RPC from the canonical chain.
+`building` fills a new block, `blocks` has the other steps of that work, and `store` the tables.
+`queries` serves JSON-RPC from the canonical chain.
 
 Invariants:
 

@@ -14,7 +14,7 @@ from primitives.hashing import keccak256
 from primitives.parameters import Parameters
 from primitives.types import Address
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shard.executor.blocks import building
+from shard.executor.building import slow_pass
 from shard.pool import DropReason
 from shard.pool.slow import SlowQueue
 from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, SLOW_GAS, VARIATIONS, flood, slow_transaction
@@ -265,7 +265,7 @@ def test_shard_keeps_normal_service_during_a_flood_of_slow_transactions(cpu_ms: 
     ("module", "name", "broken"),
     [
         pytest.param(long_views, "is_scheduled", lambda *_: True, id="every view is long"),
-        pytest.param(building, "cpu_allowance_ms", lambda limit_ms: 4 * limit_ms, id="the allowance is too large", marks=pytest.mark.long),
+        pytest.param(slow_pass, "cpu_allowance_ms", lambda limit_ms: 4 * limit_ms, id="the allowance is too large", marks=pytest.mark.long),
     ],
 )
 def test_disabling_any_flood_defense_lets_slow_transactions_degrade_service(

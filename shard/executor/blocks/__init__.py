@@ -1,1 +1,1 @@
-"""The steps by which the executor builds, validates and records a block."""
+"""The steps by which the executor validates and records a block, and the rules that building shares with them."""

@@ -11,7 +11,7 @@ from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from shard.edits import decode_edit
 from shard.engine.interface import Engine
-from shard.executor.blocks.building import SSZ_OFFSET_BYTES
+from shard.executor.building.capacity import SSZ_OFFSET_BYTES
 from shard.executor.store.schema import EDITS_TABLE, StoredBlock
 from shard.executor.store.store import BlockStore
 from shard.operations import BlockField, OperationKind

@@ -4,12 +4,20 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from typing import NamedTuple
 
 from primitives.errors import Interrupted
 from shard.engine.interface import Meter
 
 CPU_LIMIT = "transaction_cpu_ms"
 """Name that an expired `CpuTimer` puts in `Interrupted.limit`, so that callers can tell it from other interruptions."""
+
+
+class Clocks(NamedTuple):
+    """The wall clock and the calling thread's CPU clock, both in seconds."""
+
+    monotonic: Callable[[], float]
+    cpu_time: Callable[[], float]
 
 
 class CpuTimer:

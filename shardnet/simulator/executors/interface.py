@@ -8,7 +8,7 @@ from typing import Protocol
 from primitives.blocks import ShardReference
 from primitives.receipts import Bundle, CrossShardReceipt
 from primitives.settings.retention import Retention
-from shard.executor.blocks.building import Candidates, Checked
+from shard.executor.building.body import Candidates, Checked
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo, JoinStep, PruneStep
 from shard.sync.nodes import Part
 

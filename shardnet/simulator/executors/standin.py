@@ -16,10 +16,12 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, Cros
 from primitives.settings.retention import Retention
 from shard.body import check_body
 from shard.engine.interface import BlockExecution, Charge, Meter
-from shard.executor.blocks.building import Candidates, Checked, OpenBlock
-from shard.executor.blocks.code_gas import CodeGas
 from shard.executor.blocks.rules import check_header, check_results, child_header, decode_header
 from shard.executor.blocks.terms import HeaderTerms, next_base_fee
+from shard.executor.blocks.timers import Clocks
+from shard.executor.building.body import Candidates, Checked
+from shard.executor.building.code_gas import CodeGas
+from shard.executor.building.open_block import OpenBlock
 from shard.executor.executor import BLOCKS_PAGE_MAX
 from shard.inbound import choose_inbound
 from shard.pruning.base import choose_base
@@ -206,8 +208,7 @@ class StandIn:
             work_ms_max=context.work_ms_max,
             transaction_timeout_ms=transaction_timeout_ms(parameters),
             decode=lambda raw: self._cache.transaction(raw)[0],
-            monotonic=machine.monotonic,
-            worked=machine.cpu_time,
+            clocks=Clocks(machine.monotonic, machine.cpu_time),
             slow_work=context.slow_work,
             code_gas=CodeGas(context.code_gas_max),
         )
@@ -221,7 +222,7 @@ class StandIn:
         block = self._draft_of(parent_hash, context).block
         block.offer(candidates)
         block.work(budget_ms)
-        return FillProgress(block.waiting, block.is_full, block.worked_ms, *block.take_rejected())
+        return block.progress()
 
     def build(
         self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float, checked: Checked = ()
@@ -230,10 +231,10 @@ class StandIn:
         self._draft = None
         parent = draft.parent
         ledger = draft.ledger
-        chosen = draft.block.transactions
         draft.block.offer(candidates)
         draft.block.work(budget_ms, is_last=True)
         draft.block.work_on_slow()
+        chosen = draft.block.transactions
         if context.slow_work is not None:
             self._disk.machine.wall_ms += self._disk.machine.stall_ms
         state, executed = self._cache.finish(ledger, draft.receipts, chosen)

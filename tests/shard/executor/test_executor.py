@@ -12,7 +12,7 @@ from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL, ReceiptKind, Summary
 from shard.database import LevelDatabase, MemoryDatabase
 from shard.engine.list_root import list_root
-from shard.executor.blocks.building import OVERRUNS_MAX
+from shard.executor.building.ordinary_pass import OVERRUNS_MAX
 from shard.executor.executor import AHEAD_MS_MAX, MANY_CANDIDATES
 from shard.executor.store.store import FORK_RETENTION_HEIGHTS
 from shard.time_limits import LIGHT_GAS, TRANSACTION_TIMEOUT_MS

@@ -5,7 +5,8 @@ from types import SimpleNamespace
 import pytest
 
 from primitives.errors import InvalidTransaction, TransactionReason
-from shard.executor.blocks.building import OpenBlock
+from shard.executor.blocks.timers import Clocks
+from shard.executor.building.open_block import OpenBlock
 from tests.shard.executor.support import slow_work
 
 RAW, SENDER = b"\1", b"\2"
@@ -42,7 +43,7 @@ class Execution:
 def build(execution, slow=None):
     clock = lambda: execution.now  # noqa: E731
     block = OpenBlock(
-        execution, 30_000_000, 10_000, None, 125, lambda raw: SimpleNamespace(hash=raw, to=None, gas_limit=GAS), clock, clock, slow
+        execution, 30_000_000, 10_000, None, 125, lambda raw: SimpleNamespace(hash=raw, to=None, gas_limit=GAS), Clocks(clock, clock), slow
     )
     block.offer([(RAW, SENDER)])
     block.work(250)

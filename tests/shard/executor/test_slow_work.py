@@ -8,7 +8,8 @@ import pytest
 from node.core.building.builder import Builder
 from node.core.production.network.limits import AdaptiveLimits
 from primitives.hashing import keccak256
-from shard.executor.blocks.building import OpenBlock
+from shard.executor.blocks.timers import Clocks
+from shard.executor.building.open_block import OpenBlock
 from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.reads import ShardReader
 from shard.pool import Pool, PoolLimits
@@ -44,7 +45,7 @@ def run(candidates, postponed=(), **fields):
     clock = lambda: execution.now_ms / 1000  # noqa: E731
     decode = lambda raw: SimpleNamespace(raw=raw, hash=raw, to=None, gas_limit=1_000_000)  # noqa: E731
     work = slow_work(2000, postponed, is_dev=not fields, **fields)
-    block = OpenBlock(execution, 30_000_000, 10_000, 500 if fields else None, 125, decode, clock, clock, work)
+    block = OpenBlock(execution, 30_000_000, 10_000, 500 if fields else None, 125, decode, Clocks(clock, clock), work)
     block.offer(candidates)
     block.work(250, is_last=True)
     block.work_on_slow()
@@ -102,7 +103,7 @@ def test_transaction_that_does_not_fit_beside_messages_is_not_dropped_and_holds_
     for view in range(4 * pool.limits.slow_attempts_max):
         work = builder._slow_work(SimpleNamespace(epoch=0, view=view), 0, {})
         firsts.append(work.candidates[0][0] if work.reserved_gas else None)
-        block = OpenBlock(execution, 30_000_000, 10_000, 500, 125, decode, lambda: 0, lambda: 0, work)
+        block = OpenBlock(execution, 30_000_000, 10_000, 500, 125, decode, Clocks(lambda: 0, lambda: 0), work)
         block.offer([(b"1", b"bob")])
         block.work(250, is_last=True)
         assert block.transactions == [b"1"]

@@ -8,8 +8,8 @@ from primitives.errors import Interrupted
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt
 from shard.engine.interface import BlockExecution
-from shard.executor.blocks.code_gas import CodeGas
 from shard.executor.blocks.crashes import CrashRecord
+from shard.executor.building.code_gas import CodeGas
 from shard.transactions.model import TRANSACTION_GAS
 
 
