@@ -102,7 +102,7 @@ def make_chain(path: Path, blocks: int, hits: int) -> ShardReader:
         made.append(block)
         if len(made) == BLOCKS_PER_BATCH or height == blocks:
             executor.store.make_canonical(made)
-            executor.latest = made[-1]
+            executor.chain.latest = made[-1]
             made = []
         parent = header
     return ShardReader(executor)

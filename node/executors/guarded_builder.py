@@ -19,7 +19,7 @@ from node.executors.requests import work
 from primitives.errors import RequestCrashed, ShardnetError
 from primitives.hashing import keccak256
 from shard.executor.building.body import Candidates, Checked
-from shard.executor.building.open_block import Draft
+from shard.executor.building.builder import Draft
 from shard.executor.executor import ShardExecutor
 from shard.results import BuildContext, BuiltBlock, FillProgress
 
@@ -34,7 +34,8 @@ class GuardedBuilder:
 
     def __init__(self, executor: ShardExecutor, handlers: Handlers) -> None:
         """Create the builder, and register it to handle the requests to build and execute blocks."""
-        self._executor = executor
+        self._builder = executor.builder
+        self._crashes = executor.crashes
         handlers.on(work.Fill)(self.fill)
         handlers.on(work.Build)(self.build)
         handlers.wrap(work.Execute, self._with_fallback)
@@ -42,22 +43,22 @@ class GuardedBuilder:
     def fill(
         self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float, checked: Checked = ()
     ) -> FillProgress:
-        fill = self._executor.fill
+        fill = self._builder.fill
         return self._guarded(parent_hash, context, candidates, lambda given: fill(parent_hash, context, given, budget_ms, checked))
 
     def build(
         self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float, checked: Checked = ()
     ) -> BuiltBlock:
-        build = self._executor.build
+        build = self._builder.build
         return self._guarded(parent_hash, context, candidates, lambda given: build(parent_hash, context, given, budget_ms, checked))
 
     def work_ahead(self) -> bool:
         """Use idle time to execute transactions for the block being built. On an unexpected error, start that block over."""
-        draft = self._executor.draft
+        draft = self._builder.draft
         try:
-            return self._executor.work_ahead()
+            return self._builder.work_ahead()
         except _NOT_A_BUG:
-            self._executor.crashes.set_running(b"")
+            self._crashes.set_running(b"")
             raise
         except Exception as error:
             assert draft is not None, "only a block under construction has work"
@@ -72,7 +73,7 @@ class GuardedBuilder:
             try:
                 return step(candidates)
             except _NOT_A_BUG:
-                self._executor.crashes.set_running(b"")
+                self._crashes.set_running(b"")
                 raise
             except Exception as error:
                 self._blame(draft, error)
@@ -80,11 +81,11 @@ class GuardedBuilder:
         raise RequestCrashed(f"cannot build the block: the executor crashed in each of {REBUILDS_MAX} attempts")
 
     def _draft_of(self, parent: bytes, context: BuildContext) -> Draft:
-        return self._with_fallback(lambda: self._executor.draft_of(parent, context))
+        return self._with_fallback(lambda: self._builder.draft_of(parent, context))
 
     def _with_fallback(self, step: Callable[[], Outcome]) -> Outcome:
         """Run `step`, which starts building a block or executes one. If it crashes, retry once on the reference EVM (py-evm)."""
-        crashes = self._executor.crashes
+        crashes = self._crashes
         while True:
             try:
                 return step()
@@ -96,7 +97,7 @@ class GuardedBuilder:
 
     def _fall_back(self, height: int, error: Exception) -> None:
         """Switch to the backup EVM engine for this block height after a crash. If the backup itself crashed, re-raise the error."""
-        crashes = self._executor.crashes
+        crashes = self._crashes
         if crashes.needs_fallback(height):
             raise error
         traceback.print_exception(error)
@@ -105,10 +106,10 @@ class GuardedBuilder:
 
     def _blame(self, draft: Draft, error: Exception) -> None:
         """Discard a crashed block build, and record which transaction caused it. If none did, switch to the backup EVM or raise `error`."""
-        crashes = self._executor.crashes
+        crashes = self._crashes
         culprit = crashes.running or self._search(draft)
         crashes.set_running(b"")
-        self._executor.draft = None
+        self._builder.discard()
         if culprit:
             traceback.print_exception(error)
             crashes.add(culprit)
@@ -127,13 +128,13 @@ class GuardedBuilder:
         context = replace(context, work_ms_max=None, slow_work=slow, code_gas_max=None)
 
         def crashes(count: int) -> bool:
-            self._executor.draft = None
+            self._builder.discard()
             try:
-                self._executor.build(draft.parent.hash, context, included[:count], math.inf)
+                self._builder.build(draft.parent.hash, context, included[:count], math.inf)
             except _NOT_A_BUG:
                 raise
             except Exception:
-                self._executor.crashes.set_running(b"")
+                self._crashes.set_running(b"")
                 return True
             return False
 

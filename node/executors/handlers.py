@@ -149,9 +149,9 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
 
     on = handlers.on
     meter = gate.meter
-    on(reads.Load)(executor.load.read)
+    on(reads.Load)(executor.chain.load.read)
     on(reads.LeavingStorage)(partial(leaving, executor))
-    on(reads.RecordedLoad)(executor.load.recorded)
+    on(reads.RecordedLoad)(executor.chain.load.recorded)
     on(reads.Header)(header)
     on(reads.StoredHeights)(reader.stored_heights)
     on(reads.Block)(reader.block)

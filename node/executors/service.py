@@ -109,11 +109,10 @@ class Service:
         shard = self._shard
         database = self._database
         engine = make_engine(self._engine_name, genesis.parameters, shard, StateReader(database))
-        self._executor = ShardExecutor(database, genesis, shard, engine, time.monotonic, time.thread_time)
+        self._executor = ShardExecutor(database, genesis, shard, engine, time.monotonic, time.thread_time, crashes=self.crashes)
         add_block_work(self._handlers, self._executor, self._gate)
         add_reads(self._handlers, self._executor, self._gate)
         self._builder = GuardedBuilder(self._executor, self._handlers)
-        self._executor.crashes = self.crashes
 
     @property
     def times_held(self) -> int:

@@ -3,7 +3,7 @@
 The entry point is `shard.executor.executor.ShardExecutor`. A proposer calls `fill` and `build`, and other nodes call `execute`. Both paths
 store the block under its hash. Once consensus has decided, `finalize` makes it canonical.
 
-`building` fills a new block, `blocks` has the other steps of that work, and `store` the tables.
+`building` creates a block, `blocks` imports one, and `canonical` tracks the head. `store` has the tables.
 `queries` serves JSON-RPC from the canonical chain.
 
 Invariants:

@@ -124,7 +124,7 @@ class ShardJoin:
         if not self._count():
             return None
         blocks = [self._block(header) for header in self._headers]
-        self._executor.begin_at(blocks)
+        self._executor.chain.begin_at(blocks)
         self._state = None
         return self._executor.head()
 

@@ -76,7 +76,7 @@ def skip_blocks(executor: ShardExecutor, count: int, interval_s: int) -> BlockRe
     )
     block = skipped.block(last)
     executor.store.skip_to(block, skipped, writes)
-    executor.latest = block
+    executor.chain.latest = block
     return block.result
 
 

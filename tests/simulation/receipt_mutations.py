@@ -16,7 +16,7 @@ from primitives.receipts import ReceiptKind
 from shard import callbacks
 from shard.engine.reference import delivery, moving, results
 from shard.engine.state.accounts import Accounts
-from shard.executor import executor
+from shard.executor.building import builder
 from shard.moving.stubs import encode_stub
 from shardnet.simulator.storage import CrashingDatabase
 from tests.simulation.mutations import choose_again, replaced
@@ -53,7 +53,7 @@ def deliver_backwards(*rest: Any) -> Any:
     return tuple(reversed(chosen)), missing
 
 
-plain_choose = executor.choose_inbound
+plain_choose = builder.choose_inbound
 
 
 def no_refund(state: Any, receipt: Any, amount: int, *rest: Any, **named: Any) -> Any:
@@ -143,8 +143,8 @@ def lose_all(self: Any, items: Any, sync: bool) -> None:
 plain_write = CrashingDatabase.write_batch
 
 BROKEN = {
-    "cursor not checked": Broken("a receipt is delivered once", replaced(executor, "choose_inbound", deliver_again)),
-    "order of a channel turned": Broken("a channel's receipts come in order", replaced(executor, "choose_inbound", deliver_backwards)),
+    "cursor not checked": Broken("a receipt is delivered once", replaced(builder, "choose_inbound", deliver_again)),
+    "order of a channel turned": Broken("a channel's receipts come in order", replaced(builder, "choose_inbound", deliver_backwards)),
     "refund forgotten": Broken("a failed call is paid back", replaced(delivery, "_send_back", no_refund)),
     "result forgotten": Broken("each call with a callback has one result", replaced(delivery, "_send_back", no_result)),
     "escrow kept": Broken("what is paid for a callback is spent once", replaced(delivery, "deliver_result", keep_escrow)),

@@ -20,21 +20,16 @@ The passes decide only which transaction runs next, and for how long. Both hand 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 
-from primitives.blocks import ExtraData
-from primitives.headers import ShardHeader
-from primitives.receipts import CrossShardReceipt, Summary
 from shard.engine.interface import BlockExecution
 from shard.executor.blocks.crashes import CrashRecord
-from shard.executor.blocks.terms import HeaderTerms
 from shard.executor.blocks.timers import Clocks
 from shard.executor.building.body import Body, Candidates, Checked, LeftOut
 from shard.executor.building.capacity import Capacity
 from shard.executor.building.code_gas import CodeGas
 from shard.executor.building.ordinary_pass import OrdinaryPass
 from shard.executor.building.slow_pass import SlowPass
-from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, RejectedTransaction, SlowWork
+from shard.results import BlockResult, BuiltBlock, FillProgress, RejectedTransaction, SlowWork
 from shard.transactions import Transaction
 
 
@@ -120,23 +115,3 @@ class OpenBlock:
     def built(self, body: bytes, result: BlockResult, received_more: int = 0) -> BuiltBlock:
         """Return the report on the sealed block. `received_more` is its number of optional cross-shard receipts."""
         return BuiltBlock(body, result, *self.take_rejected(), received_more, self._code_gas.used, self._capacity.worked_ms)
-
-
-@dataclass(slots=True)
-class Draft:
-    """The block that this executor is building, with all data needed to finish it and create its header."""
-
-    parent: BlockResult
-    parent_header: ShardHeader
-    before: Summary
-    context: BuildContext
-    terms: HeaderTerms
-    extra: ExtraData
-    timestamp: int
-    inbound: tuple[CrossShardReceipt, ...]
-    required: int
-    """Number of mandatory cross-shard receipts. They come first in `inbound`, and the rest are optional."""
-    edits: tuple[bytes, ...]
-    block: OpenBlock
-    spent_seconds: float
-    """Wall-clock time spent on building this block so far."""

@@ -73,7 +73,7 @@ class ShardReader:
                 case "latest" | "safe" | "pending":
                     return latest
                 case "finalized":
-                    selector = min(self._executor.finalized_number, latest.result.number)
+                    selector = min(self._executor.chain.finalized_number, latest.result.number)
                 case "earliest":
                     selector = 0
                 case _:

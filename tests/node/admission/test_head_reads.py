@@ -117,7 +117,7 @@ class Site:
     def go_back(self):
         """Revert the newest final block, as a forced close does, and record the transactions that return for admission."""
         executor, core = self.node.executors[0], self.node.core
-        executor.finalized_number, root = 0, executor.canonical(self.height - 1)
+        executor.chain.finalized_number, root = 0, executor.canonical(self.height - 1)
         (gone,) = executor.truncate(root)
         accounts = {sender: executor.account(sender, root) for sender in gone.senders}
         raws = tuple(raw for raw, _ in executor.user_transactions(gone.hash))

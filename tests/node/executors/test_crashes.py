@@ -14,7 +14,8 @@ from primitives.errors import ExecutorLost
 from primitives.hashing import keccak256
 from shard.database import MemoryDatabase
 from shard.engine.fast.block import FastBlock
-from shard.executor import executor as shard_executor
+from shard.executor.blocks import runner
+from shard.executor.building import builder
 from tests.node.executors.support import GENESIS, NEVER_MS, build, make, started
 from tests.shard.executor.support import context, transfer
 from tests.shardnet.dev.support import running
@@ -75,7 +76,7 @@ def test_an_exception_in_a_transaction_rejects_only_that_transaction(service, mo
 
 def test_executor_crash_during_speculative_block_building_rejects_only_the_crashing_transaction(service, monkeypatch):
     sabotage(monkeypatch)
-    monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", NEVER_MS)
+    monkeypatch.setattr(builder, "AHEAD_MS_MAX", NEVER_MS)
     service.perform(work.Fill(service.perform(work.Head(), 0).result.hash, context(), CANDIDATES, 0), 0)
     finish_work_ahead(service)
     assert service.crashes.counts == {CULPRIT: 1}
@@ -87,7 +88,7 @@ def test_disk_error_while_building_a_block_in_advance_is_not_blamed_on_a_transac
         raise OSError("disk")
 
     monkeypatch.setattr(FastBlock, "apply", fail)
-    monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", NEVER_MS)
+    monkeypatch.setattr(builder, "AHEAD_MS_MAX", NEVER_MS)
     service.perform(work.Fill(service.perform(work.Head(), 0).result.hash, context(), CANDIDATES, 0), 0)
     with pytest.raises(OSError, match="disk"):
         finish_work_ahead(service)
@@ -101,18 +102,18 @@ def test_transaction_that_crashes_only_once_is_still_included(service, monkeypat
 
 
 def test_executor_crash_during_block_sealing_is_attributed_to_the_causing_transaction(service, monkeypatch):
-    records_of = shard_executor.records_of
+    records_of = runner.records_of
 
     def sabotaged(executed, *rest):
         assert CANDIDATES[1][0] not in executed.body
         return records_of(executed, *rest)
 
-    monkeypatch.setattr(shard_executor, "records_of", sabotaged)
+    monkeypatch.setattr(runner, "records_of", sabotaged)
     assert_only_the_culprit_is_rejected(seal(service))
 
 
 def test_crash_outside_transaction_execution_is_not_blamed_on_a_transaction(service, monkeypatch):
-    monkeypatch.setattr(shard_executor, "records_of", None)
+    monkeypatch.setattr(runner, "records_of", None)
     with pytest.raises(TypeError):
         seal(service)
     assert not service.crashes.counts

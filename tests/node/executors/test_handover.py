@@ -4,7 +4,7 @@ from node.executors.gate import CALL_DEADLINE_MS
 from node.executors.requests import work
 from node.executors.service import Service
 from shard.database import MemoryDatabase
-from shard.executor import executor
+from shard.executor.blocks import runner
 from shard.transactions import decode_transaction
 from shard.transactions.handover import hand_over
 from tests.node.executors.support import GENESIS, NEVER_MS, execute
@@ -16,7 +16,7 @@ RAWS = [raw for raw, _ in CANDIDATES]
 
 def test_only_transactions_that_the_node_has_not_checked_are_decoded(monkeypatch):
     decoded = []
-    monkeypatch.setattr(executor, "decode_transaction", lambda raw, **options: decoded.append(raw) or decode_transaction(raw, **options))
+    monkeypatch.setattr(runner, "decode_transaction", lambda raw, **options: decoded.append(raw) or decode_transaction(raw, **options))
     leader, follower = (Service(GENESIS, 0, MemoryDatabase(), CALL_DEADLINE_MS, "reference") for _ in range(2))
     parent = leader.perform(work.Head(), 0).result.hash
     first, last = hand_over(map(decode_transaction, RAWS))

@@ -12,8 +12,8 @@ from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL, ReceiptKind, Summary
 from shard.database import LevelDatabase, MemoryDatabase
 from shard.engine.list_root import list_root
+from shard.executor.building.builder import AHEAD_MS_MAX, MANY_CANDIDATES
 from shard.executor.building.ordinary_pass import OVERRUNS_MAX
-from shard.executor.executor import AHEAD_MS_MAX, MANY_CANDIDATES
 from shard.executor.store.store import FORK_RETENTION_HEIGHTS
 from shard.time_limits import LIGHT_GAS, TRANSACTION_TIMEOUT_MS
 from tests.shard.executor.support import (
@@ -276,9 +276,9 @@ def test_executor_defers_half_of_a_large_transaction_batch_to_idle_time():
     transfers = [transfer(GENESIS, 0, nonce) for nonce in range(MANY_CANDIDATES)]
     asked = context()
     parent = executor.latest.result.hash
-    assert not executor.work_ahead(), "no block is open"
+    assert not executor.builder.work_ahead(), "no block is open"
     assert executor.fill(parent, asked, transfers, 10_000).waiting == MANY_CANDIDATES // 2
-    while executor.work_ahead():
+    while executor.builder.work_ahead():
         pass
     assert executor.fill(parent, asked, (), 0).waiting == 0
     assert len(executor.build(parent, asked, (), 0).result.transaction_hashes) == MANY_CANDIDATES
@@ -290,7 +290,7 @@ def test_executor_stops_working_on_an_abandoned_block():
     transfers = [transfer(GENESIS, 0, nonce) for nonce in range(MANY_CANDIDATES)]
     assert executor.fill(executor.latest.result.hash, asked, transfers, 10_000).waiting
     clock.seconds += AHEAD_MS_MAX / 1000
-    assert not executor.work_ahead()
+    assert not executor.builder.work_ahead()
 
 
 def test_zero_time_budget_builds_an_empty_block():

@@ -161,7 +161,7 @@ def test_shard_continues_from_a_synced_head_that_names_an_unknown_version():
     header = ShardHeader.decode(head.result.header)
     header = replace(header, extra_data=replace(header.extra(), version=255).encode())
     result = msgspec.structs.replace(head.result, header=header.encode(), hash=header.hash())
-    chain.executor.begin_at([msgspec.structs.replace(head, result=result)])
+    chain.executor.chain.begin_at([msgspec.structs.replace(head, result=result)])
     assert [chain.call(at, COUNTER).success for at in ("latest", chain.next_block(GENESIS_VERSION))] == [False, False]
     assert chain.build(GENESIS_VERSION).result.number == 2
 
@@ -183,6 +183,6 @@ def test_database_changes_its_format_with_the_first_final_upgraded_block():
     assert chain.executor.store.genesis(chain.genesis, SHARD).version == STORE_VERSION
     chain.executor.finalize(built.result.hash)
     synced = make_executor(chain.genesis, shard=SHARD)
-    synced.begin_at([chain.executor.latest])
+    synced.chain.begin_at([chain.executor.latest])
     for executor in (make_executor(chain.genesis, chain.executor.store.database, SHARD), synced):
         assert executor.store.genesis(chain.genesis, SHARD).version == UPGRADED_STORE_VERSION

@@ -27,7 +27,7 @@ def test_discarded_transaction_leaves_no_trace_in_a_block_with_a_move(engine, ca
     leader, validator = shards.executors[0], shards.other_node(0)
     reference = shard_reference(*shards.states[shards.referenced[0][-1]], 0)
     context = BuildContext.of(reference, COINBASE, 0, leader.latest.result.number + 1, 0, GENESIS_TIME, {})
-    execution = leader.draft_of(leader.latest.result.hash, context).block.execution
+    execution = leader.builder.draft_of(leader.latest.result.hash, context).block.execution
     purchase = decode_transaction(transfer(shards.genesis, OTHER, 0, shop, COIN, 500_000, call_data("buy(uint256)", 7))[0])
 
     def interrupt_after_a_write():

@@ -38,7 +38,7 @@ def test_proposer_tries_to_activate_each_moved_contract_at_most_once_per_block(a
     """A failed attempt costs its sender nothing, and anyone can fill the pool with them."""
     shards, _, move = arrived
     asked = []
-    monkeypatch.setattr(shards.executors[1]._openings, "_is_whole", lambda *which: asked.append(which))
+    monkeypatch.setattr(shards.executors[1].builder._openings, "_is_whole", lambda *which: asked.append(which))
     built = shards.attempt(1, STRANGER, MOVER, MOVER_CONTRACT.encode_call("open", move), others=(KEEPER, OTHER))
     assert (len(asked), built.result.transaction_hashes, built.rejected) == (1, (), ())
 

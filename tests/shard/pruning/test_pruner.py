@@ -61,7 +61,7 @@ def test_blocks_within_the_retention_period_are_kept(shard):
 
 def test_blocks_needed_for_a_rollback_are_kept(shard):
     shard.mine(8)
-    shard.executor.finalized_number = 4
+    shard.executor.chain.finalized_number = 4
     assert shard.prune().begins == 3
 
 

@@ -51,7 +51,7 @@ class Twins:
             shard.executor.set_finalized(height)
 
     def roll_back(self):
-        target = self.twin.store.canonical(self.rng.randint(self.twin.executor.finalized_number, self.twin.height))
+        target = self.twin.store.canonical(self.rng.randint(self.twin.executor.chain.finalized_number, self.twin.height))
         self.seen["undone"] += len(self.twin.executor.truncate(target))
         self.pruned.executor.truncate(target)
 
