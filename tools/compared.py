@@ -30,7 +30,7 @@ _PRUNING_SEED = 63
 def wrong_conduct() -> SimulationReport:
     """Simulate a supposedly honest validator that votes twice in one view."""
     world = World(1, 4, 1, "none", "fast", "stand-in")
-    world.nodes[2].persona_type = PERSONAS["double-voter"]
+    world.nodes[2].settings.persona_type = PERSONAS["double-voter"]
     world.plan(_VIEWS)
     return play(world, _VIEWS, "")
 

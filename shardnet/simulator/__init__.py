@@ -5,9 +5,9 @@ configuration from a seed, and `seeds` simulates many such networks.
 
 `world` orders events on a simulated clock, and `faults` delays and drops messages. `node` runs the real `node.core` on in-memory `storage`
 and `executors`, and accesses the world only through the `environment` interface. `workload`, `stakers` and `abusers` simulate users.
-The real state sync, shard rotation and pruning code runs on the scheduler in `runtime`, and adds or removes shards through `hosting`.
+The real state sync, shard rotation and pruning code runs on the scheduler in `runtime`.
 `accidents` injects failures such as data loss. `overload` freezes or slows nodes, which can make a request (`exchange`) time out.
-`upgrades` plays operators who adopt a new version. A node's `admission` checks transactions as the daemon does.
+`upgrades` plays operators who adopt a new version.
 After every batch of events, `checks` tests the invariants on all honest nodes.
 
 All randomness comes from the seed, and nothing reads a real clock. So the same arguments always give the same final blocks.

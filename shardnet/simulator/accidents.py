@@ -149,10 +149,10 @@ class Accidents:
             return
         self._world.stop(node)
         for shard in sorted(node.disks) if is_whole else [self._rng.choice(sorted(node.executors))]:
-            node.disks[shard] = node.new_disk(shard)
+            node.disks[shard] = node.folder.new_disk(shard)
             self._world.checks.on_release(node, shard)
         if is_whole:
-            node.store = SimulatedStore()
+            node.folder.store = SimulatedStore()
             self._world.checks.on_release(node, self._world.genesis.parameters.beacon)
         self._world.start(node)
         await self._grow(self._rng.randint(0, 6))
@@ -191,7 +191,7 @@ class Accidents:
             if "offline prune" in self._names:
                 node.prune_stopped(self._retention)
             if "keep in a stall" in self._names:
-                node.retention = self._retention
+                node.settings.retention = self._retention
             self._world.start(node)
         await self._runtime.sleep(25 if "keep in a stall" in self._names else 0)
 

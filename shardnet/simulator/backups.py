@@ -35,12 +35,12 @@ def restore(world: World, node: SimulatedNode, sources: Mapping[int, Backup], *,
     """
     for chain, backup in sources.items():
         if chain == world.genesis.parameters.beacon:
-            node.store = SimulatedStore()
+            node.folder.store = SimulatedStore()
             node.store.database.write_batch(backup.store.items(), sync=True)
-            node.has_lost_votes = node.has_lost_votes or has_record
+            node.folder.has_lost_votes = node.folder.has_lost_votes or has_record
             world.checks.conduct.on_lost_votes(node, [other for other in world.nodes if other is not node])
         else:
-            node.disks[chain] = _copy(node, chain, backup.disks[chain]) if chain in backup.disks else node.new_disk(chain)
+            node.disks[chain] = _copy(node, chain, backup.disks[chain]) if chain in backup.disks else node.folder.new_disk(chain)
         world.checks.on_release(node, chain)
 
 
@@ -54,13 +54,13 @@ def restore_folder(world: World, node: SimulatedNode, backup: Backup) -> None:
     for shard in node.disks.keys() - backup.disks.keys() if backup.disks else ():
         del node.disks[shard]
         world.checks.on_release(node, shard)
-    node.downloads.clear()
+    node.folder.downloads.clear()
     chains = (*sorted({*node.disks, *backup.disks}), world.genesis.parameters.beacon)
     restore(world, node, dict.fromkeys(chains, backup), has_record=False)
 
 
 def _copy(node: SimulatedNode, shard: int, disk: Disk) -> Disk:
-    copied = node.new_disk(shard)
+    copied = node.folder.new_disk(shard)
     if isinstance(disk, CrashingDatabase) and isinstance(copied, CrashingDatabase):
         copied.write_batch(disk.copy().items(), sync=True)
     else:

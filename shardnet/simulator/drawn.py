@@ -190,7 +190,7 @@ def _plan_recovery(world: World, drawn: DrawnNetwork) -> None:
     retention = Retention(rng.choice(KEPT_SECONDS), WALK_BLOCKS_MAX + rng.randint(1, 3))
     replay_blocks_max = rng.choice(REPLAY_BLOCKS_MAX)
     for node in world.nodes:
-        node.replay_blocks_max = replay_blocks_max if world.genesis.parameters.rules.has_state_sync else None
+        node.settings.replay_blocks_max = replay_blocks_max if world.genesis.parameters.rules.has_state_sync else None
     faulty = None
     if drawn.peer_fault is not None:
         index, fault = drawn.peer_fault
@@ -199,7 +199,7 @@ def _plan_recovery(world: World, drawn: DrawnNetwork) -> None:
     archives = [] if rng.random() < ALL_PRUNE_SHARE else rng.sample(range(validators), min(validators - 1, rng.randint(1, 2)))
     pruning = [node for node in world.nodes if drawn.prunes and node.index not in archives and node is not faulty]
     for node in pruning:
-        node.retention = retention
+        node.settings.retention = retention
     if world.network.faults.crashes:
         if pruning:
             rng.choice(pruning).arm_pruning_crash(rng.randint(1, 12), rng.randint(200, 2500))
@@ -239,7 +239,7 @@ def run_drawn(
         wallets=0 if drawn.upgrades is None else WALLETS,
     )
     for node in world.nodes[: len(world.nodes) - has_observer]:
-        node.follows_seats = drawn.is_sampled
+        node.settings.follows_seats = drawn.is_sampled
     if drawn.upgrades is not None:
         Upgrading(world, drawn.upgrades)
     world.plan(views)

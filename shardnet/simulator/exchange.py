@@ -28,7 +28,8 @@ class Exchange:
     def arrive(self) -> None:
         """Queue the request at the server. A request for a shard's data also waits for the server's executors."""
         wait_ms = self.server.load.queue_message()
-        if wait_ms is not None and getattr(self.request, "chain", getattr(self.request, "source", None)) in self.server.links:
+        chain = getattr(self.request, "chain", getattr(self.request, "source", None))
+        if wait_ms is not None and chain in self.server.process.shards.links:
             wait_ms = max(wait_ms, self.server.load.left_ms(EXECUTOR_FREEZE))
         self._after(wait_ms, self._serve)
 
@@ -43,7 +44,7 @@ class Exchange:
             response, delay_ms = faulty_response(server.peer_fault, self.request, respond)
         elif server.is_alive:
             response = respond(self.request)
-        self.client.later(self.back_ms + delay_ms, self._receive, response)
+        self.client.clock.later(self.back_ms + delay_ms, self._receive, response)
 
     def _receive(self, response: Any) -> None:
         # A client that was frozen beyond the deadline sees the timeout first.
@@ -55,9 +56,9 @@ class Exchange:
         if wait_ms == 0:
             action()
         elif wait_ms is None or wait_ms > self._left_ms():
-            self.client.later(max(0, self._left_ms()), self.on_response, None)
+            self.client.clock.later(max(0, self._left_ms()), self.on_response, None)
         else:
-            self.client.later(wait_ms, action)
+            self.client.clock.later(wait_ms, action)
 
     def _left_ms(self) -> int:
         return self.sent_ms + SILENCE_MS - self.client.world.now_ms

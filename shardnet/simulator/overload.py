@@ -46,8 +46,8 @@ class Load:
         self._now_ms = now_ms
         self._until_ms = dict.fromkeys(OVERLOADS, 0)
         self._backlog_until_ms = 0
-        self.unsubscribed: set[int] = set()
-        """The shards whose gossip the node has unsubscribed from since its start."""
+        self.join_ms = 0
+        """Additional simulated time that the node needs to start hosting a shard."""
 
     def begin(self, kind: str, duration_ms: int) -> None:
         """Start an overload, or extend a running one of the same kind."""
@@ -68,10 +68,6 @@ class Load:
     def scaled_ms(self, work_ms: int) -> int:
         """Return the present duration of work that takes `work_ms` at full speed."""
         return work_ms * SLOWDOWN_FACTOR if self.left_ms(SLOWDOWN) else work_ms
-
-    def queue_gossip(self, chain: int) -> int | None:
-        """Queue a chain's gossip like `queue_message`. Return None, at no cost, if the node is not subscribed to it."""
-        return None if chain in self.unsubscribed else self.queue_message()
 
     def queue_message(self) -> int | None:
         """Queue an incoming message. Return the time in ms until the node has read it, or None if the backlog is full."""

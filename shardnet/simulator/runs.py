@@ -78,7 +78,7 @@ def run(
         parameters=newest_parameters(shards, EPOCH_LENGTH, Committees(committees), QUICK_ECONOMY),
     )
     for node in world.nodes:
-        node.follows_seats = is_sampled
+        node.settings.follows_seats = is_sampled
     world.plan(views)
     return play(world, views, replay)
 
@@ -170,7 +170,7 @@ def _play(world: World, views: int) -> str:
     if stuck := finish_upgrades(world):
         return stuck
     heads: dict[int, int] = {}
-    for honest in world.honest if world.honest[0].follows_seats else world.honest[:1]:
+    for honest in world.honest if world.honest[0].settings.follows_seats else world.honest[:1]:
         for chain in honest.core.chains:
             heads[chain.number] = max(heads.get(chain.number, 0), chain.tree.head.info.height)
 

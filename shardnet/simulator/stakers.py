@@ -53,7 +53,7 @@ def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> 
     message = instruction_message(context.parameters.fork_version, context.genesis.root, instruction)
     instruction = replace(instruction, signature=context.scheme.sign(index, message))
     if not instruction_error(state, instruction, context.parameters):
-        node.instruct(instruction)
+        node.process.instruct(instruction)
 
 
 def _can_leave(state: StakedState, index: int, personas: Container[int]) -> bool:
@@ -84,7 +84,7 @@ def _restart_when_registered(world: Environment[SimulatedNode], node: SimulatedN
         world.at(world.now_ms + POLL_MS, functools.partial(_restart_when_registered, world, node, key))
         return
     assert state.validators[node.index].public_key == key, "newcomers deposit one after the other"
-    node.validator = node.index
+    node.settings.validator = node.index
     world.crash(node, RESTART_MS)
     if registered < len(world.genesis.validators) + len(world.owners):
         deposit_validator(world, world.nodes[registered])

@@ -94,7 +94,7 @@ class LinkCut:
 
     def _is_of_sync(self, request: Request) -> bool:
         """Return False for a request for receipts before the state is complete. It comes from the shard that delivers them."""
-        progress = self._world.nodes[self._victim].state_sync.progress.get(self._shard)
+        progress = self._world.nodes[self._victim].process.state_sync.progress.get(self._shard)
         return not isinstance(request, BundleByNonce) or (progress is not None and progress.share > 0.99)
 
     def _close(self) -> None:
@@ -161,7 +161,7 @@ class SyncFaults:
         world.filter_request = cut
         if self._rng.random() < 0.7:
             world.stop(victim)
-            victim.disks[shard] = victim.new_disk(shard)
+            victim.disks[shard] = victim.folder.new_disk(shard)
             world.checks.on_release(victim, shard)
             world.start(victim)
         old = victim.core.shards[shard]

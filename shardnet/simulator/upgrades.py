@@ -100,7 +100,7 @@ def draw_upgrades(rng: Random, *, has_staking: bool) -> UpgradePlan:
 def accept(world: World, node: SimulatedNode, version: int) -> None:
     """Accept a version as a node's operator. A running node learns of it at once, and a stopped one when it starts."""
     world.checks.versions.on_accept(node.index, version)
-    node.accepted_version = version
+    node.settings.accepted_version = version
     node.receive(AcceptVersion(version))
 
 
@@ -117,7 +117,7 @@ class Upgrading:
         self._runtime.spawn(self._play)
         for node in world.honest:
             if plan.versions and self._rng.random() < OUTDATED_SHARE:
-                node.unknown_versions = frozenset(plan.versions[self._rng.randrange(len(plan.versions)) :])
+                node.settings.unknown_versions = frozenset(plan.versions[self._rng.randrange(len(plan.versions)) :])
                 self._runtime.spawn(functools.partial(self._install_when_stopped, node))
         factor = gas_factor([*plan.schedule, *[UPGRADES[version].fork for version in plan.versions]])
         if factor > 1:
@@ -142,14 +142,14 @@ class Upgrading:
             return version in world.checks.versions.beacon
 
         shuffled = self._rng.sample(world.nodes, len(world.nodes))
-        for node in sorted(shuffled, key=lambda node: (node.persona_type is None, version in node.unknown_versions)):
+        for node in sorted(shuffled, key=lambda node: (node.settings.persona_type is None, version in node.settings.unknown_versions)):
             if self._has_quorum(version, node) and not self._has_quorum(version) and self._rng.random() < HESITATING_SHARE:
                 await self._until(is_active, QUORUM_SECONDS)
-            if version in node.unknown_versions and self._has_quorum(version):
+            if version in node.settings.unknown_versions and self._has_quorum(version):
                 await self._until(is_active, OUTDATED_SECONDS)
             if is_active():
                 break
-            if version in node.unknown_versions or self._rng.random() < RESTART_SHARE:
+            if version in node.settings.unknown_versions or self._rng.random() < RESTART_SHARE:
                 self._install(node)
             accept(world, node, version)
             await self._until(is_active, QUORUM_SECONDS if self._has_quorum(version) else self._rng.choice(PAUSE_SECONDS))
@@ -161,20 +161,20 @@ class Upgrading:
         nodes = self._world.nodes
         state = max([node.core.beacon.final_state for node in nodes if node.boot], key=lambda state: state.height)
         committee = committee_of(state, state.beacon)
-        places = [committee.position(node.index) for node in nodes if node.accepted_version == version or node is besides]
+        places = [committee.position(node.index) for node in nodes if node.settings.accepted_version == version or node is besides]
         return committee.has_quorum([place for place in places if place is not None])
 
     def _install(self, node: SimulatedNode) -> None:
         """Give a node a release that knows every version, and restart it if it runs."""
         self._world.crash(node, self._rng.randint(*DOWN_MS))
-        node.unknown_versions = frozenset()
+        node.settings.unknown_versions = frozenset()
 
     async def _install_when_stopped(self, node: SimulatedNode) -> None:
         """Leave an outdated node alone until it asks for a newer release. One that never asks fails the run by lagging."""
-        while node.unknown_versions and not (node.is_alive and node.core.beacon.halted):
+        while node.settings.unknown_versions and not (node.is_alive and node.core.beacon.halted):
             await self._runtime.sleep(1)
         await self._runtime.sleep(self._rng.choice(PAUSE_SECONDS))
-        if node.unknown_versions:
+        if node.settings.unknown_versions:
             self._install(node)
 
     async def _crash_at_activation(self, version: int) -> None:

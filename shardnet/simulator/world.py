@@ -153,7 +153,7 @@ class World:
         self._block_cache = BlockCache(self.genesis) if self.uses_stand_in else None
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
         self.nodes = self._make_nodes(nodes, known, observers)
-        self.honest = [node for node in self.nodes if node.persona_type is None]
+        self.honest = [node for node in self.nodes if node.settings.persona_type is None]
         self.has_accidents = False
         """True while a script of `shardnet.simulator.accidents` runs."""
         self.gas_factor = gas_factor(self.genesis.parameters.chain_config(0).schedule)
@@ -185,7 +185,7 @@ class World:
         nodes = [SimulatedNode(self, index, everything, is_validator=index < validators) for index in known]
         nodes += [SimulatedNode(self, index, hosted, is_validator=False) for index, hosted in enumerate(observers, len(known))]
         for index, name in self.personas.items():
-            nodes[index].persona_type = PERSONAS[name]
+            nodes[index].settings.persona_type = PERSONAS[name]
         return nodes
 
     def _plan_starts(self, known: int, observers_join_ms: int) -> None:
@@ -295,10 +295,10 @@ class World:
         there = self.network.delay(source, target)
         back = self.network.delay(target, source)
         if there is None or back is None or there + back >= REQUEST_TIMEOUT_MS or not server.is_alive:
-            client.later(REQUEST_TIMEOUT_MS, on_response, None)
+            client.clock.later(REQUEST_TIMEOUT_MS, on_response, None)
         else:
             sent = overstated(request) if client.peer_fault not in (None, HIDES) else request
-            client.later(there, Exchange(client, server, sent, on_response, self.now_ms, back).arrive)
+            client.clock.later(there, Exchange(client, server, sent, on_response, self.now_ms, back).arrive)
 
     # -- faults and users
 
@@ -400,7 +400,7 @@ class World:
         network = self.network
         count = len(self.nodes)
         for node in self.nodes:
-            node.skew_ms = rng.randint(-faults.skew_ms, faults.skew_ms)
+            node.clock.skew_ms = rng.randint(-faults.skew_ms, faults.skew_ms)
         for number in range(faults.crashes):
             node = self.nodes[rng.randrange(count)]
             down_ms = rng.randint(*faults.down_ms)

@@ -44,7 +44,7 @@ class Cluster:
 
     def skew(self, node: int, ahead_ms: int) -> Self:
         """Offset a node's wall clock."""
-        self.world.nodes[node].skew_ms = ahead_ms
+        self.world.nodes[node].clock.skew_ms = ahead_ms
         return self
 
     def crash(self, node: int, *, down_seconds: float = 2.0) -> Self:

@@ -39,7 +39,7 @@ def make_world(
     if liars:
         world.checks.corrupted.add(0)
     for node in world.nodes[:nodes]:
-        node.follows_seats = True
+        node.settings.follows_seats = True
     return world
 
 
@@ -79,7 +79,7 @@ def corrupt(world: World, kind: type[Gang]) -> None:
     """Make the network's Byzantine validators collude, with the given behavior."""
     gang = type(kind.__name__, (kind,), {"world": world, "members": tuple(world.personas)})
     for index in world.personas:
-        world.nodes[index].persona_type = gang
+        world.nodes[index].settings.persona_type = gang
 
 
 def state_of(node: SimulatedNode) -> Any:

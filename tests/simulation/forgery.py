@@ -140,8 +140,8 @@ def attacked_world(committees: Committees, colluders: int, attack: Attack) -> Wo
     world.honest = [node for node in world.nodes if node.index not in gang]
     world.checks.corrupted.add(0)
     for node in world.nodes:
-        node.follows_seats = True
-        node.disks = {shard: disk for shard, disk in node.disks.items() if node.index in seats[shard]}
+        node.settings.follows_seats = True
+        node.folder.disks = {shard: disk for shard, disk in node.disks.items() if node.index in seats[shard]}
     corrupt(world, type("Colluders", (Colluders,), {"attack": attack}))
     gossip = world.gossip
 

@@ -36,7 +36,7 @@ from shard.executor.store.stamps import Stamps
 from shard.inbound import choose_inbound
 from shard.results import BuildContext
 from shardnet.simulator.executors import ledger, standin
-from shardnet.simulator.node import SYNC_MS, SimulatedNode
+from shardnet.simulator.node.turns import SYNC_MS, Turns
 from tests.simulation import corrupted, recovery_faults, sync_faults
 from tests.simulation.scenarios import Drawn, Invented, Pruned, Sampled, Scenario
 
@@ -119,19 +119,20 @@ def forgotten(*_: Any) -> Observe:
     return Observe("nothing", 0, {})
 
 
-def send_first(node: SimulatedNode) -> None:
-    """Like `SimulatedNode._run_turns`, but sync the writes after all other effects."""
-    node._is_busy = True
-    while node._turns:
-        effects = node._turns.popleft()()
+def send_first(turns: Turns) -> None:
+    """Like `Turns._run`, but sync the writes after all other effects."""
+    turns._is_busy = True
+    database = turns._folder.store.database
+    while turns._queue:
+        effects = turns._queue.popleft()()
         records = [(effect.key, effect.value) for effect in effects if isinstance(effect, fx.Persist)]
-        node.store.database.write_batch(records, sync=False)
-        node._apply_effects([effect for effect in effects if not isinstance(effect, fx.Persist)])
-        if node._armed_crash is not None:
-            node.world.crash(node, node._armed_crash[1])
+        database.write_batch(records, sync=False)
+        turns._finish([effect for effect in effects if not isinstance(effect, fx.Persist)])
+        if turns.armed_crash is not None:
+            turns._crash(turns.armed_crash.down_ms)
             return
-        node.later(SYNC_MS, node.store.database.sync)
-    node._is_busy = False
+        turns._clock.later(SYNC_MS, database.sync)
+    turns._is_busy = False
 
 
 def choose_again(height: int, taken: Any, *rest: Any) -> Any:
@@ -208,9 +209,7 @@ MUTATIONS: dict[str, Mutation] = {
     "votes not persisted": Mutation(
         "votes are on disk before they are sent", replaced(journal, "persist_vote", forgotten), CRASHING, seed=2
     ),
-    "votes sent before they are synced": Mutation(
-        "persisting comes first", replaced(SimulatedNode, "_run_turns", send_first), CRASHING, seed=6
-    ),
+    "votes sent before they are synced": Mutation("persisting comes first", replaced(Turns, "_run", send_first), CRASHING, seed=6),
     "certificates not persisted": Mutation(
         "certificates above the newest finalization are on disk", replaced(journal, "persist_certificate", forgotten), CRASHING, seed=7
     ),

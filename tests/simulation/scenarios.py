@@ -92,7 +92,7 @@ class Sampled:
         if self.gang is not None:
             corrupted.corrupt(world, self.gang)
         for node in world.nodes:
-            node.join_ms = self.join_ms
+            node.load.join_ms = self.join_ms
         gaps = dict.fromkeys(range(self.shards), 0)
         on_state = world.checks.value.on_beacon_state
 
@@ -136,7 +136,7 @@ class Pruned:
         parameters, second = Parameters(shard_count=1, epoch_length=6), frozenset(range(max(1, self.nodes - 1)))
         world = World(seed, self.nodes, 1, "light", executors=self.executors, parameters=parameters, second_epoch=second)
         for node in world.nodes:
-            node.retention = Retention(5, 17)
+            node.settings.retention = Retention(5, 17)
         world.plan(self.height)
         has_grown = world.run_until_finalized(self.height, 900_000)
         return world.checks.violations or ([] if has_grown else ["a chain stands still"])

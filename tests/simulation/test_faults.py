@@ -45,8 +45,8 @@ def test_node_crashes_at_the_configured_point_while_handling_an_event(effects_ke
     cluster = Cluster(nodes=4, shards=1).run_until_finalized(2)
     node = cluster.node(1)
     carried_out = []
-    plain = node._apply_effect
-    node._apply_effect = lambda effect: (carried_out.append(effect), plain(effect))[1]  # type: ignore[method-assign]
+    plain = node.process.turns._perform
+    node.process.turns._perform = lambda effect: (carried_out.append(effect), plain(effect))[1]  # type: ignore[method-assign]
     boot = node.boot
     kept = []
     crash = node.store.database.crash
@@ -63,8 +63,8 @@ def test_node_crashes_at_the_configured_point_while_handling_an_event(effects_ke
 def test_heavy_fault_profile_causes_skew_crashes_cuts_and_slow_links() -> None:
     world = World(1, nodes=4, shards=1, faults="heavy", executors="stand-in")
     world.plan(views=10)
-    assert any(node.skew_ms for node in world.nodes)
-    assert max(abs(node.skew_ms) for node in world.nodes) <= FAULTS["heavy"].skew_ms
+    assert any(node.clock.skew_ms for node in world.nodes)
+    assert max(abs(node.clock.skew_ms) for node in world.nodes) <= FAULTS["heavy"].skew_ms
     boots, cut, slowed = set(), set(), set()
 
     def look() -> bool:

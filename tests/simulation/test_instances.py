@@ -104,5 +104,5 @@ def test_evidence_submitted_by_a_client_slashes_the_validator_on_every_node():
     one, other = b"\1" * 32, b"\2" * 32
     with pytest.raises(InvalidBlock, match=r"of validator 3 .*is invalid"):
         node.core.submit_evidence(make_evidence(vote(one), vote(other, signer=2)), context.now)
-    node.accuse(make_evidence(vote(one), vote(other)))
+    node.process.accuse(make_evidence(vote(one), vote(other)))
     assert world.run_until(lambda: all(beacon_state(each).validators[accused].slashed_at for each in world.nodes), 240_000)

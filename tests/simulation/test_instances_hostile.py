@@ -16,6 +16,7 @@ from primitives.votes import EMPTY_SIGNATURE, Certificate, Instance, Proposal, V
 from shardnet.simulator import World
 from shardnet.simulator.exchange import Exchange
 from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.node.process import NodeProcess
 from tests.simulation.test_instances import beacon_state, make_world
 
 FOUR = frozenset({0, 1, 2, 3})
@@ -83,13 +84,13 @@ def test_shard_keeps_growing_after_a_handover_although_a_leader_references_an_ol
 @pytest.mark.long
 def test_observer_syncs_although_a_peer_serves_blocks_that_a_forced_handover_discarded(monkeypatch: pytest.MonkeyPatch) -> None:
     void: dict[int, tuple[list[bytes], Certificate, int]] = {}
-    work_on = SimulatedNode._work_on
+    work_on = NodeProcess._work_on
     arrive = Exchange.arrive
 
-    def remember(node: SimulatedNode, shard: int, effect: fx.Effect) -> None:
+    def remember(process: NodeProcess, shard: int, effect: fx.Effect) -> None:
         if isinstance(effect, fx.Truncate):
-            keep_void(node, shard)
-        work_on(node, shard, effect)
+            keep_void(next(node for node in world.nodes if node.boot and node.process is process), shard)
+        work_on(process, shard, effect)
 
     def keep_void(node: SimulatedNode, shard: int) -> None:
         executor = node.executors[shard]
@@ -98,7 +99,7 @@ def test_observer_syncs_although_a_peer_serves_blocks_that_a_forced_handover_dis
         if stored is not None and shard not in void:
             void[shard] = (list(executor.blocks(1, top)), Certificate.decode(stored), top)
 
-    monkeypatch.setattr(SimulatedNode, "_work_on", remember)
+    monkeypatch.setattr(NodeProcess, "_work_on", remember)
     for seed in range(12):
         void.clear()
         world = make_world(seed, second_epoch=FOUR, handover_blocks=1, observers=[(0, 1)], observers_join_ms=60_000)
@@ -112,7 +113,7 @@ def test_observer_syncs_although_a_peer_serves_blocks_that_a_forced_handover_dis
                 if observer.core.shards[request.chain].instances.next and request.first_height <= top:
                     lies.append(request)
                     response = Blocks(tuple(blocks[request.first_height - 1 :]), (proof,))
-                    observer.later(exchange.back_ms, exchange.on_response, response)
+                    observer.clock.later(exchange.back_ms, exchange.on_response, response)
                     return
             arrive(exchange)
 
@@ -139,7 +140,7 @@ def test_node_replies_to_stale_votes_but_not_stale_certificates_after_a_handover
 
     def told(batch: ConsensusBatch) -> list[fx.Notify]:
         topic = Topic(TopicKind.CONSENSUS, 0)
-        effects = node.core.handle(fx.GossipReceived("node-4", topic, batch), node.clocks())
+        effects = node.core.handle(fx.GossipReceived("node-4", topic, batch), node.clock.now())
         return [effect for effect in effects if isinstance(effect, fx.Notify)]
 
     assert told(ConsensusBatch((certificate,), (), (), (), ())) == []

@@ -12,7 +12,7 @@ SILENCE_MS_MAX = 80_000
 @pytest.mark.parametrize("seed", [1, 2])
 def test_beacon_chain_progresses_when_every_vote_is_delayed(seed):
     world = World(seed, nodes=3, shards=1, faults="none", executors="stand-in")
-    world.nodes[1].persona_type = PERSONAS["lagger"]
+    world.nodes[1].settings.persona_type = PERSONAS["lagger"]
     node = world.nodes[0]
     for height in range(1, 26):
         reached = world.run_until(lambda: node.is_alive and node.core.beacon.tree.head.info.height >= height, SILENCE_MS_MAX)  # noqa: B023

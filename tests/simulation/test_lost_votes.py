@@ -17,8 +17,8 @@ LATE_MS = 15_000
 
 def lose_all(world, node):
     """Erase the node's disk, and reset the checks' expectations about it."""
-    node.store = SimulatedStore()
-    node.disks = {shard: world.new_disk(shard, node.index) for shard in node.disks}
+    node.folder.store = SimulatedStore()
+    node.folder.disks = {shard: world.new_disk(shard, node.index) for shard in node.disks}
     for chain in range(world.genesis.parameters.shard_count + 1):
         world.checks.on_release(node, chain)
 
@@ -59,7 +59,7 @@ def test_stalled_chains_start_once_their_missing_validators_come_online(seed, la
     assert world.run_until(lambda: all(node.is_alive for node in world.nodes), LATE_MS)
     members = {chain.number: chain.instances.committee for chain in world.nodes[0].core.chains}
     for node in world.nodes:
-        node.follows_seats = True
+        node.settings.follows_seats = True
     for shard, count in enumerate(late):
         for node in [node for node in world.nodes if members[shard].position(node.index) is not None][:count]:
             world.crash(node, down_ms=LATE_MS)

@@ -64,7 +64,7 @@ def test_restart_before_the_node_has_caught_up_keeps_it_from_voting():
     world.start(node)
     world.run_until(lambda: False, 1000)
     world.stop(node)
-    assert not node.has_lost_votes
+    assert not node.folder.has_lost_votes
     world.start(node)
     world.run_until(lambda: False, 10_000)
     assert all(node.core.context.vote_recovery.is_silent(chain.instance) for chain in node.core.chains)

@@ -16,7 +16,7 @@ def test_database_of_a_seat_that_the_older_store_does_not_know_is_kept():
     """The store is too few blocks behind for the node to wait for the beacon chain before it changes shards."""
     world = World(2, 8, 2, "none", "fast", "stand-in", parameters=newest_parameters(2, 4))
     for node in world.nodes:
-        node.follows_seats = True
+        node.settings.follows_seats = True
     assert world.run_until_finalized(1)
     first = world.nodes[0]
     assert run(world, 600, lambda: height(first, BEACON) > 12 and all(has_successors(first.core.beacon.final_state, n) for n in (0, 1)))

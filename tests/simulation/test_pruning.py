@@ -26,7 +26,7 @@ WAIT_MS = 600_000
 def pruning_world(nodes, shards, executors="stand-in", parameters=None, **options):
     world = World(1, nodes, shards, "none", "fast", executors, parameters=parameters or Parameters(shard_count=shards), **options)
     for node in world.nodes:
-        node.retention = SHORTEST
+        node.settings.retention = SHORTEST
     return world
 
 
@@ -34,7 +34,7 @@ def is_pruned_past(world, absent, chain):
     """Return whether every running peer that prunes a chain has removed the next block that the node `absent` needs."""
     own = absent.core.chain(chain)
     needed = 1 if own is None else own.tree.head.info.height + 1
-    peers = [node for node in world.nodes if node is not absent and node.is_alive and node.retention is not None]
+    peers = [node for node in world.nodes if node is not absent and node.is_alive and node.settings.retention is not None]
     begins = [history_begins(node, chain) for node in peers if node.core.chain(chain) is not None]
     return bool(begins) and min(begins) > needed
 
@@ -90,7 +90,7 @@ def test_validator_returning_after_all_peers_have_pruned_restores_the_quorum(exe
 def test_long_stalled_shard_resumes_when_a_validator_returns():
     world = pruning_world(8, 2, parameters=newest_parameters(2, 1000))
     for node in world.nodes:
-        node.follows_seats = True
+        node.settings.follows_seats = True
     witness, _, leaving, absent = (world.nodes[index] for index in world.beacon_genesis[1].seats[0][0])
     assert world.run_until_finalized(2)
     world.stop(absent)
@@ -119,7 +119,7 @@ def test_validator_casts_no_conflicting_vote_on_an_old_notarization_after_state_
     world.network.island = frozenset({node.index})
     node.core.shards[0].forks.mark_outdated()
     disk = node.disks[0]
-    wait(world, lambda: 0 in node.downloads)
+    wait(world, lambda: 0 in node.folder.downloads)
     world.network.island, world.gossip, gossip = frozenset(), lambda *_: None, world.gossip
     wait(world, lambda: node.disks[0] is not disk and 0 in node.executors)
     world.gossip = gossip
@@ -131,7 +131,7 @@ def test_validator_casts_no_conflicting_vote_on_an_old_notarization_after_state_
 def test_forged_response_to_a_request_for_pruned_blocks_does_not_stall_a_shard():
     world = pruning_world(4, 1)
     witness, _, liar, node = world.nodes
-    liar.retention, node.retention, respond, forged = None, None, liar.respond, []
+    liar.settings.retention, node.settings.retention, respond, forged = None, None, liar.respond, []
     assert world.run_until_finalized(2)
 
     def forge(peer, request):

@@ -68,9 +68,9 @@ def prune_and_swap(world, retention):
 
 def problems(world, node, seconds=60):
     """Return what `/health` of a node reports after some time."""
-    monitor = HealthMonitor(node.core, node.clocks())
+    monitor = HealthMonitor(node.core, node.clock.now())
     run(world, seconds)
-    return monitor.problems(node.clocks())
+    return monitor.problems(node.clock.now())
 
 
 @pytest.mark.long
@@ -90,7 +90,7 @@ def test_stalled_shard_resumes_when_a_validator_returns_after_its_peers_enabled_
     world.stop(failing)
     for node in (witness, second):
         world.stop(node)
-        node.retention = Retention(64, kept_blocks(world.genesis.parameters))
+        node.settings.retention = Retention(64, kept_blocks(world.genesis.parameters))
         world.start(node)
     run(world, 40)
     assert witness.executors[SHARD].begins() > 10
@@ -194,7 +194,7 @@ def test_node_catches_up_in_time_even_if_only_a_slow_peer_has_the_old_blocks():
     world = started(observers=1)
     for node in world.nodes[:3]:
         world.stop(node)
-        node.retention = SHORTEST
+        node.settings.retention = SHORTEST
         world.start(node)
     leave_behind(world, world.nodes[3], 100)
     assert catch_up_ms(world, "drips") < 150_000
@@ -341,7 +341,7 @@ def test_state_download_reports_the_cause_when_no_peer_serves_the_state():
     refuse(world, AncestryOf)
     node.core.shards[SHARD].forks.mark_outdated()
     run(world, 30)
-    (problem,) = node.state_sync.problems(21)
+    (problem,) = node.process.state_sync.problems(21)
     assert problem.startswith("the state download of shard 0 has made no progress")
     assert "connect a node that hosts this shard" in problem
 
@@ -350,7 +350,7 @@ def test_node_halts_when_replayed_chain_does_not_match_its_trusted_root():
     world = started(epoch_length=10)
     absent = world.nodes[3]
     leave_behind(world, absent, 15)
-    absent.trusted = TrustedBlock(10, b"\7" * 32)
+    absent.settings.trusted = TrustedBlock(10, b"\7" * 32)
     world.start(absent)
     world.run_until(lambda: False, 30_000)
     assert "block 10 is not the trusted_root" in absent.core.beacon.halted

@@ -22,7 +22,7 @@ def returned(*, has_data, peers_configured=True):
     validator.prune_stopped(SHORTEST)
     world.start(validator)
     if not has_data:
-        node.disks[SHARD] = node.new_disk(SHARD)
+        node.disks[SHARD] = node.folder.new_disk(SHARD)
         world.checks.on_release(node, SHARD)
     world.start(node)
     if peers_configured:
@@ -49,7 +49,7 @@ def test_old_database_waits_for_further_peers_if_the_node_cannot_know_that_it_ha
 
 def test_executor_of_the_download_goes_on_to_run_the_shard():
     world, node = returned(has_data=True)
-    node.join_ms = EXECUTOR_START_MS
+    node.load.join_ms = EXECUTOR_START_MS
     assert seconds_to_head(world, node) < 2 * EXECUTOR_START_MS / 1000
 
 
@@ -62,7 +62,7 @@ def test_download_completes_although_the_requests_of_the_planner_time_out(caplog
     """On a busy machine, peers count as unreachable before the download's executor has started."""
     caplog.set_level("INFO", "shardnet.node")
     world, node = returned(has_data=True)
-    node.join_ms = 2 * EXECUTOR_START_MS
+    node.load.join_ms = 2 * EXECUTOR_START_MS
     disk = node.disks[SHARD]
     wait(world, lambda: node.core.shards[SHARD].sync.must_skip)
     world.filter_request = time_out_all_but_state_sync
@@ -80,10 +80,10 @@ def test_shard_gossip_is_off_only_while_the_old_database_is_far_behind():
     )
     disk = archive.disks[SHARD]
     world.start_with_one_peer(archive, liar, 600_000)
-    assert run(world, 30, lambda: archive.load.unsubscribed == {SHARD})
+    assert run(world, 30, lambda: archive.process.shards.unsubscribed == {SHARD})
     world.connect_to_all(archive)
     assert run(world, 30, lambda: height(archive, SHARD) >= height(validator, SHARD) - 1)
-    assert not archive.load.unsubscribed
+    assert not archive.process.shards.unsubscribed
     assert archive.disks[SHARD] is disk
 
 
@@ -94,7 +94,7 @@ def test_node_that_is_too_slow_for_all_gossip_completes_its_download():
     *others, node = world.nodes
     leave_behind(world, node, 30)
     refuse_blocks(*others)
-    disk, node.join_ms = node.disks[SHARD], 3 * EXECUTOR_START_MS
+    disk, node.load.join_ms = node.disks[SHARD], 3 * EXECUTOR_START_MS
     world.start(node)
     wait(world, lambda: node.core.shards[SHARD].sync.must_skip)
     node.load.begin(SLOWDOWN, 600_000)

@@ -31,7 +31,7 @@ def test_sampled_committees_rotate_under_faults_without_violations(seed):
 def test_nodes_sync_newly_assigned_shards_in_time_to_avoid_a_forced_handover(seed, faults, shards):
     world = make_world(seed, faults, shards, epoch_length=8)
     for node in world.nodes:
-        node.follows_seats = True
+        node.settings.follows_seats = True
     world.plan(60)
     assert play(world, 60, "").violations == []
     state = world.honest[0].core.beacon.final_state
@@ -56,7 +56,7 @@ def test_simulate_runs_sampled_committees_and_prints_a_replay_command():
 def test_dozens_of_handovers_succeed_regardless_of_state_sync_duration(seed, nodes, epoch_length, join_ms):
     world = World(seed, nodes, 2, "light", "fast", "stand-in", parameters=newest_parameters(2, epoch_length))
     for node in world.nodes:
-        node.follows_seats, node.join_ms = True, join_ms
+        node.settings.follows_seats, node.load.join_ms = True, join_ms
     world.plan(160)
     assert play(world, 160, "").violations == []
     state = world.honest[0].core.beacon.final_state
@@ -68,7 +68,7 @@ def run_own_shards_alone(world):
     """Let each node run only the shards on which it has a seat. Return the largest gap between a shard's crosslinks, in beacon blocks."""
     _, genesis = world.beacon_genesis
     for node in world.nodes:
-        node.follows_seats = True
+        node.settings.follows_seats = True
         for shard, seats in enumerate(genesis.seats[0]):
             if node.index not in seats:
                 del node.disks[shard]

@@ -9,7 +9,7 @@ from node.core import effects as fx
 from primitives.blocks import ShardBlock
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
-from shardnet.simulator import node as simulated
+from shardnet.simulator.node.jobs import Jobs
 from shardnet.simulator.world import World
 
 BLOCK_MS = 7000
@@ -36,32 +36,32 @@ class _Share:
 
 @pytest.fixture
 def slow(monkeypatch: pytest.MonkeyPatch) -> None:
-    free, given = [0] * CORES, dict[tuple[int, int], list[_Share]]()
+    free, given = [0] * CORES, dict[tuple[Jobs, int], list[_Share]]()
 
-    def has_work(node: simulated.SimulatedNode, shard: int, effect: Any) -> None:
-        now_ms, shares = node.world.now_ms, given.setdefault((node.index, shard), [])
+    def has_work(jobs: Jobs, shard: int, effect: Any) -> None:
+        now_ms, shares = jobs._clock.now_ms, given.setdefault((jobs, shard), [])
         core = free.index(min(free))
         costs = BLOCK_MS if shard == 0 and isinstance(effect, fx.Build | fx.Execute) else OTHER_MS
         free[core] = max(now_ms, free[core], shares[-1].end_ms if shares else 0) + costs
         share = _Share(effect, core, free[core])
         shares[:] = [share for share in shares if share.end_ms > now_ms] + [share]
-        node.later(share.end_ms - now_ms, done, node, share)
+        jobs._clock.later(share.end_ms - now_ms, done, jobs, share)
 
-    def done(node: simulated.SimulatedNode, share: _Share) -> None:
+    def done(jobs: Jobs, share: _Share) -> None:
         if not share.is_withdrawn:
-            node.receive(node._result_of(share.effect))
+            jobs._deliver(jobs._result_of(share.effect))
 
-    def withdraw(node: simulated.SimulatedNode, shard: int, root: bytes) -> None:
-        for share in given.get((node.index, shard), ()):
-            if isinstance(share.effect, fx.Execute) and share.effect.root == root and share.end_ms > node.world.now_ms:
+    def withdraw(jobs: Jobs, shard: int, root: bytes) -> None:
+        for share in given.get((jobs, shard), ()):
+            if isinstance(share.effect, fx.Execute) and share.effect.root == root and share.end_ms > jobs._clock.now_ms:
                 if free[share.core] == share.end_ms:
                     # work already scheduled after it keeps its time
-                    free[share.core] = node.world.now_ms
-                share.is_withdrawn, share.end_ms = True, node.world.now_ms
-                node.later(OTHER_MS, node.receive, fx.ExecutionWithdrawn(shard, root))
+                    free[share.core] = jobs._clock.now_ms
+                share.is_withdrawn, share.end_ms = True, jobs._clock.now_ms
+                jobs._clock.later(OTHER_MS, jobs._deliver, fx.ExecutionWithdrawn(shard, root))
 
-    monkeypatch.setattr(simulated.SimulatedNode, "_work_on", has_work)
-    monkeypatch.setattr(simulated.SimulatedNode, "_withdraw", withdraw)
+    monkeypatch.setattr(Jobs, "add", has_work)
+    monkeypatch.setattr(Jobs, "withdraw", withdraw)
 
 
 def test_shard_progresses_when_validators_share_slow_cpu_cores(slow: None) -> None:
@@ -79,15 +79,15 @@ def test_slow_shard_progresses_even_if_its_blocks_reference_very_old_beacon_bloc
 
 @pytest.mark.parametrize("seed", [1, 2])
 def test_very_slow_validator_delays_only_its_own_views(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    costs, slow_ones = simulated.SimulatedNode._cost_ms, [0]
+    costs, slow_ones = Jobs._cost_ms, [0]
 
-    def cost_ms(node: simulated.SimulatedNode, effect: Any) -> int:
+    def cost_ms(jobs: Jobs, effect: Any) -> int:
         is_slow = isinstance(effect, fx.Execute) and effect.shard == 0
         is_slow = is_slow and ShardHeader.decode(ShardBlock.decode(effect.block).header).extra().proposer == SLOW_PROPOSER
         slow_ones[0] += is_slow
-        return costs(node, effect) + (MINUTES_MS if is_slow else 0)
+        return costs(jobs, effect) + (MINUTES_MS if is_slow else 0)
 
-    monkeypatch.setattr(simulated.SimulatedNode, "_cost_ms", cost_ms)
+    monkeypatch.setattr(Jobs, "_cost_ms", cost_ms)
     world = World(seed=seed, nodes=4, shards=1, faults="none", executors="stand-in", signatures="fast")
     honest = [node for node in world.nodes if node.index != SLOW_PROPOSER]
 

@@ -7,25 +7,26 @@ import msgspec
 from node.core.effects import Publish
 from p2p.messages import ConsensusBatch
 from shard.views import big, small
+from shardnet.simulator.node.process import NodeProcess
 from tests.simulation.cluster import Cluster
 
 
-def test_node_with_a_supply_imbalance_stops_voting_until_its_state_is_consistent() -> None:
+def test_node_with_a_supply_imbalance_stops_voting_until_its_state_is_consistent(monkeypatch) -> None:
     cluster = Cluster(nodes=4, shards=2).with_users().run_until_finalized(3)
     node, said = cluster.node(1), []
     cluster.world.checks.tampered.add(1)
-    executor, carry_out = node.executors[0], node._apply_effect
+    executor, carry_out = node.executors[0], NodeProcess._act
     execute, build = executor.execute, executor.build
 
     def wrong(result):
         return msgspec.structs.replace(result, supply=big(small(result.supply) + 1))
 
-    def note(effect):
-        if isinstance(effect, Publish) and isinstance(effect.message, ConsensusBatch):
+    def note(process, effect):
+        if process is node.process and isinstance(effect, Publish) and isinstance(effect.message, ConsensusBatch):
             said.extend((*effect.message.votes, *effect.message.proposals))
-        carry_out(effect)
+        carry_out(process, effect)
 
-    node._apply_effect = note  # type: ignore[method-assign]
+    monkeypatch.setattr(NodeProcess, "_act", note)
     cluster.run_until_grown(2)
     assert said
     executor.execute = lambda *arguments: wrong(execute(*arguments))  # type: ignore[method-assign]

@@ -34,17 +34,17 @@ def test_peer_that_serves_a_part_of_the_state_costs_no_history(executors, nodes_
     run(world, 20)
     world.stop(validator)
     run(world, lead_seconds - 21)
-    assert SHARD in archive.downloads
+    assert SHARD in archive.folder.downloads
     world.start(validator)
-    assert run(world, 30, lambda: lag(world, archive) <= 0 and not archive.downloads)
+    assert run(world, 30, lambda: lag(world, archive) <= 0 and not archive.folder.downloads)
     assert archive.disks[SHARD] is disk
     assert archive.executors[SHARD].begins() == 0
-    assert archive.state_sync.problems(0) == []
+    assert archive.process.state_sync.problems(0) == []
 
 
 def test_peer_that_serves_a_part_of_the_state_does_not_make_a_new_node_skip_blocks():
     world, _, archive, liar = left_behind()
-    archive.disks[SHARD] = archive.new_disk(SHARD)
+    archive.disks[SHARD] = archive.folder.new_disk(SHARD)
     world.checks.on_release(archive, SHARD)
     world.filter_request = PartialState(archive, liar, SHARD, 1)
     world.start_with_one_peer(archive, liar, 20_000)
@@ -66,21 +66,21 @@ def refuse_blocks(*nodes):
 def test_download_waits_for_disk_space_and_survives_a_crash(executors, caplog):
     world, validator, archive, other = left_behind(executors)
     refuse_blocks(validator, other)
-    disk, archive.free_bytes = archive.disks[SHARD], FREE_BYTES_MIN - 1
+    disk, archive.folder.free_bytes = archive.disks[SHARD], FREE_BYTES_MIN - 1
     world.start(archive)
     run(world, 20)
-    assert not archive.downloads
-    (problem,) = archive.state_sync.problems(1000)
+    assert not archive.folder.downloads
+    (problem,) = archive.process.state_sync.problems(1000)
     assert problem.startswith("the state download of shard 0 waits for disk space; the disk has 268 MB free")
     assert caplog.text.count("state_sync_paused") == 1
-    archive.free_bytes = FREE_BYTES_MIN
-    wait(world, lambda: SHARD in archive.state_sync.progress and archive.state_sync.progress[SHARD].nodes)
-    archive.free_bytes = 0
+    archive.folder.free_bytes = FREE_BYTES_MIN
+    wait(world, lambda: SHARD in archive.process.state_sync.progress and archive.process.state_sync.progress[SHARD].nodes)
+    archive.folder.free_bytes = 0
     run(world, 5)
-    assert archive.state_sync.paused
+    assert archive.process.state_sync.paused
     world.stop(archive)
     assert archive.disks[SHARD] is disk
-    download, archive.free_bytes = archive.downloads[SHARD], None
+    download, archive.folder.free_bytes = archive.folder.downloads[SHARD], None
     world.start(archive)
     assert run(world, 60, lambda: archive.disks[SHARD] is download and height(archive, SHARD) > 10)
 
@@ -91,7 +91,7 @@ def with_undelivered_transfer(executors="stand-in"):
     world = World(1, 2, 2, "none", "fast", executors, parameters)
     first = world.nodes[0]
     for node in world.nodes:
-        node.replay_blocks_max = 3
+        node.settings.replay_blocks_max = 3
     assert world.run_until_finalized(2)
     world.network.late_votes_ms[1] = STALL_MS
     first.submit(0, sign(world.users[0], parameters, 0, OUTBOX, WEI, OUTBOX_CONTRACT.encode_call("transfer", 1, RECEIVER)), is_local=True)
@@ -103,7 +103,7 @@ def lose_shard(world, node):
     """Delete a node's database of shard 0, and run until it has synced the state and the shard grows."""
     before = height(node, 0)
     world.stop(node)
-    node.disks[0] = node.new_disk(0)
+    node.disks[0] = node.folder.new_disk(0)
     world.checks.on_release(node, 0)
     world.start(node)
     assert run(world, 200, lambda: height(node, 0) > before + 3)
@@ -113,14 +113,14 @@ def lose_shard(world, node):
 def test_download_into_an_empty_database_waits_for_disk_space():
     world, first, _ = with_undelivered_transfer()
     world.stop(first)
-    first.disks[0] = first.new_disk(0)
+    first.disks[0] = first.folder.new_disk(0)
     world.checks.on_release(first, 0)
-    first.free_bytes = FREE_BYTES_MIN - 1
+    first.folder.free_bytes = FREE_BYTES_MIN - 1
     world.start(first)
-    assert run(world, 30, lambda: 0 in first.state_sync.paused)
-    assert first.state_sync.progress[0].nodes == 0
-    assert not first.downloads
-    first.free_bytes = FREE_BYTES_MIN
+    assert run(world, 30, lambda: 0 in first.process.state_sync.paused)
+    assert first.process.state_sync.progress[0].nodes == 0
+    assert not first.folder.downloads
+    first.folder.free_bytes = FREE_BYTES_MIN
     assert run(world, 60, lambda: 0 in first.core.shards and height(first, 0) > 8)
 
 
@@ -152,11 +152,11 @@ def test_node_without_undelivered_messages_runs_the_shard_reports_them_and_fetch
     world.filter_request = withhold_messages
     lose_shard(world, first)
     restart(world, first)
-    assert run(world, 30, lambda: first.state_sync.problems(5))
-    (problem,) = first.state_sync.problems(5)
+    assert run(world, 30, lambda: first.process.state_sync.problems(5))
+    (problem,) = first.process.state_sync.problems(5)
     assert problem.startswith("the state sync of shard 0 has lacked undelivered messages for 5 s; no peer serves message 0 to chain 1")
     world.filter_request = None
-    assert run(world, 10, lambda: not first.state_sync.problems(0))
+    assert run(world, 10, lambda: not first.process.state_sync.problems(0))
     assert not lacking_receipt(first, 0)
 
 
@@ -164,9 +164,9 @@ def test_missing_messages_are_no_problem_once_they_are_delivered():
     world, first, _ = with_undelivered_transfer()
     world.filter_request = withhold_messages
     lose_shard(world, first)
-    assert first.state_sync.problems(0)
+    assert first.process.state_sync.problems(0)
     world.network.late_votes_ms.clear()
-    assert run(world, 200, lambda: not first.state_sync.problems(0))
+    assert run(world, 200, lambda: not first.process.state_sync.problems(0))
     assert first.executors[1].account(RECEIVER)[1] == WEI
 
 
@@ -182,8 +182,8 @@ def test_complete_download_is_discarded_if_a_peer_then_offers_the_blocks():
     refuse_blocks(liar)
     disk = archive.disks[SHARD]
     world.start_with_one_peer(archive, liar, 600_000)
-    wait(world, lambda: SHARD in archive.downloads and archive.downloads[SHARD].begins > 0)
+    wait(world, lambda: SHARD in archive.folder.downloads and archive.folder.downloads[SHARD].begins > 0)
     run(world, 3)
     world.connect_to_all(archive)
-    assert run(world, 30, lambda: lag(world, archive) <= 0 and not archive.downloads)
+    assert run(world, 30, lambda: lag(world, archive) <= 0 and not archive.folder.downloads)
     assert archive.disks[SHARD] is disk

@@ -15,7 +15,7 @@ from primitives.parameters import Committees, Parameters
 from primitives.settings.retention import Retention
 from primitives.votes import Proposal, VoteKind
 from shardnet.simulator import drawn
-from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.node.process import NodeProcess
 from shardnet.simulator.runs import finish_upgrades, play
 from shardnet.simulator.upgrades import WALLETS, UpgradePlan, Upgrading, accept
 from shardnet.simulator.workload import sign
@@ -31,14 +31,14 @@ UNKNOWN = 99
 @pytest.fixture
 def effects(monkeypatch):
     """Collect the penalties and observations of all nodes, as (node, effect)."""
-    seen, act = [], SimulatedNode._act
+    seen, act = [], NodeProcess._act
 
-    def recording(node, effect):
+    def recording(process, effect):
         if isinstance(effect, fx.Penalize | fx.Observe):
-            seen.append((node.index, effect))
-        act(node, effect)
+            seen.append((process._port._index, effect))
+        act(process, effect)
 
-    monkeypatch.setattr(SimulatedNode, "_act", recording)
+    monkeypatch.setattr(NodeProcess, "_act", recording)
     return seen
 
 
@@ -88,7 +88,7 @@ def test_acceptances_of_different_versions_do_not_add_up():
 def test_outdated_validator_stops_at_the_upgrade_and_continues_with_a_newer_release(effects):
     cluster = Cluster(4, 1, parameters=RULES_2)
     world, outdated = cluster.world, cluster.node(3)
-    outdated.unknown_versions = frozenset({OSAKA})
+    outdated.settings.unknown_versions = frozenset({OSAKA})
     cluster.crash(3, down_seconds=0).run_until_finalized(1)
     accept(world, cluster.node(0), OSAKA)
     wait(cluster, lambda: refusers(effects))
@@ -103,7 +103,7 @@ def test_outdated_validator_stops_at_the_upgrade_and_continues_with_a_newer_rele
         assert {chain.halted for chain in outdated.core.chains} == {message}
         assert cluster.state(3).height < first
         cluster.crash(3)
-    outdated.unknown_versions = frozenset()
+    outdated.settings.unknown_versions = frozenset()
     upgrade(cluster, OSAKA)
     assert penalties(effects) == set()
 
@@ -114,19 +114,19 @@ def test_outdated_node_stops_at_a_checkpoint_after_the_upgrade(effects):
     world.stop(outdated)
     world.honest.remove(outdated)
     for index in (0, 1):
-        cluster.node(index).retention = Retention(5, 17)
+        cluster.node(index).settings.retention = Retention(5, 17)
         cluster.crash(index, down_seconds=0)
     upgrade(cluster, OSAKA, 0, 1)
     first = world.checks.versions.beacon.index(OSAKA)
     wait(cluster, lambda: all(beacon_begins(node.store.read) > first + 1 for node in world.honest))
-    outdated.unknown_versions = frozenset({OSAKA})
+    outdated.settings.unknown_versions = frozenset({OSAKA})
     world.start(outdated)
     wait(cluster, lambda: outdated.core.beacon.halted)
     cluster.run(seconds=5)
     assert outdated.core.beacon.halted.startswith("the network was upgraded to version 31 at or before beacon block ")
     assert cluster.state(2).height < first
     cluster.crash(2)
-    outdated.unknown_versions = frozenset()
+    outdated.settings.unknown_versions = frozenset()
     world.honest.append(outdated)
     upgrade(cluster, OSAKA)
     assert beacon_begins(outdated.store.read) > first
@@ -167,7 +167,7 @@ def cheat(cluster, chain, version):
             roots.append(root)
             return Proposal(block.encode(), proposal.parent, self.vote(proposal.vote, VoteKind.NOTARIZE, root))
 
-    cluster.node(3).persona_type = WrongVersion
+    cluster.node(3).settings.persona_type = WrongVersion
     cluster.crash(3, down_seconds=0)
     return roots
 

@@ -49,7 +49,7 @@ class History:
 
     def after_step(self, node: SimulatedNode, step: Step) -> None:
         """Check, after each pruning step, that the node still has all the data that it needs."""
-        retention = node.retention
+        retention = node.settings.retention
         executor = node.executors.get(step.chain)
         assert retention is not None, "only a node with a retention prunes"
         if step.chain == node.core.beacon.number:

@@ -84,7 +84,7 @@ def _lag_of(node: SimulatedNode, heads: dict[int, int]) -> str:
     if not node.is_alive:
         return f"node {node.index} is down"
     core = node.core
-    for shard in sorted(node.rotation.kept | seated_shards(core.beacon.final_state, core.context.local)):
+    for shard in sorted(node.process.rotation.kept | seated_shards(core.beacon.final_state, core.context.local)):
         if shard not in core.shards:
             return f"node {node.index} does not follow shard {shard}"
     for chain in core.chains:

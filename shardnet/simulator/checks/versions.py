@@ -52,7 +52,7 @@ class Versions:
         version = self._by_root[core.beacon.tree.head.info.root]
         if core.beacon.upgrades.active != version:
             self._report(f"node {node.index} follows version {core.beacon.upgrades.active} at a beacon block of version {version}")
-        if version in node.unknown_versions:
+        if version in node.settings.unknown_versions:
             self._report(f"node {node.index} has finalized a block of version {version}, which it does not know")
         for shard, chain in core.shards.items():
             if chain.tree.head.info.root not in self._by_root and shard not in self._corrupted:
@@ -100,7 +100,7 @@ class Versions:
     def is_stop(self, node: SimulatedNode, why: str) -> bool:
         """Return whether `why` is a correct reason for a node to halt: a final beacon block has a version that the node does not know."""
         match = _STOP.fullmatch(why)
-        if match is None or int(match[1]) not in node.unknown_versions:
+        if match is None or int(match[1]) not in node.settings.unknown_versions:
             return False
         version = int(match[1])
         height = int(match[3])
@@ -119,7 +119,7 @@ class Versions:
         if any(one != version for one in (*heads, *crosslinked, *core.beacon.upgrades.crosslinked)):
             return f"node {node.index} has not seen every chain reach version {version}"
         for shard, chain in core.shards.items():
-            fork = chain.next_fork(node.clocks().wall_ms)
+            fork = chain.next_fork(node.clock.now().wall_ms)
             for pooled in chain.pool.by_arrival():
                 try:
                     check_for_fork(pooled.transaction, pooled.sender, core.context.parameters.chain_config(shard), fork)

@@ -38,7 +38,7 @@ class Greetings:
         if node not in self.older_releases:
             self._restores[node] = Restores(node.core, self._world.now_ms)
             node.core.withhold_votes()
-            node.later(self._world.rng.randint(*KEY_CHECK_MS), node.receive, fx.KeysChecked(are_in_use=False))
+            node.clock.later(self._world.rng.randint(*KEY_CHECK_MS), node.receive, fx.KeysChecked(are_in_use=False))
         for other in list(self._links):
             self._connect(node, other)
 

@@ -135,7 +135,7 @@ class Restoring:
         index = len(world.nodes)
         world.machines[index] = Machine()
         observer = SimulatedNode(world, index, range(world.genesis.parameters.shard_count), is_validator=False)
-        observer.replay_blocks_max = world.nodes[0].replay_blocks_max
+        observer.settings.replay_blocks_max = world.nodes[0].settings.replay_blocks_max
         world.nodes.append(observer)
         if self._plan.is_older_release:
             self.greetings.older_releases.add(observer)

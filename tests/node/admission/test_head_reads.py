@@ -40,7 +40,7 @@ class Site:
         self.node.receive(SetMining(True))
         self.cluster.run_until_finalized(1)
         self.admission = Admission(
-            self.node.core, {0: self}, self.node.clocks, self.perform, self.observe, lambda peer, reason: None, lambda *pooled: None
+            self.node.core, {0: self}, self.node.clock.now, self.perform, self.observe, lambda peer, reason: None, lambda *pooled: None
         )
         self.rpc = ShardReads(self.chain, self, self.admission.submit, lambda: 0, self.admission.gates[0])
 
@@ -65,7 +65,7 @@ class Site:
     # Daemon stubs
 
     def perform(self, effects):
-        self.node._take_turn(lambda: effects)
+        self.node.process.turns.take(lambda: effects)
 
     def observe(self, name, labels, value):
         if name == "limit_hits":
@@ -121,7 +121,7 @@ class Site:
         (gone,) = executor.truncate(root)
         accounts = {sender: executor.account(sender, root) for sender in gone.senders}
         raws = tuple(raw for raw, _ in executor.user_transactions(gone.hash))
-        effects = core.handle(fx.ShardTruncated(0, root, executor.result(root), accounts, raws), self.node.clocks())
+        effects = core.handle(fx.ShardTruncated(0, root, executor.result(root), accounts, raws), self.node.clock.now())
         self.returned = [raw for effect in effects if isinstance(effect, fx.Admit) for raw in effect.transactions]
 
 
@@ -234,7 +234,7 @@ async def test_core_rejects_a_submission_with_account_state_from_an_old_head(sit
     transaction, old = decode_transaction(site.raw(0)), site.chain.tree.head.info.root
     site.until_final()
     with pytest.raises(AssertionError, match="at the head it was read at"):
-        site.node.core.submit(0, old, [Submission(transaction, site.user.address, 0, 10**20, True)], site.node.clocks())
+        site.node.core.submit(0, old, [Submission(transaction, site.user.address, 0, 10**20, True)], site.node.clock.now())
     assert len(site.pool) == 0
 
 

@@ -135,7 +135,7 @@ def test_node_follows_an_upgrade_that_it_has_not_accepted_and_remembers_it():
 
 def test_node_stops_all_chains_at_a_final_block_of_an_unknown_version():
     world, node = running_world()
-    node.unknown_versions = frozenset({32})
+    node.settings.unknown_versions = frozenset({32})
     node.crash()
     node.start()
     beacon = node.core.beacon
@@ -156,7 +156,7 @@ def test_upgraded_store_without_a_marker_gets_one_or_is_refused():
     assert world.run_until_finalized(node.core.beacon.tree.head.info.height + 1)
     assert records.marked_version(node.store.read(records.GENESIS_KEY)) == 32
     node.crash()
-    node.unknown_versions = frozenset({32})
+    node.settings.unknown_versions = frozenset({32})
     with pytest.raises(OutdatedRelease, match="upgraded to version 32 at or before beacon block"):
         node.start()
 

@@ -19,14 +19,14 @@ def network() -> World:
 def watch(node) -> ClockOffsets:
     """Return a monitor that receives the offsets that a simulated node's core reports."""
     offsets = ClockOffsets(node.core, lambda: node.core.context.now)
-    act = node._act
+    act = node.process._act
 
     def record(effect) -> None:
         if isinstance(effect, Observe) and effect.name == "proposal_offset_ms":
             offsets.record(int(effect.labels["validator"]), int(effect.value))
         act(effect)
 
-    node._act = record
+    node.process._act = record
     return offsets
 
 
@@ -38,14 +38,14 @@ def test_fast_clock_is_a_warning_at_every_node_and_a_problem_at_none() -> None:
     assert world.run_until_finalized(5)
     assert [monitor.warnings() for monitor in monitors] == [[]] * 4
 
-    world.nodes[3].skew_ms = 30_500
+    world.nodes[3].clock.skew_ms = 30_500
     assert world.run_until(lambda: all(monitor.warnings() for monitor in monitors), 300_000)
     for monitor in monitors[:3]:
         assert [warning.replace("31 s", "30 s") for warning in monitor.warnings()] == [FAST]
     assert monitors[3].warnings()[0].startswith("this machine's clock is 31 s ahead of the blocks of validator ")
     assert [health.problems(node.core.context.now) for health, node in zip(healths, world.nodes, strict=True)] == [[]] * 4
 
-    world.nodes[3].skew_ms = 0
+    world.nodes[3].clock.skew_ms = 0
     assert world.run_until(lambda: not any(monitor.warnings() for monitor in monitors), 120_000)
 
 

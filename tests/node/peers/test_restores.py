@@ -155,7 +155,7 @@ def test_empty_node_waits_for_its_configured_peer_and_takes_no_id_once_it_has_he
 def test_node_without_its_store_joins_only_if_its_shard_blocks_are_from_after_the_restore(restore_id, joins):
     node = node_at(2)
     node.world.stop(node)
-    node.store = SimulatedStore()
+    node.folder.store = SimulatedStore()
     node.start()
     restores = Restores(node.core, 0)
     greet(restores, "peer", restore_id)
