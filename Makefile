@@ -16,11 +16,8 @@ REPORTS ?=
 PYTEST = $(PYTHON) -m pytest $(if $(REPORTS),--reports="$(REPORTS)" --junitxml="$(REPORTS)/junit.xml" --durations=15)
 PARALLEL = $(PYTEST) -n $(TEST_JOBS) --dist loadgroup
 WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
-# Makes Python import the modules that mypyc compiled instead of those in the working directory.
-ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
-COMPILED ?=
 
-.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install test-arm up test test-long test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint types imports source timeouts contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install test-arm up test test-long test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint types imports source timeouts contracts example bench seeds mutations receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -154,14 +151,8 @@ example: setup ## Run the swap across two shards; ARGS="--rpc URL" uses a runnin
 bench: setup ## Run the benchmarks; ARGS="--help" lists them
 	$(PYTHON) -m benchmarks $(ARGS)
 
-compiled: setup ## Compile the rules and the simulator with mypyc into build/compiled, for bench-compiled and seeds
-	$(PYTHON) -m tools.compiled
-
-bench-compiled: compiled ## Run the benchmark of simulated networks on compiled rules
-	$(ON_COMPILED) $(PYTHON) -m benchmarks simulation
-
-seeds: setup $(if $(COMPILED),compiled) ## Simulate networks drawn from SEEDS=1000 seeds on all cores; resumes where it stopped; COMPILED=1 ARGS="--help"
-	$(if $(COMPILED),$(ON_COMPILED)) $(PYTHON) -m shardnet.simulator.seeds --seeds $(or $(SEEDS),1000) $(ARGS)
+seeds: setup ## Simulate networks drawn from SEEDS=1000 seeds on all cores; resumes where it stopped; ARGS="--help"
+	$(PYTHON) -m shardnet.simulator.seeds --seeds $(or $(SEEDS),1000) $(ARGS)
 
 mutations: setup ## Break rules on purpose and count the seeds until a simulation detects it
 	$(PYTHON) -m tests.simulation.mutations $(ARGS)

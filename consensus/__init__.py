@@ -8,6 +8,5 @@
 The beacon state determines each chain's committee. An engine finalizes blocks with that committee, and final beacon blocks advance the
 state. `node.core` connects the two.
 
-Nothing here does I/O or reads a clock, so equal inputs give equal results on every node and in the simulator. mypyc can compile the package
-(docs/decisions/0019-compiled-rules.md).
+Nothing here does I/O or reads a clock, so equal inputs give equal results on every node and in the simulator.
 """
