@@ -9,14 +9,13 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Annotated, Any, ClassVar, Self, get_args, get_origin, get_type_hints
 
 import ssz.sedes as sedes
 
 from primitives.codec import Codec, compile_sedes
 from primitives.errors import EncodingReason, InvalidEncoding
-from primitives.sedes import BoundedBytes, Structure
 from primitives.types import Root
 
 Uint8 = Annotated[int, sedes.uint8]
@@ -31,7 +30,7 @@ Bytes96 = Annotated[bytes, sedes.bytes96]
 
 def ByteList(limit: int) -> Any:  # noqa: N802 - named as the SSZ type it stands for
     """Return the SSZ type of a byte string of at most `limit` bytes."""
-    return BoundedBytes(limit)
+    return _BoundedBytes(limit)
 
 
 def Bits(limit: int) -> Any:  # noqa: N802
@@ -44,6 +43,23 @@ class Repeated:
 
     def __init__(self, limit: int) -> None:
         self.limit = limit
+
+
+class _BoundedBytes(sedes.ByteList):  # type: ignore[misc]
+    """A byte string of at most `limit` bytes."""
+
+    def __init__(self, limit: int) -> None:
+        super().__init__(limit)
+        self.limit = limit
+
+
+class _Structure(sedes.Container):  # type: ignore[misc]
+    """An SSZ container type that also stores the Python class it describes, and that class's field names in order."""
+
+    def __init__(self, cls: type[object], names: Sequence[str], field_sedes: Sequence[Any]) -> None:
+        super().__init__(field_sedes)
+        self.cls = cls
+        self.names = tuple(names)
 
 
 def _sedes_of(annotation: Any) -> Any:
@@ -75,19 +91,25 @@ class Container:
     """If True, `decode` caches its latest results. Set it on small values that are often decoded from the same bytes."""
 
     @classmethod
+    @functools.cache
     def sedes(cls) -> Any:
         """Return the SSZ type of this container."""
-        return _sedes_of_class(cls)
+        hints = get_type_hints(cls, include_extras=True)
+        names = [field.name for field in dataclasses.fields(cls)]  # type: ignore[arg-type]
+        return _Structure(cls, names, [_sedes_of(hints[name]) for name in names])
 
     @classmethod
+    @functools.cache
     def codec(cls) -> Codec:
         """Return the codec that encodes, decodes and hashes this container."""
-        return _codec_of_class(cls)
+        return compile_sedes(cls.sedes())
 
     @classmethod
+    @functools.cache
     def field_codecs(cls) -> dict[str, Codec]:
         """Return the codec of each field, in order."""
-        return _field_codecs_of_class(cls)
+        kind = cls.sedes()
+        return {name: compile_sedes(field) for name, field in zip(kind.names, kind.field_sedes, strict=True)}
 
     def encode(self) -> bytes:
         """Return the SSZ encoding.
@@ -132,22 +154,4 @@ class Container:
         return Root(self.codec().root(self))
 
 
-def _make_sedes(cls: Any) -> Structure:
-    hints = get_type_hints(cls, include_extras=True)
-    names = [field.name for field in dataclasses.fields(cls)]
-    return Structure(cls, names, [_sedes_of(hints[name]) for name in names])
-
-
-def _make_codec(cls: Any) -> Codec:
-    return compile_sedes(cls.sedes())
-
-
-def _make_field_codecs(cls: Any) -> dict[str, Codec]:
-    kind = cls.sedes()
-    return {name: compile_sedes(field) for name, field in zip(kind.names, kind.field_sedes, strict=True)}
-
-
 _decode_cached: Callable[[Any, bytes], Any] = functools.lru_cache(DECODED_MAX)(lambda cls, data: cls._decode(data))
-_sedes_of_class: Callable[[Any], Structure] = functools.cache(_make_sedes)
-_codec_of_class: Callable[[Any], Codec] = functools.cache(_make_codec)
-_field_codecs_of_class: Callable[[Any], dict[str, Codec]] = functools.cache(_make_field_codecs)

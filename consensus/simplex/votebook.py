@@ -27,7 +27,7 @@ class Entry:
     peer: Peer | None
     """The peer that published the vote, or None for this node's own."""
     verified: bool
-    is_genuine: bool | None = None
+    is_genuine: bool | None = field(default=None, compare=False)
     """Cached result of the signature check in `VoteBook.has_vote`, or None before that check. Only monitoring uses it."""
 
 

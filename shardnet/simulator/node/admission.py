@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from node.core.core import Core
 from node.core.effects import Now, Submission
-from primitives.errors import Fault
+from primitives.errors import Fault, InvalidTransaction
 from primitives.types import Address
 from shard.transactions import Transaction
 from shard.transactions.checks import check_against_account, stateless_check_of
@@ -36,6 +34,6 @@ def admit(core: Core, shard: int, executor: Executor, transaction: Transaction, 
     return Submission(transaction, Address(sender), nonce, balance, is_local)
 
 
-def is_peer_fault(error: Any) -> bool:
-    """Return whether a rejection is the peer's fault. `error` is untyped, because mypyc crashes on a property of a typed exception."""
+def is_peer_fault(error: InvalidTransaction) -> bool:
+    """Return whether a rejection is the peer's fault."""
     return error.fault is Fault.PEER
