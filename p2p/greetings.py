@@ -76,7 +76,8 @@ class Proofs(Container):
     """0 if a node that may run one of the validators has not answered."""
 
 
-_REQUEST_TYPES: tuple[type[Hello | Challenge], ...] = (Hello, Challenge)
+Greeting = Hello | Challenge
+_REQUEST_TYPES: tuple[type[Greeting], ...] = (Hello, Challenge)
 
 
 def challenge_root(genesis_root: bytes, nonce: bytes, peer_id: bytes) -> bytes:
@@ -84,16 +85,17 @@ def challenge_root(genesis_root: bytes, nonce: bytes, peer_id: bytes) -> bytes:
     return sha256(_CHALLENGE_DOMAIN + genesis_root + nonce + peer_id)
 
 
-def encode_greeting(request: Hello | Challenge) -> bytes:
+def encode_greeting(request: Greeting) -> bytes:
     """Return the request's type byte followed by its SSZ encoding."""
     return bytes([_REQUEST_TYPES.index(type(request))]) + request.encode()
 
 
-def decode_greeting(payload: bytes) -> Hello | Challenge | None:
+def decode_greeting(payload: bytes) -> Greeting | None:
     """Decode a request. Return None for a type of a later release. Raise `InvalidEncoding` if it is malformed."""
     if payload[0] >= len(_REQUEST_TYPES):
         return None
-    return decode_hello(payload[1:]) if _REQUEST_TYPES[payload[0]] is Hello else Challenge.decode(payload[1:])
+    kind = _REQUEST_TYPES[payload[0]]
+    return decode_hello(payload[1:]) if kind is Hello else kind.decode(payload[1:])
 
 
 def decode_hello(payload: bytes) -> Hello:

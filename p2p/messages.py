@@ -358,7 +358,6 @@ class CheckpointPage(Container):
 
 
 GossipPayload = ConsensusBatch | TransactionBatch | Bundle | ShardHead | OperationBatch
-GOSSIP_TYPES = (ConsensusBatch, TransactionBatch, Bundle, ShardHead, OperationBatch)
 Request = (
     Status
     | BlocksByRange

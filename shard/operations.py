@@ -160,7 +160,8 @@ def operation_error(operation: Operation, *, nonce: int, balance: int, is_empty:
             return f"the code has {len(operation.code)} bytes, but the limit is {code_bytes_max}"
         case OperationKind.STORAGE if is_empty and not rules.has_free_edits:
             return f"{who} is an empty account, which has no storage: give it code, a nonce or a balance first"
-    return ""
+        case _:
+            return ""
 
 
 def _block_operation_error(operation: Operation, rules: Rules) -> str:

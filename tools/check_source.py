@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tools.citations import broken_citations
+from tools.dispatch_rules import unchecked_dispatches
 from tools.layout_rules import formatter_exemptions, packed_assignments
 from tools.source_tree import PRODUCT_PACKAGES, SourceTree
 
@@ -102,6 +103,7 @@ CHECKS = (
     version_comparisons,
     formatter_exemptions,
     packed_assignments,
+    unchecked_dispatches,
     vague_docstrings,
     broken_citations,
 )

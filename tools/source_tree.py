@@ -39,6 +39,24 @@ class Module:
                     names.add(name)
         return names
 
+    @cached_property
+    def _origins(self) -> dict[str, str]:
+        """The dotted name of each class that the module defines, and of each name that it imports."""
+        origins = {}
+        for node in self.nodes:
+            if isinstance(node, ast.ClassDef):
+                origins[node.name] = f"{self.name}.{node.name}"
+            elif isinstance(node, ast.ImportFrom):
+                origins |= {alias.asname or alias.name: f"{node.module}.{alias.name}" for alias in node.names}
+            elif isinstance(node, ast.Import):
+                origins |= {alias.asname: alias.name for alias in node.names if alias.asname}
+        return origins
+
+    def resolve(self, name: str) -> str | None:
+        """Return the full dotted name of a name such as `fx.Persist`, or None if it is neither imported nor a class of this module."""
+        first, dot, rest = name.partition(".")
+        return self._origins[first] + dot + rest if first in self._origins else None
+
     def is_within(self, *packages: str) -> bool:
         return any(f"{self.name}.".startswith(f"{package}.") for package in packages)
 

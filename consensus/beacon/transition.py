@@ -24,7 +24,7 @@ from primitives.blocks import BeaconBlock
 from primitives.errors import BlockReason, InvalidBlock, InvalidConsensusMessage, InvalidEncoding
 from primitives.hashing import sha256
 from primitives.instructions import Instruction
-from primitives.operations import Inbound, Operation, decode_operation
+from primitives.operations import Inbound, Operation, Ready, decode_operation
 from primitives.parameters import Parameters
 from primitives.types import Root
 from primitives.votes import Certificate, VoteKind, base_certificate
@@ -189,17 +189,17 @@ def apply_operations(state: BeaconState, encoded: Iterable[bytes], parameters: P
     pages = []
     instructions = []
     for operation in decode_operations(encoded):
-        if isinstance(operation, Inbound):
-            pages.append(operation)
-            continue
-        if isinstance(operation, Instruction):
-            instructions.append(operation)
-            continue
-        why = ready_error(state, operation)
-        if why:
-            raise InvalidBlock(BlockReason.BAD_OPERATION, why)
-        assert isinstance(state, SeatedState), "others have been refused"
-        state = record_ready(state, operation)
+        match operation:
+            case Inbound():
+                pages.append(operation)
+            case Instruction():
+                instructions.append(operation)
+            case Ready():
+                why = ready_error(state, operation)
+                if why:
+                    raise InvalidBlock(BlockReason.BAD_OPERATION, why)
+                assert isinstance(state, SeatedState), "others have been refused"
+                state = record_ready(state, operation)
     if not isinstance(state, StakedState):
         return state
     return apply_inbound(apply_instructions(state, instructions, parameters), pages, parameters)
@@ -208,14 +208,14 @@ def apply_operations(state: BeaconState, encoded: Iterable[bytes], parameters: P
 def verify_operations(state: BeaconState, encoded: Iterable[bytes], verifier: Verifier) -> None:
     """Verify the signatures of a block's operations. Raise `InvalidBlock` (BAD_OPERATION) if one is invalid."""
     for operation in decode_operations(encoded):
-        if isinstance(operation, Inbound):
-            continue
-        public_key = state.validators[operation.validator].public_key
-        if isinstance(operation, Instruction):
-            is_signed = verifier.instruction(operation, public_key)
-            operation_name = f"its instruction {operation.number}"
-        else:
-            is_signed = verifier.ready(operation, public_key)
-            operation_name = f"its ready message for shard {operation.shard}"
+        match operation:
+            case Inbound():
+                continue
+            case Instruction():
+                is_signed = verifier.instruction(operation, state.validators[operation.validator].public_key)
+                operation_name = f"its instruction {operation.number}"
+            case Ready():
+                is_signed = verifier.ready(operation, state.validators[operation.validator].public_key)
+                operation_name = f"its ready message for shard {operation.shard}"
         if not is_signed:
             raise InvalidBlock(BlockReason.BAD_OPERATION, f"validator {operation.validator} did not sign {operation_name}")

@@ -30,7 +30,7 @@ def apply_requests(ledger: Ledger) -> None:
     requests = ledger.requests
     ledger.requests = []
     for request in requests:
-        match request.kind:
+        match RequestKind(request.kind):
             case RequestKind.DELEGATE:
                 _delegate(ledger, request)
             case RequestKind.UNDELEGATE:
@@ -38,7 +38,7 @@ def apply_requests(ledger: Ledger) -> None:
             case RequestKind.ADD:
                 ledger.move("joinedByOwners", request.amount)
                 ledger.change(request.validator, stake=ledger.validators[request.validator].stake + request.amount)
-            case _:
+            case RequestKind.REDUCE:
                 _reduce(ledger, request.validator, request.amount)
 
 

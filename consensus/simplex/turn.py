@@ -2,7 +2,23 @@
 
 from __future__ import annotations
 
-from consensus.simplex.events import Broadcast, Effect, Observe, Peer, Penalize, Persist, PersistBlock
+from consensus.simplex.events import (
+    Broadcast,
+    Build,
+    CertificateAdded,
+    Check,
+    Effect,
+    EvidenceFound,
+    FetchBlock,
+    FetchCertificates,
+    Observe,
+    Peer,
+    Penalize,
+    Persist,
+    PersistBlock,
+    Prepare,
+    SendTo,
+)
 from primitives.errors import Fault, Reason
 
 
@@ -20,14 +36,26 @@ class Turn:
     def add(self, *effects: Effect) -> None:
         """Append effects in order, skipping a broadcast of a message that is already queued."""
         for effect in effects:
-            if isinstance(effect, (Persist, PersistBlock)):
-                self._durable.append(effect)
-                continue
-            if isinstance(effect, Broadcast):
-                if effect in self._sent:
-                    continue
-                self._sent.add(effect)
-            self._visible.append(effect)
+            match effect:
+                case Persist() | PersistBlock():
+                    self._durable.append(effect)
+                case Broadcast():
+                    if effect not in self._sent:
+                        self._sent.add(effect)
+                        self._visible.append(effect)
+                case (
+                    SendTo()
+                    | Prepare()
+                    | Build()
+                    | Check()
+                    | CertificateAdded()
+                    | FetchBlock()
+                    | FetchCertificates()
+                    | Penalize()
+                    | EvidenceFound()
+                    | Observe()
+                ):
+                    self._visible.append(effect)
 
     def count(self, name: str, value: int = 1, **labels: str) -> None:
         self._visible.append(Observe(name, value, labels))

@@ -271,6 +271,8 @@ class Admission:
                 self._observe("limit_hits", {"limit": outcome.limit if isinstance(outcome, Busy) else "executor_unavailable"}, 1)
             case Exception():
                 raise outcome
+            case bytes():
+                pass
 
     async def _admit(
         self, shard: int, places: Sequence[tuple[SubmittedBatch, int]], validated: Mapping[bytes, ValidationResult]

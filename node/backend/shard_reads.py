@@ -122,7 +122,8 @@ class ShardReads:
                 return self.heads().finalized.number
             case "earliest":
                 return 0
-        return selector
+            case _:
+                return selector
 
     async def accounts(self, wanted: Sequence[tuple[BlockSelector, bytes]]) -> Sequence[AccountView | None]:
         found: list[AccountView | None] = []

@@ -16,9 +16,11 @@ import trio
 from node.core.core import Core
 from node.core.effects import (
     Admit,
+    Build,
     Effect,
     Event,
     Execute,
+    Finalize,
     GossipReceived,
     MarkCrosslinked,
     Notify,
@@ -30,9 +32,11 @@ from node.core.effects import (
     Penalize,
     Persist,
     Publish,
+    ReadOutgoing,
     ResponseReceived,
     SendRequest,
     Tick,
+    Truncate,
     Withdraw,
 )
 from node.driver.block_work import BlockWork, BringStorage, Work
@@ -42,8 +46,9 @@ from node.executors.requests import work
 from node.faults.bundle_gate import BundleGate
 from node.faults.chaos import DelayedGossip
 from node.faults.personas.persona import Action, Persona, Send
+from node.faults.personas.second_blocks import BuildBoth
 from p2p import network as net
-from p2p.messages import GOSSIP_TYPES, ConsensusBatch, Response, TransactionBatch, decode_response, encode_request
+from p2p.messages import ConsensusBatch, GossipPayload, Response, TransactionBatch, decode_response, encode_request
 from p2p.scoring import DROP_POINTS, PeerScores, Verdict, points_of
 from p2p.topics import Topic, TopicKind
 from primitives.errors import Fault, InvalidEncoding, Reason, Unavailable
@@ -232,14 +237,10 @@ class CoreLoop:
 
     def _take(self, event: Event | None, events: list[Event]) -> None:
         """Append an event to `events`. Skip gossip whose sender has since been disconnected or banned."""
-        match event:
-            case None:
-                return
-            case GossipReceived(peer) if self._is_blocked(peer):
-                return
-            case PeerConnected(peer) | PeerDisconnected(peer):
-                self._dropped.discard(peer)
-        events.append(event)
+        if isinstance(event, PeerConnected | PeerDisconnected):
+            self._dropped.discard(event.peer)
+        if event is not None and not (isinstance(event, GossipReceived) and self._is_blocked(event.peer)):
+            events.append(event)
 
     def _is_blocked(self, peer: str) -> bool:
         if peer in self._dropped or self._network.is_banned(net.PeerId(peer)):
@@ -259,7 +260,7 @@ class CoreLoop:
         async for event in self._network.events:
             match event:
                 case net.GossipReceived(peer, name, message, size_bytes):
-                    assert isinstance(message, GOSSIP_TYPES), "the decoder of every topic is decode_gossip"
+                    assert isinstance(message, GossipPayload), "the decoder of every topic is decode_gossip"
                     heard = GossipReceived(peer, self._topics[name], message)
                     lag_ms = 0 if self._persona is None else self._persona.lag_ms()
                     if lag_ms:
@@ -318,7 +319,7 @@ class CoreLoop:
                         self._nursery.start_soon(self._withdraw, shard, executing[1])
                 case MarkCrosslinked():
                     self._nursery.start_soon(self._block_work.mark_crosslinked, effect)
-                case _:
+                case Build() | BuildBoth() | Finalize() | Truncate() | ReadOutgoing():
                     self._nursery.start_soon(self._work_on, effect)
 
     def _publish(self, name: str, payload: bytes, late_seconds: float = 0.0) -> None:

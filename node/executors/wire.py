@@ -168,7 +168,8 @@ def _failure_of(error: ShardnetError) -> Failure:
             return Failure(kind, error.limit, str(error), {})
         case StartupRefused() | StorageFailed() | RequestCrashed():
             return Failure(kind, "", str(error), {})
-    raise AssertionError(f"the executor cannot send a {kind} error to the node: this error type has no encoding") from error
+        case _:
+            raise AssertionError(f"the executor cannot send a {kind} error to the node: this error type has no encoding") from error
 
 
 def error_of(failure: Failure) -> ShardnetError:
@@ -193,4 +194,7 @@ def error_of(failure: Failure) -> ShardnetError:
             return StorageFailed(failure.message)
         case "RequestCrashed", _:
             return RequestCrashed(failure.message)
-    raise InvalidEncoding(EncodingReason.UNKNOWN_KIND, f"an executor sent an unknown error: type {failure.kind}, code {failure.code}")
+        case _:
+            raise InvalidEncoding(
+                EncodingReason.UNKNOWN_KIND, f"an executor sent an unknown error: type {failure.kind}, code {failure.code}"
+            )

@@ -193,7 +193,8 @@ class BundleFaults:
                 return bundle, min(active.fault.delay_ms / 1000, active.until - now)
             case FaultKind.CORRUPT:
                 return corrupted(bundle) if self._may_send_corrupted(active) else None, 0.0
-        return None, 0.0  # DROP, or HOLD: there is no need to keep the batch, since the peer will ask again
+            case FaultKind.DROP | FaultKind.HOLD:
+                return None, 0.0  # There is no need to keep a held batch, because the peer will request it again.
 
     def may_push(self, bundle: Bundle, now: float) -> bool:
         """Return whether a receipt batch may be gossiped. It may, unless a corruption fault targets it and has used up its send limit."""

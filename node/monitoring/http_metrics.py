@@ -110,10 +110,11 @@ async def _respond(
             return _json_response(*probe_ready(backend))
         case "/health":
             return _json_response(*probe_health(backend, lambda: metrics.health_fields(is_public=False) | more()))
-    if request.path == ABIS_PATH:
-        await site.refresh_abis()
-    page = site.answer(request.path, host, request.header(b"if-none-match"))
-    return page or HttpResponse(404, _PLAIN, b"no such address: the explorer is at /, and there are /metrics, /health and /ready\n")
+        case _:
+            if request.path == ABIS_PATH:
+                await site.refresh_abis()
+            page = site.answer(request.path, host, request.header(b"if-none-match"))
+            return page or HttpResponse(404, _PLAIN, b"no such address: the explorer is at /, and there are /metrics, /health and /ready\n")
 
 
 def _json_response(status: int, fields: dict[str, object]) -> HttpResponse:

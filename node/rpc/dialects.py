@@ -61,7 +61,8 @@ def _anvil_code(error: RpcError, method: str, params: object) -> int:
             return TRANSACTION_REJECTED
         case NotFound() if method != "eth_getLogs":
             return UNKNOWN_RESOURCE if isinstance(params, list) and any(map(_is_hash, params[-1:])) else INVALID_PARAMS
-    return TRANSACTION_REJECTED if method.startswith("eth_send") and error.message.startswith("max priority fee") else SERVER
+        case _:
+            return TRANSACTION_REJECTED if method.startswith("eth_send") and error.message.startswith("max priority fee") else SERVER
 
 
 def _hardhat_code(method: str) -> int:

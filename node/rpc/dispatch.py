@@ -419,7 +419,8 @@ class Dispatcher:
                 if isinstance(error, Busy):
                     self._observe.limit_hit(error.limit)
                 return unavailable_error(error)
-        return _fault(name, error)
+            case _:
+                return _fault(name, error)
 
 
 def _fault(name: str, error: Exception) -> RpcError:

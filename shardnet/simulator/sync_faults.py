@@ -8,7 +8,23 @@ from typing import Any
 
 from node.core.effects import PeerDisconnected
 from node.core.history.bounds import beacon_begins
-from p2p.messages import AncestryOf, Blocks, BlocksByRange, BlocksByRoot, BundleByNonce, Request, StateNodes, StateOf
+from p2p.messages import (
+    AncestryOf,
+    Blocks,
+    BlocksByRange,
+    BlocksByRoot,
+    BundleByNonce,
+    CertificatesByView,
+    CheckpointAfter,
+    Finality,
+    Peers,
+    Pooled,
+    Request,
+    RpcCall,
+    StateNodes,
+    StateOf,
+    Status,
+)
 from shard.sync.nodes import join, split
 from shardnet.simulator.checks.history import lacking_receipt
 from shardnet.simulator.node import SimulatedNode
@@ -65,6 +81,8 @@ class PartialState:
             case StateOf():
                 self._served += 1
                 return StateNodes(join(split(response.nodes)[:1])) if self._served <= self._nodes_max else None
+            case Status() | CertificatesByView() | BundleByNonce() | Peers() | RpcCall() | Finality() | Pooled() | CheckpointAfter():
+                pass
         return response
 
 

@@ -68,3 +68,41 @@ def test_applications_may_not_read_the_wall_clock(tmp_path, source):
     assert not check(tmp_path, {"shardnet/apps/pool.py": "import time\nstart = time.monotonic()\n", "shardnet/dev/genesis.py": source})
     [problem] = check(tmp_path, {"shardnet/apps/pool.py": source})
     assert "shardnet.client.clock" in problem
+
+
+EVENTS = "class Tick: ...\nclass Stop: ...\nclass Wake: ...\nclass Other: ...\nEvent = Tick | Stop | Wake\n"
+
+
+def check_handler(root, body):
+    imports = "from node import events as fx\nfrom node.events import Other, Stop\n"
+    source = imports + "def handle(event):\n" + "".join(f"    {line}\n" for line in body.splitlines())
+    return check(root, {"node/events.py": EVENTS, "node/handler.py": source})
+
+
+@pytest.mark.parametrize(
+    ("body", "message"),
+    [
+        ("match event:\n case fx.Tick(): pass\n case _: pass", "wildcard hides a forgotten member of node.events.Event"),
+        ("match event:\n case None | Stop() as stop: pass\n case other: pass", "wildcard hides"),
+        ("match event:\n case Stop() if event.is_late: pass", "last case has a guard"),
+        ("if isinstance(event, Stop): pass\nelif isinstance(event, fx.Tick | fx.Wake): pass", "isinstance chain"),
+        ("if isinstance(event, Stop) and event.is_late: return\nif isinstance(event, (fx.Tick,)): return", "isinstance chain"),
+    ],
+)
+def test_dispatch_that_hides_a_forgotten_member_is_reported(tmp_path, body, message):
+    (problem,) = check_handler(tmp_path, body)
+    assert message in problem
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "match event:\n case Stop() if event.is_late: pass\n case fx.Tick() | Stop() | fx.Wake(): pass",
+        "match event:\n case Stop(): pass\n case _: assert_never(event)",
+        "match event:\n case Other(): pass\n case _: pass",
+        "if isinstance(event, Stop): return",
+        "if isinstance(event, Stop): return\nif isinstance(event.cause, fx.Tick): return",
+    ],
+)
+def test_checked_dispatch_and_single_type_test_are_accepted(tmp_path, body):
+    assert check_handler(tmp_path, body) == []

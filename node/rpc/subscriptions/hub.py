@@ -82,6 +82,8 @@ class SubscriptionHub:
                     self.filters[chain].on_revert()
                     self.cross_shard.on_rollback(chain, event.number)
                 self.streams[chain].on_head(event)
+            case TransactionPooled() | HeadMoved():
+                pass  # Nobody can subscribe to this chain here.
 
     async def _notify_syncing(self) -> None:
         ready = self._backend.is_ready()

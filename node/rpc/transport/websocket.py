@@ -262,6 +262,8 @@ class _Socket:
                     self._peer_closed.set()
                     self._session.close(int(code), "" if by_peer or reason is None else reason)
                     return
+                case _:
+                    pass
 
         if i < 0:
             self._spend(PART_COST)  # a frame that spans many reads

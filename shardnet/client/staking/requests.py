@@ -254,4 +254,5 @@ def describe_instruction(kind: str, validator: int, fields: Mapping[str, Any]) -
             return f"validator {validator} withdraws {show_coins(fields['value'])} coins: its owner gets them after the unbonding period"
         case "COMMISSION":
             return f"validator {validator} set its commission to {fields['value'] / 100:g} %: an increase applies after a delay"
-    return f"the beacon chain accepted the request of validator {validator}"
+        case _:
+            return f"the beacon chain accepted the request of validator {validator}"

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import trio
 
-from node.backend.values import FeedEvent, HeadMoved, Reverted
+from node.backend.values import FeedEvent, HeadMoved, Reverted, TransactionPooled
 from node.rpc.context import Context, Method
 from primitives.errors import ShardnetError
 from primitives.hashing import keccak256
@@ -78,16 +78,19 @@ class JobRunner:
         return wrapped
 
     def _on_event(self, event: FeedEvent) -> None:
-        if isinstance(event, Reverted):
-            self._check(self._used)
-        elif isinstance(event, HeadMoved) and event.chain in self._postponed:
-            self._postponed.remove(event.chain)
-            self._check({event.chain})
-        elif isinstance(event, HeadMoved) and event.header and _NO_LOGS not in event.header:
-            bloom = int.from_bytes(ShardHeader.decode(event.header).logs_bloom, "big")
-            if any(bloom & mask == mask for mask in _MASKS):
-                self._used.add(event.chain)
+        match event:
+            case Reverted():
+                self._check(self._used)
+            case HeadMoved() if event.chain in self._postponed:
+                self._postponed.remove(event.chain)
                 self._check({event.chain})
+            case HeadMoved() if event.header and _NO_LOGS not in event.header:
+                bloom = int.from_bytes(ShardHeader.decode(event.header).logs_bloom, "big")
+                if any(bloom & mask == mask for mask in _MASKS):
+                    self._used.add(event.chain)
+                    self._check({event.chain})
+            case HeadMoved() | TransactionPooled():
+                pass
 
     def _check(self, shards: set[int]) -> None:
         self._due |= shards

@@ -101,6 +101,8 @@ class WebSocketChannel(HttpChannel):
                     self._connection.sock.sendall(protocol.send(event.response()))
                 case events.CloseConnection():
                     break
+                case _:
+                    pass
         raise ConnectionError("the connection was closed")
 
     def _events(self, protocol: WSConnection, deadline: float) -> Iterator[events.Event]:

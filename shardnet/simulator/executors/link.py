@@ -57,7 +57,8 @@ class Link:
             case reads.Account(bytes() as root, address):
                 nonce, balance = executor.account(address, root)
                 return AccountView(nonce, big(balance), b"")
-        return self._sync_or_prune(request)
+            case _:
+                return self._sync_or_prune(request)
 
     def _sync_or_prune(self, request: Any) -> Any:
         executor = self._executor
@@ -76,4 +77,5 @@ class Link:
                 return executor.end_join()
             case work.KeepOutgoing(page):
                 return executor.keep_outgoing(Bundle.decode(page))
-        raise AssertionError(f"the simulator does not support {type(request).__name__}")
+            case _:
+                raise AssertionError(f"the simulator does not support {type(request).__name__}")

@@ -44,7 +44,8 @@ async def subscribe(context: Context, arguments: list[object]) -> object:
             return id
         case "syncing":
             return notifier.subscribe(stream.syncing, "eth_subscription", None)
-    raise _no_such(name, "eth")
+        case _:
+            raise _no_such(name, "eth")
 
 
 @network_method("shard_subscribe(topic, options?) -> string")
@@ -72,7 +73,8 @@ async def shard_subscribe(context: Context, arguments: list[object]) -> object:
                     id=None if id is None else parse_hash(id, "argument 1, field id"),
                 ),
             )
-    raise _no_such(name, "shard")
+        case _:
+            raise _no_such(name, "shard")
 
 
 def _shard(context: Context, options: dict[str, object], name: str) -> int | None:

@@ -67,6 +67,8 @@ def _call_builtin(builder: Builder, function: object, arguments: list[Value]) ->
             return Computed(as_kind(function), builder.expect(int, address).operand)
         case [first, second] if (function is min or function is max) and Computed in (type(first), type(second)):
             return _extreme(builder, "min" if function is min else "max", first, second)
+        case _:
+            pass
     name = getattr(function, "__name__", repr(function))
     if callable(function) and (function in (min, max, len, range) or (isinstance(function, type) and issubclass(function, IntEnum))):
         return fold(function, *(constant(argument, f"an argument of {name}") for argument in arguments))

@@ -63,7 +63,8 @@ class Expressions:
                     with self._scope.counting(name, item):
                         values.append(self.value(element))
                 return values
-        return None
+            case _:
+                return None
 
     def loop_items(self, node: ast.expr) -> Sequence[object]:
         """Return the constants that a `for` runs through."""
@@ -97,7 +98,8 @@ class Expressions:
                 return arithmetic.bit_length(builder, self.value(number))
             case ast.Call():
                 return self._call(node)
-        raise unsupported(node)
+            case _:
+                raise unsupported(node)
 
     def _member(self, node: ast.Attribute | ast.Subscript) -> Place | Value:
         """Return the place that an attribute or subscript names, or its value if it is read-only."""
@@ -116,7 +118,8 @@ class Expressions:
                 return arena.element(self._builder, view, self.value(node.slice))
             case Constant(tuple() as items):
                 return self._item(items, node.slice)
-        raise SubsetError(f"`{ast.unparse(node.value)}` cannot be indexed: use a view, a local list or a tuple of constants")
+            case Constant() | Computed():
+                raise SubsetError(f"`{ast.unparse(node.value)}` cannot be indexed: use a view, a local list or a tuple of constants")
 
     def _item(self, items: Sequence[object], index: ast.expr) -> Constant:
         return fold(operator.getitem, items, constant(self.value(index), "the index"))
