@@ -62,17 +62,17 @@ RPC_RESPONSE_BYTES_MAX = RESPONSE_BYTES_MAX - 64
 """Size limit of the response to a forwarded JSON-RPC request."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ConsensusBatch(Container):
     """The consensus messages for one chain that a node sends in one iteration of its event loop."""
 
     encoded_bytes_max: ClassVar[int] = GOSSIP_BYTES_MAX
 
-    certificates: Annotated[tuple[Certificate, ...], Repeated(CERTIFICATES_PER_BATCH_MAX)]
-    proposals: Annotated[tuple[Proposal, ...], Repeated(PROPOSALS_PER_BATCH_MAX)]
-    votes: Annotated[tuple[Vote, ...], Repeated(COMMITTEE_SIZE_MAX)]
-    wakes: Annotated[tuple[Wake, ...], Repeated(WAKES_PER_BATCH_MAX)]
-    evidence: Annotated[tuple[Evidence, ...], Repeated(EVIDENCE_PER_BLOCK_MAX)]
+    certificates: Annotated[tuple[Certificate, ...], Repeated(CERTIFICATES_PER_BATCH_MAX)] = ()
+    proposals: Annotated[tuple[Proposal, ...], Repeated(PROPOSALS_PER_BATCH_MAX)] = ()
+    votes: Annotated[tuple[Vote, ...], Repeated(COMMITTEE_SIZE_MAX)] = ()
+    wakes: Annotated[tuple[Wake, ...], Repeated(WAKES_PER_BATCH_MAX)] = ()
+    evidence: Annotated[tuple[Evidence, ...], Repeated(EVIDENCE_PER_BLOCK_MAX)] = ()
     """Evidence for slashing validators. Receivers ignore this field unless the batch belongs to the beacon chain."""
 
 

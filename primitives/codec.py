@@ -6,6 +6,7 @@ Source: the SSZ specification (consensus-specs, ssz/simple-serialize.md).
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
@@ -278,6 +279,9 @@ class _Layout:
                 parts.append(next)
         make = kind.cls
         build = tuple(parts)
+        if any(field.kw_only for field in dataclasses.fields(make)):
+            named = tuple(zip(kind.names, build, strict=True))
+            return lambda values: make(**{name: part(values) for name, part in named})
         return lambda values: make(*[part(values) for part in build])
 
 

@@ -29,7 +29,9 @@ def consensus_batches(messages: Iterable[Proposal | Vote | Certificate | Wake | 
     size = 0
 
     def flush() -> ConsensusBatch:
-        batch = ConsensusBatch(tuple(certificates), tuple(proposals), tuple(votes), tuple(wakes), tuple(evidence))
+        batch = ConsensusBatch(
+            certificates=tuple(certificates), proposals=tuple(proposals), votes=tuple(votes), wakes=tuple(wakes), evidence=tuple(evidence)
+        )
         for group in (certificates, proposals, votes, wakes, evidence):
             group.clear()
         return batch

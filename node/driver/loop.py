@@ -359,7 +359,7 @@ class CoreLoop:
     def hear(self, peer: str, certificate: Certificate) -> None:
         """Queue a certificate that a peer sent directly, treating it as gossip. If the queue is full, drop it and count the drop."""
         topic = Topic(TopicKind.CONSENSUS, certificate.instance.chain)
-        self._hear(GossipReceived(peer, topic, ConsensusBatch((certificate,), (), (), (), ())))
+        self._hear(GossipReceived(peer, topic, ConsensusBatch(certificates=(certificate,))))
 
     def _receive_delayed(self, heard: GossipReceived) -> None:
         if not self._route_to_admission(heard):

@@ -55,7 +55,7 @@ def test_vote_recorder_reports_equivocation_only_for_conflicting_votes(
 ) -> None:
     observer = Observer(cluster, tmp_path / "observer.key")
     for vote in (first, second):
-        observer.hear(ConsensusBatch((), (), (make_vote(*vote),), (), ()))
+        observer.hear(ConsensusBatch(votes=(make_vote(*vote),)))
     assert bool(observer.equivocations()) is is_evidence
     assert observer.newest_view(0, 0) == 5
 
@@ -64,5 +64,5 @@ def test_vote_recorder_ignores_a_vote_with_a_forged_signature(cluster: NodeClust
     observer = Observer(cluster, tmp_path / "observer.key")
     good = make_vote(VoteKind.NOTARIZE, A)
     forged = Vote(good.instance, good.view, good.kind, B, good.validator, good.signature)
-    observer.hear(ConsensusBatch((), (), (good, forged), (), ()))
+    observer.hear(ConsensusBatch(votes=(good, forged)))
     assert observer.equivocations() == []

@@ -2,9 +2,19 @@
 
 import pytest
 
-from p2p.messages import GOSSIP_BYTES_MAX, BlocksByRoot, Status, decode_gossip, decode_request, decode_response, encode_request
+from p2p.messages import (
+    GOSSIP_BYTES_MAX,
+    BlocksByRoot,
+    ConsensusBatch,
+    Status,
+    decode_gossip,
+    decode_request,
+    decode_response,
+    encode_request,
+)
 from p2p.topics import TopicKind
 from primitives.errors import EncodingReason, Fault, InvalidEncoding
+from tests.released.samples import CONSENSUS_BATCH
 
 
 @pytest.mark.parametrize("payload", [b"", b"\x40", b"\xff" * 100])
@@ -30,3 +40,9 @@ def test_oversized_gossip_is_rejected_before_decoding():
 
 def test_empty_response_decodes_to_none():
     assert decode_response(Status(b"\0" * 32, ()), b"") is None
+
+
+def test_consensus_batch_is_built_and_decoded_by_keyword():
+    assert decode_gossip(TopicKind.CONSENSUS, CONSENSUS_BATCH.encode()) == CONSENSUS_BATCH
+    with pytest.raises(TypeError):
+        ConsensusBatch((), (), (), (), ())

@@ -61,7 +61,7 @@ class Gang(EquivocatingProposer):
             votes = tuple(
                 self.vote_of(index, proposal.vote, kind) for index in self.members for kind in (VoteKind.NOTARIZE, VoteKind.FINALIZE)
             )
-            said = replace(honest, message=ConsensusBatch((), (proposal,), votes, (), ()))
+            said = replace(honest, message=ConsensusBatch(proposals=(proposal,), votes=votes))
             yield Send(said, withheld=frozenset(range(len(self.world.nodes))) - frozenset(targets))
 
     def victims(self) -> list[int]:

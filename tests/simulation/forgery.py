@@ -90,7 +90,9 @@ class Colluders(Gang):
             proposals.append(self._propose_child(proposals[0], leader))
         last = proposals[-1]
         votes = [vote for proposal in proposals for vote in self._votes(proposal.vote, VoteKind.NOTARIZE)]
-        yield replace(honest, message=ConsensusBatch((), tuple(proposals), (*votes, *self._votes(last.vote, VoteKind.FINALIZE)), (), ()))
+        yield replace(
+            honest, message=ConsensusBatch(proposals=tuple(proposals), votes=(*votes, *self._votes(last.vote, VoteKind.FINALIZE)))
+        )
         built = chain.tree.get(own.vote.root)
         outcome = built.outcome if built is not None and built.outcome is not None else chain.tree.head.executed
         head = ShardHead(ShardBlock.decode(last.block).header, outcome.summary, self._certificate(last.vote, VoteKind.FINALIZE))

@@ -143,10 +143,10 @@ def test_node_replies_to_stale_votes_but_not_stale_certificates_after_a_handover
         effects = node.core.handle(fx.GossipReceived("node-4", topic, batch), node.clock.now())
         return [effect for effect in effects if isinstance(effect, fx.Notify)]
 
-    assert told(ConsensusBatch((certificate,), (), (), (), ())) == []
-    (answer,) = told(ConsensusBatch((), (), (vote,), (), ()))
+    assert told(ConsensusBatch(certificates=(certificate,))) == []
+    (answer,) = told(ConsensusBatch(votes=(vote,)))
     assert (answer.peer, answer.message.certificate.instance) == ("node-4", old)
-    assert told(ConsensusBatch((), (), (vote,), (), ())) == []  # at most one reply per delta
+    assert told(ConsensusBatch(votes=(vote,))) == []  # at most one reply per delta
 
 
 def test_early_messages_are_buffered_only_for_upcoming_consensus_instances_and_up_to_a_limit() -> None:

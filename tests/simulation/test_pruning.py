@@ -123,7 +123,7 @@ def test_validator_casts_no_conflicting_vote_on_an_old_notarization_after_state_
     world.network.island, world.gossip, gossip = frozenset(), lambda *_: None, world.gossip
     wait(world, lambda: node.disks[0] is not disk and 0 in node.executors)
     world.gossip = gossip
-    node.receive(fx.GossipReceived("node-0", Topic(TopicKind.CONSENSUS, 0), ConsensusBatch((old,), (), (), (), ())))
+    node.receive(fx.GossipReceived("node-0", Topic(TopicKind.CONSENSUS, 0), ConsensusBatch(certificates=(old,))))
     wait(world, lambda: height(node, 0) > 12)
     assert contradictions(sent, node.index) == []
 

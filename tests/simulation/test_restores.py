@@ -62,7 +62,7 @@ def halt_after_plain_copy(*, gossips_certificate):
     observer = script.stale[0]
     world.start(observer)
     if gossips_certificate:
-        batch = ConsensusBatch((observer.core.beacon.certificate,), (), (), (), ())
+        batch = ConsensusBatch(certificates=(observer.core.beacon.certificate,))
         for node in validators:
             node.receive(GossipReceived(observer.name, Topic(TopicKind.CONSENSUS, 1), batch))
     assert world.run_until(lambda: all(node.core.beacon.halted for node in validators), 60_000)

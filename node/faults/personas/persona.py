@@ -104,5 +104,5 @@ class Persona:
 
 def publish(topic: Topic, batch: ConsensusBatch) -> Iterator[Publish]:
     """Yield an effect that publishes the batch, unless the batch is empty."""
-    if batch != ConsensusBatch((), (), (), (), ()):
+    if batch != ConsensusBatch():
         yield Publish(topic, batch)

@@ -43,7 +43,7 @@ class EquivocatingProposer(Persona):
         some, others = (frozenset[int](), frozenset[int]()) if self._chance.random() < BOTH_TO_ALL_SHARE else self.halves()
         votes = tuple(second.vote for second in seconds)
         yield Send(honest, withheld=some)
-        yield Send(replace(honest, message=ConsensusBatch((), tuple(seconds), votes, (), ())), withheld=others)
+        yield Send(replace(honest, message=ConsensusBatch(proposals=tuple(seconds), votes=votes)), withheld=others)
 
     def _second(self, proposal: Proposal) -> Proposal | None:
         """Return a conflicting proposal for the same view, so that this node can equivocate. Return None if there is none."""

@@ -25,7 +25,7 @@ class DoubleVoter(Persona):
         for vote in filter(self.is_own, batch.votes):
             kind = VoteKind.FINALIZE if vote.kind == VoteKind.NULLIFY else VoteKind(vote.kind)
             seconds.append(self.vote(vote, kind, sha256(b"another block" + vote.root)))
-        yield from publish(honest.topic, ConsensusBatch((), (), tuple(seconds), (), ()))
+        yield from publish(honest.topic, ConsensusBatch(votes=tuple(seconds)))
 
 
 class VoteWithholder(Persona):
@@ -34,7 +34,7 @@ class VoteWithholder(Persona):
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
         yield from publish(honest.topic, replace(batch, votes=()))
         if batch.votes and self.leaks():
-            yield Send(replace(honest, message=ConsensusBatch((), (), batch.votes, (), ())), withheld=self.halves()[0])
+            yield Send(replace(honest, message=ConsensusBatch(votes=batch.votes)), withheld=self.halves()[0])
 
 
 class CertificateForger(Persona):
@@ -51,10 +51,10 @@ class CertificateForger(Persona):
     def _forge(self, honest: Publish, own: Vote) -> Iterator[Action]:
         members = len(self._genesis.validators)
         forged = Certificate(own.instance, own.view, own.kind, own.root, (True,) * members, own.signature)
-        yield from publish(honest.topic, ConsensusBatch((forged,), (), (), (), ()))
+        yield from publish(honest.topic, ConsensusBatch(certificates=(forged,)))
         victim = replace(own, validator=self._chance.randint(0, members - 1))
         if not self.is_own(victim):
-            yield from publish(honest.topic, ConsensusBatch((), (), (victim,), (), ()))
+            yield from publish(honest.topic, ConsensusBatch(votes=(victim,)))
 
     def answer(self, request: bytes, honest: bytes) -> bytes:
         if not honest or request_type(request) is not CertificatesByView:

@@ -68,7 +68,7 @@ class Port:
 
     def notify(self, peer: str, message: Finality) -> None:
         """Send a certificate to one peer, which receives it like gossip."""
-        batch = ConsensusBatch((message.certificate,), (), (), (), ())
+        batch = ConsensusBatch(certificates=(message.certificate,))
         topic = Topic(TopicKind.CONSENSUS, message.certificate.instance.chain)
         self._world.gossip(self._index, fx.GossipReceived(self._name, topic, batch), {_index_of(peer)})
 

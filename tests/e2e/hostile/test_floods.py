@@ -56,7 +56,7 @@ MEMORY_GROWTH_MAX_BYTES = 96 * 1024 * 1024
 """The allowed growth of the flooded node's process over all floods."""
 RECEIPT = CrossShardReceipt(1, 0, 10**6, 0, b"\1" * 20, b"\2" * 20, 5, 0, 0, b"\0" * 20, b"")
 PAYLOADS = {
-    TopicKind.CONSENSUS: ConsensusBatch((), (), (), (), ()).encode(),
+    TopicKind.CONSENSUS: ConsensusBatch().encode(),
     TopicKind.TRANSACTIONS: TransactionBatch(()).encode(),
     TopicKind.RECEIPTS: Bundle(1, 0, 10**6, b"\0" * 32, (RECEIPT,)).encode(),
 }
@@ -217,7 +217,7 @@ def test_peer_relaying_forged_votes_from_many_new_identities_is_banned(cluster: 
                 for number in range(number * 8, number * 8 + 8)
             )
             message = rpc_pb2.Message(
-                data=ConsensusBatch((), (), votes, (), ()).encode(),
+                data=ConsensusBatch(votes=votes).encode(),
                 topicIDs=[target.topic(TopicKind.CONSENSUS)],
                 from_id=ID.from_pubkey(keys.public_key).to_bytes(),
                 seqno=b"\0" * 8,

@@ -16,7 +16,7 @@ from primitives.errors import EncodingReason
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 TOPIC = Topic(TopicKind.CONSENSUS, 0)
-MESSAGE = ConsensusBatch((), (), (), (), ())
+MESSAGE = ConsensusBatch()
 TRANSACTIONS = TransactionBatch((b"one", b"two"))
 
 

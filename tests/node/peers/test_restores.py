@@ -15,8 +15,8 @@ from shardnet.simulator.world import World
 EARLIER = b"20260101-000000-0000"
 OWN = b"20260102-000000-0000"
 LATER = b"20260103-000000-0000"
-CERTIFICATES = ConsensusBatch((), (), (), (), ())
-VOTES = ConsensusBatch((), (), ("vote",), (), ())
+CERTIFICATES = ConsensusBatch()
+VOTES = ConsensusBatch(votes=("vote",))
 
 
 def node_at(height):

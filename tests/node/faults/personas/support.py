@@ -34,7 +34,7 @@ def vote(validator, kind, root, instance=INSTANCE):
 NOTARIZE, NULLIFY = vote(OWN, VoteKind.NOTARIZE, b"\1" * 32), vote(OWN, VoteKind.NULLIFY, ZERO_ROOT)
 PASSED_ON = vote(OTHER, VoteKind.NOTARIZE, b"\1" * 32)
 PROPOSAL = Proposal(b"block", base_certificate(INSTANCE, ZERO_ROOT), NOTARIZE)
-BATCH = ConsensusBatch((), (PROPOSAL,), (NOTARIZE, NULLIFY, PASSED_ON), (), ())
+BATCH = ConsensusBatch(proposals=(PROPOSAL,), votes=(NOTARIZE, NULLIFY, PASSED_ON))
 STATUS = Status(GENESIS.root, (ChainStatus(0, 0, 9, 7, b"\1" * 32),))
 
 

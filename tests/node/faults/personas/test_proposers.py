@@ -55,8 +55,8 @@ def test_equivocating_proposer_sends_every_node_at_least_one_of_two_conflicting_
 
 def test_equivocating_proposer_behaves_honestly_when_it_has_no_second_block():
     assert list(persona("equivocating-proposer").alter(HONEST)) == [HONEST]
-    too_large = Publish(TOPIC, ConsensusBatch((), (Proposal(b"", PROPOSAL.parent, NOTARIZE),), (NOTARIZE,), (), ()))
-    passed_on = Publish(TOPIC, ConsensusBatch((), (Proposal(b"block", PROPOSAL.parent, PASSED_ON),), (), (), ()))
+    too_large = Publish(TOPIC, ConsensusBatch(proposals=(Proposal(b"", PROPOSAL.parent, NOTARIZE),), votes=(NOTARIZE,)))
+    passed_on = Publish(TOPIC, ConsensusBatch(proposals=(Proposal(b"block", PROPOSAL.parent, PASSED_ON),)))
     for honest in (too_large, passed_on):
         assert list(equivocator().alter(honest)) == [honest]
 
@@ -79,7 +79,7 @@ def test_block_withholder_neither_gossips_nor_serves_block_bodies():
     bare = (Proposal(b"", PROPOSAL.parent, NOTARIZE),)
     for _ in range(50):
         (publish,) = kept.alter(HONEST)
-        assert publish.message == ConsensusBatch((), bare, BATCH.votes, (), ())
+        assert publish.message == ConsensusBatch(proposals=bare, votes=BATCH.votes)
     for request in (BlocksByRoot(0, (b"\1" * 32,)), BlocksByRange(0, 1, 1)):
         assert kept.answer(encode_request(request), b"blocks") == b""
     assert kept.answer(encode_request(STATUS), STATUS.encode()) == STATUS.encode()
@@ -102,5 +102,5 @@ def test_a_slow_proposer_sends_its_own_proposals_late():
     (late,) = slow.alter(HONEST)
     assert late == Send(HONEST, late.delay_ms)
     assert 300 <= late.delay_ms <= 3500
-    passed_on = ConsensusBatch((), (Proposal(b"block", PROPOSAL.parent, PASSED_ON),), (NOTARIZE,), (), ())
+    passed_on = ConsensusBatch(proposals=(Proposal(b"block", PROPOSAL.parent, PASSED_ON),), votes=(NOTARIZE,))
     assert list(slow.alter(Publish(TOPIC, passed_on))) == [Publish(TOPIC, passed_on)]

@@ -40,13 +40,15 @@ def with_substitute(chain):
     instance, block = Instance(chain, 0), BEACON_BLOCK if chain else SHARD_BLOCK
     honest = vote(OWN, VoteKind.NOTARIZE, block.hash_tree_root() if chain else HEADER.hash(), instance)
     proposal, liar = Proposal(block.encode(), PROPOSAL.parent, honest), persona("invalid-root-proposer")
-    (sent,) = liar.alter(Publish(Topic(TopicKind.CONSENSUS, chain), ConsensusBatch((), (proposal,), (honest, PASSED_ON, NULLIFY), (), ())))
+    (sent,) = liar.alter(
+        Publish(Topic(TopicKind.CONSENSUS, chain), ConsensusBatch(proposals=(proposal,), votes=(honest, PASSED_ON, NULLIFY)))
+    )
     return liar, honest, sent.message
 
 
 def cast(liar, *votes):
     """Return the votes that `liar` sends instead of `votes`."""
-    return [vote for sent in liar.alter(Publish(TOPIC, ConsensusBatch((), (), votes, (), ()))) for vote in sent.message.votes]
+    return [vote for sent in liar.alter(Publish(TOPIC, ConsensusBatch(votes=votes))) for vote in sent.message.votes]
 
 
 @pytest.mark.parametrize("chain", [0, GENESIS.parameters.beacon])
@@ -91,7 +93,7 @@ def test_dishonest_proposer_abstains_in_a_view_whose_falsified_block_was_evicted
     monkeypatch.setattr(substitutes, "SUBSTITUTES_MAX", 1)
     liar, honest, _ = with_substitute(0)
     newer = replace(honest, view=VIEW + 5)
-    list(liar.alter(Publish(TOPIC, ConsensusBatch((), (Proposal(SHARD_BLOCK.encode(), PROPOSAL.parent, newer),), (), (), ()))))
+    list(liar.alter(Publish(TOPIC, ConsensusBatch(proposals=(Proposal(SHARD_BLOCK.encode(), PROPOSAL.parent, newer),)))))
     assert cast(liar, honest) == []
     assert [told.view for told in cast(liar, honest, replace(honest, view=VIEW + 1), newer)] == [VIEW + 1, VIEW + 5]
 
@@ -108,13 +110,13 @@ def test_dishonest_proposer_keeps_voting_in_a_recently_used_epoch_when_its_epoch
 
 def test_dishonest_proposer_sends_a_proposal_without_a_body_only_if_it_is_a_reproposal():
     liar, bare = persona("invalid-root-proposer"), Proposal(b"", PROPOSAL.parent, NOTARIZE)
-    assert list(liar.alter(Publish(TOPIC, ConsensusBatch((), (bare,), (NOTARIZE,), (), ())))) == []
+    assert list(liar.alter(Publish(TOPIC, ConsensusBatch(proposals=(bare,), votes=(NOTARIZE,))))) == []
     assert cast(liar, NOTARIZE) == []
     again = Proposal(b"", replace(PROPOSAL.parent, root=NOTARIZE.root), replace(NOTARIZE, view=VIEW + 1))
-    (sent,) = liar.alter(Publish(TOPIC, ConsensusBatch((), (again,), (again.vote,), (), ())))
+    (sent,) = liar.alter(Publish(TOPIC, ConsensusBatch(proposals=(again,), votes=(again.vote,))))
     assert (sent.message.proposals, sent.message.votes) == ((again,), (again.vote,))
 
 
 def test_fork_builder_persona_proposes_honestly_when_no_fork_block_was_built():
-    honest = Publish(TOPIC, ConsensusBatch((), (PROPOSAL,), (NOTARIZE,), (), ()))
+    honest = Publish(TOPIC, ConsensusBatch(proposals=(PROPOSAL,), votes=(NOTARIZE,)))
     assert list(persona("fork-builder").alter(honest)) == [honest]

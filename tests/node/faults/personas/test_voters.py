@@ -36,14 +36,14 @@ def test_double_voter_sends_a_conflicting_vote_for_each_of_its_own_votes():
 
 def test_a_vote_withholder_sends_no_vote():
     (batch,) = sent("vote-withholder")
-    assert batch == ConsensusBatch((), (PROPOSAL,), (), (), ())
-    votes = Publish(TOPIC, ConsensusBatch((), (), (NULLIFY,), (), ()))
+    assert batch == ConsensusBatch(proposals=(PROPOSAL,))
+    votes = Publish(TOPIC, ConsensusBatch(votes=(NULLIFY,)))
     silent = persona("vote-withholder")
     assert [list(silent.alter(votes)) for _ in range(50)] == [[]] * 50
 
 
 def test_vote_withholder_sometimes_sends_votes_to_half_of_the_nodes():
-    votes = Publish(TOPIC, ConsensusBatch((), (), (NULLIFY,), (), ()))
+    votes = Publish(TOPIC, ConsensusBatch(votes=(NULLIFY,)))
     leaking = persona("vote-withholder", can_choose=True)
     told = [send for _ in range(100) for send in leaking.alter(votes)]
     assert 10 < len(told) < 60
@@ -66,7 +66,7 @@ def test_certificate_forger_claims_full_participation_and_impersonates_voters():
             victims.add(vote.validator)
     assert kinds == {VoteKind.NOTARIZE, VoteKind.FINALIZE, VoteKind.NULLIFY}
     assert victims == {0, 1, 3}
-    passed_on = Publish(TOPIC, ConsensusBatch((), (), (PASSED_ON,), (), ()))
+    passed_on = Publish(TOPIC, ConsensusBatch(votes=(PASSED_ON,)))
     assert list(forger.alter(passed_on)) == [passed_on]
 
 
