@@ -63,6 +63,7 @@ from node.rpc.transport.app import RpcRouter
 from node.rpc.transport.origins import OriginGuard
 from node.rpc.transport.server import serve_router
 from p2p.adapter.host import Network
+from p2p.adapter.session import Handlers
 from p2p.limits import GOSSIP_LIMITS
 from p2p.messages import decode_gossip
 from p2p.network import CONNECTIONS_MAX, NetworkSettings, PeerAddress, PeerId
@@ -116,17 +117,7 @@ class Components:
 
     def _create_network(self) -> None:
         config = self._config
-        self._network = Network(
-            config.node_key,
-            config.listen_host,
-            config.p2p_port,
-            self._answer_peer,
-            self._metrics.observe,
-            _network_settings(),
-            report=lambda peer, reason: self._loop.penalize(peer, reason),
-            greeter=lambda peer, payload: self._greeter.answer(peer, payload),
-            screen=lambda peer, received: self._greeter.screen(peer, received),
-        )
+        self._network = Network(config.node_key, config.listen_host, config.p2p_port, self._metrics.observe, _network_settings())
         self._connected = trio.CancelScope()
         """Cancelling it closes the network, while the rest of the node goes on."""
         self._subscriptions = _ChainSubscriptions(self._network, self._identity.genesis, self._links, self._metrics)
@@ -323,7 +314,8 @@ class Components:
 
     async def _run_network(self, *, task_status: Any) -> None:
         with self._connected:
-            await self._network.run(task_status=task_status)
+            handlers = Handlers(self._answer_peer, self._loop.penalize, greeting=self._greeter.answer, screen=self._greeter.screen)
+            await self._network.run(handlers, task_status=task_status)
 
     async def _tell(self, event: Event) -> None:
         await self._loop.tell(event)

@@ -1,8 +1,10 @@
 """The libp2p 0.8.1 implementation of the network, hardened as docs/decisions/0007-libp2p-hardening.md describes.
 
-`host` is the entry point. `transport` and `dialing` manage connections, `gossip` and `router` carry topics, `requests` carries request
-streams, and `guard` applies rate limits and bans to all of them. At start-up, `compat` checks that the private libp2p names that the
-adapter relies on still exist. `unused` prevents the import of libp2p modules that the adapter does not need.
+`host` is the entry point. It holds the topics, the bans and the peers to dial (`targets`), and runs a `session`. In a session,
+`connections`, `dialing` and `transport` manage connections, and `liveness` finds silent ones. `gossip` and `router` carry topics,
+`requests` carries request streams, and `guard` and `streams` apply limits and bans to all of them. At start-up, `compat` checks that the
+private libp2p names that the adapter relies on still exist. `unused` prevents the import of libp2p modules that the adapter does not
+need.
 """
 
 import warnings

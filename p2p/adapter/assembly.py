@@ -28,7 +28,7 @@ def build_host(key_pair: KeyPair, transport: SocketTcp, settings: NetworkSetting
         sec_opt={NOISE_PROTOCOL: NoiseTransport(key_pair, noise_privkey=create_noise_key_pair().private_key)},
         transports=[transport],
         connection_config=ConnectionConfig(
-            # Reserving slots for outbound dials is not enough: configured peers must also get in. See `Network._has_room`.
+            # Reserving slots for outbound dials is not enough: configured peers must also get in. See `Connections._has_room`.
             min_connections=0,
             low_watermark=0,
             high_watermark=settings.connections_max,

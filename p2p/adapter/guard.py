@@ -25,17 +25,45 @@ from p2p.network import BANNED_PEERS_MAX, STRANGERS_PER_ADDRESS_MAX, Observe, Re
 from primitives.errors import PeerReason, Reason
 
 
+class Bans:
+    """The banned peers, each with the time at which its ban ends. A full list evicts the ban that ends first."""
+
+    def __init__(self, observe: Observe) -> None:
+        self._observe = observe
+        self._until: dict[ID, float] = {}
+
+    def __contains__(self, peer: ID) -> bool:
+        return self._until.get(peer, 0.0) > trio.current_time()
+
+    def add(self, peer: ID, seconds: float) -> bool:
+        """Ban the peer for `seconds`. Return False if it was already banned."""
+        is_new = peer not in self
+        self._until.pop(peer, None)
+        if len(self._until) >= BANNED_PEERS_MAX:
+            self._observe("p2p_limit_hits", {"limit": "banned_peers"}, 1)
+            del self._until[min(self._until, key=self._until.__getitem__)]
+        self._until[peer] = trio.current_time() + seconds
+        return is_new
+
+    def lift(self, peer: ID) -> None:
+        self._until.pop(peer, None)
+
+    def expire(self) -> None:
+        now = trio.current_time()
+        self._until = {peer: until for peer, until in self._until.items() if until > now}
+
+
 class Guard:
     """Checks every connection, stream, frame and message against the rate limits and bans, before any costly work."""
 
-    def __init__(self, observe: Observe, report: Report, is_configured: Callable[[ID], bool]) -> None:
+    def __init__(self, observe: Observe, report: Report, is_configured: Callable[[ID], bool], bans: Bans) -> None:
         self._observe = observe
         self._report = report
         self._is_configured = is_configured
+        self.bans = bans
         self._limiter = RateLimiter()
         self._sent = RateLimiter()
         self._addresses: dict[ID, str] = {}
-        self._banned: dict[ID, float] = {}
         self._leaving: set[ID] = set()
         self._authors: OrderedDict[ID, None] = OrderedDict()
 
@@ -74,8 +102,6 @@ class Guard:
         self._addresses.pop(peer, None)
         self._leaving.discard(peer)
 
-    # Bans
-
     def dismiss(self, peer: ID) -> bool:
         """Ignore a connected peer's traffic until it reconnects. Return False if it is not connected or already ignored."""
         if peer in self._leaving or peer not in self._addresses:
@@ -83,32 +109,12 @@ class Guard:
         self._leaving.add(peer)
         return True
 
-    def ban(self, peer: ID, seconds: float) -> bool:
-        """Ban the peer for `seconds`. Return False if it was already banned."""
-        is_new = not self.is_banned(peer)
-        self._banned.pop(peer, None)
-        if len(self._banned) >= BANNED_PEERS_MAX:
-            self._observe("p2p_limit_hits", {"limit": "banned_peers"}, 1)
-            del self._banned[min(self._banned, key=self._banned.__getitem__)]
-        self._banned[peer] = trio.current_time() + seconds
-        return is_new
-
-    def pardon(self, peer: ID) -> None:
-        self._banned.pop(peer, None)
-
-    def is_banned(self, peer: ID) -> bool:
-        return self._banned.get(peer, 0.0) > trio.current_time()
-
     def is_blocked(self, peer: ID) -> bool:
         """Return whether to ignore a peer: it is banned, is being disconnected, or does not use a secp256k1 key.
 
         Other key types are invalid in peer lists, so this node would be penalised if it passed such a peer on to other nodes.
         """
-        return peer in self._leaving or self.is_banned(peer) or not is_node_id(peer)
-
-    def expire_bans(self) -> None:
-        now = trio.current_time()
-        self._banned = {peer: until for peer, until in self._banned.items() if until > now}
+        return peer in self._leaving or peer in self.bans or not is_node_id(peer)
 
     # Messages
 
@@ -132,7 +138,7 @@ class Guard:
         An attacker could dodge bans by signing each message with a new key, so each peer may introduce new authors only at a limited rate.
         Messages beyond that rate are dropped. The forwarding peer is not penalised, because honest peers relay whatever they receive.
         """
-        if self.is_banned(author):
+        if author in self.bans:
             return False
         if author == deliverer or author in self._addresses or self._is_configured(author):
             return True

@@ -13,6 +13,7 @@ from pathlib import Path
 import trio
 
 from p2p.adapter.host import Network
+from p2p.adapter.session import Handlers
 from p2p.limits import GOSSIP_LIMITS
 from p2p.messages import ConsensusBatch, decode_gossip
 from p2p.network import GossipReceived, PeerAddress, PeerId
@@ -66,7 +67,7 @@ class Observer:
         def ignore(name: str, labels: Mapping[str, str], value: float) -> None:
             return
 
-        network = Network(self._identity, "127.0.0.1", 0, answer, ignore)
+        network = Network(self._identity, "127.0.0.1", 0, ignore)
         parameters = self._genesis.parameters
         topics = [t for t in topics_of(parameters.shard_count, parameters.rules_version) if t.kind is TopicKind.CONSENSUS]
         for topic in topics:
@@ -74,7 +75,7 @@ class Observer:
         network.keep(self._addresses)
         with self._scope:
             async with trio.open_nursery() as nursery:
-                await nursery.start(network.run)
+                await nursery.start(network.run, Handlers(answer))
                 self.is_listening.set()
                 async for event in network.events:
                     if isinstance(event, GossipReceived):

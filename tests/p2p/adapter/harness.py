@@ -22,6 +22,7 @@ from multiaddr import Multiaddr
 from p2p.adapter.frames import frame_of
 from p2p.adapter.host import Network
 from p2p.adapter.identity import identity_of, peer_id_from
+from p2p.adapter.session import Handlers
 from p2p.adapter.transport import NoAutoConnector, SocketTcp, bind_exclusively
 from p2p.limits import MessageLimit, Rate
 from p2p.network import GossipReceived, NetworkSettings, PeerAddress, PeerId
@@ -67,9 +68,8 @@ class Node:
         self._changed = trio.Event()
         self.blamed = []
         limit = request_limit or roomy_limit(1 << 20)
-        self.network = Network(
-            identity_path, "127.0.0.1", port, handler, self._observe, settings, report=self._blame, limit_of=lambda request: limit
-        )
+        self.network = Network(identity_path, "127.0.0.1", port, self._observe, settings)
+        self.handlers = Handlers(handler, report=self._blame, limit_of=lambda request: limit)
         self.received = []
 
     @property
@@ -108,7 +108,7 @@ class Node:
         await self.until(lambda: payload in self.payloads())
 
     async def until_meshed(self, *peers):
-        router = self.network._gossip.router
+        router = self.network._session.gossip.router
         for identity in (identity_of(other.peer_id) for other in peers):
             with trio.fail_after(HANG_TIMEOUT_SECONDS):
                 while identity not in router.mesh[TOPIC]:
@@ -131,7 +131,7 @@ async def running(*nodes):
     async with trio.open_nursery() as nursery:
         for node in nodes:
             nursery.start_soon(node._collect)
-            await nursery.start(node.network.run)
+            await nursery.start(node.network.run, node.handlers)
         yield
         nursery.cancel_scope.cancel()
 
@@ -151,7 +151,7 @@ def keep_each_other(*nodes):
 
 
 def connections_of(node):
-    return node.network._libp2p.get_network().get_connections()
+    return node.network._session._host.get_network().get_connections()
 
 
 @asynccontextmanager

@@ -19,9 +19,9 @@ STALL_SECONDS = 6.0
 @pytest.mark.parametrize("moment", ["closing", "removed"])
 async def test_peer_is_unlisted_and_can_reconnect_after_a_stall_during_its_disconnection(tmp_path, moment):
     async with connected_pair(tmp_path) as (node, peer, connection):
-        assert node.network._guard.dismiss(identity_of(peer.peer_id))
+        assert node.network._session.guard.dismiss(identity_of(peer.peer_id))
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(node.network._cut_peer, identity_of(peer.peer_id))
+            nursery.start_soon(node.network._session.connections.cut_peer, identity_of(peer.peer_id))
             await connection.event_closed.wait()
             while moment == "removed" and connection in connections_of(node):
                 await trio.lowlevel.checkpoint()
@@ -85,11 +85,11 @@ async def test_stream_that_is_not_reset_in_time_releases_its_slot(tmp_path):
 async def test_gossip_stream_is_reset_however_long_the_connection_is_congested(tmp_path):
     async with connected_pair(tmp_path) as (node, peer, connection):
         identity = identity_of(peer.peer_id)
-        gossip = node.network._gossip
+        gossip = node.network._session.gossip
         stream = gossip.peers[identity]
         await stall_while_congested(connection, gossip.peer_queues[identity].close)
         assert node.count("p2p_streams_lost") == 1
         node.network.publish(TOPIC, b"on a new stream")
         await peer.until_received(b"on a new stream")
         assert stream not in connection.streams
-        assert peer.network._gossip._inbound == {identity_of(node.peer_id): 1}
+        assert peer.network._session.gossip._inbound == {identity_of(node.peer_id): 1}

@@ -20,7 +20,7 @@ def said(caplog):
 
 
 async def try_to_reach(node, host, port, peer_id):
-    return await dial(node.network._libp2p, PeerAddress(host, port, peer_id), node._observe)
+    return await dial(node.network._session._host, PeerAddress(host, port, peer_id), node._observe)
 
 
 async def test_dial_failures_are_classified_by_cause(tmp_path, monkeypatch):

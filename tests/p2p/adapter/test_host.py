@@ -18,7 +18,7 @@ async def test_gossip_reaches_every_node_once_and_identifies_the_sending_peer(tm
         for node in nodes:
             await node.until_connected(*(other for other in nodes if other is not node))
         for node in nodes[1:]:
-            await nodes[0].network._gossip.wait_for_subscription(identity_of(node.peer_id), TOPIC, timeout=HANG_TIMEOUT_SECONDS)
+            await nodes[0].network._session.gossip.wait_for_subscription(identity_of(node.peer_id), TOPIC, timeout=HANG_TIMEOUT_SECONDS)
         sent = [b"%d" % number for number in range(50)]
         for payload in sent:
             nodes[0].network.publish(TOPIC, payload)
@@ -116,6 +116,6 @@ async def test_topic_that_is_left_and_joined_again_at_once_stays_joined(tmp_path
         subscribe(one)
         keep_each_other(one, other)
         await other.until_connected(one)
-        assert TOPIC in one.network._gossip.topic_ids
+        assert TOPIC in one.network._session.gossip.topic_ids
         other.network.publish(TOPIC, b"heard")
         await one.until_received(b"heard")

@@ -11,7 +11,7 @@ from libp2p.peer.id import ID
 from libp2p.pubsub.pb import rpc_pb2
 
 from p2p import limits
-from p2p.adapter import guard, host
+from p2p.adapter import connections, guard, streams
 from p2p.adapter.frames import frame_of
 from p2p.adapter.identity import identity_of, peer_id_from
 from p2p.adapter.requests import SYNC_PROTOCOL
@@ -64,7 +64,7 @@ async def test_messages_over_byte_rate_limit_are_dropped(tmp_path):
 
 async def test_banning_a_peer_stops_processing_the_rest_of_its_frame(tmp_path):
     node = Node(tmp_path / "node.key")
-    node.network._guard._report = lambda peer, reason: node.network.ban(peer, 60)
+    node.handlers = dataclasses.replace(node.handlers, report=lambda peer, reason: node.network.ban(peer, 60))
     subscribe(node, limit=TIGHT)
     async with running(node), attacking() as attacker:
         await attacker.connect(node)
@@ -211,7 +211,7 @@ async def test_flood_of_messages_on_unsubscribed_topics_penalizes_the_sender(tmp
 
 
 async def test_flood_of_new_streams_penalizes_the_sender(tmp_path, monkeypatch):
-    monkeypatch.setattr(host, "STREAM_LIMIT", MessageLimit("streams", 0, 0, 0, SLOW, Rate(1e9, 1e9), ""))
+    monkeypatch.setattr(streams, "STREAM_LIMIT", MessageLimit("streams", 0, 0, 0, SLOW, Rate(1e9, 1e9), ""))
     node = Node(tmp_path / "node.key")
     async with running(node), attacking() as attacker:
         await attacker.connect(node)
@@ -305,7 +305,7 @@ async def test_unknown_peers_are_limited_per_address_but_configured_peers_are_ex
 
 
 async def test_unknown_peers_cannot_take_connection_slots_of_persistent_peers(tmp_path, monkeypatch):
-    monkeypatch.setattr(host, "STRANGERS_CONNECTIONS_MIN", 1)
+    monkeypatch.setattr(connections, "STRANGERS_CONNECTIONS_MIN", 1)
     node = Node(tmp_path / "node.key", settings=dataclasses.replace(FAST, connections_max=4))
     async with running(node), AsyncExitStack() as stack:
         port, release_port = stack.enter_context(reserved_port())
@@ -346,4 +346,4 @@ async def test_excess_connections_from_one_address_are_refused_before_the_handsh
         with pytest.raises(Exception, match="unable to connect"):
             await second.connect(node)
         assert node.count("p2p_limit_hits", limit="connections_per_address") >= 1
-        assert identity_of(second.peer_id) not in node.network._guard._addresses
+        assert identity_of(second.peer_id) not in node.network._session.guard._addresses

@@ -11,6 +11,7 @@ from consensus.signatures import BlsScheme
 from node.peers import key_check
 from node.peers.key_check import KeyCheck
 from p2p.adapter.host import Network
+from p2p.adapter.session import Handlers
 from p2p.greetings import Challenge, Proofs, decode_greeting
 from p2p.network import PeerAddress, PeerConnected
 from primitives import bls
@@ -30,8 +31,8 @@ class Node:
     """A network with a key check. It relays challenges to all its peers."""
 
     def __init__(self, identity, *, has_key=True, greets=True):
-        greeter = self._answer if greets else None
-        self.network = Network(identity, "127.0.0.1", 0, echo, lambda *arguments: None, FAST, greeter=greeter)
+        self.handlers = Handlers(echo, greeting=self._answer if greets else None)
+        self.network = Network(identity, "127.0.0.1", 0, lambda *arguments: None, FAST)
         context = SimpleNamespace(local=(3,) * has_key, expected_peers=None, scheme=BlsScheme({3: KEY}))
         context.genesis = SimpleNamespace(root=bytes(32))
         core = SimpleNamespace(
@@ -46,7 +47,7 @@ class Node:
         return self.alter(await self.keys.answer(peer, decode_greeting(payload), self.network.peers())).encode()
 
     async def start(self, nursery, *peers):
-        await nursery.start(self.network.run)
+        await nursery.start(self.network.run, self.handlers)
         self.network.keep(PeerAddress("127.0.0.1", peer.network.port, peer.network.peer_id) for peer in peers)
         nursery.start_soon(self.keys.run)
         nursery.start_soon(self._ask_peers, nursery)

@@ -20,7 +20,7 @@ async def test_discovered_peer_is_dialed_and_its_connection_address_is_recorded(
         await two.until_connected(one)
         assert one.network.address_of(two.peer_id) == "127.0.0.1"
         assert two.network.address_of(one.peer_id) == "127.0.0.1"
-        assert not one.network._guard._is_configured(one.network._connectivity.peers()[0])
+        assert not one.network._session.guard._is_configured(one.network._session.connections.peers()[0])
 
 
 async def test_discovered_peer_is_not_redialed_after_it_is_dropped(tmp_path):

@@ -1,7 +1,5 @@
 """Frames are written whole, and a connection's writes and buffers are bounded (trap 23 of decision 0007)."""
 
-from collections import Counter
-
 import pytest
 import trio
 import trio.testing
@@ -76,7 +74,9 @@ async def test_shutdown_does_not_wait_for_a_blocked_write(tmp_path):
             # An idle connection makes sure that the held write is the ping's.
             await trio.testing.wait_all_tasks_blocked()
             held, _ = hold_writes(*connections_of(node))
-            node.network._spawn(node.network._ping, identity_of(peer.peer_id), Counter())
+            session = node.network._session
+            session._liveness._misses[identity_of(peer.peer_id)] = 0
+            session._spawn(session._ping, identity_of(peer.peer_id))
             await held.wait()
             stopped_at = trio.current_time()
         assert trio.current_time() - stopped_at < FAST.shutdown_seconds

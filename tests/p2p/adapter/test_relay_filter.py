@@ -26,7 +26,7 @@ async def _meshed(folder):
 
 async def _until_spared(author, relay, reader, *, is_suppressed=True):
     """Publish until the relay starts, or stops, suppressing the author's messages to the reader."""
-    left_out = relay.network._gossip.router._relay_filter._suppressed
+    left_out = relay.network._session.gossip.router._relay_filter._suppressed
     for number in range(1000):
         author.network.publish(TOPIC, f"{number} {relay.peer_id}".encode())
         await relay.until_received(f"{number} {relay.peer_id}".encode())
@@ -62,7 +62,7 @@ async def test_relays_resume_forwarding_when_author_stops_sending_to_a_peer(tmp_
     async with _meshed(tmp_path) as (author, relay, reader):
         await _until_spared(author, relay, reader)
         # The author stays connected, and sends nothing to the reader any more.
-        author.network._gossip.peer_queues[identity_of(reader.peer_id)].push = lambda *args, **kwargs: True
+        author.network._session.gossip.peer_queues[identity_of(reader.peer_id)].push = lambda *args, **kwargs: True
         author.network.publish(TOPIC, b"announced")
         await reader.until_received(b"announced")
         await _until_spared(author, relay, reader, is_suppressed=False)
@@ -74,7 +74,7 @@ async def test_relays_resume_forwarding_when_author_stops_sending_to_a_peer(tmp_
 async def test_relays_resume_forwarding_when_author_disconnects(tmp_path):
     async with _meshed(tmp_path) as (author, relay, reader):
         await _until_spared(author, relay, reader)
-        reader.network._guard.admits = lambda peer, address: peer != identity_of(author.peer_id)
+        reader.network._session.guard.admits = lambda peer, address: peer != identity_of(author.peer_id)
         reader.network.disconnect(author.peer_id)
         await _until_spared(author, relay, reader, is_suppressed=False)
 

@@ -75,7 +75,7 @@ async def test_peer_that_stops_reading_does_not_block_others_and_recovers_later(
         keep_each_other(sender, reader)
         await attacker.connect(sender)
         await (await attacker.open_pubsub(sender)).write(hello())
-        await sender.until(lambda: len(sender.network._gossip.router.mesh[TOPIC]) == 2)
+        await sender.until(lambda: len(sender.network._session.gossip.router.mesh[TOPIC]) == 2)
         for number in range(30):
             sender.network.publish(TOPIC, number.to_bytes(2, "big") * 50_000)
             await reader.until(lambda number=number: len(reader.payloads()) == number + 1)
@@ -92,6 +92,7 @@ from pathlib import Path
 import trio
 import trio.testing
 from p2p.adapter.host import Network
+from p2p.adapter.session import Handlers
 from p2p.network import NetworkSettings
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -100,9 +101,9 @@ async def handler(peer, request):
 
 async def main():
     settings = NetworkSettings(unacknowledged_timeout_seconds=HANG_TIMEOUT_SECONDS)
-    network = Network(Path(sys.argv[1]), "127.0.0.1", 0, handler, lambda name, labels, value: None, settings)
+    network = Network(Path(sys.argv[1]), "127.0.0.1", 0, lambda name, labels, value: None, settings)
     async with trio.open_nursery() as nursery:
-        await nursery.start(network.run)
+        await nursery.start(network.run, Handlers(handler))
         print(network.port, network.peer_id, flush=True)
 
 # The clock is so slow that no timeout expires while the test's process stalls.
@@ -138,10 +139,10 @@ async def test_frozen_peer_is_disconnected_after_ping_timeout_without_error_outp
             await node.until(lambda: node.count("p2p_requests", side="asked", result="ok") >= 2)
             # The timeout is short only while the child cannot respond. No ping is in flight now.
             child.send_signal(signal.SIGSTOP)
-            node.network._settings = replace(settings, ping_timeout_seconds=0.5)
+            node.network._session._liveness._settings = replace(settings, ping_timeout_seconds=0.5)
             await node.until(lambda: PeerDisconnected(peer_id) in node.received)
             assert node.count("p2p_peers_silent") == 1
-            node.network._settings = settings
+            node.network._session._liveness._settings = settings
             child.send_signal(signal.SIGCONT)
             await node.until(lambda: node.received.count(PeerConnected(peer_id)) == 2)
             await attacker.connect(Stranger(int(port), peer_id))
@@ -176,7 +177,7 @@ async def test_persistent_peer_that_starts_late_is_connected(tmp_path):
 async def test_connection_slot_is_freed_when_a_peer_disconnects(tmp_path):
     node = Node(tmp_path / "node.key")
     async with running(node):
-        node.network._libp2p.get_network()._inbound_limiter.total_tokens = 2
+        node.network._session._host.get_network()._inbound_limiter.total_tokens = 2
         for _ in range(5):
             async with attacking() as peer:
                 await peer.connect(node)
@@ -190,7 +191,7 @@ async def test_second_node_on_the_same_port_fails_with_port_in_use(tmp_path):
     async with running(first):
         second.network.port = first.network.port
         with pytest.raises(PortInUse, match=f"port {first.network.port} on 127.0.0.1 is in use"):
-            await second.network.run()
+            await second.network.run(second.handlers)
 
 
 async def test_node_does_not_dial_itself_or_connect_to_a_node_with_its_own_key(tmp_path):
@@ -211,7 +212,7 @@ async def test_node_does_not_dial_itself_or_connect_to_a_node_with_its_own_key(t
 async def test_inbound_connection_using_the_nodes_own_key_is_refused(tmp_path):
     node = Node(tmp_path / "node.key")
     async with running(node), attacking() as thief:
-        node.network._key_pair = thief.key_pair
+        node.network._session.connections._own_id = thief.host.get_id()
         await thief.connect(node)
         await node.until(lambda: node.count("p2p_peers_refused") == 1)
         assert node.network.peers() == []
@@ -309,7 +310,7 @@ async def test_request_succeeds_after_300_unanswered_requests(tmp_path):
                     nursery.start_soon(node.network.request, attacker.peer_id, b"?", HANG_TIMEOUT_SECONDS)
                 await node.until(lambda: heard == asked)  # noqa: B023
                 nursery.cancel_scope.cancel()
-        (connection,) = node.network._libp2p.get_network().get_connections()
+        (connection,) = node.network._session._host.get_network().get_connections()
         muxed = connection.muxed_conn
         assert muxed.stream_backlog_semaphore.value >= 256 - 2
         answering.set()
@@ -335,7 +336,7 @@ async def test_idle_streams_opened_by_a_peer_are_bounded_and_cleaned_up(tmp_path
         for stream in streams:
             with pytest.raises(StreamError), trio.fail_after(HANG_TIMEOUT_SECONDS):
                 await stream.read(1)
-        assert identity_of(attacker.peer_id) not in node.network._streams
+        assert identity_of(attacker.peer_id) not in node.network._session._streams._open
 
 
 async def test_slow_request_handler_times_out_and_the_request_is_refused(tmp_path):
@@ -370,4 +371,4 @@ async def test_streams_per_peer_never_exceed_the_limit(tmp_path):
         for _ in range(70):
             await connection.new_stream()
         await node.until(lambda: node.count("p2p_limit_hits", limit="inbound_streams") >= 6)
-        assert max(node.network._streams.values()) <= 64
+        assert max(node.network._session._streams._open.values()) <= 64

@@ -102,14 +102,14 @@ async def test_missed_message_is_announced_by_heartbeat_and_sent_once_on_request
         await stream.write(rpc(control=rpc_pb2.ControlMessage(prune=[rpc_pb2.ControlPrune(topicID=TOPIC, backoff=1 << 60)])))
         await stream.write(rpc(publish=[attacker.message(b"pruned")]))
         await node.until_received(b"pruned")
-        assert not node.network._gossip.router.mesh[TOPIC]
+        assert not node.network._session.gossip.router.mesh[TOPIC]
         # Back-off keeps the attacker out of the mesh, and out of the announcements too, until it has run out.
-        node.network._gossip.router.back_off.clear()
-        node.network._gossip.router.degree_low = 0
-        node.network._gossip._send(TOPIC, b"missed")
+        node.network._session.gossip.router.back_off.clear()
+        node.network._session.gossip.router.degree_low = 0
+        node.network._session.gossip._send(TOPIC, b"missed")
         packet = await next_with(lambda packet: packet.control.ihave)
         # The order of the ids depends on whether a heartbeat fell between the two messages.
-        cache = node.network._gossip.router.mcache
+        cache = node.network._session.gossip.router.mcache
         (message_id,) = (each for each in packet.control.ihave[0].messageIDs if cache.get(each).data == b"missed")
         await stream.write(rpc(control=rpc_pb2.ControlMessage(iwant=[rpc_pb2.ControlIWant(messageIDs=[message_id] * 1000)])))
         answer = await next_with(lambda packet: packet.publish)
@@ -144,7 +144,7 @@ async def test_messages_waiting_for_peers_are_bounded_by_count_and_time(tmp_path
             node.network.publish(TOPIC, b"%d" % number)
         assert node.count("p2p_limit_hits", limit="waiting_messages") == 3
         await node.until(lambda: node.count("p2p_messages", topic=TOPIC, result="dropped") == WAITING_MESSAGES_MAX + 3)
-        assert not node.network._gossip._waiting
+        assert not node.network._session.gossip._waiting
 
 
 async def test_peers_rejoin_the_gossip_mesh_after_pruning_each_other_and_lose_no_messages(tmp_path):
@@ -154,8 +154,8 @@ async def test_peers_rejoin_the_gossip_mesh_after_pruning_each_other_and_lose_no
         keep_each_other(node, other)
         await node.until_meshed(other)
         await other.until_meshed(node)
-        routers = [each.network._gossip.router for each in (node, other)]
-        names = [each.network._gossip.my_id for each in (node, other)]
+        routers = [each.network._session.gossip.router for each in (node, other)]
+        names = [each.network._session.gossip.my_id for each in (node, other)]
         for router, name in zip(routers, reversed(names), strict=True):
             await router.handle_prune(rpc_pb2.ControlPrune(topicID=TOPIC, backoff=1000), name)
             assert not router.mesh[TOPIC]
@@ -178,11 +178,11 @@ async def test_router_retains_no_state_for_sent_and_received_messages(tmp_path):
             sender.network.publish(TOPIC, b"%d" % number)
         await reader.until(lambda: len(reader.payloads()) == 200)
         for node in (sender, reader):
-            router = node.network._gossip.router
+            router = node.network._session.gossip.router
             assert not router._pending_messages
             assert not router.equivocation_detection
             assert not router.recent_message_deliveries
-            assert not node.network._gossip.validation_cache.cache
+            assert not node.network._session.gossip.validation_cache.cache
 
 
 def test_seen_message_cache_is_bounded():
@@ -207,7 +207,7 @@ async def test_the_heartbeat_expires_seen_messages(tmp_path, monkeypatch):
     monkeypatch.setattr(routing, "SEEN_SECONDS", 0.01)
     node = Node(tmp_path / "node.key", settings=FAST)
     async with running(node):
-        seen = node.network._gossip.seen_messages
+        seen = node.network._session.gossip.seen_messages
         seen.add(b"old")
         with trio.fail_after(HANG_TIMEOUT_SECONDS):
             while seen.has(b"old"):  # noqa: ASYNC110
@@ -218,7 +218,7 @@ async def test_gossip_message_cache_is_bounded_in_bytes(tmp_path):
     node = Node(tmp_path / "node.key", settings=FAST)
     subscribe(node)
     async with running(node):
-        cache = node.network._gossip.router.mcache
+        cache = node.network._session.gossip.router.mcache
         for number in range(CACHE_BYTES_MAX // GOSSIP_BYTES_MAX + 5):
             cache.put(rpc_pb2.Message(data=b"x" * GOSSIP_BYTES_MAX, topicIDs=[TOPIC], from_id=b"a", seqno=number.to_bytes(8, "big")))
         assert sum(len(message.data) for message in cache.msgs.values()) == CACHE_BYTES_MAX
