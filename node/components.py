@@ -26,11 +26,12 @@ from node.controls.controls import Controls
 from node.controls.snapshot_service import SnapshotService
 from node.controls.snapshots import Snapshots
 from node.core.core import Core
-from node.core.effects import Event
 from node.core.records import CLOCK_KEY
 from node.driver.clock import Clock
+from node.driver.inbox import Inbox
 from node.driver.loop import CoreLoop
 from node.driver.peer_client import PeerClient
+from node.driver.penalties import Penalties
 from node.driver.pruning import Pruning, count_rounds
 from node.driver.shard_host import ProcessHost
 from node.driver.shard_rotation import ShardRotation
@@ -107,6 +108,8 @@ class Components:
         self._metrics = NodeMetrics(core)
         log.on_drop = self._metrics.limit_hit
         self._create_network()
+        self._inbox = Inbox(self._metrics.observe)
+        self._penalties = Penalties(self._network, self._metrics.observe)
         self._create_greeter()
         self._create_loop()
         self._create_admission()
@@ -126,8 +129,8 @@ class Components:
         self._metrics.peers = lambda: len(self._network.peers())
 
     def _create_greeter(self) -> None:
-        keys = KeyCheck(self._core, self._network, self._tell, self._connected.cancel)
-        self._greeter: Greeter = Greeter(self._core, self._network, self._store, keys, self._tell, self._metrics.observe)
+        keys = KeyCheck(self._core, self._network, self._inbox.tell, self._connected.cancel)
+        self._greeter: Greeter = Greeter(self._core, self._network, self._store, keys, self._inbox.tell, self._metrics.observe)
 
     def _create_loop(self) -> None:
         genesis = self._identity.genesis
@@ -141,7 +144,8 @@ class Components:
             topics=wiring.topic_names(genesis),
             observe=self._metrics.observe,
             admit=lambda admit: self._admission.enqueue(admit),
-            after_turn=self._after_turn,
+            inbox=self._inbox,
+            penalties=self._penalties,
             persona=self._persona,
             gate=self._gate,
             now=self._clock,
@@ -155,18 +159,18 @@ class Components:
             core=self._core,
             links=self._links,
             now=self._clock,
-            perform=self._loop.perform_soon,
+            perform=self._inbox.perform_soon,
             observe=self._metrics.observe,
-            penalize=self._loop.penalize,
+            penalize=self._penalties.penalize,
             pooled=self._feed.pooled,
             impersonated=self._impersonated,
         )
-        self._journal = Journal(self._config.data_dir, self._core, self._admission, self._loop.perform_soon)
+        self._journal = Journal(self._config.data_dir, self._core, self._admission, self._inbox.perform_soon)
 
     def _create_state_sync(self) -> None:
         core = self._core
         observe = self._metrics.observe
-        penalize = self._loop.penalize
+        penalize = self._penalties.penalize
         self._peer_client = PeerClient(lambda shard: core.context.fetcher.followers(shard), self._network.request, observe, penalize)
         self._state_sync = StateSync(core, self._peer_client, observe, penalize, self._admission.enqueue)
 
@@ -187,8 +191,8 @@ class Components:
             core=self._core,
             clock=self._clock,
             feed=self._feed,
-            tell=self._journal.with_drops(self._loop.tell),
-            perform=self._loop.perform_soon,
+            tell=self._journal.with_drops(self._inbox.tell),
+            perform=self._inbox.perform_soon,
             shard=lambda shard: self._backend.shard(shard),
             snapshots=self._snapshot_service,
             impersonated=self._impersonated,
@@ -204,7 +208,7 @@ class Components:
             controls=controls,
             kept=frozenset(self._identity.shards),
             state_sync=self._state_sync,
-            perform=self._loop.perform_soon,
+            perform=self._inbox.perform_soon,
             gates=self._admission.gates,
             more_problems=self._greeter.problems,
         )
@@ -216,13 +220,13 @@ class Components:
         secret = operator_secret(config.node_key)
         self._operator = OperatorMethods(secret, core, self._journal.flush_drops, config.pool_limits().transactions_max)
         configured = configured_version(config.upgrade_to, self._identity.genesis)
-        self._acceptance = Acceptance(core, self._store, configured, self._loop.tell)
+        self._acceptance = Acceptance(core, self._store, configured, self._inbox.tell)
         self._acceptance.load()
         listeners = (self._subscriptions, self._operator, self._admission, self._journal, self._backend)
         self._host = ProcessHost(
             core,
             self._links,
-            self._loop,
+            self._inbox,
             self._clock,
             listeners,
             executors,
@@ -240,9 +244,9 @@ class Components:
         """Create the handlers of requests from clients and peers, and the storage sync, which shares their forwarder."""
         core = self._core
         metrics = self._metrics
-        forwarder = Forwarder(self._network, core, metrics.observe, self._loop.penalize)
+        forwarder = Forwarder(self._network, core, metrics.observe, self._penalties.penalize)
         self._storage_sync: StorageSync = StorageSync(
-            core, self._links, self._peer_client, metrics.observe, self._loop.penalize, functools.partial(fetch_leaving, forwarder)
+            core, self._links, self._peer_client, metrics.observe, self._penalties.penalize, functools.partial(fetch_leaving, forwarder)
         )
         upgrades = upgrade_methods(self._operator.authorize, self._acceptance.refusal, self._acceptance.set)
         self._router = RpcRouter(
@@ -263,7 +267,7 @@ class Components:
             links=self._links,
             book=self._book,
             answer_rpc=PeerRpc(self._router, metrics.observe).answer,
-            hear=self._loop.hear,
+            hear=self._inbox.hear,
             gate=self._gate,
         )
 
@@ -293,8 +297,9 @@ class Components:
                 lambda shard: self._core.joiners.fetched(shard),
             )
             nursery.start_soon(pruning.run)
-        discovery = Discovery(self._network, self._book, self._store, observe, self._loop.penalize)
-        for part in (self._loop, self._admission, self._storage_sync, self._snapshot_service, discovery):
+        discovery = Discovery(self._network, self._book, self._store, observe, self._penalties.penalize)
+        nursery.start_soon(self._loop.run, self._after_turn)
+        for part in (self._admission, self._storage_sync, self._snapshot_service, discovery):
             nursery.start_soon(part.run)
 
     async def _start_servers(self, more: Callable[[], dict[str, Any]], abis: AbiSource | None) -> None:
@@ -314,11 +319,8 @@ class Components:
 
     async def _run_network(self, *, task_status: Any) -> None:
         with self._connected:
-            handlers = Handlers(self._answer_peer, self._loop.penalize, greeting=self._greeter.answer, screen=self._greeter.screen)
+            handlers = Handlers(self._answer_peer, self._penalties.penalize, greeting=self._greeter.answer, screen=self._greeter.screen)
             await self._network.run(handlers, task_status=task_status)
-
-    async def _tell(self, event: Event) -> None:
-        await self._loop.tell(event)
 
     async def _answer_peer(self, peer: PeerId, payload: bytes) -> bytes:
         if not self._greeter.may_serve(peer, payload):

@@ -40,6 +40,8 @@ from node.core.effects import (
     Withdraw,
 )
 from node.driver.block_work import BlockWork, BringStorage, Work
+from node.driver.inbox import Inbox
+from node.driver.penalties import Penalties
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.requests import work
@@ -48,18 +50,15 @@ from node.faults.chaos import DelayedGossip
 from node.faults.personas.persona import Action, Persona, Send
 from node.faults.personas.second_blocks import BuildBoth
 from p2p import network as net
-from p2p.messages import ConsensusBatch, GossipPayload, Response, TransactionBatch, decode_response, encode_request
-from p2p.scoring import DROP_POINTS, PeerScores, Verdict, points_of
-from p2p.topics import Topic, TopicKind
-from primitives.errors import Fault, InvalidEncoding, Reason, Unavailable
+from p2p.messages import GossipPayload, Response, TransactionBatch, decode_response, encode_request
+from p2p.topics import Topic
+from primitives.errors import InvalidEncoding, Unavailable
 from primitives.receipts import Bundle
-from primitives.votes import Certificate, Instance
+from primitives.votes import Instance
 
 if TYPE_CHECKING:
     from p2p.adapter.host import Network
 
-INBOX_EVENTS_MAX = 2048
-"""Capacity of the core's event inbox. While it is full, senders wait, or drop the event if they cannot."""
 TURN_EVENTS_MAX = 64
 """Maximum number of events that the core handles in one iteration of its loop. Their effects are performed together afterwards."""
 REQUEST_TIMEOUT_SECONDS = 6.0
@@ -101,11 +100,12 @@ class CoreLoop:
         core: Core,
         store: NodeStore,
         network: Network,
+        inbox: Inbox,
+        penalties: Penalties,
         links: Mapping[int, Executor],
         topics: Mapping[str, Topic],
         observe: Callable[[str, Mapping[str, str], float], None],
         admit: Callable[[Admit], None],
-        after_turn: Callable[[], None],
         persona: Persona | None = None,
         gate: BundleGate | None = None,
         now: Callable[[], Now] = clocks,
@@ -118,12 +118,13 @@ class CoreLoop:
         self._core = core
         self._store = store
         self._network = network
+        self._inbox = inbox
+        self._penalties = penalties
         self._links = links
         self._topics = topics
         self._names = {topic: name for name, topic in topics.items()}
         self._observe = observe
         self._admit = admit
-        self._after_turn = after_turn
         self._block_work = BlockWork(links, observe, bring_storage)
         self._persona = persona
         self._gate = gate
@@ -133,11 +134,6 @@ class CoreLoop:
         self._delayed = 0
         self._telling: set[tuple[str, Instance]] = set()
         """The peer and consensus instance of each certificate that is being sent directly."""
-        self._scores = PeerScores()
-        self._send, self._receive = trio.open_memory_channel[Event | None](INBOX_EVENTS_MAX)
-        self._extra: list[Effect] = []
-        self._dropped: set[str] = set()
-        """Peers that were just disconnected. Their gossip is discarded until the loop reaches their disconnect event in the queue."""
         self._executing: dict[int, tuple[bytes, int]] = {}
         """The (block root, execution id) of each shard's most recent block execution. The id is needed to cancel the execution."""
         self._executed = 0
@@ -149,19 +145,8 @@ class CoreLoop:
         self._delay_seconds = seconds
         self._delay_until = trio.current_time() + for_seconds
 
-    def perform_soon(self, effects: list[Effect]) -> None:
-        """Queue effects for the loop's next iteration. Code that calls the core directly must pass the resulting effects here."""
-        self._extra.extend(effects)
-        try:
-            self._send.send_nowait(None)
-        except trio.WouldBlock:
-            pass  # A full inbox triggers a turn anyway.
-
-    async def tell(self, event: Event) -> None:
-        """Queue a locally generated event for the core, waiting if the inbox is full."""
-        await self._send.send(event)
-
-    async def run(self) -> None:
+    async def run(self, after_turn: Callable[[], None] = lambda: None) -> None:
+        """Run the core until cancelled. Call `after_turn` after each iteration, when its records are on disk."""
         while True:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
@@ -169,18 +154,20 @@ class CoreLoop:
                 if self._gate is not None:
                     nursery.start_soon(self._gate.run, self._release)
                 await self._perform(self._core.start())
-                stop = await self._run_until_restart()
+                stop = await self._run_until_restart(after_turn)
                 nursery.cancel_scope.cancel()
             self._discard_pending()
             stop.reached.set()
             await stop.over.wait()
             for peer in self._network.peers() if self._greeter is None else sorted(self._greeter.members):
-                self._send.send_nowait(PeerConnected(peer))
+                self._inbox.tell_nowait(PeerConnected(peer))
 
-    async def _run_until_restart(self) -> _PauseRequest:
+    async def _run_until_restart(self, after_turn: Callable[[], None]) -> _PauseRequest:
         """Process events, pausing on request, until a restart is requested."""
         while True:
             await self._turn()
+            after_turn()
+            await trio.lowlevel.checkpoint()
             stop = self._stop
             if stop is not None and stop.restart:
                 return stop
@@ -190,10 +177,8 @@ class CoreLoop:
 
     def _discard_pending(self) -> None:
         """Discard all queued events, scheduled effects and delayed gossip."""
-        for _ in range(self._receive.statistics().current_buffer_used):
-            self._receive.receive_nowait()
+        self._inbox.clear()
         self._late.forget()
-        self._extra = []
         self._delayed = 0
 
     @asynccontextmanager
@@ -206,7 +191,7 @@ class CoreLoop:
         stop = _PauseRequest(restart=restart)
         self._stop = stop
         try:
-            self.perform_soon([])
+            self._inbox.perform_soon([])
             await stop.reached.wait()
             yield
         finally:
@@ -217,42 +202,33 @@ class CoreLoop:
         events: list[Event] = []
         deadline_ms = self._core.deadline_ms
         wait_seconds = math.inf if deadline_ms is None else (deadline_ms - self._now().monotonic_ms) / 1000
-        if not self._extra:
+        if not self._inbox.has_effects:
             with trio.move_on_after(max(0.0, wait_seconds)):
-                self._take(await self._receive.receive(), events)
-        for _ in range(self._receive.statistics().current_buffer_used):
+                self._take(await self._inbox.receive(), events)
+        for _ in range(self._inbox.event_count):
             if len(events) >= TURN_EVENTS_MAX:
                 break
-            self._take(self._receive.receive_nowait(), events)
-        effects = self._extra
-        self._extra = []
+            self._take(self._inbox.receive_nowait(), events)
+        effects = self._inbox.take_effects()
         if events:
             effects.extend(self._core.handle_all(events, self._now()))
         now = self._now()
         if self._core.is_due(now):
             effects.extend(self._core.handle(Tick(), now))
         await self._perform(effects)
-        self._after_turn()
-        await trio.lowlevel.checkpoint()
 
     def _take(self, event: Event | None, events: list[Event]) -> None:
         """Append an event to `events`. Skip gossip whose sender has since been disconnected or banned."""
         if isinstance(event, PeerConnected | PeerDisconnected):
-            self._dropped.discard(event.peer)
-        if event is not None and not (isinstance(event, GossipReceived) and self._is_blocked(event.peer)):
+            self._penalties.on_connection_event(event.peer)
+        if event is not None and not (isinstance(event, GossipReceived) and self._penalties.discards_gossip(event.peer)):
             events.append(event)
-
-    def _is_blocked(self, peer: str) -> bool:
-        if peer in self._dropped or self._network.is_banned(net.PeerId(peer)):
-            self._observe("limit_hits", {"limit": "events_of_banned_authors"}, 1)
-            return True
-        return False
 
     def _route_to_admission(self, heard: GossipReceived) -> bool:
         """Pass gossiped transactions straight to the validation queue, bypassing the core. Return False for any other kind of message."""
         if not isinstance(heard.message, TransactionBatch):
             return False
-        if not self._is_blocked(heard.peer):
+        if not self._penalties.discards_gossip(heard.peer):
             self._admit(Admit(heard.topic.chain, heard.peer, heard.message.transactions))
         return True
 
@@ -267,16 +243,16 @@ class CoreLoop:
                         assert self._nursery is not None
                         self._late.add(self._nursery, heard, size_bytes, lag_ms / 1000)
                     elif not self._route_to_admission(heard):
-                        await self._send.send(heard)
+                        await self._inbox.tell(heard)
                 case net.PeerConnected(peer) if self._greeter is not None:
                     self._greeter.on_connected(peer)
                 case net.PeerConnected(peer):
-                    await self._send.send(PeerConnected(peer))
+                    await self._inbox.tell(PeerConnected(peer))
                 case net.PeerDisconnected(peer):
                     if self._greeter is not None:
                         self._greeter.on_disconnected(peer)
                     self._late.forget(peer)
-                    await self._send.send(PeerDisconnected(peer))
+                    await self._inbox.tell(PeerDisconnected(peer))
 
     # -- effects
 
@@ -301,7 +277,7 @@ class CoreLoop:
                 case Observe(name, labels, value):
                     self._observe(name, labels, value)
                 case Penalize(peer, reason):
-                    self.penalize(peer, reason)
+                    self._penalties.penalize(peer, reason)
                 case Admit():
                     self._admit(effect)
                 case Notify():
@@ -343,33 +319,9 @@ class CoreLoop:
         self._delayed -= 1
         action(*arguments)
 
-    def penalize(self, peer: str, reason: Reason) -> None:
-        """Lower a peer's score, and disconnect or ban the peer if the score calls for it."""
-        self._observe("penalties", {"reason": reason.code, "fault": reason.fault.value}, 1)
-        peer_id = net.PeerId(peer)
-        now = trio.current_time()
-        verdict = self._scores.on_fault(peer_id, reason.fault, points_of(reason), now)
-        if verdict is Verdict.DROP and self._network.disconnect(peer_id):
-            self._observe("peers_dropped", {"reason": reason.code}, 1)
-            self._dropped.add(peer)
-            verdict = self._scores.on_fault(peer_id, Fault.PEER, DROP_POINTS, now)
-        if verdict is Verdict.BAN and self._network.ban(peer_id, self._scores.parameters.ban_seconds):
-            self._observe("peers_banned", {"reason": reason.code}, 1)
-
-    def hear(self, peer: str, certificate: Certificate) -> None:
-        """Queue a certificate that a peer sent directly, treating it as gossip. If the queue is full, drop it and count the drop."""
-        topic = Topic(TopicKind.CONSENSUS, certificate.instance.chain)
-        self._hear(GossipReceived(peer, topic, ConsensusBatch(certificates=(certificate,))))
-
     def _receive_delayed(self, heard: GossipReceived) -> None:
         if not self._route_to_admission(heard):
-            self._hear(heard)
-
-    def _hear(self, event: Event) -> None:
-        try:
-            self._send.send_nowait(event)
-        except trio.WouldBlock:
-            self._observe("limit_hits", {"limit": "inbox_events_max"}, 1)
+            self._inbox.offer(heard)
 
     async def _tell(self, tell: Notify) -> None:
         """Send a certificate to a lagging peer, unless one of the same consensus run is on its way. More would clog a slow link."""
@@ -393,16 +345,16 @@ class CoreLoop:
         except net.RequestFailed as error:
             self._observe("requests_failed", {"reason": error.reason.value}, 1)
         except InvalidEncoding as error:
-            self.penalize(ask.peer, error.reason)
-        await self._send.send(ResponseReceived(ask.request_id, response))
+            self._penalties.penalize(ask.peer, error.reason)
+        await self._inbox.tell(ResponseReceived(ask.request_id, response))
 
     async def _work_on(self, effect: Work, number: int | None = None) -> None:
         event = await self._block_work.event_of(effect, number)
         if isinstance(event, OutgoingRead) and event.bundle is not None and self._gate is not None:
             for page in self._gate.own(event.bundle) or (None,):
-                await self._send.send(OutgoingRead(event.source, event.destination, page))
+                await self._inbox.tell(OutgoingRead(event.source, event.destination, page))
         else:
-            await self._send.send(event)
+            await self._inbox.tell(event)
 
     async def _withdraw(self, shard: int, number: int) -> None:
         # The execution's own response reports the outcome. An execution that cannot be withdrawn runs to completion.
@@ -412,4 +364,4 @@ class CoreLoop:
             self._observe("limit_hits", {"limit": "executor_unavailable"}, 1)
 
     async def _release(self, bundle: Bundle) -> None:
-        await self._send.send(OutgoingRead(bundle.source, bundle.destination, bundle))
+        await self._inbox.tell(OutgoingRead(bundle.source, bundle.destination, bundle))

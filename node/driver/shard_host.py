@@ -12,7 +12,7 @@ import trio
 
 from node.core.core import Core
 from node.core.effects import Now
-from node.driver.loop import CoreLoop
+from node.driver.inbox import Inbox
 from node.executors.executor import Executor, Links
 from node.executors.link import ExecutorLink
 from node.hosting import folders
@@ -37,7 +37,7 @@ class ProcessHost:
 
     core: Core
     links: Links
-    loop: CoreLoop
+    inbox: Inbox
     now: Callable[[], Now]
     listeners: tuple[ShardListener, ...]
     executors: trio.Nursery
@@ -119,15 +119,15 @@ class ProcessHost:
         self.links[shard] = self._downloads.pop(shard)
 
     async def follow(self, shard: int, head: HeadInfo) -> None:
-        self.loop.perform_soon(self.core.host(shard, head, self.make_pool(), self.now()))
+        self.inbox.perform_soon(self.core.host(shard, head, self.make_pool(), self.now()))
         for listener in self.listeners:
             listener.host(shard)
 
     async def release(self, shard: int, *, is_resync: bool) -> None:
         for listener in self.listeners:
             await listener.release(shard)
-        self.loop.perform_soon(self.core.release(shard, self.now(), is_resync=is_resync))
+        self.inbox.perform_soon(self.core.release(shard, self.now(), is_resync=is_resync))
         # Wait for the current turn, then for the one that persists the shard's removal.
         await self._turned.wait()
-        self.loop.perform_soon([])
+        self.inbox.perform_soon([])
         await self._turned.wait()

@@ -9,7 +9,9 @@ import trio
 import trio.testing
 
 from node.core.effects import Build, Execute, ExecutionWithdrawn, Notify, Observe, PeerConnected, Publish, Tick, Withdraw
+from node.driver.inbox import Inbox
 from node.driver.loop import DELAYED_MESSAGES_MAX, CoreLoop
+from node.driver.penalties import Penalties
 from node.executors.gate import EXECUTION_WITHDRAWN
 from node.executors.requests import work
 from node.faults.personas.persona import Persona, Send
@@ -62,12 +64,17 @@ class Network:
         self.said.append((trio.current_time(), name, payload))
 
 
+def make_loop(core, store, network, links, observe=lambda *_: None, **options):
+    inbox, penalties = Inbox(observe), Penalties(network, observe)
+    return CoreLoop(core, store, network, inbox, penalties, links, {"agreement": TOPIC}, observe, lambda admit: None, **options)
+
+
 @asynccontextmanager
 async def running(**options):
     """Run a loop. Yield it with its network and its observations."""
     network, observed = Network(), []
     observe = lambda name, labels, value: observed.append((name, labels, value))  # noqa: E731
-    loop = CoreLoop(Core(), Store(), network, {}, {"agreement": TOPIC}, observe, lambda admit: None, lambda: None, **options)
+    loop = make_loop(Core(), Store(), network, {}, observe, **options)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(loop.run)
         await trio.testing.wait_all_tasks_blocked()
@@ -82,14 +89,14 @@ def publish(count=1):
 async def test_injected_gossip_delay_ends_after_its_duration(autojump_clock):
     async with running() as (loop, network, _):
         began = trio.current_time()
-        loop.perform_soon(publish())
+        loop._inbox.perform_soon(publish())
         await trio.sleep(1)
         loop.delay_gossip(seconds=3, for_seconds=5)
-        loop.perform_soon(publish())
+        loop._inbox.perform_soon(publish())
         await trio.sleep(2)
         assert len(network.said) == 1
         await trio.sleep(4)
-        loop.perform_soon(publish())
+        loop._inbox.perform_soon(publish())
         await trio.sleep(1)
     assert [round(moment - began) for moment, _, _ in network.said] == [0, 4, 7]
     assert {name for _, name, _ in network.said} == {"agreement"}
@@ -98,10 +105,10 @@ async def test_injected_gossip_delay_ends_after_its_duration(autojump_clock):
 async def test_delayed_gossip_is_bounded_and_overflow_is_counted(autojump_clock):
     async with running() as (loop, network, observed):
         loop.delay_gossip(seconds=1, for_seconds=5)
-        loop.perform_soon(publish(DELAYED_MESSAGES_MAX + 2))
+        loop._inbox.perform_soon(publish(DELAYED_MESSAGES_MAX + 2))
         await trio.sleep(2)
         assert len(network.said) == DELAYED_MESSAGES_MAX
-        loop.perform_soon(publish())
+        loop._inbox.perform_soon(publish())
         await trio.sleep(2)
         assert len(network.said) == DELAYED_MESSAGES_MAX + 1
     assert observed == [("limit_hits", {"limit": "delayed_messages_max"}, 1)] * 2
@@ -121,7 +128,7 @@ async def test_only_one_certificate_per_peer_and_instance_is_on_its_way_at_a_tim
     async with running() as (loop, network, observed):
         network.request = request
         for _ in range(5):
-            loop.perform_soon([notify("a", first), notify("a", second), notify("b", first)])
+            loop._inbox.perform_soon([notify("a", first), notify("a", second), notify("b", first)])
             await trio.sleep(0.9)
     assert sorted(asked) == ["a"] * 4 + ["b"] * 2
     assert observed == [("limit_hits", {"limit": "certificates_in_flight_max"}, 1)] * 9
@@ -137,7 +144,7 @@ async def test_misbehaving_persona_can_replace_the_messages_that_a_node_publishe
                 yield Publish(effect.topic, another)
 
     async with running(persona=Untruthful()) as (loop, network, observed):
-        loop.perform_soon([*publish(), Observe("honest")])
+        loop._inbox.perform_soon([*publish(), Observe("honest")])
         await trio.sleep(1)
     assert [payload for _, _, payload in network.said] == [another.encode()]
     assert [name for name, _, _ in observed] == ["altered", "altered"]
@@ -156,13 +163,13 @@ class Slow(Honest):
 async def test_slow_node_delay_and_injected_gossip_delay_add_up(autojump_clock):
     async with running(persona=Slow()) as (loop, network, observed):
         began = trio.current_time()
-        loop.perform_soon(publish())
+        loop._inbox.perform_soon(publish())
         await trio.sleep(4)
         loop.delay_gossip(seconds=3, for_seconds=1)
-        loop.perform_soon(publish())
+        loop._inbox.perform_soon(publish())
         await trio.sleep(6)
         assert [round(moment - began) for moment, _, _ in network.said] == [2, 9]
-        loop.perform_soon(publish(DELAYED_MESSAGES_MAX + 1))
+        loop._inbox.perform_soon(publish(DELAYED_MESSAGES_MAX + 1))
         await trio.sleep(3)
         assert len(network.said) == 2 + DELAYED_MESSAGES_MAX
     assert observed == [("limit_hits", {"limit": "delayed_messages_max"}, 1)]
@@ -185,7 +192,7 @@ class Gate:
 async def test_injected_fault_drops_a_receipt_bundle_even_on_a_slow_node(autojump_clock):
     gate, bundle = Gate(), Bundle(0, 1, 0, bytes(32), ())
     async with running(persona=Slow(), gate=gate) as (loop, network, _):
-        loop.perform_soon([Publish(TOPIC, bundle)])
+        loop._inbox.perform_soon([Publish(TOPIC, bundle)])
         await trio.sleep(5)
     assert network.said == []
     assert gate.refused == [bundle]
@@ -219,9 +226,9 @@ class Forking(Honest):
 async def test_forking_node_builds_its_conflicting_block_before_it_proposes_the_honest_one(autojump_clock, lost, kept):
     persona, link, core, heard = Forking(), Builder(*lost), Core(), []
     core.handle_all = lambda events, now: heard.extend((event.built.block, len(persona.kept)) for event in events) or []
-    loop = CoreLoop(core, Store(), Network(), {0: link}, {"agreement": TOPIC}, ignore, ignore, lambda: None, persona=persona)
+    loop = make_loop(core, Store(), Network(), {0: link}, persona=persona)
     context = BuildContext.of(REFERENCE, b"", 0, 1, 0, 0, {})
-    loop.perform_soon([Build(0, b"honest", context, (), 100, is_sealed=True)])
+    loop._inbox.perform_soon([Build(0, b"honest", context, (), 100, is_sealed=True)])
     async with trio.open_nursery() as nursery:
         nursery.start_soon(loop.run)
         await trio.sleep(5)
@@ -233,8 +240,8 @@ async def test_forking_node_builds_its_conflicting_block_before_it_proposes_the_
 
 async def test_nothing_is_published_after_a_failed_store_write():
     network = Network()
-    loop = CoreLoop(Core(), Store(StorageFailed("full")), network, {}, {"agreement": TOPIC}, ignore, ignore, lambda: None)
-    loop.perform_soon(publish())
+    loop = make_loop(Core(), Store(StorageFailed("full")), network, {})
+    loop._inbox.perform_soon(publish())
     with pytest.RaisesGroup(StorageFailed):
         await loop.run()
     assert network.said == []
@@ -273,7 +280,7 @@ class Link:
 @asynccontextmanager
 async def counting():
     core, link, network = Counting(), Link(), Network()
-    loop = CoreLoop(core, Store(), network, {0: link}, {"agreement": TOPIC}, ignore, ignore, lambda: None)
+    loop = make_loop(core, Store(), network, {0: link})
     async with trio.open_nursery() as nursery:
         nursery.start_soon(loop.run)
         await trio.testing.wait_all_tasks_blocked()
@@ -283,11 +290,11 @@ async def counting():
 
 async def test_paused_loop_queues_events_and_handles_them_after_resuming():
     async with counting() as (loop, core, link):
-        await loop.tell(Tick())
+        await loop._inbox.tell(Tick())
         await trio.testing.wait_all_tasks_blocked()
         assert (core.handled, link.began) == ([Tick()], 1)
         async with loop.paused(restart=False):
-            await loop.tell(PeerConnected("p"))
+            await loop._inbox.tell(PeerConnected("p"))
             await trio.testing.wait_all_tasks_blocked()
             assert core.handled == [Tick()]
         await trio.testing.wait_all_tasks_blocked()
@@ -297,14 +304,14 @@ async def test_paused_loop_queues_events_and_handles_them_after_resuming():
 
 async def test_pausing_the_loop_with_restart_cancels_running_work_and_restarts_the_core():
     async with counting() as (loop, core, link):
-        await loop.tell(Tick())
+        await loop._inbox.tell(Tick())
         await trio.testing.wait_all_tasks_blocked()
         async with loop.paused(restart=True):
             assert (core.starts, link.began, link.ended) == (1, 1, 1)
         await trio.testing.wait_all_tasks_blocked()
         assert core.starts == 2
         assert core.handled == [Tick(), PeerConnected("somebody")]  # Connected peers are announced again.
-        await loop.tell(Tick())
+        await loop._inbox.tell(Tick())
         await trio.testing.wait_all_tasks_blocked()
         assert link.began == 2
 
@@ -315,13 +322,9 @@ async def test_cancelled_pause_leaves_the_loop_running():
             scope.cancel()
             async with loop.paused(restart=True):
                 raise AssertionError("it was cancelled")
-        await loop.tell(PeerConnected("p"))
+        await loop._inbox.tell(PeerConnected("p"))
         await trio.testing.wait_all_tasks_blocked()
         assert (core.starts, core.handled) == (1, [PeerConnected("p")])
-
-
-def ignore(*arguments):
-    """Discard an observation or admission."""
 
 
 class Withdrawing(Counting):
@@ -362,10 +365,10 @@ class Numbered:
 
 async def test_cancelling_one_block_execution_leaves_the_others_running():
     core, link = Withdrawing(), Numbered()
-    loop = CoreLoop(core, Store(), Network(), {0: link}, {"agreement": TOPIC}, ignore, ignore, lambda: None)
+    loop = make_loop(core, Store(), Network(), {0: link})
     async with trio.open_nursery() as nursery:
         nursery.start_soon(loop.run)
-        await loop.tell(Tick())
+        await loop._inbox.tell(Tick())
         with trio.fail_after(HANG_TIMEOUT_SECONDS):
             await core.told.wait()
         nursery.cancel_scope.cancel()

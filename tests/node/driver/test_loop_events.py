@@ -6,7 +6,9 @@ import pytest
 import trio
 
 from node.core.effects import Admit, GossipReceived, PeerConnected, PeerDisconnected
-from node.driver.loop import INBOX_EVENTS_MAX, CoreLoop
+from node.driver.inbox import INBOX_EVENTS_MAX, Inbox
+from node.driver.loop import CoreLoop
+from node.driver.penalties import Penalties
 from node.faults import chaos
 from node.faults.personas.persona import Persona
 from p2p import network as net
@@ -82,8 +84,18 @@ class Lagging(Persona):
 class World:
     def __init__(self, persona=None):
         self.core, self.network, self.counts, self.admitted = Core(), Network(), Counter(), []
+        inbox, self.penalties = Inbox(self._observe), Penalties(self.network, self._observe)
         self.loop = CoreLoop(
-            self.core, Store(), self.network, {}, {"topic": TOPIC}, self._observe, self.admitted.append, lambda: None, persona=persona
+            self.core,
+            Store(),
+            self.network,
+            inbox,
+            self.penalties,
+            {},
+            {"topic": TOPIC},
+            self._observe,
+            self.admitted.append,
+            persona=persona,
         )
 
     def _observe(self, name, labels, value):
@@ -110,7 +122,7 @@ async def test_queued_gossip_from_a_banned_peer_does_not_reach_the_core():
     world = World()
     world.network.gossip(*["mallory"] * 500, "alice")
     for _ in range(20):
-        world.loop.penalize("mallory", EncodingReason.MALFORMED)
+        world.penalties.penalize("mallory", EncodingReason.MALFORMED)
     assert world.network.banned == {"mallory"}
     assert await world.run_until(said("alice")) == []
     assert world.unheard == 500
@@ -185,7 +197,7 @@ async def test_reconnecting_does_not_revive_the_queued_gossip_of_a_dropped_peer(
     world = World()
     world.network.gossip("mallory", "mallory")
     for _ in range(6):
-        world.loop.penalize("mallory", EncodingReason.MALFORMED)
+        world.penalties.penalize("mallory", EncodingReason.MALFORMED)
     assert world.network.connected == {"alice"}
     assert not world.network.banned
     world.network.put.send_nowait(net.PeerDisconnected(net.PeerId("mallory")))

@@ -61,7 +61,7 @@ def test_every_event_name_reported_in_the_source_code_has_a_metric() -> None:
     for folder in ("node/core", "p2p/adapter", "consensus/simplex"):
         for path in (ROOT / folder).rglob("*.py"):
             used |= set(pattern.findall(path.read_text()))
-    for name in ("driver/loop.py", "admission/submission.py", "admission/stateless.py"):
+    for name in ("driver/loop.py", "driver/inbox.py", "driver/penalties.py", "admission/submission.py", "admission/stateless.py"):
         used |= set(pattern.findall((ROOT / "node" / name).read_text()))
     assert used, "the pattern finds observations"
     assert used <= known, sorted(used - known)
