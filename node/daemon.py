@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import logging
 import signal
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator
 from contextlib import ExitStack, asynccontextmanager
 
 import trio
 
 from node import wiring
 from node.admission import restart
-from node.components import Components
+from node.components.assembly import create_components
+from node.components.base import create_base
 from node.config import NodeConfig
 from node.core.core import Core
 from node.core.records import CLOCK_KEY
@@ -22,7 +23,6 @@ from node.executors.lifecycle import start_all, stopping_all
 from node.explorer.site import AbiSource
 from node.monitoring.logs import QueuedLines, logging_to
 from primitives.errors import StartupRefused, UserError
-from primitives.genesis import Genesis
 from primitives.support.disks import is_disk_full
 from primitives.support.log_events import LogEvent
 
@@ -71,8 +71,8 @@ async def _main(config: NodeConfig, log: QueuedLines, abis: AbiSource | None, la
             nursery.cancel_scope.cancel()
 
 
-async def _stop_on_signal(signals: object, scope: trio.CancelScope) -> None:
-    async for number in signals:  # type: ignore[attr-defined]
+async def _stop_on_signal(signals: AsyncIterator[int], scope: trio.CancelScope) -> None:
+    async for number in signals:
         _LOG.info(LogEvent("stopping", signal=signal.Signals(number).name))
         scope.cancel()
         return
@@ -83,14 +83,13 @@ async def _run_node(
 ) -> None:
     """Open the stores, start the executors and the core, and run the node until `serving` is cancelled."""
     identity = wiring.load_identity(config)
-    genesis = identity.genesis
     persona_type = wiring.persona_type(config, identity)
     snapshots = wiring.recover_snapshots(config, identity)
     losses = wiring.make_losses(config, identity)
     store = losses.open_store()
     shards = wiring.shards_at_start(config, identity, store)
     links = Links({shard: wiring.make_link(config, identity, shard) for shard in sorted(shards)})
-    cores: list[Core] = []  # The node may be stopped before the core exists.
+    core: Core | None = None  # The node may be stopped before the core exists.
     try:
         # The executors outlive all their callers and shut down cleanly.
         async with trio.open_nursery() as executors, stopping_all(links), _nursery_within(serving) as nursery:
@@ -98,30 +97,15 @@ async def _run_node(
             losses.check_shards(store, heads)
             clock = Clock(store.read(CLOCK_KEY))
             core = wiring.make_core(config, identity, heads, store, clock(), has_lost_votes=losses.has_lost_votes)
-            cores.append(core)
-            components = Components(
-                config=config,
-                identity=identity,
-                persona_type=persona_type,
-                snapshots=snapshots,
-                store=store,
-                links=links,
-                core=core,
-                clock=clock,
-                log=log,
-                nursery=nursery,
-                executors=executors,
-            )
-            await components.start(abis)
-        await trio.to_thread.run_sync(_save_pools, config, genesis, cores)
+            base = create_base(config, identity, store, links, core, clock)
+            log.on_drop = base.metrics.limit_hit
+            components = create_components(base, persona_type, snapshots, nursery=nursery, executors=executors)
+            await components.start(nursery, abis)
+        if core is not None:
+            await trio.to_thread.run_sync(restart.save, config.data_dir, identity.genesis.root, core.pools)
     finally:
         store.close()
     _LOG.info(LogEvent("stopped"))
-
-
-def _save_pools(config: NodeConfig, genesis: Genesis, cores: Sequence[Core]) -> None:
-    for core in cores:
-        restart.save(config.data_dir, genesis.root, core.pools)
 
 
 @asynccontextmanager

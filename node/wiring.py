@@ -1,4 +1,4 @@
-"""Builds a node's components from its configuration."""
+"""Builds a node's identity, stores, executors and core from its configuration."""
 
 from __future__ import annotations
 

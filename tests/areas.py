@@ -18,7 +18,7 @@ class Area:
 
 
 _CORE = ("primitives/", "consensus/", "node/core/")
-_DAEMON = ("node/daemon.py", "node/components.py", "node/wiring.py", "node/config.py", "node/driver/", "node/peers/", "p2p/")
+_DAEMON = ("node/daemon.py", "node/components/", "node/wiring.py", "node/config.py", "node/driver/", "node/peers/", "p2p/")
 
 AREAS = {
     "faults": Area(
