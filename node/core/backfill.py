@@ -125,9 +125,10 @@ class Backfill:
     def on_response(self, sent: PendingRequest, response: object) -> None:
         """Verify a peer's blocks or checkpoint. Penalize the peer if they are forged."""
         try:
-            if isinstance(response, CheckpointPage) and response.checkpoint:
-                self._on_checkpoint(sent.peer, response.checkpoint[0])
-            elif isinstance(sent.request, BlocksByRange) and (gap := self._gap_of(sent.request.first_height)) is not None:
+            if not isinstance(sent.request, BlocksByRange):
+                if isinstance(response, CheckpointPage) and response.checkpoint:
+                    self._on_checkpoint(sent.peer, response.checkpoint[0])
+            elif (gap := self._gap_of(sent.request.first_height)) is not None:
                 if isinstance(response, Blocks) and response != Blocks((), ()):
                     self._on_blocks(sent.peer, gap, sent.request.first_height, response)
                 else:

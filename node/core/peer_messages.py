@@ -17,6 +17,7 @@ from node.core.checkpoint_sync import CheckpointSync
 from node.core.context import Context
 from node.core.operation_pool.contents import BeaconContents
 from p2p.messages import (
+    Ancestry,
     Blocks,
     BundleByNonce,
     Certificates,
@@ -25,9 +26,13 @@ from p2p.messages import (
     CheckpointPage,
     ConsensusBatch,
     GossipPayload,
+    KnownPeers,
     OperationBatch,
+    RpcAnswer,
     ShardHead,
+    StateNodes,
     Status,
+    TransactionBatch,
 )
 from p2p.topics import Topic
 from primitives.errors import ReceiptsReason
@@ -94,24 +99,23 @@ class PeerMessages:
 
     def on_gossip(self, peer: str, topic: Topic, message: GossipPayload) -> None:
         """Pass a gossip message to the chain or pool that it concerns."""
-        if isinstance(message, ConsensusBatch):
-            self._consensus(peer, topic.chain, message)
-            return
-        if isinstance(message, ShardHead):
-            if message.finalization.instance.chain not in self._shards and self._contents.heads.add(
-                message, self._beacon.final_state, peer
-            ):
-                self._beacon.post(simplex.ChainChanged())
-            return
-        if isinstance(message, OperationBatch):
-            if self._contents.readiness.add_batch(message, peer) | self._contents.instructions.add_batch(message, peer):
-                self._beacon.post(simplex.ChainChanged())
-            return
-        assert isinstance(message, Bundle), "transactions of peers go to admission"
-        if message.destination != topic.chain:
-            self._context.penalize(peer, ReceiptsReason.WRONG_CHANNEL)
-        else:
-            self._bundles.add(peer, message)
+        match message:
+            case ConsensusBatch():
+                self._consensus(peer, topic.chain, message)
+            case ShardHead():
+                is_hosted = message.finalization.instance.chain in self._shards
+                if not is_hosted and self._contents.heads.add(message, self._beacon.final_state, peer):
+                    self._beacon.post(simplex.ChainChanged())
+            case OperationBatch():
+                if self._contents.readiness.add_batch(message, peer) | self._contents.instructions.add_batch(message, peer):
+                    self._beacon.post(simplex.ChainChanged())
+            case Bundle():
+                if message.destination != topic.chain:
+                    self._context.penalize(peer, ReceiptsReason.WRONG_CHANNEL)
+                else:
+                    self._bundles.add(peer, message)
+            case TransactionBatch():
+                raise AssertionError("transactions of peers go to admission")
 
     def _consensus(self, peer: str, number: int, batch: ConsensusBatch) -> None:
         chain = self._chain(number)
@@ -158,11 +162,13 @@ class PeerMessages:
                             followed.mark_dirty()  # The beacon block may have been stored since. Look again before giving up on it.
                         else:
                             followed.catch_up()
-            case Blocks() as blocks if (chain := self._chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
-                on_block_response(chain, sent.peer, bytes(rest[1]), blocks)  # type: ignore[call-overload]
-            case Certificates(certificates) if (chain := self._chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
-                for certificate in certificates:
-                    chain.post(simplex.CertificateReceived(sent.peer, certificate))
+            case Blocks() as blocks:
+                if (chain := self._chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
+                    on_block_response(chain, sent.peer, bytes(rest[1]), blocks)  # type: ignore[call-overload]
+            case Certificates(certificates):
+                if (chain := self._chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
+                    for certificate in certificates:
+                        chain.post(simplex.CertificateReceived(sent.peer, certificate))
             case Bundle() as bundle:
                 request = sent.request
                 assert isinstance(request, BundleByNonce)
@@ -170,3 +176,7 @@ class PeerMessages:
                     self._context.penalize(sent.peer, ReceiptsReason.WRONG_CHANNEL)
                 elif self._bundles.add(sent.peer, bundle):
                     self._context.fetcher.allow_retry(sent.need)
+            case None:
+                pass  # Whoever needs the data asks again.
+            case KnownPeers() | RpcAnswer() | Ancestry() | StateNodes() | TransactionBatch() | CheckpointPage():
+                pass  # Checkpoints are handled above. The core requests none of the others.

@@ -14,7 +14,7 @@ from node.core.history.checkpoints import Change, Store, final_state, is_ripe, s
 from node.core.sync.ranges import WALK_BLOCKS_MAX
 from primitives.blocks import BeaconBlock
 from primitives.instructions import Instruction, instruction_id
-from primitives.operations import Inbound, decode_operation
+from primitives.operations import Inbound, Ready, decode_operation
 from primitives.parameters import Parameters
 from primitives.settings.retention import Retention
 
@@ -121,10 +121,13 @@ def _keys_of(store: Store, parameters: Parameters, block: BeaconBlock, root: byt
     beacon = parameters.beacon
     keys = [records.beacon_root_key(beacon, root), *(records.reference_key(shard, root) for shard in range(beacon))]
     for operation in map(decode_operation, block.operations):
-        if isinstance(operation, Inbound):
-            keys += [records.answer_key(receipt.identity(parameters.receipt_form)) for receipt in operation.receipts]
-        elif isinstance(operation, Instruction):
-            keys.append(records.answer_key(instruction_id(operation)))
+        match operation:
+            case Inbound():
+                keys += [records.answer_key(receipt.identity(parameters.receipt_form)) for receipt in operation.receipts]
+            case Instruction():
+                keys.append(records.answer_key(instruction_id(operation)))
+            case Ready():
+                pass
     if not is_handover(store, parameters, block.height):
         keys += [records.beacon_block_key(beacon, block.height), records.certificate_key(beacon, block.height)]
     return keys

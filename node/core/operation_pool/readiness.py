@@ -14,7 +14,7 @@ from p2p.topics import Topic, TopicKind
 from primitives.blocks import OPERATIONS_PER_BLOCK_MAX
 from primitives.errors import BlockReason, InvalidEncoding
 from primitives.instructions import Instruction
-from primitives.operations import Ready, decode_operation, encode_operation, ready_signing_root
+from primitives.operations import Inbound, Ready, decode_operation, encode_operation, ready_signing_root
 from primitives.votes import EMPTY_SIGNATURE
 
 
@@ -81,11 +81,14 @@ class ReadinessPool:
             except InvalidEncoding as error:
                 self._context.penalize(peer, error.reason)
                 break
-            if isinstance(ready, Instruction):
-                continue
-            if not isinstance(ready, Ready):
-                self._context.penalize(peer, BlockReason.BAD_OPERATION)
-                break
+            match ready:
+                case Ready():
+                    pass
+                case Instruction():
+                    continue
+                case Inbound():
+                    self._context.penalize(peer, BlockReason.BAD_OPERATION)
+                    break
             if (ready.shard, ready.validator) in self._by_seat or ready_error(self._state, ready):
                 continue  # known, or the peer is at another beacon block
             if not self._context.verifier.ready(ready, self._state.validators[ready.validator].public_key):

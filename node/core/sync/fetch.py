@@ -6,7 +6,21 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from node.core.effects import Effect, Observe, Peer, SendRequest
-from p2p.messages import BlocksByRange, BlocksByRoot, BundleByNonce, CertificatesByView, Request
+from p2p.messages import (
+    AncestryOf,
+    BlocksByRange,
+    BlocksByRoot,
+    BundleByNonce,
+    CertificatesByView,
+    CheckpointAfter,
+    Finality,
+    Peers,
+    Pooled,
+    Request,
+    RpcCall,
+    StateOf,
+    Status,
+)
 
 IN_FLIGHT_MAX = 64
 NEEDS_REMEMBERED_MAX = 4096
@@ -34,7 +48,8 @@ def chain_of(request: Request) -> int | None:
             return instance.chain
         case BundleByNonce(source):
             return source
-    return None
+        case Status() | Peers() | RpcCall() | Finality() | AncestryOf() | StateOf() | Pooled() | CheckpointAfter():
+            return None
 
 
 class Fetcher:
