@@ -87,7 +87,7 @@ class CanonicalChain:
         if undone:
             self.latest = newest
             self._store.undo_canonical(undone, block_hash)
-            self.load = LoadCounter(self._store, self._shard, self._parameters)
+            self.load.on_rollback()
         return tuple(finalized_of(gone) for gone in undone)
 
     def set_finalized(self, height: int) -> None:

@@ -30,6 +30,10 @@ class LoadCounter:
         self._parameters = parameters
         self._measure = None if is_lazy else self._recount(RECOUNTED_BLOCKS)
 
+    def on_rollback(self) -> None:
+        """Count the newest canonical blocks again, so that undone blocks no longer count."""
+        self._measure = self._recount(RECOUNTED_BLOCKS)
+
     def _recount(self, blocks: int) -> LoadMeter:
         store = self._store
         measure = LoadMeter(self._shard, Limits.of(self._parameters), self._parameters.epoch_length)

@@ -137,6 +137,17 @@ async def everything(executor):
     return answers
 
 
+async def test_load_report_follows_the_chain_after_a_rollback():
+    async with started(InlineExecutor(GENESIS, 0, MemoryDatabase())) as executor:
+        kept, _ = await add_block(executor)
+        await add_block(executor, view=2)
+        await executor.request(work.Truncate(kept.result.hash))
+        assert (await executor.request(reads.Load())).height == 1
+        await add_block(executor, view=3)
+        await add_block(executor, view=4)
+        assert (await executor.request(reads.Load())).height == 3
+
+
 async def test_thread_and_process_executors_give_identical_responses(tmp_path):
     async with started(make("link", tmp_path)) as link, started(InlineExecutor(GENESIS, 0, MemoryDatabase())) as inline:
         answers = await everything(link)
