@@ -19,7 +19,6 @@ class CanonicalChain:
     def __init__(self, store: BlockStore, parameters: Parameters, shard: int, genesis: StoredGenesis, *, counts_lazily: bool) -> None:
         self._store = store
         self._parameters = parameters
-        self._shard = shard
         self._genesis = genesis
         self.latest: StoredBlock = self._store.latest()
         """The newest canonical block. It is replaced atomically, so reader threads need no lock."""

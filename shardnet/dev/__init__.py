@@ -9,8 +9,8 @@ regular node can replay its blocks.
 block, and `worker` moves slow jobs to the background. `crosslinks` produces beacon blocks when a client asks for finalized data.
 `snapshots` reverts the in-memory databases, and `server` saves them to disk with the `files` package.
 
-`holding` pauses cross-shard messages, and delivers them one at a time on request. `adapters` places the adapters of
-`--adapter`, and runs the jobs that had to wait.
+`production` decides when blocks are due. `holding` pauses cross-shard messages, and delivers them one at a time on request.
+`adapters` places the adapters of `--adapter`, and runs the jobs that had to wait.
 
 Invariants:
 

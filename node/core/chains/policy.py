@@ -1,7 +1,6 @@
 """The questions that a chain asks its production policy. `node.core.production` has the implementations.
 
-A policy decides only about the blocks that this node builds. It cannot make a block valid or invalid, so nodes with different policies
-follow each other's chains.
+A policy decides about the blocks that this node builds, within the rules. So a node with another policy can follow its chains.
 """
 
 from __future__ import annotations
