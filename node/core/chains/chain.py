@@ -419,7 +419,8 @@ class Chain(BlockHandler[Outcome]):
 
     def _record_final(self, head: BlockEntry[Outcome], certificate: Certificate) -> None:
         self.certificate = certificate
-        self.conflict.on_final(certificate, self.engine.newest_finalization)
+        if self.conflict.found is not None:  # Asking the engine may cost a signature.
+            self.conflict.on_final(certificate, self.engine.newest_finalization)
         record = HeadRecord(head.info.root, head.info.height, certificate)
         self.context.persist(head_key(self.number), record.encode())
         if certificate.signature != EMPTY_SIGNATURE:  # An engine may sign only on demand. Peers have no use for an unsigned certificate.
