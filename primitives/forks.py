@@ -52,7 +52,7 @@ class Fork:
 
 
 class _Entry(NamedTuple):
-    """A fork as it is written in `FORKS`. It lists only the instructions and precompiles that it adds or changes."""
+    """A fork as it is written in `FORKS`. It lists only the instructions that it adds, and the precompiles that it adds or changes."""
 
     name: str
     instructions: Mapping[int, Instruction]
@@ -64,10 +64,12 @@ class _Entry(NamedTuple):
 
 def _in_sequence(*entries: _Entry) -> tuple[Fork, ...]:
     """Return a fork for each entry. It inherits the instructions and precompiles of the forks before it."""
-    forks = []
+    forks: list[Fork] = []
     instructions: dict[int, Instruction] = {}
     precompiles: dict[bytes, PrecompileSpec] = {}
     for number, entry in enumerate(entries):
+        changed = entry.instructions.keys() & (forks[0].instructions if forks else ())
+        assert not changed, f"py-evm fixes the gas of the opcodes {sorted(changed)}: add a field to Prices, and read it in both engines"
         instructions = {**instructions, **entry.instructions}
         precompiles = precompiles | {spec.address.to_bytes(20, "big"): spec for spec in entry.precompiles}
         forks.append(Fork(entry.name, number, instructions, precompiles, entry.prices, entry.delivery_prices, entry.is_provisional))

@@ -81,10 +81,12 @@ def _open_matches(unions: _Unions, module: Module) -> Iterator[str]:
 
 
 def _type_test(test: ast.expr) -> tuple[str, list[ast.expr]] | None:
-    """Return the subject and the classes of a condition that starts with `isinstance`, or None for any other."""
+    """Return the subject and the classes of a condition that starts with `isinstance` or `type(...) is`, or None for any other."""
     match test:
         case ast.Call(ast.Name("isinstance"), [subject, classes]):
             return ast.unparse(subject), _alternatives(classes)
+        case ast.Compare(ast.Call(ast.Name("type"), [subject]), [ast.Is() | ast.IsNot()], [cls]):
+            return ast.unparse(subject), [cls]
         case ast.UnaryOp(ast.Not(), operand):
             return _type_test(operand)
         case ast.BoolOp(ast.And(), [first, *_]):

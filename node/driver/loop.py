@@ -145,7 +145,7 @@ class CoreLoop:
         self._delay_seconds = seconds
         self._delay_until = trio.current_time() + for_seconds
 
-    async def run(self, after_turn: Callable[[], None] = lambda: None) -> None:
+    async def run(self, after_turn: Callable[[], None]) -> None:
         """Run the core until cancelled. Call `after_turn` after each iteration, when its records are on disk."""
         while True:
             async with trio.open_nursery() as nursery:

@@ -86,6 +86,7 @@ def check_handler(root, body):
         ("match event:\n case None | Stop() as stop: pass\n case other: pass", "wildcard hides"),
         ("match event:\n case Stop() if event.is_late: pass", "last case has a guard"),
         ("if isinstance(event, Stop): pass\nelif isinstance(event, fx.Tick | fx.Wake): pass", "isinstance chain"),
+        ("if type(event) is Stop: pass\nelif type(event) is fx.Tick: pass", "isinstance chain"),
         ("if isinstance(event, Stop) and event.is_late: return\nif isinstance(event, (fx.Tick,)): return", "isinstance chain"),
     ],
 )

@@ -105,18 +105,29 @@ class Sequencer:
     def handle_all(self, events: deque[simplex.Event], now_ms: int) -> list[simplex.Effect]:
         """Pop and handle `events`, and return the effects."""
         while events:
-            event = events.popleft()
-            if type(event) is simplex.BlockFinalized and event.certificate.root == self._chain.tree.head.info.root:
-                self._is_busy = False
-                self._final_ms = now_ms
-            elif type(event) is simplex.BlockBuilt and event.view == self.view:
-                self.view = View(self.view + 1)
-                if event.info is not None and event.block is not None and not self._is_silent:
-                    return self._finalize(event.info, is_small=len(event.block) <= UNSIGNED_BLOCK_BYTES_MAX)
-                self._is_busy = False
-                self._retry_ms = now_ms + self.delta_ms
-                return [simplex.Observe("simplex_failed_builds_total", 1), *self._build_if_due(now_ms)]
+            match events.popleft():
+                case simplex.BlockFinalized(certificate):
+                    if certificate.root == self._chain.tree.head.info.root:
+                        self._is_busy = False
+                        self._final_ms = now_ms
+                case simplex.BlockBuilt() as built:
+                    if built.view == self.view:
+                        return self._on_built(built, now_ms)
+                case simplex.Tick() | simplex.ChainChanged():
+                    pass  # Either may make a block due.
+                case simplex.ProposalReceived() | simplex.VoteReceived() | simplex.CertificateReceived() | simplex.WakeReceived():
+                    pass  # There are no peers.
+                case simplex.BlockChecked():
+                    pass  # This engine has no block validated.
         return self._build_if_due(now_ms)
+
+    def _on_built(self, built: simplex.BlockBuilt, now_ms: int) -> list[simplex.Effect]:
+        self.view = View(self.view + 1)
+        if built.info is not None and built.block is not None and not self._is_silent:
+            return self._finalize(built.info, is_small=len(built.block) <= UNSIGNED_BLOCK_BYTES_MAX)
+        self._is_busy = False
+        self._retry_ms = now_ms + self.delta_ms
+        return [simplex.Observe("simplex_failed_builds_total", 1), *self._build_if_due(now_ms)]
 
     def _build_if_due(self, now_ms: int) -> list[simplex.Effect]:
         self.deadline_ms = None

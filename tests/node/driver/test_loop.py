@@ -76,7 +76,7 @@ async def running(**options):
     observe = lambda name, labels, value: observed.append((name, labels, value))  # noqa: E731
     loop = make_loop(Core(), Store(), network, {}, observe, **options)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(loop.run)
+        nursery.start_soon(loop.run, lambda: None)
         await trio.testing.wait_all_tasks_blocked()
         yield loop, network, observed
         nursery.cancel_scope.cancel()
@@ -230,7 +230,7 @@ async def test_forking_node_builds_its_conflicting_block_before_it_proposes_the_
     context = BuildContext.of(REFERENCE, b"", 0, 1, 0, 0, {})
     loop._inbox.perform_soon([Build(0, b"honest", context, (), 100, is_sealed=True)])
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(loop.run)
+        nursery.start_soon(loop.run, lambda: None)
         await trio.sleep(5)
         nursery.cancel_scope.cancel()
     assert link.parents == [b"honest", b"extra"]
@@ -243,7 +243,7 @@ async def test_nothing_is_published_after_a_failed_store_write():
     loop = make_loop(Core(), Store(StorageFailed("full")), network, {})
     loop._inbox.perform_soon(publish())
     with pytest.RaisesGroup(StorageFailed):
-        await loop.run()
+        await loop.run(lambda: None)
     assert network.said == []
 
 
@@ -282,7 +282,7 @@ async def counting():
     core, link, network = Counting(), Link(), Network()
     loop = make_loop(core, Store(), network, {0: link})
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(loop.run)
+        nursery.start_soon(loop.run, lambda: None)
         await trio.testing.wait_all_tasks_blocked()
         yield loop, core, link
         nursery.cancel_scope.cancel()
@@ -367,7 +367,7 @@ async def test_cancelling_one_block_execution_leaves_the_others_running():
     core, link = Withdrawing(), Numbered()
     loop = make_loop(core, Store(), Network(), {0: link})
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(loop.run)
+        nursery.start_soon(loop.run, lambda: None)
         await loop._inbox.tell(Tick())
         with trio.fail_after(HANG_TIMEOUT_SECONDS):
             await core.told.wait()

@@ -110,7 +110,7 @@ class World:
         with trio.fail_after(HANG_TIMEOUT_SECONDS):
             async with trio.open_nursery() as nursery:
                 self.core.on_event = lambda heard: nursery.cancel_scope.cancel() if heard == event else None
-                nursery.start_soon(self.loop.run)
+                nursery.start_soon(self.loop.run, lambda: None)
         return [heard for heard in self.core.heard if heard != event]
 
 

@@ -39,4 +39,5 @@ def test_control_on_a_network_is_a_bug():
 
 
 def test_every_control_belongs_to_a_union_that_a_policy_matches():
-    assert set(Control.__subclasses__()) == set(get_args(DeveloperControl | DevControl))
+    # A dataclass with slots is created twice, so the classes are compared by name.
+    assert {kind.__name__ for kind in Control.__subclasses__()} == {kind.__name__ for kind in get_args(DeveloperControl | DevControl)}
