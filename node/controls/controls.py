@@ -138,11 +138,15 @@ class Controls:
             async with self.runner.step(incarnation):
                 if spaces_first and not done:
                     self.runner.move_clock((max(self.runner.wall_s(), self.runner.head_timestamp(chain)) + interval_s) * 1000)
-                batch = min(BLOCKS_PER_COMMAND, count - done - skipped)
+                batch = self.batch_size(chain, count - done - skipped)
                 height = await self.runner.mine_until(chain, self.runner.started_height(chain) + batch, interval_s, spaces_first=done > 0)
                 done += batch
                 skipped += await self.skip(chain, count - done - skipped, interval_s)
         return height
+
+    def batch_size(self, chain: int, remaining: int) -> int:
+        """Return how many of the `remaining` blocks of a mining request the next command mines."""
+        return min(BLOCKS_PER_COMMAND, remaining)
 
     def mined_blocks_max(self, chain: int) -> int:
         """Return the maximum number of blocks that one request may mine on a chain."""

@@ -38,4 +38,13 @@ class BlocksSkipped(Control):
     head: BlockResult
 
 
-DevControl = AccountsEdited | BlocksSkipped | HoldMessages | RequestCrosslinks
+@dataclass(frozen=True, slots=True)
+class BlocksMined(Control):
+    """Event: the executor has answered the `Build` job of `view` with a run of empty blocks, and has made them canonical."""
+
+    shard: int
+    view: int
+    blocks: tuple[BlockResult, ...]
+
+
+DevControl = AccountsEdited | BlocksMined | BlocksSkipped | HoldMessages | RequestCrosslinks

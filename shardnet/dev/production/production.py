@@ -11,16 +11,17 @@ from msgspec import structs
 from consensus.simplex import events as simplex
 from node.core.building.builder import Builder
 from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.observed_load import block_labels
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context
-from node.core.effects import Control
+from node.core.effects import Control, Observe
 from node.core.production.developer.production import DeveloperProduction
 from node.core.production.developer.settings import MiningSettings
-from primitives.types import Address
+from primitives.types import Address, View
 from shard.results import Edited
 from shard.views import small
 from shardnet.dev.production.beacon import DevBeacon
-from shardnet.dev.production.events import AccountsEdited, BlocksSkipped, DevControl, HoldMessages, RequestCrosslinks
+from shardnet.dev.production.events import AccountsEdited, BlocksMined, BlocksSkipped, DevControl, HoldMessages, RequestCrosslinks
 from shardnet.dev.production.release import Hold
 from shardnet.dev.production.shard import DevShard
 
@@ -55,10 +56,20 @@ class DevProduction(DeveloperProduction):
                 beacon.post(simplex.ChainChanged())
             case AccountsEdited(shard, edited):
                 self._on_edited(self._chains[shard], edited)
+            case BlocksMined():
+                self._on_mined(self._chains[control.shard], control)
+                beacon.post(simplex.ChainChanged())
             case BlocksSkipped(shard, head):
                 self._chains[shard].restart_at(head)  # `Sequencer` certifies it.
             case _:
                 assert_never(control)
+
+    def _on_mined(self, chain: ShardChain, run: BlocksMined) -> None:
+        """Move a shard to the end of a run of empty blocks, which `Sequencer` then certifies. Report each block as usual."""
+        for result in run.blocks:
+            self._context.observe("block_final", **block_labels(chain.number, result))
+        self._context.emit(Observe("simplex_views_total", {"outcome": "finalized", "chain": str(chain.number)}, len(run.blocks) - 1))
+        chain.run_built(View(run.view), run.blocks[-1])
 
     def _on_edited(self, chain: ShardChain, edited: Edited) -> None:
         """Update a shard's head and transaction pool after the developer has edited its state."""

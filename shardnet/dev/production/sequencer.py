@@ -122,7 +122,7 @@ class Sequencer:
         return self._build_if_due(now_ms)
 
     def _on_built(self, built: simplex.BlockBuilt, now_ms: int) -> list[simplex.Effect]:
-        self.view = View(self.view + 1)
+        self.view = View((self.view if built.info is None else built.info.view) + 1)  # A run takes one view for each block.
         if built.info is not None and built.block is not None and not self._is_silent:
             return self._finalize(built.info, is_small=len(built.block) <= UNSIGNED_BLOCK_BYTES_MAX)
         self._is_busy = False

@@ -232,6 +232,16 @@ def test_subscribers_are_notified_of_new_heads_and_finality(dev: Dev) -> None:
     }
 
 
+def test_subscribers_are_notified_of_every_block_of_a_run(dev: Dev) -> None:
+    with connect(dev.info["shards"][0]["ws"], proxy=None, open_timeout=HANG_TIMEOUT_SECONDS) as websocket:
+        websocket.send(json.dumps({"jsonrpc": "2.0", "id": 1, "method": "eth_subscribe", "params": ["newHeads"]}))
+        assert "result" in json.loads(websocket.recv(HANG_TIMEOUT_SECONDS))
+        dev("anvil_mine", hex(300))
+        heard = [json.loads(websocket.recv(HANG_TIMEOUT_SECONDS))["params"]["result"] for _ in range(300)]
+    assert [int(header["number"], 16) for header in heard] == list(range(2, 302))
+    assert heard[-1]["hash"] == dev("eth_getBlockByNumber", "latest", False)["hash"]
+
+
 def test_dev_serves_metrics_and_health(dev: Dev) -> None:
     dev.send()
     with OPENER.open(dev.info["metrics"]) as metrics, OPENER.open(dev.info["explorer"] + "health") as health:
