@@ -21,17 +21,18 @@ from benchmarks.load.anvil import find_anvil
 from benchmarks.load.compare import Comparison, ShardComparison, compare, compare_shards
 from benchmarks.load.display import Display, make_table
 from benchmarks.load.fleet import Fleet, make_lanes
+from benchmarks.load.goals import judge
 from benchmarks.load.networks import fresh_anvil, fresh_shardnet
 from benchmarks.load.outcome import Outcome
 from benchmarks.load.pools import LIBRARY, UNISWAP
 from benchmarks.load.profiles import PER_SECOND, Profile, play
 from benchmarks.load.profiles import TRANSACTIONS as PROFILE_TRANSACTIONS
-from benchmarks.load.request import ANVIL, COMPARED_TRANSACTIONS, TRANSACTIONS, Request, make_requests, title_of
+from benchmarks.load.request import ANVIL, BLOCK_SECONDS, GAS_LIMIT, GROWING_TRANSACTIONS, TRANSACTIONS, Request, make_requests, title_of
 from benchmarks.load.run import default_pace, index_places, run
 from benchmarks.load.target import Target, running_network
 from benchmarks.load.workload import SENDERS_MAX, Kind
 from benchmarks.paired.dev import other_command
-from benchmarks.statistics import PAIRS
+from benchmarks.statistics import PAIRS, show
 from primitives.errors import InvalidConfig, UserError
 from shardnet.apps.scenarios.packs import OF_CONTRACTS
 from shardnet.apps.scenarios.playing import PlayOptions, perform
@@ -89,6 +90,13 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
     context_settings=CONTEXT_SETTINGS,
 )
 @click.option("--kind", type=click.Choice([kind.value for kind in Kind]), default="transfer", show_default=True, help="Transaction type.")
+@click.option("--new-receivers", is_flag=True, help="Pay a new account or token holder with each transfer, so that the state grows.")
+@click.option(
+    "--tenths/--no-tenths",
+    default=None,
+    show_default="with --new-receivers",
+    help="Send the first and the last tenth apart from the rest, and compare them. The main rate then covers the eight tenths between.",
+)
 @click.option(
     "--pool",
     type=click.Choice([UNISWAP, LIBRARY]),
@@ -105,7 +113,7 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
     "--transactions",
     type=click.IntRange(1, TRANSACTIONS_MAX),
     default=TRANSACTIONS,
-    show_default=f"{TRANSACTIONS}; in a comparison, {min(COMPARED_TRANSACTIONS.values())} to {max(COMPARED_TRANSACTIONS.values())} by kind",
+    show_default=f"{TRANSACTIONS}; in a comparison, {min(GROWING_TRANSACTIONS.values())} to {max(GROWING_TRANSACTIONS.values())} by kind",
     help="Number sent to all shards together. A comparison needs enough for ten blocks.",
 )
 @click.option("--senders", type=click.IntRange(2, SENDERS_MAX), default=100, show_default=True, help="Sending accounts on each shard.")
@@ -118,9 +126,14 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
 )
 @click.option("--cross", type=Percent(), default="0%", show_default=True, help="Share of the transactions that go to another shard.")
 @click.option(
-    "--block-time", type=FloatRange(0.1, 600), default=1.0, show_default=True, metavar="SECONDS", help="Block time of the fresh network."
+    "--block-time",
+    type=FloatRange(0.1, 600),
+    default=BLOCK_SECONDS,
+    show_default=True,
+    metavar="SECONDS",
+    help="Block time of the fresh network.",
 )
-@click.option("--gas-limit", type=int, default=1_000_000_000, show_default=True, help="Gas limit of a block of the fresh network.")
+@click.option("--gas-limit", type=int, default=GAS_LIMIT, show_default=True, help="Gas limit of a block of the fresh network.")
 @click.option("--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help="Ethereum fork of the fresh network.")
 @click.option("--rate", type=FloatRange(min=0, min_open=True), show_default="as fast as accepted", help="Transactions sent per second.")
 @click.option("--connections", type=click.IntRange(1, CONNECTIONS_MAX), default=4, show_default=True, help="Connections to each shard.")
@@ -168,11 +181,14 @@ def load(context: click.Context, /, as_json: bool, **values: Any) -> None:
     requests = make_requests(values, given)
     other = None if values["against"] is None else _other_network(values["against"], requests[0].settings)
     outcome = measure(requests, other, values["pairs"])
+    targets = judge(requests[0], outcome)
     if as_json:
         pool = requests[0].workload.pool
-        click.echo(json.dumps(outcome.as_json() | ({} if pool is None else {"pool": pool.name}), indent=2))
+        judged = {"targets": [figure.as_json() for figure in targets]} if targets else {}
+        click.echo(json.dumps(outcome.as_json() | ({} if pool is None else {"pool": pool.name}) | judged, indent=2))
     else:
         Console().print(make_table(title_of(requests), outcome))
+        show(targets, as_json=False)
 
 
 def _other_network(against: str, settings: Options) -> tuple[str, StartNetwork]:
@@ -255,7 +271,7 @@ def _signed(request: Request, display: Display) -> Iterator[Callable[[str, Start
         def send(name: str, start: StartNetwork) -> Outcome:
             display.update(f"{name}: starting", None)
             with start() as target:
-                outcome = run(fleet, target, places, pace, request.payer, display.update)
+                outcome = run(fleet, target, places, pace, request.payer, display.update, request.parts)
                 return replace(outcome, ran_natively=target.ran_natively())
 
         yield send

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from statistics import median
 
 from benchmarks.load.outcome import Outcome
+from benchmarks.load.tenths import FIGURES
 from benchmarks.statistics import rounded
 
 BLOCKS_MIN = 10
@@ -46,6 +47,11 @@ class Comparison:
     """The name of the other side in the table and in JSON."""
 
     @property
+    def sides(self) -> dict[str, list[Outcome]]:
+        """The runs of each side, by its name."""
+        return {"shardnet": [pair.shardnet for pair in self.pairs], self.other_name: [pair.other for pair in self.pairs]}
+
+    @property
     def ratios(self) -> list[float]:
         """The throughput ratio of each pair in which the other network mined something."""
         return [pair.ratio for pair in self.pairs if pair.ratio is not None]
@@ -58,11 +64,32 @@ class Comparison:
     @property
     def fewest_blocks(self) -> int:
         """The number of blocks in the shortest run of either side."""
-        return min(run.blocks for pair in self.pairs for run in (pair.shardnet, pair.other))
+        return min(run.steady_blocks for pair in self.pairs for run in (pair.shardnet, pair.other))
 
     def as_json(self) -> dict[str, object]:
         pairs = [pair.as_json(self.other_name) for pair in self.pairs]
-        return {"median_ratio": rounded(self.median_ratio, 3), **_length_as_json(self.fewest_blocks), "pairs": pairs}
+        sides = {name: _side_as_json(runs) for name, runs in self.sides.items()}
+        return {"median_ratio": rounded(self.median_ratio, 3), **_length_as_json(self.fewest_blocks), "sides": sides, "pairs": pairs}
+
+
+def tenths_figures(runs: Sequence[Outcome]) -> dict[str, list[float | None]]:
+    """Return each figure of the tenths by its name in JSON, with one value per run that measured them."""
+    return {figure.name: [figure.read(run.tenths) for run in runs if run.tenths is not None] for figure in FIGURES}
+
+
+def _side_as_json(runs: Sequence[Outcome]) -> dict[str, object]:
+    """Return the median and range of a side's figures over its runs. A figure that no run measured is None."""
+    figures: dict[str, list[float | None]] = {
+        "steady_per_second": [run.steady_per_second for run in runs],
+        "network_cpu_us_per_transaction": [run.network_cpu_us_per_transaction for run in runs],
+        "peak_memory_mb": [run.peak_memory_mb for run in runs],
+    }
+    return {name: _spread(values) for name, values in (figures | tenths_figures(runs)).items()}
+
+
+def _spread(values: Sequence[float | None]) -> dict[str, object] | None:
+    known = [value for value in values if value is not None]
+    return {"median": round(median(known), 3), "range": [round(min(known), 3), round(max(known), 3)]} if known else None
 
 
 def _length_as_json(fewest_blocks: int) -> dict[str, object]:
@@ -93,7 +120,7 @@ class ShardComparison:
     @property
     def fewest_blocks(self) -> int:
         """The number of blocks per shard in the shortest run."""
-        return min(run.blocks // shards for shards, runs in self.runs.items() for run in runs)
+        return min(run.steady_blocks // shards for shards, runs in self.runs.items() for run in runs)
 
     def as_json(self) -> dict[str, object]:
         networks = [

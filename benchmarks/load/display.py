@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from statistics import median
 
@@ -10,8 +10,9 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TaskID, TextColumn, TimeElapsedColumn
 from rich.table import Table
 
-from benchmarks.load.compare import BLOCKS_MIN, Comparison, ShardComparison
+from benchmarks.load.compare import BLOCKS_MIN, Comparison, ShardComparison, tenths_figures
 from benchmarks.load.outcome import Outcome
+from benchmarks.load.tenths import FIGURES
 
 REFRESHES_PER_SECOND = 4
 
@@ -60,9 +61,11 @@ def _rows(outcome: Outcome) -> dict[str, str | None]:
     }
     crossing = f"{outcome.credited_transactions:,} of {outcome.crossing_transactions:,}" if outcome.crossing_transactions else None
     cpu = outcome.network_cpu_us_per_transaction
+    tenths = {figure: figure.read(outcome.tenths) for figure in FIGURES} if outcome.tenths else {}
+    steady = "the same without the last block" if outcome.tenths is None else "the same between the tenths"
     return {
         "mined per second": f"{outcome.mined_per_second:,.0f}",
-        "the same without the last block": f"{outcome.steady_per_second:,.0f}",
+        steady: f"{outcome.steady_per_second:,.0f}",
         "mined": f"{outcome.mined_transactions:,} of {outcome.transactions:,}",
         **{label: f"{count:,}" for label, count in unsuccessful.items()},
         "first sent to last mined": f"{outcome.seconds_to_last_mined:.2f} s",
@@ -72,6 +75,8 @@ def _rows(outcome: Outcome) -> dict[str, str | None]:
         "sent to credited, p50 and p95": _span(outcome.credited_p50_seconds, outcome.credited_p95_seconds),
         "blocks": f"{outcome.blocks:,}, the fullest with {outcome.fullest_block_transactions:,} transactions",
         "processor time of the network": None if cpu is None else f"{cpu:.0f} us per transaction",
+        **{figure.label: None if value is None else f"{value:,.{figure.digits}f}" for figure, value in tenths.items()},
+        "peak memory of the network": None if outcome.peak_memory_mb is None else f"{outcome.peak_memory_mb:,.0f} MB",
         "all contracts ran as native code": {None: None, True: "yes", False: "no"}[outcome.ran_natively],
         "processor time of this client": f"{outcome.client_cpu_us_per_transaction:.0f} us per transaction",
     }
@@ -97,27 +102,42 @@ def _table_of_run(title: str, outcome: Outcome) -> Table:
 def _table_of_pairs(title: str, comparison: Comparison) -> Table:
     """Build a table with a section for each figure, and in it the median and range of each side and of their ratio."""
     table = Table("", "median (range)", "in each pair", title=title, caption=_caption(comparison.fewest_blocks))
-    sides = {"shardnet": [pair.shardnet for pair in comparison.pairs], comparison.other_name: [pair.other for pair in comparison.pairs]}
+    sides = comparison.sides
     for name, runs in sides.items():
         table.add_row(f"{name}, per second", _median([run.steady_per_second for run in runs], 0), "; ".join(map(_rate, runs)))
     table.add_row("ratio", *_cells(comparison.ratios, 2), end_section=True)
     for name, runs in sides.items():
         table.add_row(f"{name}, CPU us each", *_cells([run.network_cpu_us_per_transaction for run in runs], 0))
     table.add_row("ratio", *_cells([pair.cpu_ratio for pair in comparison.pairs], 2), end_section=True)
+    _add_tenths(table, sides)
     for name, runs in sides.items():
-        table.add_row(f"{name}, blocks", *_cells([run.blocks for run in runs], 0))
+        table.add_row(f"{name}, peak MB", *_cells([run.peak_memory_mb for run in runs], 0))
+    for name, runs in sides.items():
+        table.add_row(f"{name}, blocks", *_cells([run.steady_blocks for run in runs], 0))
     for name, runs in sides.items():
         if known := [run.ran_natively for run in runs if run.ran_natively is not None]:
             table.add_row(f"{name}, native code", f"{sum(known)} of {len(known)} runs", "")
     return table
 
 
+def _add_tenths(table: Table, sides: Mapping[str, Sequence[Outcome]]) -> None:
+    """Add a section for each side that has measured its tenths."""
+    for name, runs in sides.items():
+        if any(run.tenths for run in runs):
+            values = tenths_figures(runs)
+            for figure in FIGURES:
+                table.add_row(f"{name}, {figure.label}", *_cells(values[figure.name], figure.digits))
+            table.add_section()
+
+
 def _table_of_shards(title: str, comparison: ShardComparison) -> Table:
     columns = ("shards", "mined per second, in each round", "median ratio to the first row", "CPU us each")
-    table = Table(*columns, title=title, caption=_caption(comparison.fewest_blocks))
+    has_tenths = any(run.tenths for runs in comparison.runs.values() for run in runs)
+    table = Table(*columns, *["CPU, last / first tenth"] * has_tenths, title=title, caption=_caption(comparison.fewest_blocks))
     for shards, runs in comparison.runs.items():
         cpu = _median([run.network_cpu_us_per_transaction for run in runs], 0)
-        table.add_row(str(shards), "; ".join(map(_rate, runs)), _median(comparison.ratios(shards), 2), cpu)
+        growth = _median([run.tenths.cpu_ratio for run in runs if run.tenths], 2)
+        table.add_row(str(shards), "; ".join(map(_rate, runs)), _median(comparison.ratios(shards), 2), cpu, *[growth] * has_tenths)
     return table
 
 

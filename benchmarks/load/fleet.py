@@ -18,6 +18,7 @@ from typing import Any
 
 from benchmarks.load.sending import Pace, Sent, send_lane
 from benchmarks.load.signing import Lane, Signed, sign_lane
+from benchmarks.load.tenths import Part
 from benchmarks.load.workload import Workload
 
 PROCESSES_MAX = 8
@@ -27,11 +28,12 @@ STOP_TIMEOUT_SECONDS = 5.0
 
 @dataclass(frozen=True, slots=True)
 class SendCommand:
-    """A command that tells a worker process to send its signed transactions once."""
+    """A command that tells a worker process to send its signed transactions, or a part of them, once."""
 
     urls: tuple[str, ...]
     """The JSON-RPC URL for each lane."""
     pace: Pace
+    part: Part
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,14 +84,15 @@ class Fleet:
                 signed(sum(map(len, found.values())))
         return [found[number] for number in range(len(self.lanes))]
 
-    def start(self, urls: Sequence[str], pace: Pace) -> None:
-        """Tell the workers to start sending, each lane to its entry in `urls`."""
+    def start(self, urls: Sequence[str], pace: Pace, part: Part = Part.WHOLE) -> None:
+        """Tell the workers to start sending, each lane to its entry in `urls`. A later part continues the counts of the earlier ones."""
         self._shared.is_stopped.value = False
-        for number in range(len(self.lanes)):
-            self._shared.accepted[number] = 0
-            self._shared.mined[number] = 0
+        if part in (Part.WHOLE, Part.FIRST):
+            for number in range(len(self.lanes)):
+                self._shared.accepted[number] = 0
+                self._shared.mined[number] = 0
         for _, pipe, _ in self._workers:
-            pipe.send(SendCommand(tuple(urls), pace))
+            pipe.send(SendCommand(tuple(urls), pace, part))
 
     def count_mined(self, lane: int, count: int) -> None:
         """Record that `count` more transactions of a lane were mined, which lets it send more."""
@@ -148,14 +151,19 @@ def _work(pipe: Connection, workload: Workload, lanes: dict[int, Lane], batch_si
             command: SendCommand = pipe.recv()
             cpu = time.process_time()
             with ThreadPoolExecutor(len(lanes)) as threads:
-                sent = list(threads.map(partial(_send, signed, command, shared), lanes))
+                sent = list(threads.map(partial(_send, signed, batch_size, command, shared), lanes))
             pipe.send((sent, time.process_time() - cpu))
     except (EOFError, BrokenPipeError, ConnectionResetError):
         return  # The parent has closed the pipe.
 
 
-def _send(signed: dict[int, Signed], command: SendCommand, shared: _Shared, lane: int) -> Sent:
-    def progress(accepted: int) -> None:
-        shared.accepted[lane] = accepted
+def _send(signed: dict[int, Signed], batch_size: int, command: SendCommand, shared: _Shared, lane: int) -> Sent:
+    earlier = shared.accepted[lane]
 
-    return send_lane(command.urls[lane], signed[lane], command.pace, lambda: shared.mined[lane], progress, lambda: shared.is_stopped.value)
+    def progress(accepted: int) -> None:
+        shared.accepted[lane] = earlier + accepted
+
+    part = signed[lane].part(command.part, batch_size)
+    return send_lane(
+        command.urls[lane], part, command.pace, lambda: shared.mined[lane] - earlier, progress, lambda: shared.is_stopped.value
+    )

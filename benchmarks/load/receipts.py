@@ -12,8 +12,8 @@ from shardnet.client.rpc import Client
 
 BLOCK_RECEIPTS_MAX = 10_000
 """Largest block whose receipts are fetched in one call. A response may have 25 MiB, and a receipt takes up to 2 KiB."""
-ANVIL_SAMPLE = 20
-"""Number of receipts sampled per anvil block. Fetching all of them would take longer than the run."""
+SAMPLE = 20
+"""Number of receipts in a block's sample. Fetching all of them from anvil would take longer than the run."""
 BATCH_CALLS = 200
 """Receipts per batch request when a block is too large to fetch them in one call."""
 _OUTBOX = "0x" + OUTBOX.hex()
@@ -40,22 +40,22 @@ class Receipts:
                     self.deliveries[log["topics"][1]] = name
 
 
-def read_receipts(shards: Sequence[ShardObservations], *, is_anvil: bool = False) -> Receipts:
-    """Read the receipts of a run's mined transactions. If the node is anvil, read only a sample from each block."""
+def read_receipts(shards: Sequence[ShardObservations], *, is_sampled: bool = False) -> Receipts:
+    """Read the receipts of a run's mined transactions. If `is_sampled`, read only a sample from each block."""
     found = Receipts()
     for seen in shards:
         client = Client(seen.url, CALL_TIMEOUT_SECONDS)
         for block in seen.blocks:
             if block.ours:
-                found.add(_receipts_of(client, block, is_anvil))
+                found.add(_receipts_of(client, block, is_sampled))
         client.close()
     return found
 
 
-def _receipts_of(client: Client, block: ObservedBlock, is_anvil: bool) -> Iterator[dict[str, Any]]:
+def _receipts_of(client: Client, block: ObservedBlock, is_sampled: bool) -> Iterator[dict[str, Any]]:
     """Yield the receipts of the run's transactions in one block."""
-    if is_anvil:
-        yield from client.batch([("eth_getTransactionReceipt", (name,)) for name in block.ours[:: 1 + len(block.ours) // ANVIL_SAMPLE]])
+    if is_sampled:
+        yield from client.batch([("eth_getTransactionReceipt", (name,)) for name in block.ours[:: 1 + len(block.ours) // SAMPLE]])
         return
     if len(block.ours) + len(block.others) <= BLOCK_RECEIPTS_MAX:
         ours = set(block.ours)

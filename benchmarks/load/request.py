@@ -11,6 +11,7 @@ from typing import Any
 import coincurve
 
 from benchmarks.load.pools import Pool, find_pool
+from benchmarks.load.tenths import Part
 from benchmarks.load.workload import Kind, Workload
 from primitives.errors import InvalidConfig
 from primitives.forks import LATER_FORKS, OSAKA
@@ -22,10 +23,14 @@ BATCHES_PER_SECOND = 10
 FRESH_ONLY_OPTIONS = ("nodes", "block_time", "gas_limit", "hardfork", "against", "pairs")
 """Options that apply only to a fresh network, and so conflict with --rpc."""
 ANVIL = "anvil"
+BLOCK_SECONDS = 1.0
+GAS_LIMIT = 1_000_000_000
 TRANSACTIONS = 40_000
 """Default number of transactions of a single run."""
 COMPARED_TRANSACTIONS = {Kind.TRANSFER: 150_000, Kind.ERC20: 100_000, Kind.MIX: 150_000, Kind.SWAP: 80_000}
 """Default number of transactions in a comparison. On two cores, each fills over ten blocks of a second on shardnet and on anvil."""
+GROWING_TRANSACTIONS = COMPARED_TRANSACTIONS | {Kind.TRANSFER: 200_000}
+"""Default number of transactions in a comparison with --new-receivers."""
 KIND_NAMES = {Kind.TRANSFER: "transfers", Kind.ERC20: "ERC-20 transfers", Kind.MIX: "transfers and ERC-20 transfers", Kind.SWAP: "swaps"}
 
 
@@ -44,6 +49,8 @@ class Request:
     payer: coincurve.PrivateKey
     rpc: str | None
     """URL of the running network to load, or None to start a fresh one."""
+    parts: tuple[Part, ...] = (Part.WHOLE,)
+    """The parts that the run is sent in."""
 
 
 def title_of(requests: Sequence[Request]) -> str:
@@ -51,6 +58,7 @@ def title_of(requests: Sequence[Request]) -> str:
     workload = requests[0].workload
     settings = requests[0].settings
     what = KIND_NAMES[workload.kind] + ("" if workload.pool is None else f" in {workload.pool.description}")
+    what += " to new receivers" if workload.has_new_receivers else ""
     crossing = f", {workload.cross_percent} % to another shard" if workload.cross_percent else ""
     shards = f"{counted(workload.shards, 'shards')}; " if len(requests) == 1 else ""
     fresh = f"{counted(settings.nodes, 'nodes')}, block time {settings.block_time_ms / 1000:g} s, gas limit {settings.gas_limit:,}"
@@ -68,9 +76,15 @@ def make_requests(values: Mapping[str, Any], given: Collection[str]) -> list[Req
     is_swap = values["kind"] == Kind.SWAP
     if values["pool"] is not None and not is_swap:
         raise InvalidConfig("--pool", "only swaps use a pool: add --kind swap, or leave out --pool")
+    if values["new_receivers"] and is_swap:
+        raise InvalidConfig("--new-receivers", "a swap has no receiver: choose another --kind, or leave out --new-receivers")
+    for name in ("new_receivers", "tenths"):
+        if values[name] and values["cross"]:
+            raise InvalidConfig(flag(name), "this option measures only transfers within a shard: leave it out, or leave out --cross")
     pool = find_pool(values["pool"], Path.cwd()) if is_swap else None
     if "transactions" not in given and (values["against"] or len(counts) > 1):
-        values = {**values, "transactions": COMPARED_TRANSACTIONS[Kind(values["kind"])]}
+        defaults = GROWING_TRANSACTIONS if values["new_receivers"] else COMPARED_TRANSACTIONS
+        values = {**values, "transactions": defaults[Kind(values["kind"])]}
     return [_make_request(values, given, shards, pool) for shards in counts]
 
 
@@ -92,6 +106,10 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
     batch_size = values["batch"]
     if per_second is not None:
         batch_size = max(1, min(batch_size, int(per_second / (connections * shards * BATCHES_PER_SECOND))))
+    has_tenths = values["new_receivers"] if values["tenths"] is None else values["tenths"]
+    if has_tenths:
+        # A tenth consists of whole batches.
+        batch_size = max(1, min(batch_size, values["transactions"] // (10 * connections * shards)))
     # A fresh network has seen none of the accounts, so it can get the same ones each time.
     seed = b"" if rpc is None else secrets.token_bytes(16)
     workload = Workload(
@@ -105,6 +123,7 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
         pool=pool,
         # Both sides of a comparison get the same transactions, with the gas limits of the more expensive fork.
         prices=next((fork for fork in reversed(LATER_FORKS) if fork.name in (values["hardfork"], values["against"])), OSAKA).prices,
+        has_new_receivers=values["new_receivers"],
     )
     settings = Options(
         nodes=values["nodes"],
@@ -116,5 +135,12 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
     )
     payer = coincurve.PrivateKey(bytes.fromhex(values["payer"].removeprefix("0x")))
     return Request(
-        workload=workload, settings=settings, connections=connections, batch_size=batch_size, per_second=per_second, payer=payer, rpc=rpc
+        workload=workload,
+        settings=settings,
+        connections=connections,
+        batch_size=batch_size,
+        per_second=per_second,
+        payer=payer,
+        rpc=rpc,
+        parts=(Part.FIRST, Part.MIDDLE, Part.LAST) if has_tenths else (Part.WHOLE,),
     )

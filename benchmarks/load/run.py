@@ -5,16 +5,19 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 
 import coincurve
 
 from benchmarks.load.fleet import Fleet
 from benchmarks.load.funding import fund
+from benchmarks.load.memory import PeakMemory
 from benchmarks.load.outcome import Outcome, summarize
 from benchmarks.load.receipts import Receipts, read_receipts
-from benchmarks.load.sending import Pace
+from benchmarks.load.sending import Pace, Sent
 from benchmarks.load.target import Target
+from benchmarks.load.tenths import Part, Stretch
 from benchmarks.load.watching import POLL_SECONDS as WATCH_POLL_SECONDS
 from benchmarks.load.watching import Position, ShardObservations, ShardWatcher
 from primitives.dev_accounts import FAUCET_ACCOUNT
@@ -46,15 +49,14 @@ def default_pace(fleet: Fleet, per_second: float | None = None) -> Pace:
 
 
 @contextmanager
-def sending(
-    fleet: Fleet, target: Target, places: Mapping[str, Position], pace: Pace, poll_seconds: float = WATCH_POLL_SECONDS
+def watching(
+    fleet: Fleet, target: Target, places: Mapping[str, Position], poll_seconds: float = WATCH_POLL_SECONDS
 ) -> Iterator[list[ShardWatcher]]:
-    """Start sending, and watch every shard for the duration of the `with` block. Call `Fleet.stop` inside the block."""
+    """Watch every shard for the duration of the `with` block, and report mined transactions to the fleet."""
     watches: list[ShardWatcher] = []
     try:
         for shard in range(fleet.workload.shards):
             watches.append(ShardWatcher(target.url(shard), places, fleet.count_mined, target.is_shardnet, poll_seconds))
-        fleet.start([target.url(lane.shard, lane.connection) for lane in fleet.lanes], pace)
         yield watches
     finally:
         for watch in watches:
@@ -74,7 +76,8 @@ def loading(
     """Send the fleet's load during the `with` block, and yield each shard's observed blocks. Fund the senders first unless `is_funded`."""
     if not is_funded:
         fund_from_faucet(fleet, target)
-    with sending(fleet, target, places, pace, poll_seconds) as watches:
+    with watching(fleet, target, places, poll_seconds) as watches:
+        fleet.start(_urls(fleet, target), pace)
         yield [watch.seen for watch in watches]
         fleet.stop()
     _raise_errors(watches)
@@ -85,6 +88,10 @@ def fund_from_faucet(fleet: Fleet, target: Target) -> None:
     fund(fleet.workload, target, coincurve.PrivateKey.from_hex(FAUCET_ACCOUNT.key[2:]))
 
 
+def _urls(fleet: Fleet, target: Target) -> list[str]:
+    return [target.url(lane.shard, lane.connection) for lane in fleet.lanes]
+
+
 def _raise_errors(watches: Sequence[ShardWatcher]) -> None:
     for watch in watches:
         if watch.error is not None:
@@ -92,47 +99,84 @@ def _raise_errors(watches: Sequence[ShardWatcher]) -> None:
 
 
 def run(
-    fleet: Fleet, target: Target, places: Mapping[str, Position], pace: Pace, payer: coincurve.PrivateKey, report_progress: ProgressCallback
+    fleet: Fleet,
+    target: Target,
+    places: Mapping[str, Position],
+    pace: Pace,
+    payer: coincurve.PrivateKey,
+    report_progress: ProgressCallback,
+    parts: Sequence[Part] = (Part.WHOLE,),
 ) -> Outcome:
-    """Send a fleet's signed transactions, which must be new to the network, and measure them. Raise `UserError` if the run fails."""
+    """Send a fleet's signed transactions, which must be new to the network, and measure them. Raise `UserError` if the run fails.
+
+    Each of `parts` is sent once the previous one is mined and finalized. The run ends early if a part is not mined completely.
+    """
     report_progress(f"{target.name}: paying the senders", None)
     fund(fleet.workload, target, payer)
-    network_cpu_before = target.cpu_seconds()
-    cpu = time.process_time()
-    with sending(fleet, target, places, pace) as watches:
+    sent = [Sent() for _ in fleet.lanes]
+    stretches: list[Stretch] = []
+    cpu_seconds = 0.0
+    network_cpu = [target.cpu_seconds()]
+    with watching(fleet, target, places) as watches:
         shards = [watch.seen for watch in watches]
-        _wait(watches, lambda: _mined(fleet, shards, partial(report_progress, f"{target.name}: mined")))
-        cpu_seconds = time.process_time() - cpu
-        sent, sent_cpu_seconds = fleet.stop()
-        if target.is_shardnet:
-            # Storing the last block as final belongs to the network's CPU time. Serving the receipts does not.
-            _wait(watches, lambda: _settled(shards, Receipts()))
-        network_cpu_after = target.cpu_seconds()
+        with PeakMemory(target.process_ids) as memory:
+            for part in parts:
+                started = time.monotonic()
+                results, seconds, is_complete = _send_part(fleet, target, watches, pace, part, report_progress)
+                cpu_seconds += seconds
+                network_cpu.append(target.cpu_seconds())
+                for lane, result in zip(sent, results, strict=True):
+                    lane.extend(result)
+                if not is_complete:
+                    break
+                stretches.append(Stretch(started, time.monotonic(), _used(*network_cpu[-2:])))
         report_progress(f"{target.name}: reading receipts", None)
-        receipts = read_receipts(shards, is_anvil=not target.is_shardnet)
+        receipts = read_receipts(shards, is_sampled=not (target.is_shardnet and fleet.workload.can_revert))
         if target.is_shardnet:
             _wait(watches, lambda: _settled(shards, receipts))
-    return summarize(
+    outcome = summarize(
         workload=fleet.workload,
         batch_size=fleet.batch_size,
         places=places,
         sent=sent,
         shards=shards,
         receipts=receipts,
-        cpu_seconds=cpu_seconds + sent_cpu_seconds,
-        network_cpu_seconds=None if network_cpu_before is None or network_cpu_after is None else network_cpu_after - network_cpu_before,
+        cpu_seconds=cpu_seconds,
+        network_cpu_seconds=_used(network_cpu[0], network_cpu[-1]),
+        stretches=stretches,
     )
+    return replace(outcome, peak_memory_mb=memory.megabytes)
 
 
-def _wait(watches: Sequence[ShardWatcher], check: Callable[[], tuple[bool, int]]) -> None:
-    """Call `check`, which returns (done, progress), until it is done or its progress stalls."""
+def _send_part(
+    fleet: Fleet, target: Target, watches: Sequence[ShardWatcher], pace: Pace, part: Part, report_progress: ProgressCallback
+) -> tuple[list[Sent], float, bool]:
+    """Send one part and wait until it is finalized. Return each lane's result, this client's CPU seconds, and whether all was mined."""
+    shards = [watch.seen for watch in watches]
+    cpu = time.process_time()
+    fleet.start(_urls(fleet, target), pace, part)
+    is_mined = _wait(watches, lambda: _mined(fleet, shards, partial(report_progress, f"{target.name}: mined")))
+    cpu_seconds = time.process_time() - cpu
+    sent, sent_cpu_seconds = fleet.stop()
+    if target.is_shardnet:
+        # Storing the last block as final belongs to the network's CPU time. Serving the receipts does not.
+        _wait(watches, lambda: _settled(shards, Receipts()))
+    return sent, cpu_seconds + sent_cpu_seconds, is_mined and not any(lane.refused for lane in sent)
+
+
+def _used(before: float | None, after: float | None) -> float | None:
+    return None if before is None or after is None else after - before
+
+
+def _wait(watches: Sequence[ShardWatcher], check: Callable[[], tuple[bool, int]]) -> bool:
+    """Call `check`, which returns (done, progress), until it is done or its progress stalls. Return whether it is done."""
     best = None
     deadline = time.monotonic() + STALL_TIMEOUT_SECONDS
     while True:
         is_done, progress = check()
         _raise_errors(watches)
         if is_done or time.monotonic() > deadline:
-            return
+            return is_done
         if best is None or progress > best:
             best = progress
             deadline = time.monotonic() + STALL_TIMEOUT_SECONDS

@@ -46,6 +46,13 @@ class Sent:
         self.refused += count
         self.refusal = self.refusal or reason
 
+    def extend(self, later: Sent) -> None:
+        """Add the result of sending the lane's next part."""
+        self.batches_at += later.batches_at
+        self.accepted += later.accepted
+        self.refused += later.refused
+        self.refusal = self.refusal or later.refusal
+
 
 def send_lane(
     url: str, signed: Signed, pace: Pace, mined: Callable[[], int], progress: Callable[[int], None], is_stopped: Callable[[], bool]

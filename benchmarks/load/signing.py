@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cache
 
 import coincurve
 
 from benchmarks.load.pools import swap_call
+from benchmarks.load.tenths import Part
 from benchmarks.load.workload import MAX_FEE_WEI, TIP_WEI, Action, Planned, Workload, address_of
 from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shard.contracts.artefacts import artefact
 from shard.transactions.encoding import encode_signed
 from shard.transactions.rlp import creation_address
 
@@ -19,6 +18,7 @@ VALUE_WEI = 1_000
 """Value of each coin transfer, local or cross-shard."""
 TOKEN_UNITS = 1
 """Amount of each ERC-20 transfer."""
+_TRANSFER_SELECTOR = keccak256(b"transfer(address,uint256)")[:4]
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +43,11 @@ class Signed:
     batches: list[bytes]
     """Encoded JSON-RPC requests of `batch_size` calls each. The last may have fewer."""
 
+    def part(self, part: Part, batch_size: int) -> Signed:
+        """Return the transactions that belong to one part of a run."""
+        numbers = part.of(len(self.batches))
+        return Signed(self.hashes[numbers.start * batch_size : numbers.stop * batch_size], self.batches[numbers.start : numbers.stop])
+
 
 def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
     """Sign the workload's transactions that belong to a lane, and group them into batches."""
@@ -50,11 +55,13 @@ def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
     addresses = [address_of(key) for key in keys]
     contract = contract_address(workload)
     hashes: list[bytes] = []
+    batches: list[bytes] = []
     calls: list[bytes] = []
     for planned in workload.planned(lane.shard):
         if not lane.has(planned.sender):
             continue
-        to, value, data = _target(planned, addresses[planned.receiver], contract)
+        receiver = addresses[planned.receiver] if planned.receiver < len(addresses) else workload.address(planned.receiver)
+        to, value, data = _target(planned, receiver, contract)
         raw = sign(
             key=keys[planned.sender],
             chain_id=workload.chain_id + lane.shard,
@@ -66,7 +73,10 @@ def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
         )
         hashes.append(keccak256(raw))
         calls.append(_call(len(hashes), raw))
-    return Signed(hashes, [b"[%s]" % b",".join(calls[at : at + batch_size]) for at in range(0, len(calls), batch_size)])
+        if len(calls) == batch_size:
+            batches.append(_batch(calls))
+            calls.clear()
+    return Signed(hashes, [*batches, _batch(calls)] if calls else batches)
 
 
 def _target(planned: Planned, receiver: bytes, contract: bytes) -> tuple[bytes, int, bytes]:
@@ -90,10 +100,13 @@ def contract_address(workload: Workload) -> bytes:
     return creation_address(address_of(workload.key(workload.senders)), 0)
 
 
-@cache
 def token_transfer(receiver: bytes, units: int) -> bytes:
     """Return the call data of an ERC-20 transfer."""
-    return artefact("token").call("transfer", (receiver, units))
+    return _TRANSFER_SELECTOR + receiver.rjust(32, b"\0") + units.to_bytes(32, "big")
+
+
+def _batch(calls: list[bytes]) -> bytes:
+    return b"[%s]" % b",".join(calls)
 
 
 def _call(number: int, raw: bytes) -> bytes:

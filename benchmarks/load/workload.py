@@ -47,7 +47,7 @@ class Planned:
     nonce: int
     action: Action
     receiver: int
-    """Index of the receiving account, which is another of the senders."""
+    """Number of the receiving account, for `Workload.address`."""
     to_shard: int
 
 
@@ -66,15 +66,30 @@ class Workload:
     chain_id: int
     """Chain id of shard 0. Shard s has this id plus s."""
     seed: bytes
-    """Seed from which the senders' keys are derived. A second run on the same network needs a new one."""
+    """Seed from which the senders' keys and the new receivers are derived. A second run on the same network needs a new one."""
     pool: Pool | None = None
     """The pool that the swaps use, or None if the workload has no swaps."""
     prices: Prices = OSAKA_PRICES
     """The prices of the network's hard fork."""
+    has_new_receivers: bool = False
+    """True if each transfer pays an address of its own, so that the state grows. Otherwise the senders pay each other."""
 
     def gas_of(self, action: Action) -> int:
-        """Return the gas limit of an action. A transfer goes to an account that exists, and costs the same under every fork."""
-        return action.value if action is Action.TRANSFER else self.prices.enough_for(action.value)
+        """Return the gas limit of an action. A transfer to an account that exists costs the same under every fork."""
+        if action is not Action.TRANSFER:
+            return self.prices.enough_for(action.value)
+        return self.prices.transfer_max if self.has_new_receivers else action.value
+
+    @property
+    def can_revert(self) -> bool:
+        """Whether a mined transaction can have failed. A local transfer runs no code, so it can only run out of state gas."""
+        return self.kind is not Kind.TRANSFER or self.cross_percent > 0 or self.prices.has_state_gas
+
+    def address(self, account: int) -> bytes:
+        """Return the address of an account. The senders have the first numbers. The others are new receivers, which have no key."""
+        if account < self.senders:
+            return address_of(self.key(account))
+        return keccak256(b"new receiver" + self.seed + account.to_bytes(4, "big"))[12:]
 
     def key(self, sender: int) -> coincurve.PrivateKey:
         """Return the secret key of sender number `sender`. Pass the number of senders to get the key that deploys the contracts."""
@@ -96,7 +111,7 @@ class Workload:
         for number in range(self.count(shard)):
             nonce, place = divmod(number, self.senders)
             sender = (place + nonce) % self.senders
-            receiver = (sender + 1 + nonce % (self.senders - 1)) % self.senders
+            receiver = self.senders + number if self.has_new_receivers else (sender + 1 + nonce % (self.senders - 1)) % self.senders
             if (number + 1) * self.cross_percent // 100 > number * self.cross_percent // 100:
                 to_shard = (shard + 1 + crossings % (self.shards - 1)) % self.shards
                 crossings += 1

@@ -47,6 +47,9 @@ def run(*arguments: object) -> int:
         ("--shards 1,2 --cross 10%", "option --cross: there is no other shard to send to"),
         ("--shards 1,2 --rpc http://127.0.0.1:1", "option --shards: shard counts cannot be compared on a running network"),
         ("--pool kit", "option --pool: only swaps use a pool: add --kind swap"),
+        ("--new-receivers --kind swap", "option --new-receivers: a swap has no receiver"),
+        ("--new-receivers --cross 10%", "option --new-receivers: this option measures only transfers within a shard"),
+        ("--tenths --cross 10%", "option --tenths: this option measures only transfers within a shard"),
     ],
 )
 def test_invalid_options_exit_with_code_2_and_an_error_message(words: str, told: str, capsys: Captured) -> None:
@@ -56,7 +59,13 @@ def test_invalid_options_exit_with_code_2_and_an_error_message(words: str, told:
 
 @pytest.mark.parametrize(
     ("words", "count"),
-    [("", 40_000), ("--against anvil --kind erc20", 100_000), ("--shards 1,2", 150_000), ("--against anvil --transactions 40000", 40_000)],
+    [
+        ("", 40_000),
+        ("--against anvil --kind erc20", 100_000),
+        ("--shards 1,2", 150_000),
+        ("--against anvil --transactions 40000", 40_000),
+        ("--against anvil --new-receivers", 200_000),
+    ],
 )
 def test_comparisons_send_more_transactions_by_default(words: str, count: int, monkeypatch: pytest.MonkeyPatch, capsys: Captured) -> None:
     def measure(requests: list[Request], *_: object) -> None:

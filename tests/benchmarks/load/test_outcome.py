@@ -148,9 +148,9 @@ def test_receipts_of_large_blocks_are_read_one_by_one(at_once_max: int, monkeypa
 
 def test_benchmark_reads_only_a_sample_of_the_receipts_from_anvil(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(receipts, "Client", Node)
-    monkeypatch.setattr(receipts, "ANVIL_SAMPLE", 2)
+    monkeypatch.setattr(receipts, "SAMPLE", 2)
     seen = ShardObservations("", [ObservedBlock(4, 1.0, 0, ("a", "b", "c", "d"), ())])
-    assert receipts.read_receipts([seen], is_anvil=True) == Receipts(failed={"d"})
+    assert receipts.read_receipts([seen], is_sampled=True) == Receipts(failed={"d"})
 
 
 def test_comparison_alternates_run_order_and_reports_the_median_ratio() -> None:
