@@ -11,7 +11,9 @@ from primitives.forks import ChainConfig
 from shard.engine.fast.frames import OutermostCall
 from shard.engine.fast.read_cache import CachedAccounts
 from shard.engine.interface import BlockContext, Meter, ReplayFunction
-from shard.engine.native.host import Counts, Inputs, Result, encode_block, run_message
+from shard.engine.native.host import Counts, Inputs, Result, encode_block, run_blake2, run_message
+from shard.engine.precompiles import Precompile
+from shard.engine.precompiles.blake2 import BLAKE2, is_long
 from shard.engine.reference.computation import MeteredComputation, MeteredInboundComputation, ShardComputation
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
@@ -61,6 +63,10 @@ class RunsNatively(ShardState):
         frame.adopt_ending(result.error, result.output, result.gas_left, result.spare_gas, result.spilled_gas)
         frame.adopt_effects(result.logs, result.touched, result.destroyed, result.refund)
         return True
+
+    def run_precompile(self, precompile: Precompile, data: bytes, meter: Meter) -> bytes:
+        output = run_blake2(data, meter) if precompile is BLAKE2 and is_long(data) else None
+        return output or precompile.run(data, meter)
 
     def note_empty_call(self, address: bytes, data: memoryview) -> None:
         """Observe an inner call of the native interpreter to an account without code. `data` is valid only during this method."""

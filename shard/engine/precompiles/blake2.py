@@ -1,11 +1,14 @@
 """The precompiled contract 0x09, the BLAKE2b compression function (EIP-152).
 
-Native code takes 30 ns per round but cannot be interrupted, so calls with very many rounds run in Python.
+The library blake2b-py takes 30 ns per round but cannot be interrupted, so calls with very many rounds run in Python here.
+The fast engine instead runs long calls in its own native code (`shard.engine.native.host.blake2`), which can be interrupted.
 """
 
 from __future__ import annotations
 
 import struct
+from collections.abc import Sequence
+from operator import itemgetter
 
 from shard.engine.interface import Meter
 from shard.engine.precompiles.contract import InvalidInput, Precompile
@@ -15,8 +18,10 @@ try:
 except ImportError:  # blake2b-py has no wheel for Linux on ARM
     decode_and_compress = None
 
-NATIVE_ROUNDS_MAX = 1 << 20
-"""Maximum number of BLAKE2b rounds to run in native code, which cannot be interrupted. This many take about 30 ms."""
+LIBRARY_ROUNDS_MAX = 1 << 20
+"""Maximum number of BLAKE2b rounds to run in the library blake2b-py, which cannot be interrupted. This many take about 30 ms."""
+_SHORT_ROUNDS = 0 if decode_and_compress is None else 4096
+"""Up to this many rounds, the library is faster than the fast engine's native code, which takes longer to set up."""
 _ROUNDS_PER_STEP = 256
 _INPUT_BYTES = 213
 _MASK = 2**64 - 1
@@ -47,10 +52,17 @@ _SCHEDULE = (
     "a2847615fb9e3cd0",
 )
 """BLAKE2b's message schedule SIGMA, one hex digit per word index (RFC 7693, section 2.7)."""
+_ORDERS = [itemgetter(*(int(place, 16) for place in order)) for order in _SCHEDULE]
 
 
-def _rounds(data: bytes) -> int:
+def rounds_of(data: bytes) -> int:
+    """Return the number of rounds that an input asks for, or 0 if its length is wrong."""
     return int.from_bytes(data[:4], "big") if len(data) == _INPUT_BYTES else 0
+
+
+def is_long(data: bytes) -> bool:
+    """Return whether an input is valid, and has enough rounds to gain from the fast engine's native code."""
+    return rounds_of(data) > _SHORT_ROUNDS and data[-1] <= 1
 
 
 def _run(data: bytes, meter: Meter) -> bytes:
@@ -58,22 +70,39 @@ def _run(data: bytes, meter: Meter) -> bytes:
         raise InvalidInput(f"the input has {len(data)} bytes instead of {_INPUT_BYTES}")
     if data[-1] > 1:
         raise InvalidInput(f"the BLAKE2 final-block flag is {data[-1]} instead of 0 or 1")
-    is_native = decode_and_compress is not None and _rounds(data) <= NATIVE_ROUNDS_MAX
-    return bytes(decode_and_compress(data)) if is_native else compress_in_steps(data, meter)
+    uses_library = decode_and_compress is not None and rounds_of(data) <= LIBRARY_ROUNDS_MAX
+    return bytes(decode_and_compress(data)) if uses_library else compress_in_steps(data, meter)
+
+
+def first_words(data: bytes) -> list[int]:
+    """Return the 16 working words before the first round."""
+    words = [*struct.unpack_from("<8Q", data, 4), *_START]
+    low_offset, high_offset = struct.unpack_from("<2Q", data, 196)
+    words[12] ^= low_offset
+    words[13] ^= high_offset
+    words[14] ^= _MASK * data[-1]
+    return words
+
+
+def scheduled_words(data: bytes) -> list[tuple[int, ...]]:
+    """Return the message's 16 words for each of the first ten rounds, in that round's order. Later rounds repeat these."""
+    message = struct.unpack_from("<16Q", data, 68)
+    return [order(message) for order in _ORDERS]
+
+
+def final_state(data: bytes, words: Sequence[int]) -> bytes:
+    """Return the precompile's output, given the 16 working words after the last round."""
+    state = struct.unpack_from("<8Q", data, 4)
+    return struct.pack("<8Q", *(state[i] ^ words[i] ^ words[i + 8] for i in range(8)))
 
 
 def compress_in_steps(data: bytes, meter: Meter) -> bytes:
     """Compute the compression function for a valid input in Python, calling `meter` between batches of rounds."""
-    state, message, offset = (struct.unpack(f"<{len(part) // 8}Q", part) for part in (data[4:68], data[68:196], data[196:212]))
-    words = [*state, *_START]
-    words[12] ^= offset[0]
-    words[13] ^= offset[1]
-    words[14] ^= _MASK * data[-1]
+    words = first_words(data)
     # Each row of the 4 x 4 state is one integer, so that one operation mixes four columns (RFC 7693, sections 3.1 and 3.2).
     a, b, c, d = (_row(words[at : at + 4]) for at in range(0, 16, 4))
-    orders = [[message[int(place, 16)] for place in order] for order in _SCHEDULE]
-    schedule = [((_row(m[0:8:2]), _row(m[1:8:2]), 128), (_row(m[8::2]), _row(m[9::2]), 384)) for m in orders]
-    for number in range(_rounds(data)):
+    schedule = [((_row(m[0:8:2]), _row(m[1:8:2]), 128), (_row(m[8::2]), _row(m[9::2]), 384)) for m in scheduled_words(data)]
+    for number in range(rounds_of(data)):
         if number % _ROUNDS_PER_STEP == 0:
             meter()
         for first, second, shift in schedule[number % len(schedule)]:
@@ -89,13 +118,12 @@ def compress_in_steps(data: bytes, meter: Meter) -> bytes:
             b = (b >> shift | b << 512 - shift) & _ROW_MASK
             c = (c >> 256 | c << 256) & _ROW_MASK
             d = (d >> 512 - shift | d << shift) & _ROW_MASK
-    mixed = a ^ c | (b ^ d) << 512
-    return struct.pack("<8Q", *(state[i] ^ mixed >> 128 * i & _MASK for i in range(8)))
+    return final_state(data, [row >> 128 * at & _MASK for row in (a, b, c, d) for at in range(4)])
 
 
-def _row(words: list[int]) -> int:
+def _row(words: Sequence[int]) -> int:
     """Pack four 64-bit words into one integer, to compute on all four at once. Padding between the words absorbs overflow."""
     return sum(word << 128 * at for at, word in enumerate(words))
 
 
-BLAKE2 = Precompile("BLAKE2 F", _rounds, _run)
+BLAKE2 = Precompile("BLAKE2 F", rounds_of, _run)

@@ -26,7 +26,7 @@ def _adapter(precompile: Precompile, inbound_factor: int) -> PrecompileFunction:
         factor = inbound_factor if computation.is_mandatory else 1
         computation.consume_gas(factor * precompile.gas(data), reason=precompile.name)
         try:
-            computation.output = precompile.run(data, meter)
+            computation.output = computation.state.run_precompile(precompile, data, meter)
         except InvalidInput as error:
             raise VMError(f"{precompile.name}: {error}") from error
 

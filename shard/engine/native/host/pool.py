@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections import deque
 
+from shard.engine.interface import Meter
 from shard.engine.native.host.arena import CACHED_CODE_BYTES_MAX, Arena, RegionFull, register
+from shard.engine.native.host.blake2 import compress
 from shard.engine.native.host.execution import Counts, Execution, Inputs
 from shard.engine.native.host.results import Result
 from shard.engine.native.host.runner import run_execution
@@ -62,6 +64,17 @@ def run_message(inputs: Inputs, counts: Counts) -> Result | None:
             counts.evictions += len(execution.arena.codes)
     counts.messages += 1
     return result
+
+
+def run_blake2(data: bytes, meter: Meter) -> bytes | None:
+    """Return the output of the BLAKE2 precompile for a valid input, or None if native code cannot run."""
+    arena = take_arena()
+    if arena is None:
+        return None
+    try:
+        return compress(arena, data, meter)
+    finally:
+        IDLE_ARENAS.append(arena)
 
 
 def _is_small(arena: Arena, pauses: int) -> bool:

@@ -10,11 +10,13 @@ from primitives.headers import EMPTY_TRIE_ROOT
 from shard.engine.fast.frames import OutermostCall, PlainContext
 from shard.engine.interface import BlockContext
 from shard.engine.native.host.arena import Arena
+from shard.engine.native.host.blake2 import compress
 from shard.engine.native.host.execution import Execution, Inputs
 from shard.engine.native.host.runner import run_execution
 from shard.engine.native.host.start import encode_block
 from shard.engine.native.loading.linking import Resume
 from shard.engine.native.loading.problems import REINSTALL, NativeUnavailable
+from shard.engine.precompiles.blake2 import compress_in_steps
 from shard.engine.reference.state import ShardState
 from shard.engine.state.accounts import Accounts
 
@@ -71,6 +73,7 @@ _WORDS = {
 }
 PROGRAMS = {name: (_returning(code), word.to_bytes(32)) for name, (code, word) in _WORDS.items()}
 """The code and the expected output of each program."""
+_BLAKE2_INPUT = (12).to_bytes(4) + bytes(range(208)) + b"\1"
 
 
 class _NoNodes:
@@ -102,7 +105,7 @@ def check_answers(resume: Resume) -> None:
     """Run all programs with the entry point `resume`. Raise NativeUnavailable if one fails."""
     arena = Arena(resume)
     for name, (code, expected) in PROGRAMS.items():
-        failure = NativeUnavailable(f"the compiled interpreter fails its self-test ({name}): {REINSTALL}")
+        failure = _failure(name)
         state = new_state()
         arena.prepare(state.fork, state.prices)
         message = OutermostCall(GAS, CONTRACT, CONTRACT, 0, b"", code)
@@ -112,3 +115,9 @@ def check_answers(resume: Resume) -> None:
             raise failure from error
         if result.error is not None or result.output != expected:
             raise failure
+    if compress(arena, _BLAKE2_INPUT, lambda: None) != compress_in_steps(_BLAKE2_INPUT, lambda: None):
+        raise _failure("BLAKE2")
+
+
+def _failure(name: str) -> NativeUnavailable:
+    return NativeUnavailable(f"the compiled interpreter fails its self-test ({name}): {REINSTALL}")

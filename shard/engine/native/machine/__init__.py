@@ -6,6 +6,7 @@ host calls `resume` again with the next step.
 
 from __future__ import annotations
 
+from shard.engine.native.machine.blake2 import run_rounds
 from shard.engine.native.machine.creations import finish, run_init_code
 from shard.engine.native.machine.frames import leave, refuse
 from shard.engine.native.machine.instructions import run_instruction
@@ -35,6 +36,8 @@ def resume(step: int) -> int:
                 step = refuse(frame)
             case Step.CREATION_COLLIDED | Step.CREATION_BEGUN:
                 step = run_init_code(frame, step == Step.CREATION_COLLIDED)
+            case Step.BLAKE2_ROUNDS:
+                step = run_rounds()
             case _:
                 step = leave(frame, step)
     return step

@@ -62,6 +62,10 @@ TRACE = LOGS_END
 TRACE_END = TRACE + 64 * _MIB
 RETURNED = TRACE_END
 """The output of the frame that has ended last. Only its caller can read it, so one buffer serves all frames."""
+BLAKE2_WORDS = RETURNED
+"""The 16 working words of BLAKE2b. It runs only on an arena without a message, so it can borrow this region."""
+BLAKE2_SCHEDULE = BLAKE2_WORDS + 16 * 8
+"""The 16 words of BLAKE2b's message, once for each round of the schedule, in that round's order."""
 MEMORY = RETURNED + FRAME_MEMORY_BYTES_MAX
 MEMORY_END = MEMORY + 152 * _MIB
 CODES = MEMORY_END

@@ -6,6 +6,8 @@ from enum import IntEnum
 class Step(IntEnum):
     """The next thing to do. Native code runs the steps before `FINISHED`, and returns the others to the host as requests."""
 
+    BLAKE2_ROUNDS = -1
+    """Run a slice of BLAKE2b's rounds. It is the only step that belongs to no message."""
     INTERPRET = 0
     """Go on with the current frame's code. It is the only false step, so a function that may fail returns it for success."""
     INSTRUCTION = 1

@@ -8,7 +8,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from primitives.errors import Interrupted
-from shard.engine.precompiles.blake2 import NATIVE_ROUNDS_MAX, compress_in_steps
+from shard.engine.precompiles.blake2 import LIBRARY_ROUNDS_MAX, compress_in_steps
 from tests.shard.engine.precompiles.support import ours, theirs
 
 ECRECOVER, SHA256, RIPEMD160, IDENTITY, BLAKE2 = 1, 2, 3, 4, 9
@@ -63,10 +63,10 @@ def test_blake2_rejects_malformed_input(data):
     assert theirs(BLAKE2, data)[0] is None
 
 
-def test_blake2_can_be_interrupted_only_above_the_round_limit_of_the_native_implementation():
+def test_blake2_can_be_interrupted_only_above_the_round_limit_of_the_library():
     def stop():
         raise Interrupted("build_budget_ms")
 
-    assert ours(BLAKE2, blake2_input(NATIVE_ROUNDS_MAX, bytes(208), 1), stop)[0]
+    assert ours(BLAKE2, blake2_input(LIBRARY_ROUNDS_MAX, bytes(208), 1), stop)[0]
     with pytest.raises(Interrupted):
-        ours(BLAKE2, blake2_input(NATIVE_ROUNDS_MAX + 1, bytes(208), 1), stop)
+        ours(BLAKE2, blake2_input(LIBRARY_ROUNDS_MAX + 1, bytes(208), 1), stop)
