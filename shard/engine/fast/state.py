@@ -31,6 +31,8 @@ class RunsNatively(ShardState):
     counts: Counts
     is_native_skipped = False
     """True while a transaction runs again after it has reached a limit of the native interpreter."""
+    watched_addresses: frozenset[bytes] = frozenset()
+    """The accounts whose every call reaches `note_empty_call`. For others, it may miss repeated calls without value."""
 
     @functools.cached_property
     def _block(self) -> bytes:

@@ -66,6 +66,7 @@ class RecordingState(FastState):
     record: Record
     creations: list[bytes]
     outermost: _Ending | None
+    watched_addresses = frozenset({CONSOLE})
 
     def __init__(self, *arguments: Any) -> None:
         self.begin_record()

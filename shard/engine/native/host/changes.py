@@ -8,20 +8,35 @@ from eth.exceptions import OutOfGas, VMError
 from eth_typing import Address
 
 from primitives.evm.opcodes import Op
+from primitives.forks import FORKS
 from primitives.hashing import keccak256
 from shard.engine.native.host.arena import cell_of
-from shard.engine.native.host.execution import FRAME, RESERVOIR, SUBJECT, Execution
+from shard.engine.native.host.execution import EPOCH, FRAME, RESERVOIR, SUBJECT, Execution
 from shard.engine.native.host.reads import GAS, read_address
 from shard.engine.native.machine.layout import WORD_BYTES
-from shard.engine.native.machine.records import Frame
+from shard.engine.native.machine.records import Account, Frame
 from shard.engine.native.machine.steps import Step
+from shard.engine.precompiles import BY_FORK
+from shard.engine.precompiles.hashes import IDENTITY
+from shard.engine.reference.precompiles import PRECOMPILES
 from shard.engine.state.accounts import Accounts
 from shard.transactions.rlp import creation_address
 
 _NONCE_MAX = 2**64 - 1
-_CALL = Frame.layout("kind", "sender", "address", "code_address", "value", "data", "data_size", "gas", "is_delegated", "code")
+_CALL = Frame.layout(
+    "kind", "sender", "address", "code_address", "value", "data", "data_size", "gas", "is_delegated", "code", "here", "owner"
+)
 _CREATION = Frame.layout("kind", "sender", "value", "data", "data_size", "salt")
 _FRAME_ADDRESS = Frame.layout("address")
+_TOUCH_EPOCH = Account.FIELDS["touch_epoch"].offset // 8
+_HAS_SHORTCUT = Account.FIELDS["has_shortcut"].offset // 8
+_IDENTITIES = {
+    PRECOMPILES[fork][address]
+    for fork in FORKS
+    for address, spec in fork.precompiles.items()
+    if BY_FORK[fork][spec.address] is IDENTITY and spec.inbound_factor == 1
+}
+"""The precompiles that native code can run itself. An address does not identify them, because a simulation can move or replace them."""
 
 
 class _PrecompileFrame:
@@ -50,20 +65,37 @@ def _transfer(accounts: Accounts, sender: bytes, to: bytes, value: int) -> None:
         accounts.set_balance(to, accounts.get_balance(to) + value)
 
 
-def begin_call(execution: Execution) -> int:
-    """Start the frame of a call that transfers value, or goes to a precompile or to an account without code."""
-    at = execution.cells[SUBJECT]
-    kind, sender, address, code_address, value, data, size, gas, is_delegated, code = _CALL.unpack_from(execution.memory, at)
-    execution.begin_change()
-    if kind != Op.DELEGATECALL:
-        _transfer(execution.accounts, sender, address, int.from_bytes(value))
+def _touch(execution: Execution, address: bytes, record: int) -> None:
+    """Touch an account (EIP-161), and note that in its native record."""
     execution.accounts.touch_account(address)
     execution.touch(address)
+    execution.cells[record // 8 + _TOUCH_EPOCH] = execution.cells[EPOCH]
+
+
+def begin_call(execution: Execution) -> int:
+    """Start the frame of a call that transfers value, or goes to a precompile or to an account without code.
+
+    Touching an account again changes nothing. So native code may repeat a call without value by itself, until the epoch ends.
+    """
+    cells = execution.cells
+    at = cells[SUBJECT]
+    kind, sender, address, code_address, word, data, size, gas, is_delegated, code, here, owner = _CALL.unpack_from(execution.memory, at)
+    value = 0 if kind == Op.DELEGATECALL else int.from_bytes(word)
+    if value:
+        execution.begin_change()
+        _transfer(execution.accounts, sender, address, value)
+        _touch(execution, address, here)
+    elif cells[here // 8 + _TOUCH_EPOCH] != cells[EPOCH]:
+        execution.begin_touch()
+        _touch(execution, address, here)
     precompile = execution.state.precompiles.get(code_address)
     if precompile is None:
         if code == execution.arena.codes.get(b""):
-            cast(Any, execution.state).note_empty_call(code_address, memoryview(execution.memory)[data : data + size])
+            state = cast(Any, execution.state)
+            state.note_empty_call(code_address, memoryview(execution.memory)[data : data + size])
+            cells[owner // 8 + _HAS_SHORTCUT] = code_address not in state.watched_addresses
         return Step.INTERPRET
+    cells[owner // 8 + _HAS_SHORTCUT] = precompile in _IDENTITIES
     if is_delegated:
         return Step.RETURN
     frame = _PrecompileFrame(execution, execution.memory[data : data + size], gas)
@@ -71,7 +103,7 @@ def begin_call(execution: Execution) -> int:
         precompile(frame)
     except VMError as error:
         return Step.OUT_OF_GAS if isinstance(error, OutOfGas) else Step.INVALID_PRECOMPILE_INPUT
-    execution.cells[at // 8 + GAS] = frame.gas
+    cells[at // 8 + GAS] = frame.gas
     execution.set_output(frame.output)
     return Step.RETURN
 

@@ -106,10 +106,14 @@ class Execution:
 
     def begin_change(self) -> None:
         """Prepare to change accounts. If the current frame fails, native code asks to undo the change."""
+        self.begin_touch()
+        self.cells[EPOCH] += 1
+
+    def begin_touch(self) -> None:
+        """Prepare a change that only touches an account. Native code treats an empty account as a missing one, so the epoch goes on."""
         self.meter()
         self.marks.append((self.accounts.snapshot(), len(self.touched), len(self.destroyed)))
         self.cells[_HOST_CHANGES] = len(self.marks)
-        self.cells[EPOCH] += 1
 
     def undo_changes(self, count: int) -> None:
         """Undo all but the first `count` changes."""

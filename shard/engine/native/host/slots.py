@@ -30,7 +30,7 @@ def write_early(execution: Execution, address: bytes) -> None:
 def _write(execution: Execution, storage: Storage, at: int) -> None:
     accounts = execution.accounts
     # The undo log finds a storage by its address, so only the account's current one may get entries. One that was deleted or replaced
-    # also needs its old words if the whole message is undone. In the first epoch, the host has changed no account.
+    # also needs its old words if the whole message is undone. In the first epoch, the host has only touched accounts.
     is_replaced = execution.cells[EPOCH] > 1 and accounts.peek_storage(storage.address) is not storage
     while at:
         value, key, at = _read_changed(execution.memory, at)

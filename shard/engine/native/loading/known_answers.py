@@ -66,6 +66,10 @@ _WORDS = {
     "jumps": (_COUNT_TO_100, 100),
     "storage": (_op(Op.SSTORE, _C, _A) + _op(Op.TSTORE, _C, _B) + _op(Op.XOR, _op(Op.SLOAD, _C), _op(Op.TLOAD, _C)), _A ^ _B),
     "gas": (_op(Op.SSTORE, _C, _A) + _op(Op.GAS), GAS - 22_108),
+    "repeated identity": (
+        _STORE_A + _op(Op.STATICCALL, GAS, 4, 0, 32, 32, 32) + _op(Op.STATICCALL, GAS, 4, 32, 32, 64, 32) + _op(Op.MLOAD, 64),
+        _A,
+    ),
     "reverted call": (
         _STORE_A + _op(Op.DELEGATECALL, GAS, _CALLEE, 0, 32, 32, 32) + _op(Op.ADD, _op(Op.SLOAD, 1), _op(Op.MLOAD, 32)),
         _WORD - 1 - _A,

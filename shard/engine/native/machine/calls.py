@@ -6,22 +6,25 @@ from primitives.evm.opcodes import Op
 from shard.engine.native.machine.code import delegate_of, is_delegation
 from shard.engine.native.machine.frames import callee_of, enter_callee, passable_gas, refuse
 from shard.engine.native.machine.journal import access_price, warm_account
-from shard.engine.native.machine.layout import DEPTH_MAX, PRICES, WORD_BYTES
+from shard.engine.native.machine.layout import DEPTH_MAX, PRICES, REGISTERS, RETURNED, WORD_BYTES
 from shard.engine.native.machine.logs import log_transfer
-from shard.engine.native.machine.memory import use_memory
+from shard.engine.native.machine.memory import use_memory, word_count
 from shard.engine.native.machine.records import Account, Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand
 from shard.engine.native.machine.state_gas import pay_state_gas, refill_state_gas
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import ask, find_accessed_account, lacks_balance, lacks_code
 from shard.engine.native.machine.trace import trace_opening, trace_unfunded
-from shard.engine.native.subset import BIG_WORDS, WORDS, Word, inline, never_inline
+from shard.engine.native.subset import BIG_WORDS, WORDS, Word, copy, inline, never_inline
 
 # `shard.engine.reference.amsterdam.calls` explains these.
 _MOVER = 0x5A06
 _HOOK_SELECTOR = 0xB557957E
 _HOOK_GAS = 100_000
 _HOOK_CALL_GAS = 10_000
+
+_IDENTITY_GAS = 15
+_IDENTITY_WORD_GAS = 3
 
 
 @inline
@@ -115,6 +118,7 @@ def _make_call(frame: Frame, target: Account, owner: Account, value: Word) -> St
     callee.address = callee.here.address
     callee.sender = frame.sender if frame.opcode == Op.DELEGATECALL else frame.address
     callee.value = frame.value if frame.opcode == Op.DELEGATECALL else value
+    callee.owner = owner
     callee.code = owner.code
     callee.code_address = owner.address
     callee.is_delegated = is_delegation(target.code)
@@ -123,6 +127,21 @@ def _make_call(frame: Frame, target: Account, owner: Account, value: Word) -> St
     trace_opening(frame, callee, target.address)
     if value and not log_transfer(frame.address, callee.address, value):
         return Step.LIMIT
-    if value or owner.is_precompile or not owner.code.size:
+    if value:
         return ask(Step.BEGIN_CALL, callee.at)
-    return Step.INTERPRET
+    return _run_without_code(callee) if owner.is_precompile or not owner.code.size else Step.INTERPRET
+
+
+@never_inline
+def _run_without_code(frame: Frame) -> Step:
+    """Run a new frame without value whose account has no code, or is a precompile. The host sees at least the first such call."""
+    if not frame.owner.has_shortcut or frame.here.touch_epoch != REGISTERS.epoch:
+        return ask(Step.BEGIN_CALL, frame.at)
+    # A delegation to a precompile runs no code (EIP-7702).
+    if frame.owner.is_precompile and not frame.is_delegated:
+        frame.gas -= _IDENTITY_GAS + _IDENTITY_WORD_GAS * word_count(frame.data_size)
+        if frame.gas < 0:
+            return Step.OUT_OF_GAS
+        copy(RETURNED, frame.data, frame.data_size)
+        REGISTERS.returned_size = frame.data_size
+    return Step.RETURN

@@ -31,7 +31,7 @@ class Registers(Record):
     """The subject of the current request, usually the address of a record."""
     asking_step: int
     epoch: int
-    """The host raises this number whenever it changes an account. What it has reported in an earlier epoch is out of date."""
+    """The host raises this number whenever it changes an account, except by a touch. Reports of earlier epochs are out of date."""
     host_changes: int
     """Number of the host's changes that are not undone."""
     pause_gas: int
@@ -146,6 +146,8 @@ class Frame(Record):
 
     salt: BigWord
     here: Account
+    owner: Account
+    """The account that has the code. Only a call sets it."""
     depth: int
     opcode: int
     """The instruction at which the main loop has stopped."""
@@ -193,6 +195,11 @@ class Account(Record):
     balance: BigWord
     code_hash: BigWord
     """Zero if the account is empty (EIP-161)."""
+
+    touch_epoch: int
+    """The epoch in which the host last noted a call's touch of the account (EIP-161). Undoing that touch ends the epoch."""
+    has_shortcut: bool
+    """True if the host need not see further calls that run the account's code, provided it has none or is the identity precompile."""
 
     address: Address
     is_warm: bool

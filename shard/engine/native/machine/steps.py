@@ -46,7 +46,7 @@ class Step(IntEnum):
     READ_SLOT = 25
     READ_BLOCK_HASH = 26
     BEGIN_CALL = 27
-    """Transfer the new frame's value, and run its precompile if it has one."""
+    """Transfer the new frame's value, touch its account, and run its precompile if it has one."""
     BEGIN_CREATION = 28
     STORE_CODE = 29
     SELF_DESTRUCT = 30
