@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
 from contextlib import suppress
 from itertools import count
 
@@ -46,6 +47,8 @@ class Connection:
         self._pending: dict[int, _Pending] = {}
         self.running = b""
         """Key of the transaction or message that the child is executing (`CrashRecord.running`), if the child reports that."""
+        self.on_fallback: Callable[[str], None] = lambda _: None
+        """Receives the reason if native code becomes unavailable in the child."""
 
     async def open(self, opening: wire.Opening) -> wire.Opened:
         """Send the child process its startup settings, wait until it is ready, and return its response.
@@ -181,6 +184,8 @@ class Connection:
     def _deliver(self, response: wire.ResponseFrame) -> None:
         if response.id == wire.RUNNING_ID:
             self.running = msgspec.msgpack.decode(response.result, type=bytes)
+        elif response.id == wire.FALLBACK_ID:
+            self.on_fallback(msgspec.msgpack.decode(response.result, type=str))
         pending = self._pending.get(response.id)
         if pending is not None:
             pending.response = response

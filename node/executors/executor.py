@@ -12,17 +12,27 @@ from node.executors.requests.base import Request, Result
 from node.executors.requests.work import Hold, Resume
 from node.executors.spares import Spares
 from primitives.errors import ExecutorLost
-from shard.engine.native.loading import warn_of_cache, warn_once
+from shard.engine.native.loading import FALLBACK, warn_of_cache, warn_once
 from shard.results import HeadInfo
 
 
 class Executor(ABC):
     """Executes one shard's blocks and serves reads of its database. `node.executors.requests` lists the operations."""
 
-    lacks_native_code = False
-    """True if the executor should run the native interpreter, but has fallen back to py-evm."""
-    warnings: tuple[str, ...] = ()
-    """Sentences for the operator about problems with the native interpreter."""
+    _native_problem: str | None = None
+    _cache_problem: str | None = None
+
+    @property
+    def lacks_native_code(self) -> bool:
+        """True if the executor should run the native interpreter, but has fallen back to py-evm, at its start or since."""
+        return (self._native_problem or FALLBACK.problem) is not None
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """Sentences for the operator about problems with the native interpreter."""
+        problem = self._native_problem or FALLBACK.problem
+        fallback = problem and f"contracts run on the slower reference engine, because {problem}"
+        return tuple(warning for warning in (fallback, self._cache_problem) if warning)
 
     @abstractmethod
     async def start(self, nursery: trio.Nursery) -> HeadInfo:
@@ -63,14 +73,16 @@ class Executor(ABC):
 
     def note_native_problems(self, problem: str | None, cache_problem: str | None) -> None:
         """Record why native code cannot run in this executor, and why it is not cached. All executors of a process share one warning."""
-        self.lacks_native_code = problem is not None
-        self.warnings = ()
+        self._native_problem = problem
+        self._cache_problem = cache_problem
         if problem is not None:
-            self.warnings += (f"contracts run on the slower reference engine, because {problem}",)
             warn_once(problem)
         if cache_problem is not None:
-            self.warnings += (cache_problem,)
             warn_of_cache(cache_problem)
+
+    def note_fallback(self, problem: str) -> None:
+        """Record why native code has become unavailable in the executor's process."""
+        self.note_native_problems(problem, self._cache_problem)
 
 
 class Links(dict[int, Executor]):

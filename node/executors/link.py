@@ -143,6 +143,7 @@ class ExecutorLink(Executor):
         if opened is None:
             raise ExecutorLost(f"{self._name} was not ready within {START_TIMEOUT_SECONDS:g} s")
         self.note_native_problems(opened.native_problem, opened.cache_problem)
+        connection.on_fallback = self.note_fallback
         return connection, opened.head
 
     async def _run(self, connection: Connection, scope: trio.CancelScope) -> None:

@@ -32,6 +32,7 @@ from primitives.errors import Busy, RequestCrashed, ShardnetError, StartupRefuse
 from primitives.genesis import Genesis
 from primitives.support.collector import long_lived
 from shard.database import LevelDatabase
+from shard.engine.native.loading import FALLBACK
 from shard.engines import import_engine
 from shard.executor.blocks.crashes import CrashRecord
 
@@ -247,8 +248,9 @@ def serve_node() -> int:
     except (StartupRefused, StorageFailed) as error:
         output.send(wire.failure(wire.OPENING_ID, error))
         return error.exit_code
-    opened = wire.Opened(service.perform(Head(), service.times_held), service.native_problem, service.cache_problem)
+    opened = wire.Opened(service.perform(Head(), service.times_held), service.native_problem or FALLBACK.problem, service.cache_problem)
     output.send(wire.success(wire.OPENING_ID, opened))
+    FALLBACK.report = lambda problem: output.send(wire.success(wire.FALLBACK_ID, problem))
     if opening.crash_counts is not None:
         service.crashes.counts.update(opening.crash_counts)
         _report_running(service.crashes, output)

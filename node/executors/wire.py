@@ -95,6 +95,8 @@ OPENING_ID = 0
 """Request id reserved for the startup handshake. The executor process uses it to reply to its initial settings."""
 RUNNING_ID = -1
 """Id of the frames that carry the hash of the transaction that the block builder starts, or empty bytes when it has ended."""
+FALLBACK_ID = -2
+"""Id of the frame that carries the reason why native code has become unavailable since the handshake."""
 
 encode = msgspec.msgpack.Encoder().encode
 decode_opening = msgspec.msgpack.Decoder(Opening).decode

@@ -11,7 +11,7 @@ from shard.engine.native.host.execution import Counts, Execution, Inputs
 from shard.engine.native.host.results import Result
 from shard.engine.native.host.runner import run_execution
 from shard.engine.native.loading import load_interpreter
-from shard.engine.native.loading.problems import NO_ADDRESS_SPACE, warn_once
+from shard.engine.native.loading.problems import FALLBACK, NO_ADDRESS_SPACE
 from shard.engine.native.machine import layout
 
 IDLE_ARENAS_MAX = 4
@@ -37,7 +37,7 @@ def take_arena() -> Arena | None:
     try:
         return None if resume is None else Arena(resume)
     except OSError:
-        warn_once(NO_ADDRESS_SPACE)
+        FALLBACK.note(NO_ADDRESS_SPACE)
         return None
 
 

@@ -12,6 +12,6 @@ Invariants:
 
 from shard.engine.native.loading.linking import Resume
 from shard.engine.native.loading.loader import COMPILATION, load_interpreter, preload_interpreter
-from shard.engine.native.loading.problems import warn_of_cache, warn_once
+from shard.engine.native.loading.problems import FALLBACK, warn_of_cache, warn_once
 
-__all__ = ["COMPILATION", "Resume", "load_interpreter", "preload_interpreter", "warn_of_cache", "warn_once"]
+__all__ = ["COMPILATION", "FALLBACK", "Resume", "load_interpreter", "preload_interpreter", "warn_of_cache", "warn_once"]

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
+from dataclasses import dataclass
 from functools import cache
 
 from primitives.support.log_events import LogEvent
@@ -26,6 +28,25 @@ def warn_once(problem: str) -> None:
             reason=problem,
         )
     )
+
+
+@dataclass
+class Fallback:
+    """The record that native code has become unavailable in this process after it had loaded."""
+
+    problem: str | None = None
+    """The reason. It stays, even if later messages can run natively again."""
+    report: Callable[[str], None] = warn_once
+    """Receives the reason. An executor process replaces this function, to pass the reason to its node."""
+
+    def note(self, problem: str) -> None:
+        """Record and report a reason, unless it is the current one."""
+        if problem != self.problem:
+            self.problem = problem
+            self.report(problem)
+
+
+FALLBACK = Fallback()
 
 
 @cache

@@ -6,22 +6,29 @@ import urllib.request
 from contextlib import closing
 from unittest.mock import Mock
 
+import psutil
 import pytest
 import trio
 import trio.testing
 
 from node.executors.link import ExecutorLink
+from node.executors.requests.calls import Call
 from node.monitoring.collectors import UsageCollector
 from node.rpc.context import Method
-from shard.engine.native.loading import COMPILATION, warn_once
+from shard.engine.native.host import arena, pool
+from shard.engine.native.loading import COMPILATION, FALLBACK, warn_once
+from shard.engine.native.loading.problems import NO_ADDRESS_SPACE
+from shard.engine.native.subset import ARENA_BYTES
 from shardnet.dev.rpc.loading import COMPILING, InterpreterLoading
 from shardnet.testing.process import DevProcess
-from tests.node.executors.support import GENESIS
+from tests.node.executors.support import GENESIS, make, request, started
 from tests.shardnet.dev.support import UNHURRIED_COMMAND, Dev
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 WARNING = "contracts run on the slower reference engine, because llvmlite does not load (no library): install shardnet again"
 RETURN_42 = "0x602a5f5260205ff3"
+TWO_ARENAS = bytes.fromhex("6120006004525f5f60d5602060095afa5f5260205ff3")
+"""Returns the success of a BLAKE2 call of 8,192 rounds, which takes an arena besides that of the message."""
 WAITING_DEV = """
 import os, runpy, sys
 from shard.engine.native.loading import loader
@@ -54,9 +61,40 @@ async def test_node_logs_one_warning_for_all_executors_of_the_fast_engine(tmp_pa
     assert [sample.value for sample in family.samples] == [1, 1]
 
 
+def reported(executor):
+    """Return the gauge's value and the warnings of `/health`."""
+    usage = UsageCollector()
+    usage.hosted = {0: executor}
+    (family,) = [each for each in usage.collect() if each.name == "shardnet_native_code_unavailable"]
+    return family.samples[0].value, usage.health_fields()["warnings"]
+
+
+@pytest.mark.parametrize(
+    "kind", ["inline", pytest.param("link", marks=pytest.mark.skipif(sys.platform != "linux", reason="needs prlimit"))]
+)
+async def test_later_lack_of_address_space_sets_the_gauge(kind, tmp_path, monkeypatch, caplog, capfd):
+    monkeypatch.setattr(FALLBACK, "problem", None)
+    warn_once.cache_clear()
+    warning = f"contracts run on the slower reference engine, because {NO_ADDRESS_SPACE}"
+    async with started(make(kind, tmp_path)) as executor:
+        await executor.request(Call("latest", request(None, data=bytes.fromhex(RETURN_42[2:]))))
+        assert reported(executor) == (0, [])
+        if kind == "link":
+            process = psutil.Process(executor.process_id)
+            process.rlimit(psutil.RLIMIT_AS, (process.memory_info().vms + ARENA_BYTES // 2,) * 2)
+        else:
+            pool.IDLE_ARENAS.clear()
+            monkeypatch.setattr(arena, "ARENA_BYTES", 2**62)
+        for _ in range(2):
+            outcome = await executor.request(Call("latest", request(None, data=TWO_ARENAS)))
+            assert int.from_bytes(outcome.output) == 1
+        assert reported(executor) == (1, [warning])
+    assert (caplog.messages, capfd.readouterr().err) == ([f"native_code_unavailable {warning}"], "")
+
+
 @pytest.mark.usefixtures("broken_llvmlite")
 def test_dev_prints_one_warning_and_runs_contracts(capfd):
-    with DevProcess(("--quiet",), command=(*UNHURRIED_COMMAND, "dev", "--port", "0")) as started, closing((dev := Dev(started)).client):
+    with DevProcess(("--quiet",), command=(*UNHURRIED_COMMAND, "dev", "--port", "0")) as process, closing((dev := Dev(process)).client):
         assert [int(dev("eth_call", {"data": RETURN_42}, shard=shard), 16) for shard in (0, 1)] == [42, 42]
         with urllib.request.urlopen(dev.info["metrics"], timeout=HANG_TIMEOUT_SECONDS) as response:
             assert b'shardnet_native_code_unavailable{shard="1"} 1.0' in response.read()
@@ -69,12 +107,12 @@ def test_dev_starts_and_serves_reads_while_the_interpreter_loads(finishes):
     theirs, ours = os.pipe()
     command = (sys.executable, "-c", WAITING_DEV, str(theirs), *UNHURRIED_COMMAND[2:], "dev", "--port", "0")
     try:
-        with DevProcess(("--quiet",), command=command, pass_fds=[theirs]) as started, closing((dev := Dev(started)).client):
+        with DevProcess(("--quiet",), command=command, pass_fds=[theirs]) as process, closing((dev := Dev(process)).client):
             assert dev.heights() == [1, 1]
             if finishes:
                 os.write(ours, b".")
                 assert int(dev("eth_call", {"data": RETURN_42}), 16) == 42
-        assert started.process.returncode == 0
+        assert process.process.returncode == 0
     finally:
         os.close(theirs)
         os.close(ours)

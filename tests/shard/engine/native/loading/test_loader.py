@@ -170,6 +170,7 @@ def test_later_lack_of_address_space_is_logged_once(monkeypatch, caplog):
     assert load_interpreter() is not None
     warn_once.cache_clear()
     pool.IDLE_ARENAS.clear()
+    monkeypatch.setattr(pool.FALLBACK, "problem", None)
     monkeypatch.setattr(arena, "ARENA_BYTES", 2**62)
     assert (pool.take_arena(), pool.take_arena()) == (None, None)
     (message,) = caplog.messages
