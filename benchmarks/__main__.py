@@ -28,6 +28,7 @@ from benchmarks.offline.precompiles import measure_precompiles
 from benchmarks.offline.replay_worst import measure_replay_worst
 from benchmarks.offline.simulation import measure_simulation
 from benchmarks.offline.tracing import measure_tracing
+from benchmarks.paired.cost_per_gas import cost_per_gas
 from benchmarks.paired.dev import SWAP_CALLS, dev, measure_swap_calls
 from benchmarks.paired.fork import fork
 from benchmarks.paired.starting import start_times
@@ -57,7 +58,15 @@ MATRIX = "cross-shard"
 """Name of the cross-shard benchmark, the only one that uses --shards, --share and --seconds."""
 LOAD = "load"
 """Name of the load generator, which is a separate command."""
-OWN_COMMANDS = {LOAD: load, "scaling": scaling, "start-times": start_times, "dev": dev, "fork": fork, "soak": soak}
+OWN_COMMANDS = {
+    LOAD: load,
+    "scaling": scaling,
+    "start-times": start_times,
+    "dev": dev,
+    "fork": fork,
+    "soak": soak,
+    "cost-per-gas": cost_per_gas,
+}
 """Benchmarks that are separate click commands with their own options, by name."""
 NAMES = (*WITHOUT_NETWORK, *MEASURES, MATRIX)
 
@@ -94,9 +103,10 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 
     NAME: {", ".join(NAMES)}.
 
-    Six more have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
+    Seven more have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
     how a network grows with its shards, shardnet bench start-times --help the time of up, status and dev,
     shardnet bench dev --help the steps of a test suite, shardnet bench fork --help a fork of another chain,
+    shardnet bench cost-per-gas --help the time of each instruction and precompile,
     and shardnet bench soak --help memory and restarts over a long run.""",
     epilog="Example: shardnet bench latency crossing --out figures.json   (or: shardnet bench cross-shard --shards 2 --share 50)",
     context_settings=CONTEXT_SETTINGS,
