@@ -10,18 +10,18 @@ from shard.engine.fast.accounts import FastAccounts
 from shard.engine.fast.block import FastBlock
 from shard.engine.fast.inheritance import Inheritance
 from shard.engine.fast.read_cache import CachedAccounts, ReadCache
-from shard.engine.fast.state import CachedTracedAccounts, FastState, FastTracedState
+from shard.engine.fast.state import CachedAccessListAccounts, CachedTracedAccounts, FastState, FastTracedState
 from shard.engine.fast.system_calls import DirectSystemCalls
 from shard.engine.interface import BlockContext, Meter, NodeReader, ReplayFunction
 from shard.engine.native.host import Counts
 from shard.engine.reference import ReferenceEngine
-from shard.engine.reference.calls import simulate
+from shard.engine.reference.calls import simulate, simulate_accesses
 from shard.engine.state.accounts import Accounts
 from shard.views import AccessOutcome, CallOutcome, CallRequest
 
 
 class FastEngine(ReferenceEngine):
-    """An `Engine` that runs EVM code natively. For eth_simulateV1 and access lists it uses the reference engine."""
+    """An `Engine` that runs EVM code natively."""
 
     state_class: type[FastState] = FastState
     block_class: type[FastBlock] = FastBlock
@@ -78,9 +78,10 @@ class FastEngine(ReferenceEngine):
         return self._read_cache.take_evictions()
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
-        """Compute a call's access list. Use the reference engine, because the fast engine's list can differ if the call fails."""
-        reference = ReferenceEngine(self._parameters, self._shard, self._reader, self._replay)
-        return reference.access_list(state_root, context, request, meter)
+        accesses = CachedAccessListAccounts(self._reader, state_root, self._read_cache)
+        state = FastState(accesses, context, self._config, self._replay, self.counts)
+        state.recorder = accesses
+        return simulate_accesses(state, accesses, request, meter)
 
     def _traced(self, state_root: bytes, context: BlockContext, meter: Meter) -> FastTracedState:
         accounts = CachedTracedAccounts(self._reader, state_root, self._read_cache)

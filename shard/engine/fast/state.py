@@ -16,13 +16,28 @@ from shard.engine.precompiles import Precompile
 from shard.engine.precompiles.blake2 import BLAKE2, is_long
 from shard.engine.reference.computation import MeteredComputation, MeteredInboundComputation, ShardComputation
 from shard.engine.reference.state import ShardState
-from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
-from shard.engine.reference.tracing.frames import CallTracer
+from shard.engine.reference.tracing.computation import (
+    FramesComputation,
+    InboundFramesComputation,
+    InboundTracedComputation,
+    TracedComputation,
+)
+from shard.engine.reference.tracing.parity import ParityTracer
+from shard.engine.reference.tracing.prestate import PrestateTracer
 from shard.engine.reference.tracing.state import TracedAccounts, TracedState
+from shard.engine.reference.tracing.tracer import FrameTracer, Tracer
+from shard.engine.state.accesses import AccessListAccounts, AccessRecorder
 from shard.engine.state.accounts import Accounts
 
-_NATIVE_TRACED_FRAMES = (MeteredComputation, MeteredInboundComputation, FramesComputation, InboundFramesComputation)
-"""The frame classes of traces that native code can stand in for. The others watch single instructions or state accesses."""
+_NATIVE_TRACED_FRAMES = (
+    MeteredComputation,
+    MeteredInboundComputation,
+    TracedComputation,
+    InboundTracedComputation,
+    FramesComputation,
+    InboundFramesComputation,
+)
+"""The frame classes of traces that native code can stand in for. The others watch single instructions."""
 
 
 class RunsNatively(ShardState):
@@ -33,19 +48,21 @@ class RunsNatively(ShardState):
     """True while a transaction runs again after it has reached a limit of the native interpreter."""
     watched_addresses: frozenset[bytes] = frozenset()
     """The accounts whose every call reaches `note_empty_call`. For others, it may miss repeated calls without value."""
+    recorder: AccessRecorder | None = None
+    """Receives the accounts and slots that each native message has accessed."""
 
     @functools.cached_property
     def _block(self) -> bytes:
         return encode_block(self)
 
-    def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: CallTracer | None = None) -> Result | None:
+    def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: FrameTracer | None = None) -> Result | None:
         """Run the code of an outermost message. Return None, having changed nothing, if the reference engine must run it."""
-        return run_message(Inputs(self, message, context, self._block, is_mandatory, tracer), self.counts)
+        return run_message(Inputs(self, message, context, self._block, is_mandatory, tracer, self.recorder), self.counts)
 
     def takes_over(self, frame_class: type[ShardComputation], message: MessageAPI) -> bool:
         return bool(message.code) and message.code_address not in self.precompiles and not self.is_native_skipped
 
-    def run_outermost(self, frame: ShardComputation, tracer: CallTracer | None = None) -> bool:
+    def run_outermost(self, frame: ShardComputation, tracer: FrameTracer | None = None) -> bool:
         given = frame.msg
         gas = frame.get_gas_remaining()  # A creation has already paid for its init code.
         message = OutermostCall(
@@ -85,12 +102,16 @@ class FastState(RunsNatively):
         super().__init__(accounts, context, config, replay)
 
 
+class CachedAccessListAccounts(CachedAccounts, AccessListAccounts):
+    """Account state for access lists, which looks in the read cache before it reads the database."""
+
+
 class CachedTracedAccounts(CachedAccounts, TracedAccounts):
     """Account state for traces, which looks in the read cache before it reads the database."""
 
 
 class FastTracedState(RunsNatively, TracedState):
-    """The state of a trace. Tracers of frames and logs, such as callTracer, run natively. So do the transactions before a traced one."""
+    """The state of a trace or a simulated block. Its messages run natively, unless their tracer watches single instructions."""
 
     def __init__(
         self, accounts: TracedAccounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction, meter: Meter, counts: Counts
@@ -98,9 +119,12 @@ class FastTracedState(RunsNatively, TracedState):
         self.counts = counts
         super().__init__(accounts, context, config, replay, meter)
 
-    def takes_over(self, frame_class: type[ShardComputation], message: MessageAPI) -> bool:
-        is_supported = frame_class in _NATIVE_TRACED_FRAMES and (self.tracer is None or isinstance(self.tracer, CallTracer))
-        return is_supported and super().takes_over(frame_class, message)
+    def set_tracer(self, tracer: Tracer | None) -> None:
+        super().set_tracer(tracer)
+        self.recorder = self.touched_accounts if isinstance(tracer, PrestateTracer | ParityTracer) else None
 
-    def run_outermost(self, frame: ShardComputation, tracer: CallTracer | None = None) -> bool:
-        return super().run_outermost(frame, cast(CallTracer | None, self.tracer))
+    def takes_over(self, frame_class: type[ShardComputation], message: MessageAPI) -> bool:
+        return frame_class in _NATIVE_TRACED_FRAMES and super().takes_over(frame_class, message)
+
+    def run_outermost(self, frame: ShardComputation, tracer: FrameTracer | None = None) -> bool:
+        return super().run_outermost(frame, cast(FrameTracer, self.tracer) if isinstance(frame, FramesComputation) else None)

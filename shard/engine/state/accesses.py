@@ -3,10 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Set
+from typing import Protocol
 
 from shard.engine.interface import NodeReader
 from shard.engine.state.accounts import Accounts
 from shard.views import AccessList
+
+
+class AccessRecorder(Protocol):
+    """Observer of the accesses of a message that runs natively. The native interpreter tracks warm accounts and slots itself."""
+
+    def note_address(self, address: bytes, *, is_listed: bool) -> None:
+        """Record an access to an account. `is_listed` is False if the instruction ran out of gas before the account became warm."""
+
+    def note_slot(self, address: bytes, slot: int) -> None:
+        """Record an access to a storage slot."""
 
 
 class SimulatedAccounts(Accounts):
@@ -44,12 +55,19 @@ class AccessListAccounts(SimulatedAccounts):
         self._implicitly_warm.clear()
         super().end_transaction()
 
+    def note_address(self, address: bytes, *, is_listed: bool) -> None:
+        if is_listed:
+            self._found.setdefault(address, set())
+
+    def note_slot(self, address: bytes, slot: int) -> None:
+        self._found.setdefault(address, set()).add(slot)
+
     def mark_address_warm(self, address: bytes) -> None:
-        self._found.setdefault(address, set())
+        self.note_address(address, is_listed=True)
         super().mark_address_warm(address)
 
     def mark_storage_warm(self, address: bytes, slot: int) -> None:
-        self._found.setdefault(address, set()).add(slot)
+        self.note_slot(address, slot)
         super().mark_storage_warm(address, slot)
 
     def set_code(self, address: bytes, code: bytes) -> None:

@@ -11,7 +11,7 @@ from shard.engine.interface import Meter
 from shard.engine.native.host import Result
 from shard.engine.reference.computation import InboundComputation, MeteredComputation, MeteredInboundComputation, ShardComputation
 from shard.engine.reference.tracing.errors import geth_error
-from shard.engine.reference.tracing.frames import CallTracer
+from shard.engine.reference.tracing.tracer import FrameTracer
 from shardnet.client.abis.console import CONSOLE
 from shardnet.client.abis.proxies import IMPLEMENTATION_SLOT, forwarded_to
 from shardnet.dev.output.records import CREATIONS_MAX, Record
@@ -80,7 +80,7 @@ class RecordingState(FastState):
         super().use_inbound_prices(meter)
         self.computation_class = _InboundFrame if meter is None else _MeteredInboundFrame
 
-    def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: CallTracer | None = None) -> Result | None:
+    def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: FrameTracer | None = None) -> Result | None:
         result = super().run_natively(message, context, is_mandatory, tracer)
         if result is None:
             # The message runs again from its start. Only a creation has been noted before its code ran.

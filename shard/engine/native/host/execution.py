@@ -11,7 +11,8 @@ from shard.engine.native.host.arena import Arena, RegionFull, register
 from shard.engine.native.machine import layout, records
 from shard.engine.reference.effects import RIPEMD
 from shard.engine.reference.state import ShardState
-from shard.engine.reference.tracing.frames import CallTracer
+from shard.engine.reference.tracing.tracer import FrameTracer
+from shard.engine.state.accesses import AccessRecorder
 from shard.engine.state.storage import Storage
 
 SUBJECT = register("subject")
@@ -44,7 +45,8 @@ class Inputs(NamedTuple):
     block: bytes
     """The block's values for contracts, from `encode_block`."""
     is_mandatory: bool = False
-    tracer: CallTracer | None = None
+    tracer: FrameTracer | None = None
+    recorder: AccessRecorder | None = None
 
 
 class Execution:

@@ -11,7 +11,7 @@ from shard.engine.native.host.execution import RESERVOIR, Execution
 from shard.engine.native.host.privileged import run_privileged
 from shard.engine.native.host.results import ERRORS, Result, read_logs
 from shard.engine.native.host.start import write_inputs
-from shard.engine.native.host.tracing import report_events
+from shard.engine.native.host.tracing import report_accesses, report_events
 from shard.engine.native.machine import layout
 from shard.engine.native.machine.records import Pair, Registers
 from shard.engine.native.machine.steps import Step
@@ -73,6 +73,8 @@ def _finish(execution: Execution) -> Result:
     memory = execution.memory
     state = execution.state
     ending, gas_left, spare_gas, refund, logs_end, pairs_end, trace_end, failed_calls, depth = _read_ending(memory, layout.REGISTERS.at)
+    if execution.inputs.recorder is not None:
+        report_accesses(execution, execution.inputs.recorder)
     if execution.inputs.tracer is not None:
         report_events(execution, execution.inputs.tracer, trace_end)
     error = ERRORS.get(ending)

@@ -1,27 +1,26 @@
-"""Gives a call tracer the events that native code has recorded."""
+"""Reports the frames, logs and state accesses that native code has recorded."""
 
 from __future__ import annotations
-
-from typing import cast
 
 from primitives.evm.opcodes import Op
 from shard.engine.native.host.arena import register
 from shard.engine.native.host.execution import Execution
 from shard.engine.native.host.results import ERRORS, read_logs
-from shard.engine.native.machine.layout import SLOTS, TRACE
-from shard.engine.native.machine.records import Event, Slot
-from shard.engine.reference.tracing.frames import CallTracer
-from shard.engine.reference.tracing.prestate import TouchedAccounts
+from shard.engine.native.machine.layout import ACCOUNTS, SLOTS, TRACE
+from shard.engine.native.machine.records import Account, Event, Slot
+from shard.engine.reference.tracing.tracer import FrameTracer
+from shard.engine.state.accesses import AccessRecorder
 
 _read_event = Event.layout(*Event.FIELDS).unpack_from
+_read_account = Account.layout("address", "is_accessed", "is_listed").unpack_from
 _read_slot = Slot.layout("key", "owner", "is_accessed").unpack_from
+_ACCOUNTS_END = register("accounts_end")
 _SLOTS_END = register("slots_end")
 _FRAME_KINDS = {int(kind): kind.name for kind in (Op.CALL, Op.CALLCODE, Op.DELEGATECALL, Op.STATICCALL, Op.CREATE, Op.CREATE2)}
 
 
-def report_events(execution: Execution, tracer: CallTracer, end: int) -> None:
-    """Report the accessed slots, the inner frames and the logs of a finished message. The caller reports the outermost frame."""
-    _report_slots(execution)
+def report_events(execution: Execution, tracer: FrameTracer, end: int) -> None:
+    """Report the inner frames and the logs of a finished message. The caller reports the outermost frame."""
     memory = execution.memory
     at = TRACE
     while at < end:
@@ -41,9 +40,13 @@ def report_events(execution: Execution, tracer: CallTracer, end: int) -> None:
             tracer.log(log.address, tuple(map(int.from_bytes, log.topics)), log.data)
 
 
-def _report_slots(execution: Execution) -> None:
-    accounts = cast(TouchedAccounts, execution.accounts)
+def report_accesses(execution: Execution, recorder: AccessRecorder) -> None:
+    """Report the accounts and slots that the instructions of a finished message have accessed, also in frames that failed."""
+    for at in range(ACCOUNTS, execution.cells[_ACCOUNTS_END], Account.SIZE):
+        address, is_accessed, is_listed = _read_account(execution.memory, at)
+        if is_accessed:
+            recorder.note_address(address, is_listed=bool(is_listed))
     for at in range(SLOTS, execution.cells[_SLOTS_END], Slot.SIZE):
         key, owner, is_accessed = _read_slot(execution.memory, at)
         if is_accessed:
-            accounts.note_slot(execution.storages[owner].address, int.from_bytes(key))
+            recorder.note_slot(execution.storages[owner].address, int.from_bytes(key))

@@ -55,7 +55,7 @@ def call(frame: Frame) -> Step:
         return ask(Step.READ_CODE, target.at)
     owner = target
     if is_delegation(target.code):
-        owner = find_accessed_account(delegate_of(target.code), frame.gas)
+        owner = find_accessed_account(delegate_of(target.code), frame.gas - price)
         price += PRICES.warm_access if owner.at == target.at else access_price(owner)
         if price > frame.gas:
             return Step.OUT_OF_GAS

@@ -101,6 +101,8 @@ def self_destruct(frame: Frame) -> Step:
     if frame.is_static:
         return Step.WRITE_PROTECTION
     beneficiary = find_account(operand(frame, 0))
+    beneficiary.is_accessed = True
+    beneficiary.is_listed = True
     price = 0 if beneficiary.is_warm else PRICES.cold_account
     if price > frame.gas:
         return Step.OUT_OF_GAS

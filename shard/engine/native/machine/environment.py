@@ -111,10 +111,18 @@ def read_account(frame: Frame) -> Step:
 
 def copy_other_code(frame: Frame) -> Step:
     """Run EXTCODECOPY."""
-    account = find_accessed_account(operand(frame, 0), frame.gas)
     start = offset_operand(frame, 1)
     size = offset_operand(frame, 3)
-    price = access_price(account) + PRICES.code_read + PRICES.copy_word * word_count(size)
+    price = PRICES.code_read + PRICES.copy_word * word_count(size)
+    if not PRICES.has_state_gas:
+        # Before Amsterdam, the reference engine accesses the account only after it has charged for the memory and the copy.
+        failure = use_memory(frame, start, size, 0)
+        if failure:
+            return failure
+        if price > frame.gas:
+            return Step.OUT_OF_GAS
+    account = find_accessed_account(operand(frame, 0), frame.gas)
+    price += access_price(account)
     if price > frame.gas:
         return Step.OUT_OF_GAS
     if lacks_code(account):

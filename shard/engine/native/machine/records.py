@@ -56,6 +56,8 @@ class Start(Record):
     reservoir: int
     transfers_value: bool
     """True if the sender has paid the first frame's value. The value of a delivery is minted."""
+    reports_accesses: bool
+    """True if the host reads the accessed accounts and slots when the message has ended."""
 
 
 class Block(Record):
@@ -203,6 +205,10 @@ class Account(Record):
 
     address: Address
     is_warm: bool
+    is_accessed: bool
+    """True once an instruction has needed the account's warmth, even if it could not pay. A prestate trace shows such accounts."""
+    is_listed: bool
+    """True if the account belongs in an access list. Like `is_accessed`, it stays true when a frame fails."""
     bucket: int
     next: Account
 
@@ -225,7 +231,7 @@ class Slot(Record):
     owner: int
     """The address of a `Storage`, of an `Account` for a transient word, or of the `Block` for a block hash."""
     is_accessed: bool
-    """True once an instruction has needed the slot's warmth. A state diff lists only such slots of a storage that was replaced."""
+    """True once an instruction has needed the slot's warmth. Access lists and traces of the state show such slots."""
     next_changed: Slot
     is_changed: bool
     """It stays true when the change is undone, as in the reference engine. The price of a contract's move depends on that."""

@@ -6,6 +6,7 @@ Contracts choose the keys. A secret seed keeps them from choosing keys that coll
 from __future__ import annotations
 
 from shard.engine.native.machine import layout
+from shard.engine.native.machine.journal import access_price
 from shard.engine.native.machine.layout import REGISTERS
 from shard.engine.native.machine.records import Account, Change, Slot
 from shard.engine.native.machine.steps import Step
@@ -67,13 +68,19 @@ def find_account(word: Word) -> Account:
 
 
 def find_accessed_account(word: Word, gas: int) -> Account:
-    """Return an account's entry for an instruction that has `gas` to pay for the access.
+    """Return an account's entry for an instruction that has `gas` to pay for the access, and mark it as accessed.
 
     If that is too little for a new account, its entry serves only to read the price. Otherwise failing frames could fill the table cheaply.
+    The entry stays if the host needs it to report the access.
     """
     end = REGISTERS.accounts_end
     account = find_account(word)
-    if account.at == end and not account.is_warm and gas < layout.PRICES.cold_account:
+    if layout.START.reports_accesses:
+        account.is_accessed = True
+        # Before Amsterdam, the reference engine lists an account before it charges for the access.
+        if not layout.PRICES.has_state_gas or gas >= access_price(account):
+            account.is_listed = True
+    elif account.at == end and not account.is_warm and gas < layout.PRICES.cold_account:
         INTS[account.bucket] = account.next.at
         REGISTERS.accounts_end = end
     return account

@@ -41,6 +41,10 @@ class TouchedAccounts(SimulatedAccounts):
         self.note_slot(address, slot)
         return super().is_storage_warm(address, slot)
 
+    def note_address(self, address: bytes, *, is_listed: bool) -> None:
+        """Record that the transaction has accessed an account, whether or not it could pay for that."""
+        self.touched.setdefault(address, set())
+
     def note_slot(self, address: bytes, slot: int) -> None:
         """Record that the transaction has accessed a slot."""
         self.touched.setdefault(address, set()).add(slot)

@@ -58,6 +58,12 @@ class TransferTracer:
         if message.should_transfer_value:
             self._transfer(message.sender, message.storage_address, message.value)
 
+    def open_frame(self, *, kind: str, sender: bytes, to: bytes, value: int, gas: int, data: bytes) -> None:
+        """Record the start of an inner frame of the native interpreter. With CALLCODE, the caller pays itself."""
+        self._starts.append(len(self.logs))
+        if kind != "DELEGATECALL":
+            self._transfer(sender, sender if kind == "CALLCODE" else to, value)
+
     def _transfer(self, sender: bytes, to: bytes, value: int) -> None:
         if value and self._with_transfers:
             self._add(Log(TRANSFER_ADDRESS, (TRANSFER_TOPIC, sender.rjust(32, b"\0"), to.rjust(32, b"\0")), value.to_bytes(32, "big")))
@@ -67,8 +73,12 @@ class TransferTracer:
         self.logs.append(log)
 
     def leave(self, computation: ComputationAPI) -> None:
+        self.close_frame(0, type(computation.error) if computation.is_error else None, b"")
+
+    def close_frame(self, gas_used: int, error: type[Exception] | None, output: bytes) -> None:
+        """Record the end of the innermost frame. A failure removes its logs."""
         start = self._starts.pop()
-        if computation.is_error:
+        if error is not None:
             del self.logs[start:]
 
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:

@@ -63,3 +63,22 @@ class Tracer(Protocol):
 
     def result(self, traced: TracedTransaction) -> bytes:
         """Return the finished trace as JSON."""
+
+
+class FrameTracer(Protocol):
+    """Observer of inner frames and logs that needs none of py-evm's objects. The native interpreter can report to it."""
+
+    def open_frame(self, *, kind: str, sender: bytes, to: bytes, value: int, gas: int, data: bytes) -> None:
+        """Handle the start of a frame. `kind` is the name of its opcode, and `to` is the address that the instruction named or created."""
+
+    def close_frame(self, gas_used: int, error: type[Exception] | None, output: bytes) -> None:
+        """Handle the end of the innermost frame."""
+
+    def unfunded(self, *, kind: str, sender: bytes, to: bytes, value: int, gas: int, data: bytes) -> None:
+        """Handle a call that did not start, because its sender has less than `value`."""
+
+    def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
+        """Handle a log emitted by the innermost frame."""
+
+    def destroyed(self, address: bytes, beneficiary: bytes, balance: int) -> None:
+        """Handle a SELFDESTRUCT of the innermost frame."""
