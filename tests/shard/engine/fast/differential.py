@@ -23,6 +23,7 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.views import CallRequest, big
 from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.fast.mutated import Mutator
+from tests.shard.engine.fast.queries import compare_queries
 from tests.shard.engine.fast.random_programs import LATER_PRECOMPILES, Writer
 from tests.shard.engine.fast.real_contracts import HAS_UNISWAP, compare_kit, compare_uniswap
 from tests.shard.engine.fast.structured_programs import compare_structured
@@ -196,6 +197,7 @@ def compare_chain(seed: int) -> collections.Counter[str]:
 KINDS = {
     "changes of accounts": (compare_accounts, 1),
     "random bytes": (compare_bytes, 2),
+    "queries": (compare_queries, 2),
     "chains": (compare_chain, 16),
     "traces": (compare_traces, 64),
     "structured programs": (compare_structured, 32),
@@ -214,7 +216,7 @@ def main() -> None:
     arguments = parser.parse_args()
     end = time.monotonic() + arguments.seconds
     # Real contracts and long loops would take minutes uncompiled.
-    kinds = dict(itertools.islice(KINDS.items(), 2 if arguments.uncompiled else None))
+    kinds = dict(itertools.islice(KINDS.items(), 3 if arguments.uncompiled else None))
     seen: dict[str, collections.Counter[str]] = collections.defaultdict(collections.Counter)
     if not HAS_UNISWAP:
         print("Uniswap v3 is left out, because it is not installed: run make clients")
