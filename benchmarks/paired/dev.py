@@ -43,6 +43,8 @@ RATIOS_MAX = {TRANSFER: 2.5, SWAP: 3.0, SNAPSHOT: 2.5, CALL: 3.5, MINE: 0.7, SET
 """Target for each step, as a multiple of the other node's time. Those of the last two apply to `up --nodes 1` of release 0.3.0."""
 SWAP_RATIOS_MAX = {"eth_estimateGas": 1.0, "callTracer": 2.0}
 """Target for each request of `swap-calls`, as a multiple of anvil's time."""
+QUERY_RATIOS_MAX = {"eth_simulateV1": 3.0, "eth_createAccessList": None, "prestateTracer": None}
+"""Target for each further request of `swap-calls`, if it has one, as a multiple of the time of our own `eth_call`."""
 SWAP_ROUNDS = 30
 POLL_SECONDS = 0.001
 TIMEOUT_SECONDS = 60.0
@@ -85,12 +87,16 @@ def _deploy_pool(client: Client, pool: Pool) -> tuple[Account, bytes, dict[str, 
 
 
 def _swap_steps(client: Client, pool: Pool) -> dict[str, Step]:
-    """Deploy a pool and mine one swap. Return steps that estimate the next swap and trace the mined one."""
+    """Deploy a pool and mine one swap. Return a step that traces it with `callTracer`, and steps that query the next swap."""
     account, trader, swap = _deploy_pool(client, pool)
     account.finish([mined := account.send(SMALL_GAS, trader, 0, swap_call(0, 0))])
     return {
         "eth_estimateGas": lambda: client.call("eth_estimateGas", swap),
         "callTracer": lambda: client.call("debug_traceTransaction", mined, {"tracer": "callTracer"}),
+        "eth_call": lambda: client.call("eth_call", swap, "latest"),
+        "eth_simulateV1": lambda: client.call("eth_simulateV1", {"blockStateCalls": [{"calls": [swap]}]}, "latest"),
+        "eth_createAccessList": lambda: client.call("eth_createAccessList", swap, "latest"),
+        "prestateTracer": lambda: client.call("debug_traceCall", swap, "latest", {"tracer": "prestateTracer"}),
     }
 
 
@@ -167,7 +173,10 @@ def _compare(name: str, other: str, pairs: Sequence[tuple[float, float]]) -> lis
 
 
 def measure_swap_calls() -> list[Figure]:
-    """Estimate and trace a swap on one node and on anvil in turn. Raise `UserError` if anvil is not installed."""
+    """Estimate and trace a swap on one node and on anvil in turn. Then compare the node's other queries of a swap with its `eth_call`.
+
+    Raise `UserError` if anvil is not installed.
+    """
     program = find_anvil(Path.cwd())
     pool = find_pool(None, Path.cwd())
     figures = []
@@ -182,6 +191,9 @@ def measure_swap_calls() -> list[Figure]:
         for name, ratio_max in SWAP_RATIOS_MAX.items():
             names = f"{name} of a swap in {pool.description}", f"{name}, anvil", f"{name}, relative to anvil"
             figures += compare(SWAP_CALLS, names, _pairs(ours[name], theirs[name], SWAP_ROUNDS), "ms", ratio_max)
+        for name, target in QUERY_RATIOS_MAX.items():
+            names = f"{name} of a swap in {pool.description}", f"{name}, eth_call", f"{name}, relative to eth_call"
+            figures += compare(SWAP_CALLS, names, _pairs(ours[name], ours["eth_call"], SWAP_ROUNDS), "ms", target)
     return figures
 
 
