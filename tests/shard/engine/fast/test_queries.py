@@ -9,6 +9,7 @@ from primitives.forks import AMSTERDAM
 from shard.engine.native.host import pool
 from shard.engine.state.account import DELEGATION_PREFIX
 from shard.simulations import BlockToSimulate, CallToSimulate
+from shard.transactions.rlp import creation_address
 from shard.views import TraceConfig, big
 from tests.shard.engine.fast.both import Both, no_meter, request
 from tests.shard.engine.fast.queries import compare_queries, only_native_code
@@ -125,3 +126,12 @@ def test_logs_of_failed_frames_count_towards_the_size_of_a_simulation():
     for shard in both.shards:
         with pytest.raises(InvalidQuery, match="over the limit"):
             simulation(shard, request(OUTER, 2**30))
+
+
+def test_simulation_logs_each_kind_of_transfer():
+    """CALLCODE pays the caller itself. A DELEGATECALL and a call that fails move nothing."""
+    calls = f"5f5f5f5f600173{OTHER.hex()}5af2" + f"5f5f5f5f73{OTHER.hex()}5af4" + f"5f5f5f5f600273{INNER.hex()}5af1"
+    both = Both({OUTER: calls + "5f5f6003f0" + ACCESSES["SELFDESTRUCT"], INNER: "5f5ffd", OTHER: "00"})
+    ((_, _, logs),) = both.each(lambda shard: simulation(shard, request(OUTER, value=9))).calls
+    transfers = [(log.topics[2][12:], int.from_bytes(log.data)) for log in logs]
+    assert transfers == [(OUTER, 9), (OUTER, 1), (creation_address(OUTER, 1), 3), (OTHER, 6)]
