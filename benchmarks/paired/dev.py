@@ -6,6 +6,7 @@ import os
 import time
 from collections.abc import Callable, Sequence
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 from statistics import median
 from typing import Any
@@ -36,11 +37,13 @@ SWAP = "swap until its receipt"
 SNAPSHOT = "snapshot, transfer, revert"
 CALL = "eth_call of a swap"
 MINE = "mining 100 blocks"
+RUN_BLOCKS = 1_000
+MINE_RUN = f"mining {RUN_BLOCKS:,} blocks"
 SET_BALANCE = "anvil_setBalance"
 START = "start"
 CALLBACK = "call to another shard until its callback"
-RATIOS_MAX = {TRANSFER: 2.5, SWAP: 3.0, SNAPSHOT: 2.5, CALL: 3.5, MINE: 0.7, SET_BALANCE: 3.0, START: 0.8, CALLBACK: 0.4}
-"""Target for each step, as a multiple of the other node's time. Those of the last two apply to `up --nodes 1` of release 0.3.0."""
+RATIOS_MAX = {TRANSFER: 2.5, SWAP: 3.0, SNAPSHOT: 2.5, CALL: 3.5, MINE: 0.7, SET_BALANCE: 3.0, MINE_RUN: 0.4, START: 0.8, CALLBACK: 0.4}
+"""Target for each step, as a multiple of the other node's time. `MINE_RUN` is against 0.4.0, and the last two against 0.3.0."""
 SWAP_RATIOS_MAX = {"eth_estimateGas": 1.0, "callTracer": 2.0}
 """Target for each request of `swap-calls`, as a multiple of anvil's time."""
 QUERY_RATIOS_MAX = {"eth_simulateV1": 3.0, "eth_createAccessList": None, "prestateTracer": None}
@@ -235,6 +238,18 @@ def measure_against_up(command: tuple[str, ...], starts: int, rounds: int) -> li
     return _compare(START, "up --nodes 1", started) + _compare(CALLBACK, "up --nodes 1", called)
 
 
+def measure_mining_against(command: tuple[str, ...]) -> list[Figure]:
+    """Mine `RUN_BLOCKS` empty blocks on `dev`, and on the `dev` that `command` starts, in turn."""
+    with (
+        DevProcess(["--quiet"]) as ours,
+        DevProcess(["--quiet"], command=(*command, "dev", "--port", "0")) as theirs,
+        closing(Client(ours.ready["url"])) as our_client,
+        closing(Client(theirs.ready["url"])) as their_client,
+    ):
+        our_step, their_step = (partial(client.call, "anvil_mine", hex(RUN_BLOCKS)) for client in (our_client, their_client))
+        return _compare(MINE_RUN, "the other dev", _pairs(our_step, their_step, PAIRS))
+
+
 def other_command(program: Path | None) -> tuple[str, ...]:
     """Return the command that runs `program`, by default this shardnet. Also unset PYTHONPATH and PYTHONDONTWRITEBYTECODE, for fairness."""
     for name in ("PYTHONPATH", "PYTHONDONTWRITEBYTECODE"):
@@ -243,7 +258,7 @@ def other_command(program: Path | None) -> tuple[str, ...]:
 
 
 @click.command(epilog="Example: shardnet bench dev --against ../older/.venv/bin/shardnet", context_settings=CONTEXT_SETTINGS)
-@click.option("--against", type=PROGRAM, help="The shardnet command whose up --nodes 1 is timed.  [default: this one]")
+@click.option("--against", type=PROGRAM, help="The shardnet command whose up --nodes 1 and mining in dev are timed.  [default: this one]")
 @click.option("--rounds", type=click.IntRange(1, 1000), default=50, show_default=True, help="Number of times that each step runs.")
 @click.option(
     "--starts", type=click.IntRange(0, 100), default=PAIRS, show_default=True, help="Number of starts; 0 compares only with anvil."
@@ -252,4 +267,12 @@ def other_command(program: Path | None) -> tuple[str, ...]:
 def dev(against: Path | None, rounds: int, starts: int, as_json: bool) -> None:
     """Compare dev with anvil on typical test suite operations, and with up --nodes 1 on startup time and callback latency."""
     command = other_command(against)
-    show(measure_against_anvil(rounds) + (measure_against_up(command, starts, rounds) if starts else []), as_json)
+    figures = measure_against_anvil(rounds)
+    if starts:
+        figures += measure_against_up(command, starts, rounds)
+    if starts and against is not None:
+        try:
+            figures += measure_mining_against(command)
+        except UserError as error:  # The first releases have no `dev`.
+            click.echo(f"mining is not compared: {error}", err=True)
+    show(figures, as_json)
