@@ -143,6 +143,11 @@ def encode_number(value: int) -> bytes:
     return _TEXT_PREFIXES[size] + value.to_bytes(size, "big")
 
 
+def decode_number(item: bytes) -> int:
+    """Return the integer in an RLP item, without any check. Only encoding the result again shows that the item was valid."""
+    return int.from_bytes(item if item < b"\x80" else item[1:])
+
+
 def encode_list(payload: bytes) -> bytes:
     """Return the RLP of a list, given the concatenated encodings of its items."""
     size = len(payload)

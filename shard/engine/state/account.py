@@ -8,7 +8,7 @@ import msgspec
 import rlp
 
 from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT
-from shard.transactions.rlp import encode_list, encode_number, encode_text
+from shard.transactions.rlp import decode_number, encode_list, encode_number, encode_text
 
 DELEGATION_PREFIX = b"\xef\x01\x00"
 DELEGATION_BYTES = 23
@@ -64,5 +64,10 @@ def encode_account(account: Account) -> bytes:
 def decode_account(encoded: bytes) -> Account:
     """Decode an account from its RLP encoding in the state trie."""
     assert len(encoded) <= RECORD_BYTES_MAX, "no account"
+    middle = 3 + max(encoded[2] - 0x80, 0) if len(encoded) > 2 else 0
+    account = Account(decode_number(encoded[2:middle]), decode_number(encoded[middle:-66]), encoded[-65:-33], encoded[-32:])
+    if account.nonce < 2**64 and account.balance < 2**256 and encode_account(account) == encoded:
+        return account
+    # Only a rollup's fraud proof can contain such a record.
     nonce, balance, storage_root, code_hash = rlp.decode(encoded)
     return Account(int.from_bytes(nonce, "big"), int.from_bytes(balance, "big"), storage_root, code_hash)
