@@ -152,7 +152,8 @@ def make_link(config: NodeConfig, identity: Identity, shard: int, folder: Path |
     genesis = identity.genesis
     remedy = make_losses(config, identity).remedy
     if config.executor == "inline":
-        return InlineExecutor(genesis, shard, LevelDatabase(folder, remedy, compresses=compresses), engine=config.engine)
+        database = LevelDatabase(folder, remedy, compresses=compresses, grows=compresses)
+        return InlineExecutor(genesis, shard, database, engine=config.engine)
     return ExecutorLink(genesis, shard, folder, engine=config.engine, compresses=compresses, remedy=remedy)
 
 

@@ -243,7 +243,7 @@ def serve_node() -> int:
     # Not before the imports, which would take three times as long on a busy machine. Not after a thread has started, which would be exempt.
     os.nice(NICE)
     try:
-        database = LevelDatabase(Path(opening.path), opening.remedy, compresses=opening.compresses)
+        database = LevelDatabase(Path(opening.path), opening.remedy, compresses=opening.compresses, grows=opening.compresses)
         service = Service(Genesis.model_validate_json(opening.genesis), opening.shard, database, opening.call_deadline_ms, opening.engine)
     except (StartupRefused, StorageFailed) as error:
         output.send(wire.failure(wire.OPENING_ID, error))

@@ -48,7 +48,7 @@ class Opening(msgspec.Struct, frozen=True, array_like=True):
     crash_counts: dict[bytes, int] | None = None
     """After a crash: how often earlier processes died in each transaction or message. The process then reports what it runs."""
     compresses: bool = True
-    """Whether the database compresses its tables."""
+    """Whether the database compresses its tables. It does unless it is pruned, and then also has a larger write buffer."""
     remedy: str = REMEDY
     """Advice for the operator if the database is damaged."""
 

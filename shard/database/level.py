@@ -1,4 +1,4 @@
-"""A shard database on LevelDB. Its caches are small, because a node may host many shards."""
+"""A shard database on LevelDB. Its block cache is small, because a node may host many shards."""
 
 from __future__ import annotations
 
@@ -28,6 +28,10 @@ WRITE_BUFFER_BYTES = 8 * 1024 * 1024
 
 A smaller buffer causes more compaction. At 2 MiB, compaction took half as long as block execution.
 """
+GROWING_BUFFER_BYTES = 32 * 1024 * 1024
+"""Size of the write buffer and of the table files of a shard that keeps its history (docs/decisions/0048-native-tries.md#leveldb)."""
+TABLE_BYTES = 2 * 1024 * 1024
+"""Size of the table files of other databases. It is LevelDB's default."""
 OPEN_FILES_MAX = 1000
 """Limit on the table files that LevelDB keeps open. They are memory-mapped, so they use no file descriptors.
 
@@ -83,16 +87,18 @@ class LevelDatabase:
         path: the folder. A database is created only if the folder holds no part of one.
         remedy: advice appended to the error message when the files are damaged.
         compresses: whether the tables that are written from now on are compressed. Both kinds can always be read.
+        grows: True for a shard that is never pruned. It compacts less, for more memory and a longer write-ahead log.
 
     Raises:
         StartupRefused: the folder is locked by another process, cannot be opened, or is damaged. A damaged folder loses no data.
         StorageFailed: the disk is full.
     """
 
-    def __init__(self, path: Path, remedy: str = REMEDY, *, compresses: bool = True) -> None:
+    def __init__(self, path: Path, remedy: str = REMEDY, *, compresses: bool = True, grows: bool = False) -> None:
         self._path = path
         self._remedy = remedy
         self._compresses = compresses
+        self._grows = grows
         self._log: int | None = None
         """File descriptor of LevelDB's current write-ahead log. It is None while a compaction may replace the log at any time."""
         self._log_number = 0
@@ -165,7 +171,8 @@ class LevelDatabase:
             create_if_missing=creates,
             paranoid_checks=True,
             lru_cache_size=BLOCK_CACHE_BYTES,
-            write_buffer_size=WRITE_BUFFER_BYTES,
+            write_buffer_size=GROWING_BUFFER_BYTES if self._grows else WRITE_BUFFER_BYTES,
+            max_file_size=GROWING_BUFFER_BYTES if self._grows else TABLE_BYTES,
             max_open_files=OPEN_FILES_MAX,
             bloom_filter_bits=BLOOM_BITS_PER_KEY,
             compression="snappy" if self._compresses else None,

@@ -49,6 +49,18 @@ def test_compression_can_be_switched_off_and_on_again(tmp_path):
     assert sizes[1] > 1_000_000 > 5 * max(sizes[0], sizes[2])
 
 
+def test_growing_database_has_a_larger_write_buffer_and_opens_with_the_smaller_one(tmp_path):
+    items = [(bytes([key]), bytes([key]) * 2**20) for key in range(12)]
+    database = LevelDatabase(tmp_path, grows=True)
+    for item in items:
+        database.write_batch([item], sync=True)
+    database.close()
+    assert not list(tmp_path.glob("*.ldb"))
+    database = LevelDatabase(tmp_path)
+    assert list(database.iterate(b"", b"\xff")) == items
+    database.close()
+
+
 def test_compaction_frees_space_of_deleted_keys_while_writes_continue(database, tmp_path, monkeypatch):
     monkeypatch.setattr("shard.database.level.SLICE_BYTES_MAX", 200_000)
     rng = random.Random(0)
