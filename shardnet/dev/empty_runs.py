@@ -73,7 +73,9 @@ def mine_run(core: Core, journal: Journal, perform: Callable[[Work], object], bu
                 return event
             break  # The core asks for this block again.
         parent = event.built.result
-        perform(fx.Finalize(shard, parent.hash))
+        final = perform(fx.Finalize(shard, parent.hash))
+        assert isinstance(final, fx.ShardFinalized), "a run is mined only on a chain that is not forked, so no job stalls"
+        assert final.blocks is not None, "an executor in this process is never unavailable"
         blocks.append(parent)
         build = _child(core, build, parent)
     return BlocksMined(shard, view, tuple(blocks))

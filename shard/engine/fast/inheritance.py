@@ -5,7 +5,7 @@ A block's caches are reused only on the state root that the block produced, so t
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from shard.engine.fast.accounts import FastAccounts
 from shard.engine.interface import NodeReader
@@ -62,8 +62,8 @@ class _InheritingAccounts(FastAccounts):
             if not storage.changed and storage.root == (self.get(address) or EMPTY_ACCOUNT).storage_root
         }
 
-    def commit(self, writes: dict[bytes, bytes]) -> bytes:
-        root = super().commit(writes)
+    def commit(self, writes: dict[bytes, bytes], meter: Callable[[], None] | None = None) -> bytes:
+        root = super().commit(writes, meter)
         entries = len(self._accounts) + sum([len(storage.words) for storage in self._storages.values()])
         if entries <= INHERITED_ENTRIES_MAX and len(self._codes) <= INHERITED_CODES_MAX:
             self._inheritance.last = root, self

@@ -6,6 +6,7 @@ touches. Here, a snapshot is an integer, and the cost of a revert depends only o
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 from primitives.errors import OriginFailed
@@ -381,15 +382,20 @@ class Accounts:
         written = [*self.before, *(slot.to_bytes(32, "big") for storage in self._storages.values() for slot in storage.changed)]
         return {keccak256(name): name for name in written}
 
-    def commit(self, writes: dict[bytes, bytes]) -> bytes:
-        """Write all changes to the tries and return the state root. New trie nodes and code are added to `writes`."""
+    def commit(self, writes: dict[bytes, bytes], meter: Callable[[], None] | None = None) -> bytes:
+        """Write all changes to the tries and return the state root. New trie nodes and code are added to `writes`.
+
+        `meter` is called for each changed account and slot. If it raises, this object must not be used again.
+        """
         writes |= self._early
         inherited = 0
         for address, old in self.before.items():
+            if meter is not None:
+                meter()
             account = self.get(address)
             storage = self._storages.get(address)
             if account is not None and storage is not None and storage.changed:
-                root = storage.commit(writes)
+                root = storage.commit(writes, meter)
                 if root != account.storage_root:
                     account = account.with_storage(root)
                     self._accounts[address] = account

@@ -63,10 +63,10 @@ class Storage:
         self.words.update(dict.fromkeys(slots, 0))
         self.changed.update(slots)
 
-    def commit(self, writes: dict[bytes, bytes]) -> bytes:
-        """Write the changes to the trie and return its root. New trie nodes are added to `writes`."""
+    def commit(self, writes: dict[bytes, bytes], meter: Callable[[], None] | None = None) -> bytes:
+        """Write the changes to the trie and return its root. New trie nodes are added to `writes`. `meter` is called for each slot."""
         trie = self._opened()
-        self._write_changes(trie)
+        self._write_changes(trie, meter)
         self.changed.clear()
         self.root = trie.commit(writes)
         return self.root
@@ -85,9 +85,11 @@ class Storage:
         self.originals.clear()
         self.is_open = False
 
-    def _write_changes(self, trie: Trie) -> None:
+    def _write_changes(self, trie: Trie, meter: Callable[[], None] | None = None) -> None:
         is_inherited = self._origin is not None and self._mark() is not None
         for slot in sorted(self.changed):
+            if meter is not None:
+                meter()
             word = self.words[slot]
             # Inherited storage keeps its zeros, or the origin's words would show again. Writes that were undone must not change its root.
             if not is_inherited or word != self.stored_word(slot):

@@ -45,8 +45,10 @@ def report_accesses(execution: Execution, recorder: AccessRecorder) -> None:
     for at in range(ACCOUNTS, execution.cells[_ACCOUNTS_END], Account.SIZE):
         address, is_accessed, is_listed = _read_account(execution.memory, at)
         if is_accessed:
+            execution.meter()
             recorder.note_address(address, is_listed=bool(is_listed))
     for at in range(SLOTS, execution.cells[_SLOTS_END], Slot.SIZE):
         key, owner, is_accessed = _read_slot(execution.memory, at)
         if is_accessed:
+            execution.meter()
             recorder.note_slot(execution.storages[owner].address, int.from_bytes(key))

@@ -8,7 +8,7 @@ import msgspec
 from eth.abc import ComputationAPI, MessageAPI
 
 from primitives.headers import EMPTY_CODE_HASH
-from shard.engine.interface import NodeReader
+from shard.engine.interface import Meter, NodeReader
 from shard.engine.reference.tracing.computation import InboundTracedComputation, TracedComputation
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.engine.state.accesses import SimulatedAccounts
@@ -77,7 +77,8 @@ class PrestateTracer:
     user_class = TracedComputation
     inbound_class = InboundTracedComputation
 
-    def __init__(self, config: TraceConfig, budget: TraceBudget, accounts: TouchedAccounts, coinbase: bytes) -> None:
+    def __init__(self, config: TraceConfig, budget: TraceBudget, accounts: TouchedAccounts, coinbase: bytes, meter: Meter) -> None:
+        self._meter = meter
         self._config = config
         self._budget = budget
         self._accounts = accounts
@@ -118,19 +119,25 @@ class PrestateTracer:
         before: _Body = {}
         after: _Body = {}
         for address in sorted(touched):
+            self._meter()
             old = accounts.get(address, self._accounts.get(address))
             new = self._accounts.get(address)
             slots = sorted(touched[address])
-            was = {slot: words.get((address, slot), self._accounts.get_storage(address, slot)) for slot in slots}
+            was = {slot: words.get((address, slot), self._read_slot(address, slot)) for slot in slots}
             if self._config.diff_mode:
                 self._compare(address, old, new, was, before, after)
             elif old is not None and not (old.is_empty and not any(was.values())):
                 before["0x" + address.hex()] = self._body(old, was, old)
         self._result = {"post": after, "pre": before} if self._config.diff_mode else before
 
+    def _read_slot(self, address: bytes, slot: int) -> int:
+        # An instruction that runs out of gas touches a slot without paying for it. So gas does not bound these reads.
+        self._meter()
+        return self._accounts.get_storage(address, slot)
+
     def _compare(self, address: bytes, old: Account | None, new: Account | None, was: dict[int, int], before: _Body, after: _Body) -> None:
         name = "0x" + address.hex()
-        now = {slot: self._accounts.get_storage(address, slot) for slot in was}
+        now = {slot: self._read_slot(address, slot) for slot in was}
         changed = {slot for slot in was if was[slot] != now[slot]}
         if new is None:
             if old is not None and not old.is_empty:

@@ -38,7 +38,7 @@ Item = CrossShardReceipt | tuple[Transaction, bytes]
 
 def _tracer(state: TracedState, config: TraceConfig, budget: TraceBudget) -> Tracer:
     if config.tracer == "prestateTracer":
-        return PrestateTracer(config, budget, state.touched_accounts, state.context.coinbase)
+        return PrestateTracer(config, budget, state.touched_accounts, state.context.coinbase, state.query_meter)
     if config.tracer == "parity":
         return ParityTracer(config, budget, state.touched_accounts)
     return _FRAMES[config.tracer](config, budget) if config.tracer else StructLogTracer(config, budget)

@@ -106,6 +106,18 @@ class SimulationOptions:
     """Maximum gas per simulated call, even if the request overrides the block gas limit. It bounds the call's memory use and time."""
 
 
+class MeteredWrites(dict[bytes, bytes]):
+    """The new trie nodes and code of a simulation. Adding one calls the meter, so that hashing a large trie can be interrupted."""
+
+    def __init__(self, meter: Meter) -> None:
+        super().__init__()
+        self._meter = meter
+
+    def __setitem__(self, key: bytes, value: bytes) -> None:
+        self._meter()
+        super().__setitem__(key, value)
+
+
 def simulate_block(
     state: TracedState, block: BlockToSimulate, options: SimulationOptions, budget: TraceBudget, writes: dict[bytes, bytes], meter: Meter
 ) -> SimulatedResult:
@@ -126,7 +138,7 @@ def simulate_block(
         meter()
         work.add(call)
     return SimulatedResult(
-        state_root=state.accounts.commit(writes),
+        state_root=state.accounts.commit(writes, meter),
         transactions_root=list_root(work.raws),
         receipts_root=list_root(work.receipts),
         logs_bloom=bloom_of(work.all_logs),

@@ -14,7 +14,7 @@ class TracedState(ShardState):
     """A `ShardState` that reports execution to an optional tracer. Its execution can always be interrupted."""
 
     def __init__(self, accounts: TracedAccounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction, meter: Meter) -> None:
-        self._meter = meter
+        self.query_meter = meter
         self.tracer: Tracer | None = None
         self.touched_accounts = accounts
         self.touched_accounts.state = self
@@ -23,16 +23,16 @@ class TracedState(ShardState):
     def set_tracer(self, tracer: Tracer | None) -> None:
         """Attach `tracer`, so that all further execution is reported to it. None stops the reporting."""
         self.tracer = tracer
-        self.use_meter(self._meter)
+        self.use_meter(self.query_meter)
 
     def use_meter(self, meter: Meter | None) -> None:
         """Prepare to run a user transaction. `meter` is ignored: traces always use the meter that was passed to the constructor."""
-        super().use_meter(self._meter)
+        super().use_meter(self.query_meter)
         self.computation_class = MeteredComputation if self.tracer is None else self.tracer.user_class
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
         """Switch to the prices of incoming cross-shard calls. Ignore `meter`, and keep this state's own."""
-        super().use_inbound_prices(self._meter)
+        super().use_inbound_prices(self.query_meter)
         self.computation_class = MeteredInboundComputation if self.tracer is None else self.tracer.inbound_class
 
 

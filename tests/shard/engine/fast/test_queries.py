@@ -1,11 +1,14 @@
 """Access lists, prestate traces and simulated blocks run natively, and equal those of the reference engine."""
 
+import sys
 from collections import Counter
+from contextlib import suppress
 
 import pytest
 
 from primitives.errors import Interrupted, InvalidQuery
 from primitives.forks import AMSTERDAM
+from primitives.hashing import keccak256
 from shard.engine.native.host import pool
 from shard.engine.state.account import DELEGATION_PREFIX
 from shard.simulations import BlockToSimulate, CallToSimulate
@@ -119,6 +122,36 @@ def test_endless_query_is_interrupted(query):
     both = Both({OUTER: "5b5f56"}, gas_limit=2**40)
     with only_native_code(), pytest.raises(Interrupted):
         query(both.fast, request(OUTER, 2**40), Asked(50))
+
+
+def longest_unmetered_stretch(query, both, gas):
+    """Return the most hashes that a query computes between two checks of its time limit. Each read or write of a trie takes one."""
+    stretches = [0]
+
+    def count(frame, event, argument):
+        stretches[-1] += event == "call" and frame.f_code is keccak256.__code__
+
+    sys.setprofile(count)
+    try:
+        query(both.fast, request(OUTER, gas), lambda: stretches.append(0))
+    finally:
+        sys.setprofile(None)
+    return max(stretches)
+
+
+@each_query
+def test_time_limit_also_covers_the_work_after_a_call_that_writes_many_slots(query):
+    both = Both({OUTER: "5f" + "5b60018155600101" + "61ea605a1160015700"}, gas_limit=2**30)
+    assert longest_unmetered_stretch(query, both, 10_000_000) < 100
+
+
+@pytest.mark.parametrize("query", [prestate, state_diff])
+def test_time_limit_also_covers_slots_that_were_touched_without_gas(query):
+    loop = f"5f5b600101805f525f5f60205f73{INNER.hex()}600afa506113885a1160015700"
+    asked = Asked()
+    with suppress(InvalidQuery):
+        query(Both({OUTER: loop, INNER: "5f3554"}).fast, request(OUTER, 500_000), asked)
+    assert asked.count > 2 * 2_000, "once when a slot is reported, and once when it is read"
 
 
 def test_logs_of_failed_frames_count_towards_the_size_of_a_simulation():
