@@ -52,8 +52,12 @@ class Journal:
         self.begin()
 
     def lowest_height(self, shard: int) -> int | None:
-        """Return the lowest height to which a shard can be rolled back, or None if the undo log has none of its blocks."""
-        return next((step.height - 1 for step in self._steps if step.chain == shard), None)
+        """Return the lowest height to which a shard can be rolled back, or None if the undo log has none of its blocks.
+
+        Call this before the rollback's own snapshot, which may push out the oldest entry.
+        """
+        kept = list(self._steps)[-ROLLBACK_STEPS_MAX:]
+        return next((step.height - 1 for step in kept if step.chain == shard), None)
 
     def undo(self, shard: int, height: int) -> None:
         """Undo a shard's blocks above `height`. Existing snapshots stay valid.

@@ -96,11 +96,8 @@ class MemorySnapshots:
         for database in self._databases:
             database.unmark()
 
-    async def roll_back(self, shard: int, height: int, depth: int) -> None:
-        """Undo the last `depth` blocks of a shard whose head is at `height`, and all blocks that depend on them.
-
-        Raise InvalidControl if the undo log does not reach back that far.
-        """
+    def check_depth(self, shard: int, height: int, depth: int) -> None:
+        """Raise InvalidControl if the undo log does not reach `depth` blocks below a shard's head at `height`."""
         lowest = self._journal.lowest_height(shard)
         if depth > (most := 0 if lowest is None else height - max(lowest, self._first_height)):
             raise InvalidControl(
@@ -108,6 +105,9 @@ class MemorySnapshots:
                 f"the rollback depth {depth} exceeds the {most} blocks that this shard can undo: "
                 "for deeper rollbacks, call evm_snapshot in advance, then evm_revert",
             )
+
+    async def roll_back(self, shard: int, height: int, depth: int) -> None:
+        """Undo the last `depth` blocks of a shard whose head is at `height`, and all that depend on them. Call `check_depth` first."""
         async with self._restoring():
             hold = self._databases[-1].get(HOLD_KEY)
             self._journal.undo(shard, height - depth)

@@ -1,6 +1,7 @@
 """anvil_rollback and anvil_reorg across the chains of `dev`."""
 
 import random
+import re
 
 import pytest
 
@@ -120,3 +121,15 @@ def test_random_rollbacks_neither_lose_nor_duplicate_cross_shard_transfers(dev: 
         dev("dev_settle")
         assert dev.balance(RECEIVER, 1) == sum(value for name, value in sent.items() if dev("eth_getTransactionReceipt", name))
     assert run("audit", "--rpc", dev.url) == 0
+
+
+def test_refused_rollback_names_a_depth_that_works(dev: Dev) -> None:
+    dev("anvil_mine", hex(300))
+    depths = set()
+    for _ in range(3):
+        with pytest.raises(CallRefused) as refused:
+            dev("anvil_rollback", 1000)
+        depths.add(int(re.search(r"exceeds the (\d+) blocks", str(refused.value))[1]))
+    (depth,) = depths
+    dev("anvil_rollback", depth)
+    assert dev("eth_blockNumber") == hex(301 - depth)
