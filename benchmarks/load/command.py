@@ -95,7 +95,7 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
     "--tenths/--no-tenths",
     default=None,
     show_default="with --new-receivers",
-    help="Send the first and the last tenth apart from the rest, and compare them. The main rate then covers the eight tenths between.",
+    help="Send the first and the last tenth apart from the rest, and compare them. Comparisons then use the middle eight tenths.",
 )
 @click.option(
     "--pool",

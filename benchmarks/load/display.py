@@ -62,7 +62,7 @@ def _rows(outcome: Outcome) -> dict[str, str | None]:
     crossing = f"{outcome.credited_transactions:,} of {outcome.crossing_transactions:,}" if outcome.crossing_transactions else None
     cpu = outcome.network_cpu_us_per_transaction
     tenths = {figure: figure.read(outcome.tenths) for figure in FIGURES} if outcome.tenths else {}
-    steady = "the same without the last block" if outcome.tenths is None else "the same between the tenths"
+    steady = "the same without the last block" if outcome.tenths is None else "the same in the middle eight tenths"
     return {
         "mined per second": f"{outcome.mined_per_second:,.0f}",
         steady: f"{outcome.steady_per_second:,.0f}",

@@ -29,7 +29,7 @@ WRITE_BUFFER_BYTES = 8 * 1024 * 1024
 A smaller buffer causes more compaction. At 2 MiB, compaction took half as long as block execution.
 """
 GROWING_BUFFER_BYTES = 32 * 1024 * 1024
-"""Size of the write buffer and of the table files of a shard that keeps its history (docs/decisions/0048-native-tries.md#leveldb)."""
+"""Size of the write buffer and of the table files of a shard that keeps its history (docs/decisions/0048-growing-state.md)."""
 TABLE_BYTES = 2 * 1024 * 1024
 """Size of the table files of other databases. It is LevelDB's default."""
 OPEN_FILES_MAX = 1000
