@@ -24,8 +24,8 @@ ENGINE = ReferenceEngine
 SHARDS = 2
 COINBASE = b"\xc0" * 20
 LOOP = b"\x1e" * 20
-LOOP_CODE = bytes.fromhex("5b5f5f5f5f60045afa505f56")
-"""Calls a precompile forever. Both engines check the time at each call, so a `Clock` makes the loop about as slow on both."""
+LOOP_CODE = bytes.fromhex("5b5f5f5f5f60025afa505f56")
+"""Calls SHA-256 forever. Both engines check the time at each such call, so a `Clock` makes the loop about as slow on both."""
 RECURSION = b"\x2e" * 20
 RECURSION_CODE = bytes.fromhex("60006000600060006000305af1")
 """CALL itself with all gas."""
