@@ -16,10 +16,16 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from shard.contracts.solidity_abi import complete_abi
+
 HERE = Path(__file__).parent
 CONTRACTS = ("outbox", "outbox_v1", "inbox", "inbox_v2", "staking", "mover")
-READY_MADE = ("token", "nft")
-"""Names of the bundled token contracts that users can deploy. Both import the Vyper module peer.vy."""
+READY_MADE = ("token", "nft", "token_v1", "nft_v1")
+"""Names of the standard tokens. They import the modules peer.vy and token_support.vy.
+
+token_v1.vy and nft_v1.vy are the tokens of earlier releases. Their addresses depend on their text and on that of peer.vy, so not even a
+comment may change. After changing the others, also run `python -m tools.build_tokens`.
+"""
 LIBRARY = HERE / "kit"
 LIBRARY_CONTRACTS = (
     "beacon_light", "bridged", "dao", "deal", "fund", "gateway", "gateway_v1", "holders", "lock", "lockbox", "market", "meter", "nft",
@@ -35,7 +41,6 @@ EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders")
 TRADERS = HERE.parents[1] / "benchmarks" / "load"
 TRADER_CONTRACTS = ("kit_trader", "uniswap_trader")
 """Names of the helper contracts that perform token swaps in the `shardnet bench load` benchmark."""
-_TYPED_REVERT = re.compile(r'method_id\("(\w+)\(([\w,]*)\)"\)')
 _MODULE = re.compile(r"^import (\w+)$", re.MULTILINE)
 
 
@@ -81,15 +86,8 @@ def _artefact(compiler: str, folder: Path, name: str, abi: str, code: dict[str, 
     source = (folder / f"{name}.vy").read_text()
     modules = [place / f"{module}.vy" for module in _MODULE.findall(source) for place in _search_path(folder)]
     source += "".join(module.read_text() for module in modules if module.exists())
-    # The compiler leaves typed reverts out of the ABI, but wallets need them to decode errors.
-    errors = [
-        {"type": "error", "name": error, "inputs": [{"name": "value", "type": kind} for kind in kinds.split(",") if kind]}
-        for error, kinds in sorted(set(_TYPED_REVERT.findall(source)))
-        # Lower-case names are functions. The released token artefacts list one as an error, and must stay unchanged.
-        if error[0].isupper() or (folder == HERE and name in READY_MADE)
-    ]
     head = {"contract": name, "compiler": "vyper " + vyper_version(compiler)}
-    artefact = head | code | {"abi": json.loads(abi) + errors}
+    artefact = head | code | {"abi": complete_abi(json.loads(abi), source)}
     return json.dumps(artefact, indent=2) + "\n"
 
 

@@ -3,15 +3,14 @@
 """
 @title Things of which each exists once over all shards (ERC-721), and which move between them.
 @notice All are created on the home shard by the minter; owner and URI travel. While a thing is in flight it is on no shard.
+        Transfers and approvals revert with the errors of ERC-6093.
 """
 
 import peer
+import token_support
 
 initializes: peer
 exports: (peer.sent, peer.arrived, peer.returned)
-
-interface Receiver:
-    def onERC721Received(operator: address, sender: address, tokenId: uint256, data: Bytes[1024]) -> bytes4: nonpayable
 
 event Transfer:
     sender: indexed(address)
@@ -51,6 +50,8 @@ CALLBACK_GAS: constant(uint64) = 450_000
 ERC165: constant(bytes4) = 0x01ffc9a7
 ERC721: constant(bytes4) = 0x80ac58cd
 ERC721_METADATA: constant(bytes4) = 0x5b5e139f
+# The selector of onERC721Received, which is also its result.
+RECEIVED: constant(bytes4) = 0x150b7a02
 
 name: public(immutable(String[32]))
 symbol: public(immutable(String[8]))
@@ -70,27 +71,33 @@ departures: public(HashMap[bytes32, Departure])
 
 
 @deploy
-def __init__(_name: String[32], _symbol: String[8], _minter: address, home: uint32, first_chain: uint256):
+def __init__(
+    _name: String[token_support.TEXT_CEILING], _symbol: String[token_support.TEXT_CEILING], _minter: address, home: uint32,
+    first_chain: uint256
+):
     """
     @notice The same arguments on every shard, or the code is not the same. `first_chain` is the chain id of shard 0.
     """
+    token_support._check_arguments(_name, _symbol, home, first_chain)
+    assert _minter != empty(address), "the minter must not be the zero address"
     peer.__init__(first_chain)
-    name = _name
-    symbol = _symbol
+    name = convert(_name, String[32])
+    symbol = convert(_symbol, String[8])
     minter = _minter
     homeShard = home
 
 
 @external
-def mint(to: address, uri: String[256]) -> uint256:
+def mint(to: address, uri: String[token_support.TEXT_CEILING]) -> uint256:
     """
     @notice A new thing, for the minter on the home shard only: so no two have the same number.
     """
     assert msg.sender == minter, "only the minter"
     assert peer._here() == homeShard, "only on the home shard"
-    assert to != empty(address), "no receiver"
+    assert len(uri) <= 256, "the URI is longer than 256 bytes"
+    self._check_receiver(to)
     self.created += 1
-    self._appear(to, self.created, uri)
+    self._appear(to, self.created, convert(uri, String[256]))
     return self.created
 
 
@@ -102,7 +109,7 @@ def sendTo(shard: uint32, to: address, tokenId: uint256) -> bytes32:
             beyond comes back at once, and what of the gas is not used, later.
     @return The message's id. If it does not arrive, the owner has it again.
     """
-    assert to != empty(address), "no receiver"
+    self._check_receiver(to)
     owner: address = self._check_allowed(tokenId)
     uri: String[256] = self.uris[tokenId]
     self.approvals[tokenId] = empty(address)
@@ -117,8 +124,7 @@ def sendTo(shard: uint32, to: address, tokenId: uint256) -> bytes32:
     id, left = peer._depart(shard, 1, RECEIVE_GAS, CALLBACK_GAS, data, msg.value)
     self.departures[id] = Departure(owner=owner, shard=shard, tokenId=tokenId, uri=uri)
     log SentTo(id=id, shard=shard, owner=owner, to=to, tokenId=tokenId)
-    if left > 0:
-        raw_call(msg.sender, b"", value=left)
+    token_support._refund(left)
     return id
 
 
@@ -166,7 +172,8 @@ def ownerOf(tokenId: uint256) -> address:
 @external
 @view
 def balanceOf(owner: address) -> uint256:
-    assert owner != empty(address), "no owner"
+    if owner == empty(address):
+        raw_revert(abi_encode(owner, method_id=method_id("ERC721InvalidOwner(address)")))
     return self.balances[owner]
 
 
@@ -187,13 +194,16 @@ def getApproved(tokenId: uint256) -> address:
 @external
 def approve(approved: address, tokenId: uint256):
     owner: address = self._owner(tokenId)
-    assert msg.sender == owner or self.isApprovedForAll[owner][msg.sender], "not allowed"
+    if msg.sender != owner and not self.isApprovedForAll[owner][msg.sender]:
+        raw_revert(abi_encode(msg.sender, method_id=method_id("ERC721InvalidApprover(address)")))
     self.approvals[tokenId] = approved
     log Approval(owner=owner, approved=approved, tokenId=tokenId)
 
 
 @external
 def setApprovalForAll(operator: address, approved: bool):
+    if operator == empty(address):
+        raw_revert(abi_encode(operator, method_id=method_id("ERC721InvalidOperator(address)")))
     self.isApprovedForAll[msg.sender][operator] = approved
     log ApprovalForAll(owner=msg.sender, operator=operator, approved=approved)
 
@@ -207,8 +217,15 @@ def transferFrom(sender: address, receiver: address, tokenId: uint256):
 def safeTransferFrom(sender: address, receiver: address, tokenId: uint256, data: Bytes[1024] = b""):
     self._move(sender, receiver, tokenId)
     if receiver.is_contract:
-        answer: bytes4 = extcall Receiver(receiver).onERC721Received(msg.sender, sender, tokenId, data)
-        assert answer == method_id("onERC721Received(address,address,uint256,bytes)", output_type=bytes4), "not taken"
+        success: bool = False
+        output: Bytes[1024] = b""
+        success, output = raw_call(
+            receiver, abi_encode(msg.sender, sender, tokenId, data, method_id=RECEIVED), max_outsize=1024, revert_on_failure=False
+        )
+        if not success and len(output) > 0:
+            raw_revert(output)
+        if len(output) < 32 or extract32(output, 0) != convert(RECEIVED, bytes32):
+            raw_revert(abi_encode(receiver, method_id=method_id("ERC721InvalidReceiver(address)")))
 
 
 @external
@@ -243,7 +260,8 @@ def _appear(to: address, tokenId: uint256, uri: String[256]):
 @view
 def _owner(tokenId: uint256) -> address:
     owner: address = self.owners[tokenId]
-    assert owner != empty(address), "not on this shard"
+    if owner == empty(address):
+        raw_revert(abi_encode(tokenId, method_id=method_id("ERC721NonexistentToken(uint256)")))
     return owner
 
 
@@ -255,15 +273,24 @@ def _check_allowed(tokenId: uint256) -> address:
     """
     owner: address = self._owner(tokenId)
     is_approved: bool = self.approvals[tokenId] == msg.sender or self.isApprovedForAll[owner][msg.sender]
-    assert msg.sender == owner or is_approved, "not allowed"
+    if msg.sender != owner and not is_approved:
+        raw_revert(abi_encode(msg.sender, tokenId, method_id=method_id("ERC721InsufficientApproval(address,uint256)")))
     return owner
 
 
 @internal
+@pure
+def _check_receiver(receiver: address):
+    if receiver == empty(address):
+        raw_revert(abi_encode(receiver, method_id=method_id("ERC721InvalidReceiver(address)")))
+
+
+@internal
 def _move(sender: address, receiver: address, tokenId: uint256):
+    self._check_receiver(receiver)
     owner: address = self._check_allowed(tokenId)
-    assert owner == sender, "not the owner"
-    assert receiver != empty(address), "no receiver"
+    if owner != sender:
+        raw_revert(abi_encode(sender, tokenId, owner, method_id=method_id("ERC721IncorrectOwner(address,uint256,address)")))
     self.approvals[tokenId] = empty(address)
     self.owners[tokenId] = receiver
     self.balances[owner] -= 1

@@ -4,9 +4,11 @@
 @title A token (ERC-20, ERC-7802) that moves between shards, where it is at the same address with the same code.
 @notice All of it is created on the home chain. What moves is burned here and minted there, or minted here again: over all shards and
         what is in flight it is always the same amount. `totalSupply` is what is on this shard.
+        Transfers and approvals revert with the errors of ERC-6093.
 """
 
 import peer
+import token_support
 
 initializes: peer
 exports: (peer.sent, peer.arrived, peer.returned)
@@ -73,13 +75,19 @@ departures: public(HashMap[bytes32, Departure])
 
 
 @deploy
-def __init__(_name: String[32], _symbol: String[8], supply: uint256, holder: address, home: uint32, first_chain: uint256):
+def __init__(
+    _name: String[token_support.TEXT_CEILING], _symbol: String[token_support.TEXT_CEILING], supply: uint256, holder: address,
+    home: uint32, first_chain: uint256
+):
     """
     @notice The same arguments on every shard, or the code is not the same. `first_chain` is the chain id of shard 0.
     """
+    token_support._check_arguments(_name, _symbol, home, first_chain)
+    assert supply > 0, "the supply must be more than 0"
+    self._check_receiver(holder)
     peer.__init__(first_chain)
-    name = _name
-    symbol = _symbol
+    name = convert(_name, String[32])
+    symbol = convert(_symbol, String[8])
     homeShard = home
     supplyEverywhere = supply
     if peer._here() == home:
@@ -94,7 +102,7 @@ def sendTo(shard: uint32, to: address, amount: uint256) -> bytes32:
             and what of the gas is not used, later.
     @return The message's id. If it does not arrive, the caller has the tokens again.
     """
-    assert to != empty(address), "no receiver"
+    self._check_receiver(to)
     assert amount > 0, "nothing to send"
     extcall Bridged(self).crosschainBurn(msg.sender, amount)
     data: Bytes[100] = abi_encode(peer._here(), to, amount, method_id=method_id("receiveFrom(uint32,address,uint256)"))
@@ -103,8 +111,7 @@ def sendTo(shard: uint32, to: address, amount: uint256) -> bytes32:
     id, left = peer._depart(shard, amount, RECEIVE_GAS, CALLBACK_GAS, data, msg.value)
     self.departures[id] = Departure(sender=msg.sender, shard=shard, amount=amount)
     log SentTo(id=id, shard=shard, sender=msg.sender, to=to, amount=amount)
-    if left > 0:
-        raw_call(msg.sender, b"", value=left)
+    token_support._refund(left)
     return id
 
 
@@ -159,7 +166,7 @@ def crosschainBurn(holder: address, amount: uint256):
     @notice ERC-7802; the only bridge is this contract itself.
     """
     assert msg.sender == self, "only this contract"
-    self.balanceOf[holder] -= amount
+    self._debit(holder, amount)
     self.totalSupply -= amount
     log Transfer(sender=holder, receiver=empty(address), value=amount)
     log CrosschainBurn(holder=holder, amount=amount, sender=msg.sender)
@@ -175,13 +182,17 @@ def transfer(receiver: address, amount: uint256) -> bool:
 def transferFrom(owner: address, receiver: address, amount: uint256) -> bool:
     allowed: uint256 = self.allowance[owner][msg.sender]
     if allowed < max_value(uint256):
-        self.allowance[owner][msg.sender] = allowed - amount
+        if allowed < amount:
+            raw_revert(abi_encode(msg.sender, allowed, amount, method_id=method_id("ERC20InsufficientAllowance(address,uint256,uint256)")))
+        self.allowance[owner][msg.sender] = unsafe_sub(allowed, amount)
     self._move(owner, receiver, amount)
     return True
 
 
 @external
 def approve(spender: address, amount: uint256) -> bool:
+    if spender == empty(address):
+        raw_revert(abi_encode(spender, method_id=method_id("ERC20InvalidSpender(address)")))
     self.allowance[msg.sender][spender] = amount
     log Approval(owner=msg.sender, spender=spender, value=amount)
     return True
@@ -206,10 +217,27 @@ def _settle(id: bytes32, arrived: bool):
 
 @internal
 def _move(owner: address, receiver: address, amount: uint256):
-    assert receiver != empty(address), "no receiver"
-    self.balanceOf[owner] -= amount
+    if owner == empty(address):
+        raw_revert(abi_encode(owner, method_id=method_id("ERC20InvalidSender(address)")))
+    self._check_receiver(receiver)
+    self._debit(owner, amount)
     self.balanceOf[receiver] += amount
     log Transfer(sender=owner, receiver=receiver, value=amount)
+
+
+@internal
+@pure
+def _check_receiver(receiver: address):
+    if receiver == empty(address):
+        raw_revert(abi_encode(receiver, method_id=method_id("ERC20InvalidReceiver(address)")))
+
+
+@internal
+def _debit(owner: address, amount: uint256):
+    held: uint256 = self.balanceOf[owner]
+    if held < amount:
+        raw_revert(abi_encode(owner, held, amount, method_id=method_id("ERC20InsufficientBalance(address,uint256,uint256)")))
+    self.balanceOf[owner] = unsafe_sub(held, amount)
 
 
 @internal

@@ -35,9 +35,9 @@ def _kind(entry):
 class Peers:
     """Three shards with the same contract, and the channels between them."""
 
-    def __init__(self, name, arguments, codes=None, without=()):
+    def __init__(self, name, arguments, codes=None, without=(), **parameters):
         self.artefact = load(name)
-        self.shards = [Shard((codes or {}).get(i, {}), shard=i) for i in range(SHARDS)]
+        self.shards = [Shard((codes or {}).get(i, {}), shard=i, **parameters) for i in range(SHARDS)]
         self.channels = defaultdict(deque)
         self.results = {}
         kinds = [each["type"] for each in self._entry("constructor")["inputs"]]

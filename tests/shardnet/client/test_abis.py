@@ -118,5 +118,6 @@ def test_unknown_types_and_malformed_data_are_not_decoded(kind: str) -> None:
 
 
 def test_list_of_system_errors_matches_the_contract_sources() -> None:
-    sources = "".join(path.read_text() for path in Path(contracts.__file__).parent.glob("*.vy"))
+    paths = Path(contracts.__file__).parent.glob("*.vy")
+    sources = "".join(path.read_text() for path in paths if path.stem not in ("token", "nft"))
     assert set(re.findall(r'method_id\("([A-Z][^"]*)"', sources)) == set(SYSTEM_ERRORS.split())
