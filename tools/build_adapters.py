@@ -51,14 +51,15 @@ def _artifact(name: str, output: dict[str, Any]) -> dict[str, Any]:
     return {"contractName": name, **codes, "abi": output["abi"]}
 
 
-def _json(artifact: dict[str, Any]) -> str:
+def artifact_json(artifact: dict[str, Any]) -> str:
     """Return an artifact as JSON with one line for each ABI entry."""
     fields = "".join(f"  {json.dumps(name)}: {json.dumps(value)},\n" for name, value in artifact.items() if name != "abi")
     entries = ",\n".join(f"    {json.dumps(entry)}" for entry in artifact["abi"])
     return f'{{\n{fields}  "abi": [\n{entries}\n  ]\n}}\n'
 
 
-def _constant(name: str, artifact: dict[str, Any]) -> str:
+def code_constant(name: str, artifact: dict[str, Any]) -> str:
+    """Return the Solidity constant `NAME_CODE`, which holds an artifact's creation code."""
     digits = artifact["bytecode"][2:]
     lines = "".join(f'\n    hex"{digits[at : at + _LINE_DIGITS]}"' for at in range(0, len(digits), _LINE_DIGITS))
     return f"\n// The creation code of {artifact['contractName']}.\nbytes constant {name}_CODE ={lines};\n"
@@ -67,7 +68,7 @@ def _constant(name: str, artifact: dict[str, Any]) -> str:
 def _directory_source(artifact: dict[str, Any]) -> str:
     address = to_checksum_address(created_address(bytes(32), bytes.fromhex(artifact["bytecode"][2:])))
     declaration = f'\nimport {{{DIRECTORY}}} from "./{DIRECTORY}.sol";\n\n{DIRECTORY} constant DIRECTORY = {DIRECTORY}({address});\n'
-    return _HEADER + declaration + _constant("DIRECTORY", artifact)
+    return _HEADER + declaration + code_constant("DIRECTORY", artifact)
 
 
 def generate() -> dict[Path, str]:
@@ -78,9 +79,9 @@ def generate() -> dict[Path, str]:
     artifacts = compile_contracts([DIRECTORY], {own: sources[own]})
     sources[_DIRECTORY_CODE] = _directory_source(artifacts[DIRECTORY])
     artifacts |= compile_contracts(list(ADAPTERS), sources)
-    for_forge = _HEADER + "".join(_constant(constant, artifacts[name]) for name, constant in ADAPTERS.items())
+    for_forge = _HEADER + "".join(code_constant(constant, artifacts[name]) for name, constant in ADAPTERS.items())
     files = {KIT / _DIRECTORY_CODE: sources[_DIRECTORY_CODE], KIT / "contracts" / "adapters" / "AdapterCode.sol": for_forge}
-    return files | {KIT / "compiled" / f"{name}.json": _json(artifact) for name, artifact in artifacts.items()}
+    return files | {KIT / "compiled" / f"{name}.json": artifact_json(artifact) for name, artifact in artifacts.items()}
 
 
 def main() -> int:

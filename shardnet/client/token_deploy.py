@@ -27,7 +27,10 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
 
     Yield a progress step with the contract's address for each shard. Raise NotCompleted on failure or timeout.
     """
-    deployer, address, done = _deployer(client, payer, data, shards)
+    found = _deployer(client, payer, data, shards)
+    if found is None:
+        raise NotCompleted(f"this account has already deployed this token {DUPLICATES_MAX} times: change the supply, --name or --symbol")
+    deployer, address, done = found
     for shard in range(shards):
         if shard in done:
             yield Step("deployed", f"is on shard {shard} already: {address}", {"shard": shard, "address": address})
@@ -64,10 +67,20 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
         yield Step("deployed", text, {"shard": shard, "block": block, "address": address, "hash": hash})
 
 
-def _deployer(client: Client, payer: str, data: bytes, shards: int) -> tuple[Any, str, set[int]]:
+def is_interrupted(client: Client, payer: str, data: bytes, shards: int) -> bool:
+    """Return whether `payer` has started a deployment of the creation code `data` that `deploy_everywhere` would finish."""
+    found = _deployer(client, payer, data, shards)
+    if found is None:
+        return False
+    # A deployment starts with the funding of its account.
+    requests = [(method, (found[0].address, "pending")) for method in ("eth_getBalance", "eth_getTransactionCount")]
+    return any(int(number, 16) for shard in range(shards) for number in ShardClient(client, shard).batch(requests))
+
+
+def _deployer(client: Client, payer: str, data: bytes, shards: int) -> tuple[Any, str, set[int]] | None:
     """Derive a single-use account to deploy a contract from. If an earlier deployment is unfinished, reuse its account.
 
-    Return the account, the contract's address, and the shards that already have the contract.
+    Return the account, the contract's address, and the shards that already have the contract. Return None if all accounts are used.
     """
     import rlp
 
@@ -81,7 +94,7 @@ def _deployer(client: Client, payer: str, data: bytes, shards: int) -> tuple[Any
         # If the key's first transaction failed on a shard, nothing can be deployed at this address there any more.
         if len(used) == len(done) < shards:
             return account, address, done
-    raise NotCompleted(f"this account has already deployed this token {DUPLICATES_MAX} times: change the supply, --name or --symbol")
+    return None
 
 
 def _code(rpc: ShardClient, address: str) -> str | None:

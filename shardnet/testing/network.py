@@ -14,6 +14,7 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from shardnet.client import abis
 from shardnet.client.abis.lookup import NotDeployable, read_artifact
+from shardnet.client.abis.tokens import token_contract
 from shardnet.client.adapters.pending import Job, list_jobs
 from shardnet.client.adapters.placements import Placement
 from shardnet.client.deployment import Deployment, constructor_inputs, deploy_everywhere, free_salt, link
@@ -31,6 +32,7 @@ from shardnet.testing.orders import ORDERS_MAX, Exploration, explore
 from shardnet.testing.parameters import check_integers, check_wei, salt_number
 from shardnet.testing.process import DevProcess
 from shardnet.testing.shards import TIMEOUT_SECONDS, Session, Shard, Transaction, client_of
+from shardnet.testing.tokens import owner_address, place_arguments
 from shardnet.testing.values import encode_values
 
 Artifact = str | Path | abis.Contract
@@ -108,6 +110,41 @@ class Network:
             self._run(replace(library, shard=shard), sender)
         created = self.shards[shard].send(None, deployment.creation, value=value, sender=sender)
         return self._declare(compiled, created.receipt["contractAddress"]).on[shard]
+
+    def deploy_token(
+        self,
+        name: str = "Pebble",
+        symbol: str = "PBL",
+        supply: int = 10**24,
+        *,
+        holder: str | Contract | Deployed | None = None,
+        home: int = 0,
+        sender: str | None = None,
+    ) -> Deployed:
+        """Deploy a new standard ERC-20 token at the same address on all shards, and return it.
+
+        `holder`, by default the sender, gets the whole `supply` on the shard `home`. A token has 10**18 units, so the default is a million.
+        """
+        __tracebackhide__ = True
+        args = (name, symbol, supply, owner_address(self._session, "holder", holder, sender), *place_arguments(self.shards, home))
+        return self.deploy_everywhere(token_contract("token"), args, sender=sender)
+
+    def deploy_nft(
+        self,
+        name: str = "Pebble",
+        symbol: str = "PBL",
+        *,
+        minter: str | Contract | Deployed | None = None,
+        home: int = 0,
+        sender: str | None = None,
+    ) -> Deployed:
+        """Deploy a new standard ERC-721 token at the same address on all shards, and return it.
+
+        Only `minter`, by default the sender, can call `mint`, and only on the shard `home`.
+        """
+        __tracebackhide__ = True
+        args = (name, symbol, owner_address(self._session, "minter", minter, sender), *place_arguments(self.shards, home))
+        return self.deploy_everywhere(token_contract("nft"), args, sender=sender)
 
     def _deploy(
         self, artifact: Artifact, args: Sequence[object], only_shard: int | None, salt: int | str | None, value: int, sender: str | None

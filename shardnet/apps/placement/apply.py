@@ -9,6 +9,7 @@ from typing import Any
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shardnet.apps.placement.dependencies import Dependencies
+from shardnet.client.abis.tokens import is_standard_erc20
 from shardnet.client.idle_chains import end_epoch_if_idle, mine_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, ShardClient, Unreachable
@@ -20,8 +21,6 @@ RETRY_SECONDS = 1.0
 """Delay between attempts to finish moving a contract. Attempts fail until the contract's storage has reached the target shard."""
 NONCES_TRIED_MAX = 65_536
 """Maximum number of the account's nonces to try when searching for the one that deployed a contract."""
-TOKEN_SETTINGS_BYTES = 224
-"""Size of the immutables that end a token's deployed code. We ignore these bytes when checking that a token has the standard code."""
 BALANCES_MAX = 16
 """Maximum number of nonzero token balances that a group can take along (`BALANCES` in mover.vy)."""
 STEP_TEXTS = {
@@ -171,20 +170,13 @@ class ContractMove:
         return list(found)
 
     def _check_standard(self, token: str, source: int, target: int) -> None:
-        """Raise `UserError` unless `token` has the standard token code on both shards.
+        """Raise `UserError` unless `token` has the same standard token code, of any release, on both shards.
 
         The tool picks the tokens to move automatically, so an attacker could slip in a fake token.
         A fake token could charge arbitrary fees, or block calls to the user's contracts.
         """
-        from shard.contracts.artefacts import artefact
-
-        request = ("eth_getCode", (token, "latest"))
-        path = f"/shard/{source}"
-        here, chain_id = self._client.batch([request, ("eth_chainId", ())], path)
-        (there,) = self._client.batch([request], f"/shard/{target}")
-        creation = artefact("token").creation(("", "", 0, self._address, 0, int(chain_id, 16)))
-        (standard,) = self._client.batch([("eth_call", ({"data": "0x" + creation.hex()}, "latest"))], path)
-        if here != there or here[: -2 * TOKEN_SETTINGS_BYTES] != standard[: -2 * TOKEN_SETTINGS_BYTES]:
+        here, there = (ShardClient(self._client, shard).call("eth_getCode", token, "latest") for shard in (source, target))
+        if here != there or not is_standard_erc20(bytes.fromhex(here[2:])):
             raise UserError(
                 f"the contracts seem to use token {token}, which is not the same standard token on shards {source} and {target}: "
                 f"trust it with --asset {token}, or skip it with --only-assets and an --asset for each token to move"

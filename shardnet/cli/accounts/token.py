@@ -60,7 +60,7 @@ def deploy(
     """Deploy a token at the same address on every shard."""
     from shard.contracts.artefacts import artefact
     from shardnet.client.token_contract import Token
-    from shardnet.client.token_deploy import deploy_everywhere
+    from shardnet.client.token_deploy import deploy_everywhere, is_interrupted
 
     for option, text, most in (("--name", name, 32), ("--symbol", symbol, 8)):
         if len(text.encode()) > most:
@@ -76,7 +76,10 @@ def deploy(
     if royalty is not None:
         data = artefact("kit/nft").creation((name, symbol, *holder, holder[0], round(100 * royalty)))
     else:
-        data = artefact("nft").creation((name, symbol, *holder)) if nft else artefact("token").creation((name, symbol, supply, *holder))
+        kind, arguments = ("nft", (name, symbol, *holder)) if nft else ("token", (name, symbol, supply, *holder))
+        # The address depends on the code, so a deployment that an earlier release has started needs that release's code.
+        released = artefact(f"{kind}_v1").creation(arguments)
+        data = released if is_interrupted(client, key, released, shards) else artefact(kind).creation(arguments)
     addresses = []
     for step in print_steps(deploy_everywhere(client, key, data, shards, timeout), client.place, as_json):
         addresses += [str(step.details["address"])] if step.name == "deployed" else []

@@ -11,6 +11,7 @@ from shardnet.client.abis.adapters import ADAPTER_NAMES, is_own_build, kit_contr
 from shardnet.client.abis.contracts import Contract, starts_with
 from shardnet.client.abis.files import read_contracts
 from shardnet.client.abis.system import STANDARD, Entry, system_contracts
+from shardnet.client.abis.tokens import token_contracts
 from shardnet.client.abis.values import Decoded, decode_values, shortened
 
 CODES_CACHED_MAX = 256
@@ -20,7 +21,7 @@ Owners = Sequence[Contract | None]
 
 
 class Abis:
-    """The ABIs of a project's contracts, of the system contracts and of the kit's adapters.
+    """The ABIs of a project's contracts, of the system contracts, of the standard tokens and of the kit's adapters.
 
     Each decoding method first tries the ABIs that the caller suggests (`owners`), and then all others. It returns None if no ABI matches.
     """
@@ -45,7 +46,7 @@ class Abis:
 
     def creation(self, data: bytes) -> tuple[Contract, Decoded | None] | None:
         """Return the contract that the init code `data` deploys and its decoded constructor arguments, or None if it is unknown."""
-        for contract in self.contracts:
+        for contract in (*self.contracts, *token_contracts()):
             if starts_with(data, contract.creation_code):
                 inputs: list[Entry] = next((entry["inputs"] for entry in contract.abi if entry["type"] == "constructor"), [])
                 return contract, decode_values(contract.name, inputs, data[len(contract.creation_code) :])
@@ -93,8 +94,9 @@ class Abis:
         found = self.index.get((kind, key), [])
         ranks = [[entry for contract, entry in found if contract is owner] for owner in owners]
         if tries_others:
-            # Other contracts pass on the errors of adapters, but do not share their functions and events.
-            others = [entry for contract, entry in found if kind == "error" or contract not in kit_contracts()]
+            # Other contracts pass on the errors of adapters and tokens, but do not share their functions and events.
+            bundled = (*kit_contracts(), *token_contracts())
+            others = [entry for contract, entry in found if kind == "error" or contract not in bundled]
             # Most entries are inherited, and so appear in many contracts.
             ranks.append(list({repr(entry): entry for entry in others}.values()))
         return next((_merged(fitting) for entries in ranks if (fitting := list(filter(None, map(decode, entries))))), None)
@@ -105,7 +107,7 @@ class Abis:
         from shard.contracts.artefacts import signature_hash
 
         index: dict[tuple[str, bytes], list[tuple[Contract, Entry]]] = {}
-        for contract in (STANDARD, *self.contracts, *system_contracts().values(), *kit_contracts()):
+        for contract in (STANDARD, *self.contracts, *system_contracts().values(), *kit_contracts(), *token_contracts()):
             for entry in contract.abi:
                 if entry["type"] in ("function", "error", "event"):
                     digest = signature_hash(entry)
@@ -119,7 +121,9 @@ class Abis:
         scored = [(contract.likeness(code), contract) for contract in self.contracts]
         best = max((score for score, _ in scored), default=0)
         found = [contract for score, contract in scored if score == best > 0]
-        return found[0] if len({contract.name for contract in found}) == 1 else None
+        if len({contract.name for contract in found}) == 1:
+            return found[0]
+        return next((token for token in token_contracts() if token.likeness(code)), None)
 
 
 def _arguments(entry: Entry, data: bytes) -> Decoded | None:

@@ -16,6 +16,8 @@ LIBRARY_PLACEHOLDER = re.compile(r"__.{36}__")
 """solc's placeholder, in hex code, for the address of a library that is not linked yet."""
 _FILLED_IN = re.compile(rb"\x7f\x00{32}|\x73\x00{20}")
 """A PUSH32 or PUSH20 of zero. Deployment replaces the operand with an immutable or with a library's address."""
+_VYPER_TRAILER = re.compile(rb"(?:\x84|\x85\x58\x20.{32})(?:\x19(..)|\x18(.)).{2,64}\xa1\x65vyper\x83.{5}", re.DOTALL)
+"""The CBOR array that ends Vyper's creation code. Its first number is the size of the runtime code, which comes right before it."""
 _ANCHOR_BYTES = 16
 """Number of bytes by which runtime code is found within creation code. Immutables come later."""
 
@@ -58,8 +60,8 @@ class Contract:
 
     @cached_property
     def runtime_code(self) -> bytes:
-        """Runtime code, with zeros in place of immutables and library addresses."""
-        return code_bytes(self.deployed)
+        """Runtime code, with zeros in place of immutables and library addresses. Vyper's is also found in its creation code."""
+        return code_bytes(self.deployed) or _vyper_runtime(self.creation_code)
 
     def likeness(self, code: bytes) -> int:
         """Rate whether deployed bytecode belongs to this contract: 2 means certainly, 1 probably, and 0 no.
@@ -102,6 +104,14 @@ def starts_with(code: bytes, compiled: bytes) -> bool:
             return False
         start = gap.end()
     return code.startswith(compiled[start:], start)
+
+
+def _vyper_runtime(creation: bytes) -> bytes:
+    """Return the runtime code within Vyper's creation code, or nothing for other code."""
+    end = len(creation) - int.from_bytes(creation[-2:], "big")
+    trailer = _VYPER_TRAILER.fullmatch(creation, end) if end > 0 else None
+    size = int.from_bytes(trailer[1] or trailer[2], "big") if trailer else 0
+    return creation[end - size : end] if 0 < size < end else b""
 
 
 def _is_embedded(code: bytes, creation: bytes) -> bool:

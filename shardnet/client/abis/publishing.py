@@ -16,6 +16,7 @@ from shardnet.client.abis.catalog import Abis
 from shardnet.client.abis.console import console_signatures
 from shardnet.client.abis.functions import Function
 from shardnet.client.abis.system import Entry, system_contracts
+from shardnet.client.abis.tokens import token_contracts
 
 
 def publisher(current: Callable[[], Abis]) -> Callable[[], bytes]:
@@ -38,6 +39,7 @@ def abi_document(abis: Abis) -> bytes:
         document[kind]["0x" + key.hex()] = [json.loads(form) | {"contracts": list(names)} for form, names in owners.items()]
     document["system"] = {"0x" + address.hex(): contract.name for address, contract in system_contracts().items()}
     document["fingerprints"] = [{"name": contract.name, **each} for contract in abis.contracts for each in contract.fingerprints()]
+    document["tokens"] = [{"name": token.name, **each} for token in token_contracts() for each in token.fingerprints()]
     document["kit"] = _kit(abis)
     document["console"] = {"0x" + selector.hex(): types for selector, types in console_signatures().items()}
     return json.dumps(document, separators=(",", ":")).encode()

@@ -2,6 +2,7 @@ import type { Abi, Account, Address, Chain, Client, GetContractReturnType, Hash,
 
 export * from "./adapters.js";
 export * from "./system.js";
+export * from "./tokens.js";
 
 /** Return the viem chain of a shard. `url` is any JSON-RPC URL of a node. The defaults are those of `shardnet dev` and `shardnet up`. */
 export function shardChain(shard: number, options?: { url?: string; chainIdBase?: number }): Chain;

@@ -1,5 +1,6 @@
 // The part of the kit that also runs in browsers: nothing here imports a module of Node.
 export { DEPLOYER, INBOX, OUTBOX, inboxAbi, outboxAbi } from "./system.js";
+export { deployNft, deployToken, nftAbi, tokenAbi } from "./tokens.js";
 export { adapter } from "./adapters.js";
 export { shardChain } from "./chains.js";
 export { create, deploy, deployEverywhere } from "./deploy.js";

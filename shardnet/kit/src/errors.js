@@ -1,10 +1,11 @@
 // Decodes revert data, and describes it in one line.
+import { nft, token } from "#compiled";
 import { RpcRequestError, decodeErrorResult, size } from "viem";
 import { adapterErrors } from "./adapter-code.js";
 import { inboxAbi, outboxAbi } from "./system.js";
 
-/** The errors of the system contracts and adapters. A contract passes them on, but its own ABI lacks them. */
-export const kitErrors = [...outboxAbi, ...inboxAbi, ...adapterErrors].filter(({ type }) => type === "error");
+/** The errors of the system contracts, adapters and standard tokens. A contract passes them on, but its own ABI lacks them. */
+export const kitErrors = [...outboxAbi, ...inboxAbi, ...adapterErrors, ...token.abi, ...nft.abi].filter(({ type }) => type === "error");
 
 /** The texts by which a node reports Solidity's panic codes. */
 const PANICS = {

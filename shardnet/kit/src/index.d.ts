@@ -5,6 +5,7 @@ import type {
   Adapter, AdapterOptions, Artifact, Check, DecodeOptions, DeployOptions, Deployed, Exploration, ExploreOptions, HeldMessage, Job, Message,
   RunJobOptions, Standard, Step, WaitOptions,
 } from "./actions.js";
+import type { Nft, NftOptions, Token, TokenOptions } from "./tokens.js";
 
 export * from "./actions.js";
 
@@ -23,6 +24,10 @@ export interface Network {
   shards: ShardClient[];
   /** Create a contract on one shard with a plain transaction. Its constructor sees the account as `msg.sender`. */
   create<const abi extends Abi>(artifact: Artifact<abi>, options: Omit<DeployOptions, "salt"> & { shard: number }): Promise<Deployed<abi, ShardClient>["on"][number]>;
+  /** Deploy the standard ERC-20 token at one address on all shards. By default, the first account gets a million tokens on shard 0. */
+  deployToken(options?: TokenOptions): Promise<Token<ShardClient>>;
+  /** Deploy the standard ERC-721 token at one address on all shards. By default, the first account mints on shard 0. */
+  deployNft(options?: NftOptions): Promise<Nft<ShardClient>>;
   /** Deploy a contract on one shard. */
   deploy<const abi extends Abi>(artifact: Artifact<abi>, options: DeployOptions & { shard: number }): Promise<Deployed<abi, ShardClient>["on"][number]>;
   /** Deploy a contract at one address on all shards. `waitForMessages` knows its errors, and those in `out/` and `artifacts/`. */

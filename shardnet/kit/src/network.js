@@ -12,6 +12,7 @@ import { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";
 import { explore } from "./orders.js";
 import { startDev } from "./process.js";
 import { projectErrors } from "./project.js";
+import { deployNft, deployToken } from "./tokens.js";
 
 const TEST_MNEMONIC = "test test test test test test test test test test test junk";
 const TEST_ACCOUNTS = 10;
@@ -88,6 +89,8 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop) {
   }
   return {
     url, explorer, accounts, shards, stop,
+    deployToken: (options) => deployToken(shards, options),
+    deployNft: (options) => deployNft(shards, options),
     create: (artifact, options) => deployWith(create, artifact, options),
     deploy: (artifact, options) => deployWith(deploy, artifact, options),
     deployEverywhere: (artifact, options) => deployWith(deployEverywhere, artifact, options),

@@ -219,6 +219,14 @@ def test_only_shards_with_the_code_are_offered_and_a_proxy_gets_its_implementati
     assert page.evaluate("document.querySelectorAll('main li').length") == 2
 
 
+def test_the_standard_token_is_known_without_an_artifact(page: Page, dev: Dev, home: str) -> None:
+    with connect(dev.description["url"]) as network:
+        token = network.deploy_token("Gold", "GLD", 1000)
+    page.open(f"{home}#/contract/{token.address}")
+    page.wait_text("ShardToken", "sendTo")
+    wait_result(page, "symbol", "GLD")
+
+
 def test_an_unknown_contract_names_the_option_and_can_use_an_abi_without_code(page: Page, dev: Dev, home: str) -> None:
     unknown = deploy(dev, 0, creation_of(bytes.fromhex("60095f5260205ff3")))
     result = [{"name": HOSTILE, "type": "uint8"}]

@@ -88,10 +88,10 @@ class Shards(ReceiptWorld):
         assert self.mover(source, STRANGER, "leave", move).status == 1
         return move
 
-    def issue(self):
+    def issue(self, version="token"):
         """Deploy a token on all shards. The keeper holds the whole supply on shard 0."""
         kinds = ("string", "string", "uint256", "address", "uint32", "uint256")
-        return self._everywhere("token", kinds, ("Pebble", "PBL", 1000, address(KEEPER), 0, self.parameters.chain_id_base))
+        return self._everywhere(version, kinds, ("Pebble", "PBL", 1000, address(KEEPER), 0, self.parameters.chain_id_base))
 
     def issue_nft(self):
         """An NFT contract on all shards. The keeper mints on shard 0."""

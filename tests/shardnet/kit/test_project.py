@@ -115,6 +115,22 @@ def test_kit_interfaces_match_the_system_contract_abis(project: Path) -> None:
         assert name not in exported or _shapes(exported[name], set()) == real
 
 
+def test_kit_interfaces_match_the_standard_tokens(project: Path) -> None:
+    internal = {"receiveFrom", "onCrossShardResult", "crosschainMint", "crosschainBurn"}
+    for name in ("token", "nft"):
+        real = _shapes([entry for entry in artefact(name).abi if entry["type"] != "constructor"], internal)
+        assert _shapes(compiled(project, f"IShard{name.title()}")["abi"], set()) == real
+
+
+def test_a_contract_sends_the_standard_tokens_in_forge(project: Path) -> None:
+    results = forge_test(project, "--match-contract", "Tokens").values()
+    assert [result["reason"] or result["status"] for result in results] == ["Success"] * 2
+
+
+def test_a_contract_sends_the_standard_tokens_in_viem(project: Path) -> None:
+    assert "# pass 4\n" in run(project, "node", "--test", "--test-reporter=tap", "test/tokens.test.js")
+
+
 def test_stored_ticket_shop_artifact_is_up_to_date(project: Path) -> None:
     fresh = compiled(project, "Tickets")
     wanted = project / "Tickets.json"

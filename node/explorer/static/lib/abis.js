@@ -1,4 +1,4 @@
-// The ABIs of the project and of the system contracts, from `abis.json` (shardnet/client/abis/publishing.py).
+// The ABIs of the project, the system contracts and the standard tokens, from `abis.json` (shardnet/client/abis/publishing.py).
 
 import { eventOf } from "./events.js";
 import { bytesOf, visible } from "./format.js";
@@ -63,13 +63,16 @@ function merged([first, ...others]) {
   return isSwapped ? { ...first, values: first.values.map((one) => ({ ...one, name: "" })) } : first;
 }
 
-/** Return the decoding by the first of the contracts named `owners` whose ABI fits, or else by `known` and all `entries` together. */
-function bestFit(entries = [], owners, decode, known = null) {
+/** Whether an entry may describe an unknown contract. Other contracts pass on the errors of the standard tokens, but share nothing else. */
+const isShared = ({ contracts }) => contracts.some((name) => !abis.tokens?.some((token) => token.name === name));
+
+/** Return the decoding by the first of the contracts named `owners` whose ABI fits, or else by `known` and all `others` together. */
+function bestFit(entries = [], owners, decode, known = null, others = entries.filter(isShared)) {
   for (const owner of owners.filter(Boolean)) {
     const fitting = entries.filter((one) => one.contracts.includes(owner)).map(decode).filter(Boolean);
     if (fitting.length) return merged(fitting);
   }
-  const fitting = [known, ...entries.map(decode)].filter(Boolean);
+  const fitting = [known, ...others.map(decode)].filter(Boolean);
   return fitting.length ? merged(fitting) : null;
 }
 
@@ -91,7 +94,10 @@ export function decodeResult({ input, output }, owners = []) {
 }
 
 /** Decode revert data. Return the error's `name` and `values`, or null. */
-export const decodeError = (output, owners = []) => bestFit(abis.error?.[output.slice(0, 10)], owners, (entry) => argumentsOf(entry, output));
+export function decodeError(output, owners = []) {
+  const entries = abis.error?.[output.slice(0, 10)] ?? [];
+  return bestFit(entries, owners, (entry) => argumentsOf(entry, output), null, entries);
+}
 
 /** Decode a log. The result `isStandard` if it equals that of `eventOf`. */
 export function decodeLog(log, owners = []) {
@@ -107,11 +113,13 @@ export function decodeConsole(input) {
   return values ? { name: "log", values: (listed && decodeValues(listed, values[1].value)) || values } : null;
 }
 
-/** Return the name of the project's contract with the runtime code `code`. Return null if none fits, or if several fit equally well. */
-export function contractName(code) {
+/** Return the name of the project's contract, or else of the standard token, with the runtime code `code`. Return null if none is the best fit. */
+export const contractName = (code) => nameAmong(abis.fingerprints, code) ?? nameAmong(abis.tokens, code);
+
+function nameAmong(fingerprints, code) {
   const size = (code.length - 2) / 2;
   // Vyper appends immutables to the code, one word each.
-  const candidates = (abis.fingerprints ?? []).filter((one) => size >= one.size && (size - one.size) % 32 === 0);
+  const candidates = (fingerprints ?? []).filter((one) => size >= one.size && (size - one.size) % 32 === 0);
   const bytes = candidates.length ? bytesOf(code) : [];
   const fitting = candidates.filter((one) => checksum(bytes, one) === one.crc32);
   const longest = Math.max(...fitting.map((one) => one.length));

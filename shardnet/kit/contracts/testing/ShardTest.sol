@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
+import {IShardNft} from "../IShardNft.sol";
+import {IShardToken} from "../IShardToken.sol";
 import {Log, cheats} from "./Cheats.sol";
 import {Deliveries, Delivery, MessageKind} from "./Deliveries.sol";
 import {Genesis} from "./Genesis.sol";
 import {Network, Shards} from "./Shards.sol";
+import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "./tokens/TokenCode.sol";
 
 /// Base contract for `forge test` on several shards, without a node. It works alone or beside forge-std's `Test`.
 ///
@@ -42,6 +45,22 @@ abstract contract ShardTest {
         network.collect();
         network.select(shard);
         network.close();
+    }
+
+    /// Deploy a new standard ERC-20 token on all shards. `holder` gets the whole `supply` on the selected shard.
+    function deployToken(string memory name, string memory symbol, uint256 supply, address holder) internal returns (IShardToken) {
+        Network memory network = Shards.open();
+        network.close();
+        bytes memory arguments = abi.encode(name, symbol, supply, holder, network.selected, Genesis.CHAIN_ID_BASE);
+        return IShardToken(deployEverywhere(bytes.concat(SHARD_TOKEN_CODE, arguments)));
+    }
+
+    /// Deploy a new standard ERC-721 token on all shards. Only `minter` can call `mint`, and only on the selected shard.
+    function deployNft(string memory name, string memory symbol, address minter) internal returns (IShardNft) {
+        Network memory network = Shards.open();
+        network.close();
+        bytes memory arguments = abi.encode(name, symbol, minter, network.selected, Genesis.CHAIN_ID_BASE);
+        return IShardNft(deployEverywhere(bytes.concat(SHARD_NFT_CODE, arguments)));
     }
 
     /// Deploy a new contract at one address on all shards, with the first unused salt. Return the address.

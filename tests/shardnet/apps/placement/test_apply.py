@@ -57,8 +57,9 @@ def assets_of(shards, shop, neighbour, named=(), **options):
     return [bytes.fromhex(one[2:]) for one in built.value.args]
 
 
-def test_standard_token_held_by_the_contract_is_detected_as_an_asset(shards):
-    (shop, _), token = shards.open_shop(), shards.issue()
+@pytest.mark.parametrize("version", ["token", "token_v1"])
+def test_standard_token_held_by_the_contract_is_detected_as_an_asset(shards, version):
+    (shop, _), token = shards.open_shop(), shards.issue(version)
     assert assets_of(shards, shop, token) == []
     assert shards.act(0, KEEPER, token, call_data("transfer(address,uint256)", shop, 1)).status == 1
     assert assets_of(shards, shop, token) == [token]

@@ -42,3 +42,9 @@ await adapter(own, "hyperlane");
 await holdJobs(own);
 for (const job of await jobs(own, { abi: artifact.abi })) if (isJob && job.state !== "blocked") await runJob(own, job);
 await releaseJobs(own);
+
+const token = await network.deployToken({ supply: 5n, holder: typed, home: 1 });
+const held: bigint = await token.on[1].read.balanceOf([typed.address]);
+await token.on[1].write.sendTo([0, typed.address, held], { value: 1n });
+// @ts-expect-error
+await (await network.deployNft({ minter: network.accounts[1] })).on[0].write.mint([held]);

@@ -1,0 +1,124 @@
+"""The standard tokens in pytest, in the commands and in the ABIs that every tool knows."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import shard
+from primitives.dev_accounts import TEST_ACCOUNTS
+from primitives.errors import UserError
+from shard.contracts import OUTBOX
+from shard.contracts.artefacts import artefact
+from shardnet.client.abis import Abis, load_abis
+from shardnet.client.abis.tokens import TOKEN_NAMES, is_standard_erc20
+from shardnet.client.rpc import Client
+from shardnet.client.token_deploy import deploy_everywhere
+from shardnet.testing import Reverted, start_network
+from tests.waiting import HANG_TIMEOUT_SECONDS
+from tools import build_tokens
+
+FEE = 10**17
+
+
+def code_at(network, address, shard=0):
+    return bytes.fromhex(network.shards[shard].rpc("eth_getCode", address, "latest")[2:])
+
+
+def creation(network, name, owner):
+    place = (owner, 0, network.shards[0].chain_id)
+    middle = (10**24, *place) if name.startswith("token") else (*place, owner, 500) if name == "kit/nft" else place
+    return artefact(name).creation(("Pebble", "PBL", *middle))
+
+
+def forwarder_to(address):
+    """Return creation code of a contract that rejects plain coins, and passes every other call on."""
+    return bytes.fromhex(f"60368060095f395ff3366007575f5ffd5b365f5f375f5f365f3473{address[2:]}5af13d5f5f3e6032573d5ffd5b3d5ff3")
+
+
+def send_through_a_contract(network):
+    token = network.deploy_token("Gold", "GLD", 1000)
+    address = network.shards[0].send(None, forwarder_to(token.address)).receipt["contractAddress"]
+    token.on[0].write.transfer(address, 1000)
+    data = artefact("token").encode_call("sendTo", 1, network.accounts[1], 300)
+    messages = network.wait_for_messages(network.shards[0].send(address, data, value=FEE))
+    assert [message.success for message in messages] == [True, True]
+    assert [token.on[0].read.balanceOf(address), token.on[1].read.balanceOf(network.accounts[1])] == [700, 300]
+    assert network.shards[0].balance(address) > FEE * 0.9
+
+
+def test_a_contract_sends_the_token(network):
+    send_through_a_contract(network)
+
+
+@pytest.mark.long
+def test_a_contract_sends_the_token_under_amsterdam(tmp_path):
+    with start_network(args=["--quiet", "--hardfork", "amsterdam"], folder=tmp_path) as network:
+        send_through_a_contract(network)
+
+
+def test_the_sender_is_the_default_holder_and_minter(network):
+    bob = network.accounts[1]
+    token = network.deploy_token(home=2, sender=TEST_ACCOUNTS[1].key)
+    assert [each.read.balanceOf(bob) for each in token.on] == [0, 0, 10**24]
+    assert network.deploy_nft(sender=bob).on[1].read.minter() == bob
+    assert network.deploy_nft(minter=token).on[1].read.minter() == token.address
+    with pytest.raises(Reverted, match="ERC20InsufficientBalance"):
+        token.on[0].write.transfer(bob, 1)
+
+
+def test_wrong_arguments_are_explained(network):
+    with pytest.raises(UserError, match="choose a home from 0 to 2"):
+        network.deploy_token(home=3)
+    with pytest.raises(UserError, match="the supply must be more than 0"):
+        network.deploy_token(supply=0)
+    with pytest.raises(TypeError, match=r"minter must be an address.*accounts\[1\]"):
+        network.deploy_nft(minter=1)
+
+
+def test_on_a_chain_without_outbox_the_token_deploys_only_with_its_supply(network):
+    def construct(first_chain):
+        data = artefact("token").creation(("Pebble", "PBL", 5, network.accounts[0], 0, first_chain))
+        return network.shards[0].rpc("eth_call", {"data": "0x" + data.hex()}, "latest", {"0x" + OUTBOX.hex(): {"code": "0x"}})
+
+    assert is_standard_erc20(bytes.fromhex(construct(network.shards[0].chain_id)[2:]))
+    with pytest.raises(UserError, match="without shards"):
+        construct(0)
+
+
+@pytest.mark.parametrize("name", TOKEN_NAMES)
+def test_tools_know_every_version_without_a_project(network, name):
+    data = creation(network, name, network.accounts[0])
+    code = code_at(network, network.shards[0].send(None, data).receipt["contractAddress"])
+    known = Abis().identify(b"", code)
+    assert known.name == Abis().creation(data)[0].name == TOKEN_NAMES[name]
+    query = artefact(name).encode_call("quoteTo", 1)
+    assert (Abis().call(query, [known]).name, Abis().call(query)) == ("quoteTo", None)
+    assert is_standard_erc20(code) is name.startswith("token")
+    assert not is_standard_erc20(code[:100] + bytes([code[100] ^ 1]) + code[101:])
+    path = Path(shard.__file__).parent / "contracts" / f"{name}.json"
+    assert load_abis([path]).identify(b"", code).path == path, "a Vyper artifact without runtime code matches, and comes first"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("kind", "last_step"), [("token", "paid"), ("token", "deployed"), ("nft", "deployed")])
+def test_token_deploy_finishes_the_deployment_of_an_earlier_release(network, kind, last_step):
+    def deploy():
+        command = [sys.executable, "-m", "shardnet", "token", "deploy", "--from", "0", "--json", "--rpc", network.url]
+        output = subprocess.check_output(command + ["--nft"] * (kind == "nft"), text=True, timeout=HANG_TIMEOUT_SECONDS)
+        address = json.loads(output.splitlines()[-1])["address"]
+        return address, {Abis().identify(b"", code_at(network, address, shard)).name for shard in range(3)}
+
+    client = Client(network.url, HANG_TIMEOUT_SECONDS)
+    steps = deploy_everywhere(client, TEST_ACCOUNTS[0].key, creation(network, f"{kind}_v1", network.accounts[0]), 3, HANG_TIMEOUT_SECONDS)
+    last = next(step for step in steps if step.name == last_step)
+    client.close()
+    address, names = deploy()
+    assert (address, names) == (last.details.get("address", address), {TOKEN_NAMES[f"{kind}_v1"]})
+    assert deploy()[1] == {TOKEN_NAMES[kind]}
+
+
+def test_the_kit_has_the_current_tokens():
+    assert [path.name for path, text in build_tokens.generate().items() if path.read_text() != text] == [], "run tools.build_tokens"
