@@ -1,26 +1,30 @@
-"""Parses the arguments of a constructor or function from the command line, in the notation of cast and forge."""
+"""Parses the arguments of a constructor or function from the command line, in the notation of cast and forge.
+
+A text that cast accepts encodes to the same bytes, or is refused. `node/explorer/static/contract/arguments.js` takes the same notations.
+`tests/shardnet/cli/develop/test_arguments.py` compares the three.
+"""
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Sequence
 from fractions import Fraction
-from typing import Any
 
 import click
 from eth_abi import encode, is_encodable, is_encodable_type
 
 from primitives.support.texts import printable
 from shard.contracts.artefacts import abi_type
+from shardnet.cli.develop.abi_lists import QUOTED, SPACES, Parameter, Texts, is_list, member_of, split_list
 from shardnet.cli.options import ADDRESS
 from shardnet.client.abis.lookup import NotDeployable
 from shardnet.client.abis.values import shortened
 
-Parameter = dict[str, Any]
-_NUMBER = re.compile(r"(-?\d{1,80}(?:\.\d{1,80})?(?:e\d{1,2})?) ?(ether|gwei|wei)?", re.ASCII)
-_UNIT_WEI = {"ether": 10**18, "gwei": 10**9}
-_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|.', re.DOTALL)
+_UNIT_WEI = {"ether": 10**18, "gwei": 10**9, "nanoether": 10**9, "nano": 10**9, "wei": 1}
+_PREFIXED = r"0[xX][0-9a-fA-F]{1,80}(?![0-9a-fA-F])|0[oO][0-7]{1,100}|0[bB][01]{1,256}"
+_DECIMAL = r"[0-9]{1,100}(?:\.[0-9]{1,100})?(?:[eE][+-]?[0-9]{1,2})?"
+_NUMBER = re.compile(rf"([+-]?)(?:({_PREFIXED})|({_DECIMAL}))[ \t]*({'|'.join(_UNIT_WEI)})?")
+_DIGIT_SEPARATOR = re.compile(r"(?<=[0-9a-fA-F])_(?=[0-9a-fA-F])")
 
 
 def encode_arguments(parameters: Sequence[Parameter], texts: Sequence[str]) -> bytes:
@@ -32,7 +36,7 @@ def encode_arguments(parameters: Sequence[Parameter], texts: Sequence[str]) -> b
         try:
             if not _is_known(kind):
                 raise ValueError("its type in the ABI is unknown: compile the contract again")
-            values.append(_parse(parameter, text))
+            values.append(_value(parameter, _texts(parameter, text)))
         except (ValueError, click.BadParameter) as error:
             raise NotDeployable(printable(f"{which}: {error}")) from None
     return encode(types, values)
@@ -47,77 +51,51 @@ def _is_known(kind: str) -> bool:
         return False
 
 
-def _parse(parameter: Parameter, text: str) -> object:
+def _texts(parameter: Parameter, text: str) -> Texts:
+    if is_list(parameter):
+        return split_list(parameter, text)
+    if parameter["type"] != "string":
+        return text.strip(SPACES)
+    if text != text.rstrip(SPACES):
+        raise ValueError(f"{shortened(text, 80)!r} ends with white space, which cast would drop: remove it, or write '\"text \"'")
+    return text[1:-1] if QUOTED.fullmatch(text) else text
+
+
+def _value(parameter: Parameter, texts: Texts) -> object:
+    if isinstance(texts, list):
+        return [_value(member_of(parameter, index), each) for index, each in enumerate(texts)]
     kind = parameter["type"]
-    shown = repr(shortened(text, 80))
-    value: object
-    if kind.endswith("]"):
-        element = {**parameter, "type": kind[: kind.rindex("[")]}
-        items = _split(text, ("[]",), "a list: write it as [1,2]")
-        value = [_parse(element, _unquoted(item)) for item in items]
-    elif kind == "tuple":
-        items = _split(text, ("()", "[]"), "a struct: write it as (1,2)")
-        fields = parameter["components"]
-        if len(items) != len(fields):
-            raise ValueError(f"{shown} is not a {abi_type(parameter)}: give {len(fields)} values")
-        value = [_parse(field, _unquoted(item)) for field, item in zip(fields, items, strict=True)]
-    else:
-        value = _scalar(kind, text, shown)
-    if not is_encodable(abi_type(parameter), value):
-        raise ValueError(f"{shown} does not fit {abi_type(parameter)}: check its range or length")
+    shown = repr(shortened(texts, 80))
+    value = _scalar(kind, texts, shown)
+    if not is_encodable(kind, value):
+        raise ValueError(f"{shown} does not fit {kind}: check its range or length")
     return value
 
 
 def _scalar(kind: str, text: str, shown: str) -> object:
     if kind == "address":
-        return ADDRESS.convert(text, None, None)
+        return ADDRESS.convert(f"0x{text}" if re.fullmatch(r"[0-9a-fA-F]{40}", text) else text, None, None)
     if kind == "bool":
-        if text not in ("true", "false"):
+        if text.lower() not in ("true", "false"):
             raise ValueError(f"{shown} is not a bool: write true or false")
-        return text == "true"
+        return text.lower() == "true"
     if kind.startswith("bytes") or kind == "function":
         size = "24" if kind == "function" else kind.removeprefix("bytes")
-        if not re.fullmatch(rf"0x(?:[0-9a-fA-F]{{2}}){f'{{{size}}}' if size else '*'}", text):
+        if not text or not re.fullmatch(rf"(?:0x)?(?:[0-9a-fA-F]{{2}}){f'{{{size}}}' if size else '*'}", text):
             padding = ", and pad an address with 24 zeros on the left" if size == "32" and len(text) == 42 else ""
             raise ValueError(f"{shown} is not a {kind}: write 0x and {2 * int(size) if size else 'an even number of'} hex digits{padding}")
-        return bytes.fromhex(text[2:])
+        return bytes.fromhex(text.removeprefix("0x"))
     if kind.startswith(("uint", "int")):
-        return _integer(text.replace("_", ""), shown)
+        return _integer(_DIGIT_SEPARATOR.sub("", text), shown)
     if any("\ud800" <= character <= "\udfff" for character in text):
         raise ValueError(f"{shown} is not UTF-8: check the terminal's encoding")
     return text
 
 
 def _integer(text: str, shown: str) -> int:
-    if re.fullmatch(r"-?0x[0-9a-fA-F]{1,80}", text):
-        return int(text, 16)
-    found = _NUMBER.fullmatch(text)
-    number = Fraction(found[1]) * _UNIT_WEI.get(found[2], 1) if found else None
-    if number is None or number.denominator != 1:
-        raise ValueError(f"{shown} is not a whole number: write it as 42, 0x2a, 1e18 or 1.5ether")
-    return int(number)
-
-
-def _split(text: str, brackets: Sequence[str], expected: str) -> list[str]:
-    """Return the comma-separated items inside the outer brackets of `text`. Commas inside quotes and inner brackets do not count."""
-    text = text.strip()
-    items = [""]
-    depth = 0
-    for token in _TOKEN.findall(text[1:-1]):
-        depth += (token in "[(") - (token in "])")
-        if depth < 0:
-            break
-        if token == "," and depth == 0:
-            items.append("")
-        else:
-            items[-1] += token
-    if depth or text[:1] + text[-1:] not in brackets:
-        raise ValueError(f"{shortened(text, 80)!r} is not {expected}")
-    return [item.strip() for item in items] if text[1:-1].strip() else []
-
-
-def _unquoted(item: str) -> str:
-    try:
-        return str(json.loads(item)) if item.startswith('"') else item
-    except ValueError:
-        raise ValueError(f"{shortened(item, 80)!r} is not a quoted string: write it as in JSON") from None
+    if found := _NUMBER.fullmatch(text):
+        sign, prefixed, decimal, unit = found.groups()
+        number = Fraction(int(prefixed, 0) if prefixed else decimal) * _UNIT_WEI[unit or "wei"]
+        if number.denominator == 1:
+            return -int(number) if sign == "-" else int(number)
+    raise ValueError(f"{shown} is not a whole number: write it as 42, 0x2a, 1e18 or 1.5ether")

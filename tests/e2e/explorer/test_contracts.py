@@ -256,13 +256,14 @@ def test_arguments_are_encoded_as_eth_abi_encodes_them_or_rejected_in_one_senten
     good: list[tuple[str, str, Any]] = [
         ("uint256", str(2**256 - 1), 2**256 - 1),
         ("uint64", " 1.5e18 ", 15 * 10**17),
+        ("uint256", "100ether", 10**20),
         ("int8", "-128", -128),
         ("bool", "False", False),
         ("address", known_account(1).address, known_account(1).address),
         ("bytes2", "0xAb01", b"\xab\1"),
         ("function", "0x" + "11" * 24, b"\x11" * 24),
         ("bytes", "0x", b""),
-        ("string", ' "a", 😀 ', ' "a", 😀 '),
+        ("string", ' "a", 😀', ' "a", 😀'),
         ("string[]", r'["", "\"\n", x y]', ["", '"\n', "x y"]),
         ("uint8[2][]", "[[1,2], [3,4]]", [[1, 2], [3, 4]]),
         ("bytes[][2]", "[[], [0x01, 0x]]", [[], [b"\1", b""]]),
@@ -276,9 +277,9 @@ def test_arguments_are_encoded_as_eth_abi_encodes_them_or_rejected_in_one_senten
         ("address", known_account(1).address[:-1], "40 hexadecimal"),
         ("bytes", "0x1", "even number"),
         ("bytes2", "0x01", "4 hexadecimal"),
-        *(("uint8[]", text, "Write it as [number, …].") for text in ("", "1", "[1", "[1,]", "[,1]", "[1]]", "(1)", '[1]"')),
+        *(("uint8[]", text, "Write it as [number, …].") for text in ("", "1", "[1", "[1,,]", "[,1]", "[1]]", "(1)", '[1]"')),
         *(("(uint8,bool)", text, "exactly 2 values") for text in ("(1)", "(1, true, 2)")),
-        ("string[]", r'["\x"]', "backslash"),
+        ("string[]", r'["\n"]', "ambiguous"),
         ("fixed128x18", "1", "cannot encode"),
     ]
     page.open(home)

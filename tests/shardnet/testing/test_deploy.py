@@ -128,7 +128,7 @@ def test_constructor_arguments_use_the_notation_of_cast(kind, text, value):
     ("kind", "text"),
     [
         *(("uint8", text) for text in ("", "1.5", "-1", "1e999999", "nan", "9" * 5000)),
-        *(("uint8[]", text) for text in ("1", "[1", "[1],[2]", "[1,]", "[" * 5000)),
+        *(("uint8[]", text) for text in ("1", "[1", "[1],[2]", "[1,,]", "[" * 5000)),
         ("uint8[2]", "[1]"),
         ("bool", "1"),
         ("bytes", "0x1"),

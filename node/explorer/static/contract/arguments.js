@@ -1,18 +1,16 @@
-// Parses typed arguments, and encodes them for a call. Arrays and tuples are written as cast takes them: `[(1, "a, b"), (2, c)]`.
+// Parses typed arguments, and encodes them for a call. The notations are those of cast and of shardnet/cli/develop/abi_arguments.py.
 
 import { addressError } from "../lib/checksum.js";
 import { arrayOf, staticSize } from "../lib/values.js";
+import { isList, memberOf, reject, splitList, trimmed, trimmedEnd } from "./lists.js";
+
+export { BadInput } from "./lists.js";
 
 const COIN_DECIMALS = 18;
-const DECIMAL = /^(-?)(\d{1,100})(?:\.(\d{1,100}))?(?:e(\d{1,2}))?$/i;
-const TOKEN = /\s*("(?:[^"\\]|\\.)*"|[[\](),]|[^[\](),"]*[^[\](),"\s])\s*/gy;
-
-/** A typed text does not fit its type. The message is a sentence for the user. */
-export class BadInput extends Error {}
-
-function reject(sentence) {
-  throw new BadInput(sentence);
-}
+const UNIT_DECIMALS = { ether: COIN_DECIMALS, gwei: 9, nanoether: 9, nano: 9, wei: 0 };
+const DECIMAL = /^(\d{1,100})(?:\.(\d{1,100}))?(?:e([+-]?\d{1,2}))?$/i;
+const NUMBER = /^([+-]?)(?:(0[xX][\da-fA-F]{1,80}(?![\da-fA-F])|0[oO][0-7]{1,100}|0[bB][01]{1,256})|([\d.]+(?:[eE][+-]?\d+)?))[ \t]*(ether|gwei|nanoether|nano|wei)?$/;
+const DIGIT_SEPARATOR = /([\da-f])_(?=[\da-f])/gi;
 
 /** Return a parameter's type as a signature writes it, such as `(uint8,string)[]`. */
 export const typeOf = ({ type, components }) => (components ? `(${components.map(typeOf).join(",")})${type.slice("tuple".length)}` : type);
@@ -27,11 +25,12 @@ export function exampleOf(parameter) {
   return type.includes("int") ? "number" : "0x…";
 }
 
-/** Return a decimal number times 10^`shift`, or null if the text is not a number or the result is not whole. */
+/** Return an unsigned decimal number times 10^`shift`, or null if the text is not a number or the result is not whole. */
 function scaled(text, shift) {
-  const [, sign, whole, fraction = "", exponent = 0] = DECIMAL.exec(text) ?? [];
+  const [, whole, fraction = "", exponent = 0] = DECIMAL.exec(text) ?? [];
   if (!whole) return null;
-  const number = BigInt(sign + whole + fraction) * 10n ** BigInt(shift + Number(exponent)), unit = 10n ** BigInt(fraction.length);
+  const power = BigInt(shift + Number(exponent) - fraction.length);
+  const number = BigInt(whole + fraction) * 10n ** (power > 0n ? power : 0n), unit = 10n ** (power < 0n ? -power : 0n);
   return number % unit ? null : number / unit;
 }
 
@@ -46,21 +45,30 @@ const padded = (digits) => digits.padEnd(64 * Math.ceil(digits.length / 64), "0"
 const withLength = (digits) => word(digits.length / 2) + padded(digits);
 
 function integer(type, bits, text) {
-  const number = /^0x[0-9a-f]+$/i.test(text) ? BigInt(text) : scaled(text, 0), isSigned = type.startsWith("int");
-  if (number === null) reject("Enter a whole number, such as 12, 0xff or 1.5e18.");
+  const [, sign, prefixed, decimal = "", unit = "wei"] = NUMBER.exec(text.replace(DIGIT_SEPARATOR, "$1")) ?? [];
+  const size = prefixed ? BigInt(prefixed) * 10n ** BigInt(UNIT_DECIMALS[unit]) : scaled(decimal, UNIT_DECIMALS[unit]);
+  if (size === null) reject("Enter a whole number, such as 12, 0xff, 1e18 or 1.5ether.");
+  const number = sign === "-" ? -size : size, isSigned = type.startsWith("int");
   if ((isSigned ? BigInt.asIntN(bits, number) : BigInt.asUintN(bits, number)) === number) return word(number);
   return reject(`Enter a number from ${isSigned ? `-2^${bits - 1} to 2^${bits - 1}` : `0 to 2^${bits}`} - 1, the range of ${type}.`);
 }
 
 function hexDigits(text, size) {
-  if (/^0x[0-9a-f]*$/i.test(text) && (size ? text.length === 2 + 2 * size : text.length % 2 === 0)) return text.slice(2).toLowerCase();
+  const digits = text.replace(/^0x/, "");
+  if (text && /^[0-9a-f]*$/i.test(digits) && (size ? digits.length === 2 * size : digits.length % 2 === 0)) return digits.toLowerCase();
   return reject(`Enter 0x and ${size ? 2 * size : "an even number of"} hexadecimal digits.`);
+}
+
+function address(text) {
+  const prefixed = `0x${text.replace(/^0x/, "")}`;
+  return addressError(prefixed) ? reject(addressError(prefixed)) : word(prefixed.toLowerCase());
 }
 
 function scalar(type, text) {
   const [, base, width] = /^(u?int|bytes|address|bool|function|string)(\d{0,3})$/.exec(type) ?? reject("The explorer cannot encode this type, so use another client.");
+  if (/\p{Surrogate}/u.test(text)) reject("This is not valid Unicode, so check its escapes.");
   if (base === "string") return withLength(Array.from(new TextEncoder().encode(text), (byte) => byte.toString(16).padStart(2, "0")).join(""));
-  if (base === "address") return addressError(text) ? reject(addressError(text)) : word(text.toLowerCase());
+  if (base === "address") return address(text);
   if (base === "bool") return /^(true|false)$/i.test(text) ? word(/^t/i.test(text)) : reject("Enter true or false.");
   if (type === "bytes") return withLength(hexDigits(text));
   return base.endsWith("int") ? integer(type, Number(width || 256), text) : padded(hexDigits(text, Number(width || 24)));
@@ -78,39 +86,21 @@ export function joined(parameters, encodings) {
   return head + tail;
 }
 
-function unquoted(token) {
-  try {
-    return token.startsWith('"') ? JSON.parse(token) : token;
-  } catch {
-    return reject('Inside quotes, write a backslash as \\\\ and a quote as \\".');
-  }
+/** Encode the text of a scalar, or the members that `splitList` returns. */
+function encoded(parameter, texts) {
+  if (!isList(parameter)) return scalar(parameter.type, texts);
+  const members = texts.map((_, i) => memberOf(parameter, i));
+  return (arrayOf(parameter)?.length === null ? word(texts.length) : "") + joined(members, texts.map((one, i) => encoded(members[i], one)));
 }
 
-/** Encode the value at the end of `tokens`, which are in reverse order, and remove it. `malformed` throws for wrong punctuation. */
-function take(parameter, tokens, malformed) {
-  const array = arrayOf(parameter), first = tokens.pop();
-  if (!array && !parameter.components) return first === undefined || "[](),".includes(first) ? malformed() : scalar(parameter.type, unquoted(first));
-  const [open, close] = array ? "[]" : "()", length = array ? array.length : parameter.components.length, members = [], encodings = [];
-  const wrongCount = () => reject(`Enter exactly ${length} ${length === 1 ? "value" : "values"} between ${open} and ${close}.`);
-  if (first !== open) malformed();
-  while (tokens.at(-1) !== close) {
-    if (members.length && tokens.pop() !== ",") malformed();
-    if (members.length === length) wrongCount();
-    members.push(array ? array.element : parameter.components[members.length]);
-    encodings.push(take(members.at(-1), tokens, malformed));
-  }
-  tokens.pop();
-  if (length !== null && members.length !== length) wrongCount();
-  return (length === null ? word(members.length) : "") + joined(members, encodings);
+function unquoted(text) {
+  if (text !== trimmedEnd(text)) reject("Remove the space at the end, or put the text in quotes to keep it.");
+  return /^("[^"]*"|'[^']*')$/.test(text) ? text.slice(1, -1) : text;
 }
 
-/** Return the encoding of one argument as hexadecimal digits, or throw `BadInput`. A string is taken exactly as it was typed. */
+/** Return the encoding of one argument as hexadecimal digits, or throw `BadInput`. */
 export function encodeArgument(parameter, text) {
-  if (!arrayOf(parameter) && !parameter.components) return scalar(parameter.type, parameter.type === "string" ? text : text.trim());
+  if (!isList(parameter)) return scalar(parameter.type, parameter.type === "string" ? unquoted(text) : trimmed(text));
   const hint = typeOf(parameter).includes("string") ? ", with quotes around a text that is empty or has commas or brackets" : "";
-  const malformed = () => reject(`Write it as ${exampleOf(parameter)}${hint}.`);
-  const matches = [...text.matchAll(TOKEN)], tokens = matches.map((match) => match[1]).reverse();
-  if (matches.reduce((sum, [match]) => sum + match.length, 0) !== text.length) malformed();
-  const digits = take(parameter, tokens, malformed);
-  return tokens.length ? malformed() : digits;
+  return encoded(parameter, splitList(parameter, text, () => reject(`Write it as ${exampleOf(parameter)}${hint}.`)));
 }

@@ -133,7 +133,7 @@ def test_call_prints_values_in_full_and_takes_negative_numbers(network: Network,
     network.shards[0].call("dev_setCode", NOBODY, ECHO)
     types = "(int,(address,string)[],bytes,bool)"
     long = "0x" + "ab" * 300
-    out, _ = command("call", NOBODY, f"f{types}{types}", -5, '[(0,"a,\\u001b")]', long, "true", "--shard", 0)
+    out, _ = command("call", NOBODY, f"f{types}{types}", -5, "[(0,'a,\x1b')]", long, "true", "--shard", 0)
     assert out.splitlines() == ["-5", f'[({TEST_ACCOUNTS[0].address}, "a,\\u001b")]', long, "true"]
     assert command("call", NOBODY, "f(int8)", "--", -1)[0] == "0x" + "ff" * 32 + "\n"
     assert command("call", NOBODY, "--data", "0x0000000012")[0] == "0x12\n"
