@@ -55,9 +55,11 @@ def deploy(
 
     The address depends only on the code, ARGS and --salt. A second run skips the shards that have the contract.
 
-    In the constructor, msg.sender is the deterministic deployer contract and not your account, so pass an owner as an argument.
+    In the constructor, msg.sender is the deterministic deployer contract and not your account, so pass an owner as an argument. A
+    warning says if the deployer contract is left with ownership, roles or tokens.
     """
     from shardnet.cli.develop.abi_arguments import encode_arguments
+    from shardnet.cli.develop.stranded import with_warnings
     from shardnet.client.abis import Abis, load_abis
     from shardnet.client.abis.lookup import read_artifact
     from shardnet.client.deployment import Deployment, constructor_inputs, deploy_everywhere, link
@@ -68,7 +70,7 @@ def deploy(
     deployment = Deployment(contract, encoded, salt, value, libraries, shard)
     client = open_client(data_dir, node, rpc)
     abis = Abis([contract, *load_abis().contracts])
-    steps = deploy_everywhere(client, deployment, key, abis, timeout)
+    steps = with_warnings(deploy_everywhere(client, deployment, key, abis, timeout), client, deployment)
     print_steps((step for step in steps if not quiet or step.name == ADVICE), client.place, as_json)
     if as_json:
         print_json({"step": "done", "contract": contract.name, "address": deployment.address})
