@@ -73,6 +73,11 @@ class Faucet:
     _locks: dict[int, trio.Lock] = field(default_factory=dict)
     """One lock per chain id, so that two concurrent faucet transfers never use the same nonce."""
 
+    @property
+    def payer(self) -> bytes | None:
+        """The address of the account that pays, or None if the faucet is off."""
+        return None if self.key is None else _address_of(self.key)
+
     async def give(self, shard: ShardBackend, chain: ChainConfig, address: bytes) -> Grant:
         """Send `GRANT_WEI` to `address`. Raise `RpcError` if off, rate-limited or empty, `InvalidTransaction` if the pool rejects it."""
         if self.key is None:
@@ -88,7 +93,7 @@ class Faucet:
 
     async def _send(self, shard: ShardBackend, chain: ChainConfig, key: PrivateKey, address: bytes) -> Grant:
         chain_id = chain.chain_id
-        payer = keccak256(key.public_key.format(compressed=False)[1:])[-20:]
+        payer = _address_of(key)
         account = await shard.request(Account("latest", payer))
         code = await shard.request(Code("latest", address))
         prices = await _highest_prices(shard, chain)
@@ -143,6 +148,10 @@ async def _highest_prices(shard: ShardBackend, chain: ChainConfig) -> Prices:
     """Return the prices of the last fork that the shard has adopted or scheduled. That fork may begin while a transfer waits."""
     latest = ShardHeader.decode(require_block(await shard.request(Header(shard.heads().latest.number))))
     return chain.fork_at(max([latest.timestamp, *chain.schedule.values()]), latest.version).prices
+
+
+def _address_of(key: PrivateKey) -> bytes:
+    return keccak256(key.public_key.format(compressed=False)[1:])[-20:]
 
 
 async def _stuck(shard: ShardBackend, payer: bytes, base_fee: int) -> Transaction | None:

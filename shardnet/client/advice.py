@@ -1,11 +1,14 @@
-"""One sentence of advice for the common errors of the system contracts and of the kit, and for an amount that looks like wei."""
+"""One sentence of advice for the common errors of the system contracts and of the kit, for an amount in wei, and for a lack of coins."""
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any
 
-from primitives.dev_accounts import COIN
+from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, GRANT_WEI
+from primitives.errors import UserError
 from shardnet.client.format import show_coins
+from shardnet.client.rpc import Client, ShardClient
 
 WEI_LIKE_COINS_MIN = 10**9
 """Smallest amount of coins that is assumed to be a value in wei."""
@@ -46,3 +49,13 @@ def unit_advice(wei: int) -> str:
     if fraction or coins < WEI_LIKE_COINS_MIN:
         return ""
     return f"a command's amount counts coins, not wei, so write {show_coins(coins).replace(',', '')} for that many wei"
+
+
+def funding_advice(client: Client, address: str, shard: int) -> str:
+    """Return advice on how an account gets coins on a shard. It names the faucet only if the node has one that can pay."""
+    with suppress(UserError):
+        # A node without this field cannot turn its faucet off.
+        payer = client.call("shard_getNetwork").get("faucet", FAUCET_ACCOUNT.address)
+        if payer is not None and int(ShardClient(client, shard).call("eth_getBalance", payer, "latest"), 16) > GRANT_WEI:
+            return f"get {show_coins(GRANT_WEI)} more with {client.place.command(f'faucet {address} --shard {shard}')}"
+    return "use a funded account, or request coins from the network's operator"

@@ -16,7 +16,7 @@ from primitives.support.texts import printable
 from shard.contracts.artefacts import DEPLOYER, created_address
 from shardnet.client.abis import Abis, Contract
 from shardnet.client.abis.lookup import NotDeployable, read_library
-from shardnet.client.advice import unit_advice
+from shardnet.client.advice import funding_advice, unit_advice
 from shardnet.client.calls import CALL_TRACER, call_object, cause_of, failure_of, submit
 from shardnet.client.format import show_coins, with_checksum
 from shardnet.client.gas import latest_rules
@@ -151,9 +151,8 @@ def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str
     if code == "0x":
         raise UserError(f"shard {shard} lacks the deployer contract {DEPLOYER}: create a new network")
     if int(balance, 16) <= deployment.value:
-        faucet_command = client.place.command(f"faucet {call['from']} --shard {shard}")
         funds = f"{show_coins(int(balance, 16))} coins on shard {shard}"
-        advice = unit_advice(deployment.value) or f"get more with {faucet_command}"
+        advice = unit_advice(deployment.value) or funding_advice(client, call["from"], shard)
         raise UserError(f"account {call['from']} has {funds}, too few to pay for the deployment: {advice}")
     try:
         return int(rpc.call("eth_estimateGas", call), 16)

@@ -13,7 +13,7 @@ from primitives.errors import UserError
 from shardnet.client import outbox
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import is_precompile
-from shardnet.client.advice import error_advice, unit_advice
+from shardnet.client.advice import error_advice, funding_advice, unit_advice
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import RESULT, failure_of, noun_of, problems_of, ran_nothing, reason_of
 from shardnet.client.fees import explain_wait, outbid
@@ -414,8 +414,8 @@ class TransactionTracker:
         request = self._request
         advice = unit_advice(request.value) or "send less"
         if cost - balance <= GRANT_WEI and not request.chain:
-            grant = self._client.place.command(f"faucet {address} --shard {request.shard}")
-            advice += f", or get {show_coins(GRANT_WEI)} more with {grant}"
+            funding = funding_advice(self._client, address, request.shard)
+            advice = f"{advice}, or {funding}" if balance else funding
         raise UserError(
             f"account {address} has {show_coins(balance)} coins on {request.source} and needs at least {show_coins(cost)}: {advice}"
         )

@@ -11,6 +11,7 @@ from shard.contracts import INBOX, INBOX_CONTRACT
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import ADAPTER_NAMES, kit_contract
 from shardnet.client.adapters.directory import default_address, find_adapters, read
+from shardnet.client.advice import funding_advice
 from shardnet.client.calls import call_object, submit
 from shardnet.client.deployment import Deployment, deploy_everywhere
 from shardnet.client.format import show_coins, with_checksum
@@ -75,6 +76,5 @@ def _pay(client: Client, shard: int, sender: str, to: str, wei: int) -> str:
     call = call_object(sender, to, wei, b"")
     if (balance := int(rpc.call("eth_getBalance", call["from"], "pending"), 16)) <= wei:
         funds = f"account {call['from']} has {show_coins(balance)} coins on shard {shard}, too few to add {show_coins(wei)} to the pool"
-        faucet_command = client.place.command(f"faucet {call['from']} --shard {shard}")
-        raise UserError(f"{funds}: choose a smaller pool, or get more with {faucet_command}")
+        raise UserError(f"{funds}: choose a smaller pool, or {funding_advice(client, call['from'], shard)}")
     return submit(rpc, sender, call, int(rpc.call("eth_estimateGas", call), 16))

@@ -217,12 +217,14 @@ async def test_faucet_pays_from_the_configured_key(tmp_path):
     client.shard.answers[reads.Account] = account
     await client.result("dev_faucet", WHO)
     assert Account.recover_transaction(client.shard.submitted[0]) == own.address
+    assert (await client.result("shard_getNetwork"))["faucet"] == own.address.lower()
 
 
 async def test_faucet_that_is_off_needs_no_key_and_sends_nothing(tmp_path):
     client = with_key(load_faucet_key(False, tmp_path / "missing"))
     code, message = await client.error("dev_faucet", WHO)
     assert (code, "turned off" in message, client.shard.submitted) == (-32000, True, [])
+    assert (await client.result("shard_getNetwork"))["faucet"] is None
 
 
 @pytest.mark.parametrize("text", [None, "", "0x17", "0x" + "00" * 32, "zz" * 32])

@@ -8,7 +8,7 @@ from eth_account import Account
 from eth_account.typed_transactions import TypedTransaction
 from hexbytes import HexBytes
 
-from primitives.dev_accounts import TEST_ACCOUNTS
+from primitives.dev_accounts import FAUCET_ACCOUNT, TEST_ACCOUNTS
 from primitives.errors import InvalidConfig, UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client import tracker
@@ -45,7 +45,7 @@ def wanted(**changes: Any) -> TransactionRequest:
 def client(**answers: Any) -> FakeClient:
     usual = {
         "shard_getNetwork": lambda: {"shardCount": "0x2"},
-        "eth_getBalance": lambda *a: hex(10**18),
+        "eth_getBalance": lambda address, block: hex(10**24 if address == FAUCET_ACCOUNT.address else 10**18),
         "eth_chainId": lambda: hex(735_700),
         "eth_getCode": lambda *a: "0x60",
         "eth_getTransactionCount": lambda *a: "0x3",
@@ -168,6 +168,14 @@ def test_insufficient_funds_error_shows_coins_and_suggests_the_faucet(value: int
     assert f"account {account} has 1 coins on shard 1 and needs at least {needed}: send less, or get 100 more with" in str(refused.value)
     assert f"faucet {account} --shard 1" in str(refused.value)
     assert "eth_sendRawTransaction" not in {method for method, _, _ in fake.asked}
+
+
+@pytest.mark.parametrize("faucet", [None, TO], ids=["off", "empty"])
+@pytest.mark.parametrize(("balance", "start"), [("0x0", ""), ("0x1", "send less, or ")])
+def test_faucet_is_not_suggested_if_it_cannot_pay(faucet: str | None, balance: str, start: str) -> None:
+    fake = client(shard_getNetwork=lambda: {"shardCount": "0x2", "faucet": faucet}, eth_getBalance=lambda *a: balance)
+    with pytest.raises(UserError, match=f": {start}use a funded account, or request coins from the network's operator$"):
+        names(fake, wanted())
 
 
 def test_faucet_is_not_suggested_if_the_shortfall_exceeds_its_grant() -> None:

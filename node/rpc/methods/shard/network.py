@@ -56,11 +56,13 @@ async def get_network(context: Context, arguments: list[object]) -> object:
     backend = context.backend
     head = context.backend.beacon_head()
     parameters = backend.genesis.parameters
+    faucet = context.faucet.payer if parameters.devnet else None
     return {
         "genesisRoot": data(backend.genesis.root),
         "shardCount": hex(parameters.shard_count),
         "ready": backend.is_ready(),
         "peers": hex(backend.peers()),
+        "faucet": None if faucet is None else data(faucet),
         "beacon": {
             "chain": hex(parameters.beacon),
             "chainId": hex(parameters.chain_id(parameters.beacon)),
