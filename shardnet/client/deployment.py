@@ -172,7 +172,7 @@ def _failure(deployment: Deployment, rpc: ShardClient, shard: int, trace: dict[s
     name = deployment.contract.name
     size = len(deployment.contract.runtime_code)
     remedy = "check the arguments and the value, and note that its msg.sender is the deployer contract"
-    # The EVM also reports oversized code as a lack of gas.
+    # Nodes before 0.5.0 report oversized code as a lack of gas.
     size_max = latest_rules(rpc).prices.code_bytes_max
     if not output and "revert" not in error and size > size_max:
         return NotCompleted(f"{name} has {size:,} bytes of code, over the limit of {size_max:,}: {_SIZE_REMEDY}")

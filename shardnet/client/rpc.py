@@ -46,7 +46,9 @@ BACKOFF_SECONDS_MAX = 4.0
 """The longest pause after a rate limit has rejected a call."""
 _RATE_LIMIT = re.compile(r"rate.?limit|too many requests|request (rate|limit|count)|(requests|calls|units) (per|a) second", re.IGNORECASE)
 """Providers share no error code for their rate limits, but their messages are alike."""
-_REVERT = re.compile(r"revert|invalid (opcode|jump|instruction)|evm error|vm execution error|out of gas|stack underflow", re.IGNORECASE)
+_REVERT = re.compile(
+    r"revert|invalid (opcode|jump|instruction)|evm error|vm execution error|out of gas|stack underflow|code size exceeded$", re.IGNORECASE
+)
 _NO_SUCH_SHARD = re.compile(rb"no such shard: (this network has shards 0 to \d{1,9})\n")
 """The body of a node's response to `/shard/N` if its network has no shard N."""
 

@@ -152,8 +152,7 @@ class CallSimulator:
         if best is None:
             return Estimate(None, _over_allowance(allowed))
         if not best.success:
-            reverted = best.error.startswith("execution reverted")
-            return Estimate(None, best if reverted or allowed == gas_limit else _over_allowance(allowed))
+            return Estimate(None, _over_allowance(allowed) if best.error == "out of gas" and allowed != gas_limit else best)
         return Estimate(search_gas_limit(attempt, best, allowed, is_late), None)
 
     def create_access_list(self, selector: BlockSelector | NextBlock, request: CallRequest, meter: Meter) -> AccessOutcome:

@@ -142,7 +142,7 @@ def begin_creation(execution: Execution) -> int:
         execution.state.delete_storage(Address(address))
     accounts.increment_nonce(address)
     if size > prices.init_code_bytes_max:
-        return Step.OUT_OF_GAS
+        return Step.INIT_CODE_TOO_LARGE
     _transfer(accounts, sender, address, value)
     execution.created.add(address)
     cast(Any, execution.state).note_creation(address)

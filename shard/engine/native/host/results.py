@@ -14,6 +14,7 @@ from shard.engine.interface import Call
 from shard.engine.native.machine.layout import WORD_BYTES
 from shard.engine.native.machine.records import LogEntry
 from shard.engine.native.machine.steps import Step
+from shard.engine.reference.creation import CodeTooLarge, InitCodeTooLarge
 from shard.views import Log
 
 ERRORS: Mapping[int, type[VMError]] = {
@@ -27,6 +28,8 @@ ERRORS: Mapping[int, type[VMError]] = {
     Step.OUT_OF_BOUNDS_READ: exceptions.OutOfBoundsRead,
     Step.RESERVED_CODE: exceptions.ReservedBytesInCode,
     Step.INVALID_PRECOMPILE_INPUT: VMError,
+    Step.CODE_TOO_LARGE: CodeTooLarge,
+    Step.INIT_CODE_TOO_LARGE: InitCodeTooLarge,
 }
 """py-evm's error for each way in which a frame can fail."""
 

@@ -35,7 +35,7 @@ def create(frame: Frame) -> Step:
         return failure
     # At earlier prices py-evm checks the size last, and so does the host.
     if PRICES.has_state_gas and size > PRICES.init_code_bytes_max:
-        return Step.OUT_OF_GAS
+        return Step.INIT_CODE_TOO_LARGE
     callee = callee_of(frame)
     callee.kind = frame.opcode
     callee.sender = frame.address
@@ -86,7 +86,7 @@ def finish(frame: Frame) -> Step:
     if not is_creation(frame) or not size:
         return Step.SUCCESS
     if size > PRICES.code_bytes_max:
-        return Step.OUT_OF_GAS
+        return Step.CODE_TOO_LARGE
     if BYTES[RETURNED] == _RESERVED_FIRST_BYTE:
         return Step.RESERVED_CODE
     frame.gas -= PRICES.code_byte * size + PRICES.code_word * word_count(size)

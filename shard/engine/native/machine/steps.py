@@ -33,23 +33,25 @@ class Step(IntEnum):
     OUT_OF_BOUNDS_READ = 16
     RESERVED_CODE = 17
     INVALID_PRECOMPILE_INPUT = 18
+    CODE_TOO_LARGE = 19
+    INIT_CODE_TOO_LARGE = 20
 
-    FINISHED = 19
+    FINISHED = 21
     """The outermost frame has ended."""
-    LIMIT = 20
+    LIMIT = 22
     """A region of the arena is full. The reference engine must run the message."""
-    PAUSE = 21
+    PAUSE = 23
     """Let the host check its time limit, and let other threads run."""
-    READ_CODE = 22
-    READ_CODE_SIZE = 23
-    READ_BALANCE = 24
-    READ_SLOT = 25
-    READ_BLOCK_HASH = 26
-    BEGIN_CALL = 27
+    READ_CODE = 24
+    READ_CODE_SIZE = 25
+    READ_BALANCE = 26
+    READ_SLOT = 27
+    READ_BLOCK_HASH = 28
+    BEGIN_CALL = 29
     """Transfer the new frame's value, touch its account, and run its precompile if it has one."""
-    BEGIN_CREATION = 28
-    STORE_CODE = 29
-    SELF_DESTRUCT = 30
-    PRIVILEGED_INSTRUCTION = 31
-    UNDO = 32
+    BEGIN_CREATION = 30
+    STORE_CODE = 31
+    SELF_DESTRUCT = 32
+    PRIVILEGED_INSTRUCTION = 33
+    UNDO = 34
     """Undo the host's changes for a frame that has failed."""

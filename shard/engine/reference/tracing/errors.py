@@ -17,6 +17,8 @@ _GETH_ERRORS = {
     "StackDepthLimit": "max call depth exceeded",
     "IncorrectContractCreationAddress": "contract address does not follow from its creator",
     "ReservedBytesInCode": "invalid code: must not begin with 0xef",
+    "CodeTooLarge": "max code size exceeded",
+    "InitCodeTooLarge": "max initcode size exceeded",
 }
 
 

@@ -32,6 +32,8 @@ _ERRORS = {
         "InsufficientFunds": "Insufficient balance for transfer",
         "VMError": "Built-in failed",
         "ReservedBytesInCode": "CreateContractStartingWithEF",
+        "CodeTooLarge": "CreateContractSizeLimit",
+        "InitCodeTooLarge": "CreateInitCodeSizeLimit",
     }.items()
 }
 """Maps geth's EVM error messages to those that anvil shows in Parity-style traces."""

@@ -6,11 +6,12 @@ from collections.abc import Iterable, Mapping
 
 from eth.exceptions import FullStack, InsufficientStack, OutOfGas, Revert, VMError
 
+from shard.engine.reference.creation import InitCodeTooLarge
 from shard.engine.reference.tracing.errors import geth_error
 from shard.views import StepFormat
 
 WORD_BYTES = 32
-_EARLY_ERRORS = (OutOfGas, InsufficientStack, FullStack)
+_EARLY_ERRORS = (OutOfGas, InitCodeTooLarge, InsufficientStack, FullStack)
 """The errors that geth detects before it runs an opcode. It shows only these in the opcode's own struct log."""
 
 

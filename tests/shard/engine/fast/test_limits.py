@@ -106,7 +106,7 @@ def test_block_hashes_end_256_blocks_back_and_are_fetched_once():
 def test_oversized_init_code_fails_its_creator_and_opens_no_frame_in_the_trace(create):
     """The creator is called twice, with different amounts of gas. The gas is also the salt."""
     calls = "".join(f"5f5f5f5f5f73{INNER.hex()}62{gas:06x}f1" for gas in (100_000, 110_000))
-    for size, expected in ((49_152, [(None, 1)] * 2), (49_153, [("out of gas", 0)] * 2)):
+    for size, expected in ((49_152, [(None, 1)] * 2), (49_153, [("max initcode size exceeded", 0)] * 2)):
         trace = json.loads(Both({TARGET: calls, INNER: f"5a61{size:04x}{create}"}).trace(TARGET))
         assert [(frame.get("error"), len(frame.get("calls", []))) for frame in trace["calls"]] == expected
 
@@ -115,7 +115,7 @@ def test_oversized_init_code_fails_its_creator_and_opens_no_frame_in_the_trace(c
     ("init", "gas", "error"),
     [
         ("6160005ff3", 6_000_000, None),
-        ("6160015ff3", 6_000_000, "out of gas"),
+        ("6160015ff3", 6_000_000, "max code size exceeded"),
         ("6160005ff3", 4_000_000, "out of gas"),
         ("60ef5f5360015ff3", 100_000, "invalid code: must not begin with 0xef"),
     ],
