@@ -16,6 +16,7 @@ ADDRESS_BITS = 160
 _ENTRY_BYTES_MIN = 20
 """Every entry of an access list or an authorization list holds at least an address or a storage key."""
 _FIELD_COUNTS = {0: 9, 1: 11, 2: 12, 4: 13}
+_BLOB_TYPE = 3
 
 
 def read_transaction(raw: bytes) -> Transaction:
@@ -43,6 +44,7 @@ def decode_transaction(raw: bytes, *, impersonation: bool = False, known_hash: b
 
 def decode_any(raw: bytes, *, impersonation: bool = False) -> Transaction:
     """Decode any transaction, field by field. `decode_transaction` falls back to this slow path for unusual or invalid input."""
+    reject_blobs(raw)
     if len(raw) > TRANSACTION_BYTES_MAX:
         raise InvalidTransaction(
             TransactionReason.TOO_LARGE,
@@ -62,8 +64,14 @@ def decode_any(raw: bytes, *, impersonation: bool = False) -> Transaction:
     return transaction
 
 
+def reject_blobs(raw: bytes) -> None:
+    """Raise `InvalidTransaction` (UNSUPPORTED_TYPE) for a blob transaction. Call this before checking the size, which any blob exceeds."""
+    if raw and raw[0] == _BLOB_TYPE:
+        raise _unsupported(_BLOB_TYPE)
+
+
 def _unsupported(kind: int) -> InvalidTransaction:
-    if kind == 3:
+    if kind == _BLOB_TYPE:
         why = "blob transactions (type 3) are not supported on this network: it has no blobs; use types 0, 1, 2 or 4"
     elif kind in RECEIPT_TYPES:
         why = f"type {kind:#x} is reserved for delivered cross-shard receipts: call the Outbox contract instead"

@@ -25,6 +25,7 @@ from shard.rollup.rules import BLOCK_BYTES_MAX, CONTRACT, ROLLUP, PostedBlock, r
 from shard.time_limits import CPU_LIMIT_MS, over_limit
 from shard.transactions import Transaction, check_against_account, check_stateless, decode_transaction, recover_sender
 from shard.transactions.checks import check_prices
+from shard.transactions.decoding import reject_blobs
 from shard.views import CallRequest, small
 from shardnet.apps.rollup.admission import READS_TOO_MUCH, call_of, pays_for_posting, price_sufficient, require_price, require_size
 from shardnet.apps.rollup.ledger import Entry, Ledger
@@ -153,6 +154,7 @@ class RollupChain:
 
         Pass `was_accepted=True` to restore a transaction that was in the pool before. This skips the check of its gas price.
         """
+        reject_blobs(raw)
         require_size(len(raw))
         if self.is_full:
             raise Busy("unposted_max", "busy: too many rollup blocks are waiting to be posted to the shard, try again later")

@@ -119,6 +119,11 @@ def test_oversized_transaction_is_rejected() -> None:
     assert error.details["limit"] == TRANSACTION_BYTES_MAX
 
 
+def test_blob_transaction_with_its_blob_is_unsupported_and_not_oversized() -> None:
+    error = refused(b"\3" + bytes(TRANSACTION_BYTES_MAX))
+    assert (error.reason, "blob transactions" in error.message) == (R.UNSUPPORTED_TYPE, True)
+
+
 @pytest.mark.parametrize("kind", [0, 1, 2, 4])
 def test_integer_with_leading_zeros_or_out_of_range_is_rejected(kind) -> None:
     nonce_at = 1 if kind else 0

@@ -103,3 +103,5 @@ async def test_a_large_transaction_is_rejected_before_it_is_decoded():
     async with opened(MemoryDatabase()) as (chain, _, _):
         with capped(0.1), pytest.raises(InvalidTransaction, match="oversized data"):
             await chain.submit(raw)
+        with pytest.raises(InvalidTransaction, match="blob transactions"):
+            await chain.submit(b"\x03" + raw[1:])
