@@ -12,6 +12,7 @@ from dataclasses import replace
 import msgspec
 
 from primitives.blocks import ShardBlock
+from primitives.errors import InvalidEncoding
 from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
@@ -98,6 +99,23 @@ class SkippedRange(msgspec.Struct, frozen=True, array_like=True):
 
 
 _decode = msgspec.msgpack.Decoder(SkippedRange).decode
+
+
+def is_valid_record(key: bytes, value: bytes) -> bool:
+    """Return whether a database record describes a skipped range from which blocks can be derived."""
+    try:
+        skipped = _decode(value)
+        before = ShardHeader.decode(skipped.before.header)
+    except (msgspec.DecodeError, InvalidEncoding):
+        return False
+    return (
+        (before.number, before.timestamp, before.chain_hash()) == (skipped.before.number, skipped.before.timestamp, skipped.before.hash)
+        and skipped.first <= skipped.end < 2**64
+        and key == range_key(skipped.end)
+        and before.timestamp <= skipped.place(skipped.end).timestamp < 2**63
+        and bool(skipped.base_fees)
+        and len(skipped.state_root) == len(before.state_root)
+    )
 
 
 class SkippedRanges:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import fcntl
 import os
 import zlib
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from itertools import combinations
 from pathlib import Path
@@ -14,11 +15,12 @@ from typing import Any, BinaryIO
 import msgspec
 
 from node.core.records import GENESIS_KEY, marked_version
-from primitives.errors import InvalidGenesis, StartupRefused, StorageFailed
+from primitives.errors import InvalidEncoding, InvalidGenesis, StartupRefused, StorageFailed
 from primitives.forks import AMSTERDAM, FORKS, GENESIS_VERSION
 from primitives.genesis import Genesis, parse_genesis
 from shard.database.fsync import fsync
 from shard.executor.store.schema import SKIPPED_TABLE
+from shard.executor.store.skipped import is_valid_record
 from shardnet.dev.fork.pin import Pin
 from shardnet.dev.rules import DevGenesis
 from shardnet.dev.settings import ACCOUNTS_MAX, SAVED_OPTIONS, Settings
@@ -95,6 +97,9 @@ class StateFile:
         is_whole = len(saved.databases) - 1 == len(saved.pools) == parameters.shard_count
         if not (is_whole and parameters.has_edits and 0 <= saved.accounts <= ACCOUNTS_MAX):
             raise StartupRefused(f"{self._name} is damaged: {_REMEDY}")
+        ranges = (item for values in saved.databases[:-1] for item in values.items() if item[0].startswith(SKIPPED_TABLE))
+        if not all(is_valid_record(key, value) for key, value in ranges):
+            raise StartupRefused(f"{self._name} is damaged (a record of skipped blocks is invalid): {_REMEDY}")
         # Both the command that created the chains and one that names their present fork resume them.
         created_with = AMSTERDAM if saved.inherits_amsterdam else parameters.chain_config(0).fork_at(genesis.timestamp, GENESIS_VERSION)
         if settings.hardfork not in (None, created_with.name, saved.hardfork):
@@ -114,6 +119,14 @@ class StateFile:
                 saved_setting = f"without {option}" if stored is None else f"with {option} {stored}, not {given}"
                 raise StartupRefused(f"{self._name} was saved {saved_setting}: leave {option} out, or {_REMEDY}")
         return genesis, saved
+
+    @contextmanager
+    def opening(self) -> Iterator[None]:
+        """Raise StartupRefused if the `with` block, which opens the saved chains, cannot decode one of their records."""
+        try:
+            yield
+        except (msgspec.DecodeError, InvalidEncoding) as error:
+            raise StartupRefused(f"{self._name} is damaged (a record of its chains is invalid): {_REMEDY}") from error
 
     def _decompress(self, file: BinaryIO) -> bytearray:
         contents = bytearray()
