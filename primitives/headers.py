@@ -108,7 +108,7 @@ class ShardHeader:
     def chain_hash(self) -> Root:
         """Return the hash that this block's children use as their parent hash. Normally this is the block's own hash.
 
-        The exception is the genesis block of a shard that `shardnet dev` forked from a remote chain: it uses the forked block's hash.
+        In `shardnet dev`, the genesis block of a forked shard has the forked block's hash, and a skipped block has a derived one.
         """
         return Root(self.extra_data) if self._names_own_hash else _hash(self)
 

@@ -32,6 +32,8 @@ LAST_BLOCKS = ANCESTORS_MAX
 _READ_SLOT = bytes.fromhex("611fff900654")
 """The instructions of EIP-2935's contract that replace a valid block number on the stack by the stored hash."""
 _RETURN_WORD = bytes.fromhex("5f5260205ff3")
+_NOTE_SLOT = "611fff9006 611fff01"
+"""The instructions that replace a block number on the stack by its slot in a second ring buffer, behind that of the hashes."""
 
 
 def can_skip(chain: ShardChain) -> bool:
@@ -98,12 +100,18 @@ def _record(accounts: Accounts, skipped: SkippedRange, numbers: range, code: byt
 
 
 def _deriving_code(skipped: SkippedRange) -> bytes:
-    """Return a variant of EIP-2935's contract that computes `SkippedRange.hash_at`. So one state is right for all skipped blocks."""
+    """Return a variant of EIP-2935's contract that computes `SkippedRange.hash_at`. So one state is right for all skipped blocks.
+
+    A simulation or a fork may build other blocks on that state. Their system calls therefore note each number whose hash they store, in a
+    second ring buffer. A stored hash takes precedence over a derived one.
+    """
+    plain = BLOCK_HASHES_CODE[:-1] + bytes.fromhex(f"60014303 80 {_NOTE_SLOT} 55 00")  # before STOP: note the parent's number
     stored = b"\x5b" + _READ_SLOT + _RETURN_WORD
     derived = bytes.fromhex(
-        f"5b 80 67{skipped.first:016x} 11 60{len(BLOCK_HASHES_CODE):02x} 57"  # if number < first: jump to `stored`
+        f"5b 80 67{skipped.first:016x} 11 60{len(plain):02x} 57"  # if number < first: jump to `stored`
+        f"8080 {_NOTE_SLOT} 54 14 60{len(plain):02x} 57"  # if the number is noted: jump to `stored`
         f"7f{skipped.before.hash.hex()} 5f52 80602052 60405f20"  # digest = keccak(hash before the range, number)
         "8060c01c 8218 90 60401c 60401b 17"  # digest >> 64 << 64 | (digest >> 192 ^ number)
     )
-    jump = bytes([0x60, len(BLOCK_HASHES_CODE) + len(stored), 0x56]).ljust(len(_READ_SLOT), b"\0")
-    return BLOCK_HASHES_CODE.replace(_READ_SLOT, jump) + stored + derived + _RETURN_WORD
+    jump = bytes([0x60, len(plain) + len(stored), 0x56]).ljust(len(_READ_SLOT), b"\0")
+    return plain.replace(_READ_SLOT, jump) + stored + derived + _RETURN_WORD

@@ -15,7 +15,6 @@ from node.rpc.limits import OTS_PAGE_MAX
 from node.rpc.params.forms import data, parse_address, parse_block, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.pending import read_code
 from node.rpc.render import Json, render_header, render_outline, render_receipt, render_transaction
-from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from shard.views import BlockSelector, BlockView, ReceiptView, TraceConfig, TransactionView, small
 
@@ -188,4 +187,7 @@ async def contract_creator(context: Context, arguments: list[object]) -> object:
 async def header_by_number(context: Context, arguments: list[object]) -> object:
     """Block header."""
     found = await context.shard().request(Header(_selector(arguments[0], "argument 0")))
-    return None if found is None else render_header(keccak256(found), ShardHeader.decode(found))
+    if found is None:
+        return None
+    header = ShardHeader.decode(found)
+    return render_header(header.chain_hash(), header)
