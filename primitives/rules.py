@@ -73,6 +73,8 @@ class Rules(NamedTuple):
     """True if a developer may impersonate a precompile, and edit all of its account except the code."""
     allows_skipped_blocks: bool = False
     """True if a shard may skip ranges of empty blocks. A crosslink may then advance by more than `crosslink_gap_max` blocks."""
+    allows_largest_random: bool = False
+    """True if a developer may set a block's random value to 2**256 - 1. If False, that operation removes the override."""
 
 
 class BlockRules(NamedTuple):

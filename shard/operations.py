@@ -31,6 +31,8 @@ BASE_FEE_MAX = 2**64 - 1
 """Highest base fee that a developer can set, in wei per gas."""
 NONCE_MAX = 2**64 - 2
 """Highest nonce that a developer can set: the last one that a transaction may use (EIP-2681)."""
+RANDOM_MAX = 2**256 - 1
+"""Largest random value (`PREVRANDAO`) of a block."""
 PROTECTED = frozenset({OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES, SYSTEM_ADDRESS, DEVELOPER})
 """System accounts that developer controls such as setBalance must not touch, because that could break the protocol or the coin supply."""
 
@@ -182,6 +184,14 @@ def block_slot(field: BlockField, number: int) -> int:
     The slot belongs to the developer account. It stores the value plus one (mod 2**256), so 0 means no override.
     """
     return field if field <= BlockField.COINBASE else field | number << 8
+
+
+def largest_random_slot(number: int) -> int:
+    """Return the developer account's slot that is 1 if block `number` gets `RANDOM_MAX`, which `block_slot` cannot hold.
+
+    It is written only under `Rules.allows_largest_random`.
+    """
+    return block_slot(BlockField.PREV_RANDAO, number) | 0x80
 
 
 def developer_account(parameters: Parameters) -> tuple[GenesisAccount, ...]:

@@ -154,6 +154,9 @@ class ControlsBackend(Protocol):
         """Milliseconds between blocks under interval mining, or None if it is off."""
         ...
 
+    def check_mining(self, chain: int, count: int, interval_s: int, first_timestamp: int) -> None:
+        """Raise InvalidControl if `count` blocks are too many for one request, or if the last one's timestamp would be too late."""
+
     async def mine(self, chain: int, count: int, interval_s: int, *, spaces_first: bool = False) -> int:
         """Mine and finalize `count` blocks now, and return the new height. Raise InvalidControl (TOO_MANY_BLOCKS) if `count` is too large.
 

@@ -14,6 +14,7 @@ from node.backend.controls_interface import BlockFiller, Mining, SnapshotsBacken
 from node.backend.feed import Feed
 from node.backend.interface import ShardBackend
 from node.backend.shard_reads import Submit
+from node.controls.accounts import check_dump, latest_account, removes_absent_code
 from node.controls.messages import count_undelivered, shards_with_deliveries
 from node.controls.runner import CommandRunner, check_time, developer_of, newest_timestamp
 from node.core.core import Core
@@ -22,16 +23,16 @@ from node.core.production.developer.events import AwaitWork, DropTransaction, Se
 from node.core.production.developer.production import DeveloperProduction
 from node.core.records import RESET_KEY
 from node.driver.clock import Clock
-from node.executors.requests.reads import Account, BlockReceipts
+from node.executors.requests.reads import BlockReceipts
 from primitives.errors import ControlReason, Interrupted, InvalidControl
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH
 from primitives.receipts import CrossShardReceipt
 from shard.contracts import DEVELOPER
-from shard.operations import ONCE, Operation, OperationKind, operation_error
+from shard.operations import ONCE, RANDOM_MAX, BlockField, Operation, OperationKind, operation_error
 from shard.transactions import encode_impersonated
 from shard.transactions.model import intrinsic_gas_of
-from shard.views import AccountView, small
+from shard.views import small
 
 MINED_BLOCKS_MAX = 100_000
 """Maximum number of blocks that one request may mine."""
@@ -53,20 +54,6 @@ OPERATIONS_AT_ONCE_MAX = 200
 """Batch size for account edits when loading a state dump. One batch must fit in `OPERATION_BLOCKS_MAX` blocks."""
 LOADING_FEE_MULTIPLE = 100
 """Transactions that load a state dump offer up to this many times the base fee, because they fill blocks and drive the base fee up."""
-
-
-async def latest_account(backend: ShardBackend, address: bytes) -> AccountView:
-    """Return the state of an account at the shard's newest block."""
-    account = await backend.request(Account("latest", address))
-    assert account is not None, "the newest block has a state"
-    return account
-
-
-async def removes_absent_code(backend: ShardBackend, operation: Operation) -> bool:
-    """Return whether an operation removes the code of an account that has none. A state dump has one for each plain account."""
-    if operation.kind is not OperationKind.CODE or operation.code:
-        return False
-    return (await latest_account(backend, operation.address)).code_hash == EMPTY_CODE_HASH
 
 
 def _unsupported(message: str) -> InvalidControl:
@@ -123,10 +110,15 @@ class Controls:
         senders = {pooled.sender for pooled in map(pool.get, hashes) if pooled is not None}
         return any(pooled.hash in hashes for sender in senders for pooled in pool.preview(base_fee, len(pool), sender))
 
-    async def mine(self, chain: int, count: int, interval_s: int, *, spaces_first: bool = False) -> int:
+    def check_mining(self, chain: int, count: int, interval_s: int, first_timestamp: int) -> None:
         if count > (most := self.mined_blocks_max(chain)):
             raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"cannot mine {count} blocks at once: the limit is {most}")
-        check_time(self.runner.wall_s() + count * interval_s)
+        if count:
+            fixed_s = developer_of(self._core).settings.spacing.fixed_s if chain in self._core.shards else None
+            check_time(first_timestamp + (count - 1) * (interval_s if fixed_s is None else fixed_s))
+
+    async def mine(self, chain: int, count: int, interval_s: int, *, spaces_first: bool = False) -> int:
+        self.check_mining(chain, count, interval_s, self.runner.next_timestamp(chain, interval_s if spaces_first else 0))
         height = self.runner.height(chain)
         incarnation = self._core.context.incarnation
         done = 0
@@ -276,6 +268,8 @@ class Controls:
             await self.operate(shard, Operation(OperationKind.BALANCE, address, min(total, 2**256 - 1)))
 
     async def operate(self, shard: int, operation: Operation) -> None:
+        if (operation.kind, operation.slot, operation.value) == (OperationKind.BLOCK, BlockField.PREV_RANDAO, RANDOM_MAX):
+            raise _unsupported("only shardnet dev can set the random value 2^256 - 1: on this node, choose a smaller one")
         backend = self.backend_of(shard)
         async with self.runner.command():
             base_fee = backend.heads().next_base_fee
@@ -317,6 +311,7 @@ class Controls:
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
         backend = self.backend_of(shard)
         incarnation = self._core.context.incarnation
+        await check_dump(backend, operations, self._core.context.parameters.rules)
         operations = [each for each in operations if not await removes_absent_code(backend, each)]
         for start in range(0, len(operations), OPERATIONS_AT_ONCE_MAX):
             async with self.runner.step(incarnation):
@@ -400,6 +395,7 @@ class Controls:
                 value=wanted.value,
                 data=wanted.data,
                 access_list=wanted.access_list,
+                authorizations=wanted.authorizations,
             )
             sent = keccak256(raw)
             if wanted.sender == DEVELOPER:

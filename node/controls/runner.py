@@ -128,6 +128,17 @@ class CommandRunner:
         """Return the timestamp of a shard's head."""
         return self.core.shards[shard].tree.head.executed.result.timestamp
 
+    def next_timestamp(self, chain: int, gap_s: int) -> int:
+        """Return the timestamp that a chain's next mined block gets, if `gap_s` seconds pass first."""
+        if chain not in self.core.shards:
+            return self.wall_s() + gap_s
+        head = self.head_timestamp(chain)
+        clock = max(self.wall_s(), head) + gap_s
+        developer = developer_of(self.core)
+        timestamp = developer.shards[chain].times.child_timestamp(0, head, clock, developer.settings.spacing, is_mined=True, has_work=False)
+        # The clock moves by the gap even if the block has a timestamp of its own.
+        return max(timestamp, clock) if gap_s else timestamp
+
     def wall_s(self) -> int:
         """Return the time of the node's clock, in Unix seconds."""
         return self._clock().wall_ms // 1000

@@ -23,15 +23,14 @@ def encode_impersonated(
     value: int,
     data: bytes,
     access_list: AccessList = (),
+    authorizations: Sequence[SignedAuthorization] = (),
 ) -> bytes:
     """Encode an unsigned transaction from an impersonated account. The sender's address goes in the signature field r, and s is 0.
 
     With a `tip`, the transaction has type 2 and `fee` is its max fee. Without one, it has type 0 or 1 and `fee` is its gas price.
-    Both amounts are in wei per gas.
+    Both amounts are in wei per gas. With `authorizations`, it has type 4.
     """
-    kind, fields = _encode_fields(
-        chain_id=chain_id, nonce=nonce, fee=fee, tip=tip, gas=gas, to=to, value=value, data=data, access_list=access_list, authorizations=()
-    )
+    kind, fields = _encode_fields(chain_id, nonce, fee, tip, gas, to, value, data, access_list, authorizations)
     return _with_signature(kind, fields, chain_id, 0, int.from_bytes(sender, "big"), 0)
 
 

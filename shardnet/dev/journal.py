@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from node.core.records import is_of_chain
+from node.core.records import GENESIS_KEY, is_of_chain, marked_version
 from shardnet.dev.database import Earlier, UndoDatabase
 
 ROLLBACK_STEPS_MAX = 256
@@ -59,14 +59,35 @@ class Journal:
         kept = list(self._steps)[-ROLLBACK_STEPS_MAX:]
         return next((step.height - 1 for step in kept if step.chain == shard), None)
 
-    def undo(self, shard: int, height: int) -> None:
+    def can_undo_upgrade(self, shard: int, height: int, version: int) -> bool:
+        """Return whether the upgrade from block version `version` can be undone, without any of a shard's blocks up to `height`."""
+        kept = list(self._steps)[-ROLLBACK_STEPS_MAX:]
+        start = self._upgrade_start(kept, version)
+        return start is not None and not any(step.chain == shard and step.height <= height for step in kept[start:])
+
+    def _upgrade_start(self, steps: Sequence[Step], version: int) -> int | None:
+        """Return the index of the step that starts the beacon block which has ended block version `version`, or None."""
+        start = None
+        for index, step in enumerate(steps):
+            if step.chain == self._beacon:
+                start = index
+            if (marker := step.earlier[-1].get(GENESIS_KEY)) is not None and marked_version(marker) == version:
+                return start
+        return None
+
+    def undo(self, shard: int, height: int, old_version: int | None = None) -> None:
         """Undo a shard's blocks above `height`. Existing snapshots stay valid.
 
         Later beacon blocks may refer to the undone blocks. So also undo the first such beacon block, and all later blocks on every chain.
+        If the block at `height` precedes an upgrade, pass its version as `old_version`. The upgrade is then undone in the same way,
+        although its beacon block is older than the undone blocks. Otherwise the shard would mine a block of the new version at once.
         """
         steps = list(self._steps)
         first = next(index for index, step in enumerate(steps) if step[:2] == (shard, height + 1))
         shared = next((index for index in range(first, len(steps)) if steps[index].chain == self._beacon), len(steps))
+        if old_version is not None and (upgrade := self._upgrade_start(steps, old_version)) is not None:
+            shared = min(shared, upgrade)
+            first = min(first, upgrade)
         self.begin()  # This step takes the following writes, and is then discarded.
         for step in reversed(steps[shared:]):
             for database, earlier in zip(self._databases, step.earlier, strict=True):

@@ -69,7 +69,11 @@ class DevParameters(Parameters):
     def _dev_rules(self) -> Rules:
         # With several shards, a transaction without a chain id could be replayed on another one.
         return VERSIONS[self.rules_version]._replace(
-            allows_no_chain_id=self.shard_count == 1, allows_sender_with_code=True, has_precompile_accounts=True, allows_skipped_blocks=True
+            allows_no_chain_id=self.shard_count == 1,
+            allows_sender_with_code=True,
+            has_precompile_accounts=True,
+            allows_skipped_blocks=True,
+            allows_largest_random=True,
         )
 
 

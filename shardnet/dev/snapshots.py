@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 
 from node.backend.call_gate import CallGate
@@ -33,12 +33,15 @@ class MemorySnapshots:
         on_restore: Callable[[], None],
         waits: Waits,
         first_height: int,
+        resumed_heights: Mapping[int, int],
     ) -> None:
         """Set up snapshots. `abort_calls` runs before each revert to stop slow calls, and `on_restore` runs after it.
 
         `first_height` is the height at which a new shard starts. No rollback goes below it.
+        `resumed_heights` has the heights at which the shards were loaded from a state file, if they were.
         """
         self._first_height = first_height
+        self._resumed_heights = resumed_heights
         self._abort_calls = abort_calls
         self._journal = journal
         self._clock = clock
@@ -84,6 +87,7 @@ class MemorySnapshots:
     async def reset(self) -> None:
         async with self._restoring():
             del self._ids[:], self._moments[:]
+            self._resumed_heights = {}
             for database in self._databases:
                 database.clear()
             self._journal.restore([])
@@ -96,21 +100,40 @@ class MemorySnapshots:
         for database in self._databases:
             database.unmark()
 
-    def check_depth(self, shard: int, height: int, depth: int) -> None:
-        """Raise InvalidControl if the undo log does not reach `depth` blocks below a shard's head at `height`."""
+    def check_depth(self, shard: int, height: int, depth: int, forked_height: int) -> None:
+        """Raise InvalidControl if the undo log does not reach `depth` blocks below a shard's head at `height`.
+
+        `forked_height` is the height of the block that the shard was forked at, or 0.
+        """
         lowest = self._journal.lowest_height(shard)
-        if depth > (most := 0 if lowest is None else height - max(lowest, self._first_height)):
+        floor = height if lowest is None else max(lowest, self._first_height)
+        if depth <= height - floor:
+            return
+        if floor <= max(self._first_height, forked_height):
+            why = f"the chain starts with block {floor}: choose a smaller depth"
+        elif floor == self._resumed_heights.get(shard):
+            why = f"the blocks up to {floor} come from the state file: choose a smaller depth, or start from genesis with anvil_reset"
+        else:
+            why = "the undo log ends there: for deeper rollbacks, call evm_snapshot in advance, then evm_revert"
+        problem = f"the rollback depth {depth} exceeds the {height - floor} blocks that this shard can undo"
+        raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"{problem}, because {why}")
+
+    def check_upgrade(self, shard: int, height: int, version: int) -> None:
+        """Raise InvalidControl unless a rollback can return to a shard's block at `height`, whose `version` an upgrade has ended."""
+        if not self._journal.can_undo_upgrade(shard, height, version):
             raise InvalidControl(
                 ControlReason.TOO_MANY_BLOCKS,
-                f"the rollback depth {depth} exceeds the {most} blocks that this shard can undo: "
-                "for deeper rollbacks, call evm_snapshot in advance, then evm_revert",
+                f"the upgrade after block {height} can no longer be undone: choose a smaller depth, or use evm_snapshot and evm_revert",
             )
 
-    async def roll_back(self, shard: int, height: int, depth: int) -> None:
-        """Undo the last `depth` blocks of a shard whose head is at `height`, and all that depend on them. Call `check_depth` first."""
+    async def roll_back(self, shard: int, height: int, depth: int, old_version: int | None) -> None:
+        """Undo the last `depth` blocks of a shard whose head is at `height`, and all that depend on them. Call `check_depth` first.
+
+        If they include an upgrade, `old_version` is the block version to return to. Call `check_upgrade` first.
+        """
         async with self._restoring():
             hold = self._databases[-1].get(HOLD_KEY)
-            self._journal.undo(shard, height - depth)
+            self._journal.undo(shard, height - depth, old_version)
             self._databases[-1].write_batch([(HOLD_KEY, hold)], sync=False)
         await self._driver.rest()
 

@@ -71,13 +71,16 @@ class EditStore:
                 break
             size += len(edit) + SSZ_OFFSET_BYTES
             taken.append(edit)
-        if not taken:
-            return Edited(EditStatus.FULL)
-        operations = [decode_edit(edit) for edit in taken]
+        # An edit that does not fit is checked too. Otherwise the caller would mine a block to make room for an invalid one.
+        operations = [decode_edit(edit) for edit in taken or edits[:1]]
         try:
             state = self._engine.edit(record.state_root, result.number, operations)
         except InvalidControl as error:
             return Edited(EditStatus.INVALID, error=error.message)
+        if not taken:
+            if record.size_bytes or not edits:
+                return Edited(EditStatus.FULL)
+            return Edited(EditStatus.INVALID, error=f"a block holds only {self._bytes_max} bytes of edits: set less code")
         items = self._store.stamps.items(state.writes.items())
         items += [(_edit_key(result.hash, index), edit) for index, edit in enumerate(taken, record.count)]
         items.append((EDITS_TABLE + result.hash, msgspec.msgpack.encode(_Record(state.state_root, record.count + len(taken), size))))

@@ -10,7 +10,7 @@ from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
 from primitives.parameters import Parameters
 from shard.contracts import DEVELOPER
 from shard.engine.interface import Engine
-from shard.operations import BlockField, block_slot
+from shard.operations import RANDOM_MAX, BlockField, block_slot, largest_random_slot
 
 ELASTICITY = 2
 """Ratio of the gas limit to the gas target (EIP-1559)."""
@@ -69,6 +69,8 @@ def terms_of(
 
     def override(field: BlockField) -> int | None:
         word = read(block_slot(field, parent.number + 1))
+        if not word and field is BlockField.PREV_RANDAO and parameters.rules.allows_largest_random:
+            return RANDOM_MAX if read(largest_random_slot(parent.number + 1)) else None
         return (word - 1) % 2**256 if word else None
 
     if (gas_limit := override(BlockField.GAS_LIMIT)) is not None:

@@ -9,7 +9,8 @@ import trio
 from eth_abi.exceptions import DecodingError
 
 from node.backend.controls_interface import UnsignedTransaction
-from node.controls.controls import FEE_MULTIPLE, latest_account
+from node.controls.accounts import latest_account
+from node.controls.controls import FEE_MULTIPLE
 from node.executors.requests.calls import Call, EstimateGas
 from node.executors.requests.reads import Code, Storage
 from primitives.types import Address

@@ -23,10 +23,12 @@ from node.wiring import load_identity
 from primitives.errors import ControlReason, Interrupted, InvalidConfig, InvalidControl
 from primitives.genesis import parse_genesis
 from primitives.parameters import Parameters
+from shard.contracts import DEVELOPER
 from shard.database import MemoryDatabase
 from shard.engine.reference import ReferenceEngine
 from shard.executor.executor import ShardExecutor
 from shard.executor.store.schema import StateReader
+from shard.operations import RANDOM_MAX, BlockField, Operation, OperationKind
 from shard.pool import Pool, PoolLimits
 from shard.rollup.replay import replay
 from tests.node.support import make_core, make_genesis, solo_genesis
@@ -55,6 +57,13 @@ def reason_of(caught):
     assert len(control_error(caught.value).message.split(". ")) == 1
     assert control_error(caught.value).data == caught.value.reason.code
     return caught.value.reason
+
+
+async def test_node_refuses_the_random_value_that_its_rules_cannot_store():
+    controls, core, loop, _ = make_controls()
+    with pytest.raises(InvalidControl, match="only shardnet dev"):
+        await controls.operate(0, Operation(OperationKind.BLOCK, DEVELOPER, RANDOM_MAX, slot=BlockField.PREV_RANDAO))
+    assert (loop.told, core.context.parameters.rules.allows_largest_random) == ([], False)
 
 
 def test_developer_controls_are_refused_unless_the_genesis_enables_them():

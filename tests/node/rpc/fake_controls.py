@@ -28,6 +28,9 @@ class FakeControls:
         self.orders.append(("revert", id))
         return id == 17
 
+    def check_mining(self, chain, count, interval_s, first_timestamp) -> None:
+        pass
+
     async def mine(self, chain, count, interval_s, *, spaces_first=False) -> int:
         self.orders.append(("mine", chain, count, interval_s, *["spaces_first"] * spaces_first))
         return 10 + count

@@ -49,7 +49,7 @@ def test_rollback_beyond_the_maximum_depth_is_refused_and_changes_nothing(dev: D
     with pytest.raises(CallRefused, match="depth 1 exceeds the 0 blocks"):
         dev("anvil_rollback", 1)
     dev("anvil_mine", 300)
-    with pytest.raises(CallRefused, match=r"depth 299 exceeds the 25\d blocks"):
+    with pytest.raises(CallRefused, match=r"depth 299 exceeds the 25\d blocks .* because the undo log ends there"):
         dev("anvil_rollback", 299)
     dev("anvil_rollback", 250)
     dev.send()

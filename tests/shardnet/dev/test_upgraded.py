@@ -7,7 +7,7 @@ from node.core.effects import AcceptVersion
 from node.core.records import GENESIS_KEY
 from primitives.errors import InvalidControl
 from primitives.forks import GENESIS_VERSION
-from shardnet.dev import controls
+from shardnet.dev import controls, journal
 from shardnet.dev.files.state_file import SIGNATURE, SKIPPING_SIGNATURE, SavedState, StateFile
 from tests.shardnet.dev.test_sequencer import running
 
@@ -60,6 +60,41 @@ async def test_rollback_to_before_the_upgrade_undoes_it():
         await upgrade(node)
         await node("anvil_rollback", 2)
         assert versions(node) == {GENESIS_VERSION}
+
+
+@pytest.mark.parametrize("shard", [0, 1])
+@pytest.mark.parametrize("method", ["anvil_rollback", "anvil_reorg"])
+async def test_rollback_to_the_last_block_before_the_upgrade_undoes_it_and_mines_nothing(shard, method):
+    async with running() as node:
+        await node.send_across()
+        before = await node("eth_getBlockByNumber", "latest", False, shard=shard)
+
+        async def depth():
+            return int(await node("eth_blockNumber", shard=shard), 16) - int(before["number"], 16)
+
+        for _ in range(2):  # The upgrade can be repeated.
+            await node.network.backend.controls.upgrade(32)
+            await node.send_across()
+            assert await node("anvil_rollback", await depth() - 1, shard=shard) is None
+            assert versions(node) == {32}
+            if method == "anvil_reorg":
+                assert await node(method, await depth(), [], shard=shard) is None
+                assert versions(node) == {GENESIS_VERSION}
+            await node("anvil_rollback", await depth(), shard=shard)
+            assert (await node("eth_getBlockByNumber", "latest", False, shard=shard), versions(node)) == (before, {GENESIS_VERSION})
+
+
+async def test_rollback_over_an_upgrade_that_has_left_the_undo_log_is_refused(monkeypatch):
+    monkeypatch.setattr(journal, "ROLLBACK_STEPS_MAX", 16)
+    async with running() as node:
+        dev_controls = node.network.backend.controls
+        await dev_controls.upgrade(32)
+        log = dev_controls._memory._journal
+        while log.can_undo_upgrade(1, 1, GENESIS_VERSION):
+            await node("evm_snapshot")
+        with pytest.raises(InvalidControl, match="the upgrade after block 1 can no longer be undone"):
+            await dev_controls.roll_back(1, 1)
+        assert (await node("eth_blockNumber", shard=1), versions(node)) == ("0x2", {32})
 
 
 async def test_receipt_proofs_from_before_and_after_the_upgrade_verify_against_genesis():

@@ -53,7 +53,7 @@ async def set_timestamp_interval(context: Context, arguments: list[object]) -> o
 
 @dev_method("hardhat_setBlockTimestampInterval(interval) -> boolean")
 async def set_timestamp_interval_ms(context: Context, arguments: list[object]) -> object:
-    """Like `anvil_setBlockTimestampInterval`, but takes the interval in milliseconds."""
+    """Like `anvil_setBlockTimestampInterval`, but takes the interval in milliseconds, and rounds it down to whole seconds."""
     await controls_of(context).set_timestamp_interval(parse_number(arguments[0], "argument 0") // 1000)
     return True
 

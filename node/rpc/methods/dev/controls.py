@@ -170,10 +170,6 @@ async def send_unsigned(context: Context, arguments: list[object]) -> object:
 
 
 async def _send(context: Context, fields: object, *, impersonates: bool = False) -> bytes:
-    if isinstance(fields, dict) and fields.get("authorizationList"):
-        raise invalid_params(
-            "invalid argument 0, field authorizationList: not supported by this method; sign locally and use eth_sendRawTransaction"
-        )
     return await controls_of(context).send(context.chain, await prepare_transaction(context, fields), impersonates=impersonates)
 
 

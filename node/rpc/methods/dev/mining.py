@@ -52,7 +52,9 @@ async def mine_at(context: Context, wanted: object) -> int:
     given = wanted if isinstance(wanted, dict) else {"timestamp": wanted}
     count = parse_optional(given.get("blocks"), "argument 0, field blocks", 1)
     if given.get("timestamp") is not None:
-        await controls.set_next_timestamp(shard_of(context), parse_number(given["timestamp"], "argument 0"))
+        timestamp = parse_number(given["timestamp"], "argument 0")
+        controls.check_mining(context.chain, count, 1, timestamp)  # A refused request must not move the clock.
+        await controls.set_next_timestamp(shard_of(context), timestamp)
     return await controls.mine(context.chain, count, 1)
 
 

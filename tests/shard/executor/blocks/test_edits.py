@@ -144,3 +144,11 @@ def test_block_hash_contract_gets_no_system_call_while_its_code_is_overridden():
     edit(builder, Operation(OperationKind.CODE, BLOCK_HASHES, code=BLOCK_HASHES_CODE))
     mine(builder, follower)
     assert [ShardReader(follower).storage("latest", BLOCK_HASHES, slot) for slot in (0, 1)] == [bytes(32), first.result.hash]
+
+
+def test_edit_that_no_block_can_hold_is_invalid_instead_of_waiting_for_room():
+    executor = make_executor(genesis_of())
+    executor.edits._bytes_max = 1000
+    large = Operation(OperationKind.CODE, EMPTY, code=bytes(1000))
+    assert edit(executor, large).status is EditStatus.INVALID
+    assert [edit(executor, operation).status for operation in (balance(1), large)] == [EditStatus.APPLIED, EditStatus.FULL]
