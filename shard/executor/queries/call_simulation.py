@@ -152,7 +152,8 @@ class CallSimulator:
         if best is None:
             return Estimate(None, _over_allowance(allowed))
         if not best.success:
-            return Estimate(None, _over_allowance(allowed) if best.error == "out of gas" and allowed != gas_limit else best)
+            is_cause = best.error.startswith(("execution reverted", "max code size", "max initcode size"))
+            return Estimate(None, best if is_cause or allowed == gas_limit else _over_allowance(allowed))
         return Estimate(search_gas_limit(attempt, best, allowed, is_late), None)
 
     def create_access_list(self, selector: BlockSelector | NextBlock, request: CallRequest, meter: Meter) -> AccessOutcome:

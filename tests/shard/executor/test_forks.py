@@ -2,6 +2,7 @@
 
 import json
 
+import msgspec
 import pytest
 
 from primitives.errors import InvalidBlock, TransactionReason
@@ -152,6 +153,14 @@ def test_transaction_gas_cap_applies_from_osaka_and_only_when_enabled():
     assert len(block.result.transaction_hashes) == 1
     with pytest.raises(InvalidBlock, match="transaction gas limit too high"):
         make_executor(capped.genesis).execute(block.block, reference(), COINBASE)
+
+
+@pytest.mark.parametrize(("to", "error"), [(None, "max code size exceeded"), (COUNTER, "max initcode size exceeded")])
+def test_gas_estimate_under_the_cap_names_a_size_limit(to, error):
+    overrides = (AccountOverride(COUNTER, code=bytes.fromhex("61c0015f5ff0")),)
+    call = msgspec.structs.replace(request_at(OSAKA_TIME, COUNTER, overrides=overrides), to=to, data=bytes.fromhex("6160015ff3"))
+    calls = Chain(rules_version=3, osaka_time=OSAKA_TIME, transaction_gas_cap=True).calls
+    assert calls.estimate_gas("latest", call, no_meter).failure.error == error
 
 
 def test_gas_estimate_does_not_exceed_the_transaction_gas_cap():
