@@ -214,3 +214,8 @@ def _span(data: bytes, at: int, base: int) -> tuple[int, int]:
 
 _NAMES = tuple(f.name for f in dataclasses.fields(ShardHeader))
 _values_of = attrgetter(*_NAMES)
+
+
+def random_after(parent_hash: bytes) -> bytes:
+    """Return the `prev_randao` of a block with this parent, under `Rules.has_random_per_block`."""
+    return keccak256(parent_hash)

@@ -75,6 +75,8 @@ class Rules(NamedTuple):
     """True if a shard may skip ranges of empty blocks. A crosslink may then advance by more than `crosslink_gap_max` blocks."""
     allows_largest_random: bool = False
     """True if a developer may set a block's random value to 2**256 - 1. If False, that operation removes the override."""
+    has_random_per_block: bool = False
+    """True if a shard block's `prev_randao` follows from its parent's hash. If False, it is the referenced beacon block's mix."""
 
 
 class BlockRules(NamedTuple):

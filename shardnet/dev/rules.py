@@ -78,14 +78,17 @@ class DevParameters(Parameters):
 
 
 class _AnvilParameters(DevParameters):
-    """The parameters of `shardnet-anvil`. Only anvil lowers nonces: Hardhat refuses to."""
+    """The parameters of `shardnet-anvil`. Only anvil lowers nonces: Hardhat refuses to.
+
+    No node can replay these chains, because their block 0 differs. So only they can afford a rule that changes every block.
+    """
 
     @property
     def needs_first_block(self) -> bool:
         return False
 
     def _dev_rules(self) -> Rules:
-        return super()._dev_rules()._replace(allows_lower_nonce=True)
+        return super()._dev_rules()._replace(allows_lower_nonce=True, has_random_per_block=True)
 
 
 class DevGenesis(Genesis):

@@ -57,7 +57,10 @@ def skip_blocks(executor: ShardExecutor, count: int, interval_s: int) -> BlockRe
     """Extend a steady shard by `count` empty blocks, of which only the last one is stored. Return that block, which is the new head."""
     before = executor.latest.result
     header = ShardHeader.decode(before.header)
-    skipped = SkippedRange(before, before.number + count, interval_s, _base_fees(header, executor.parameters), header.state_root)
+    fees = _base_fees(header, executor.parameters)
+    skipped = SkippedRange(
+        before, before.number + count, interval_s, fees, header.state_root, executor.parameters.rules.has_random_per_block
+    )
     last_root = header.state_root
     writes: dict[bytes, bytes] = {}
     # Without a fork's origin, the words that are overwritten are not fetched.

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from primitives.blocks import ShardReference
-from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
+from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader, random_after
 from primitives.parameters import Parameters
 from shard.contracts import DEVELOPER
 from shard.engine.interface import Engine
@@ -52,6 +52,8 @@ class HeaderTerms:
     @classmethod
     def usual(cls, parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes) -> HeaderTerms:
         """Return the default header fields of the next block, ignoring any developer overrides."""
+        if parameters.rules.has_random_per_block:
+            reference = replace(reference, mix=random_after(parent.chain_hash()))
         return cls(parameters.gas_limit, base_fee_after(parent, parameters), coinbase, reference)
 
 

@@ -15,7 +15,7 @@ from primitives.blocks import ShardBlock
 from primitives.errors import InvalidEncoding
 from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
-from primitives.headers import ShardHeader
+from primitives.headers import ShardHeader, random_after
 from primitives.types import ZERO_ROOT
 from shard.database import Database, Item
 from shard.database.interface import prefix_end
@@ -50,6 +50,8 @@ class SkippedRange(msgspec.Struct, frozen=True, array_like=True):
     """Base fees of the first skipped blocks. The last one no longer changes, and so applies to all later blocks."""
     state_root: bytes
     """The state of all skipped blocks."""
+    has_random_per_block: bool = False
+    """The rule of that name when the range was skipped. If False, all its blocks have the `prev_randao` of `before`."""
 
     @property
     def first(self) -> int:
@@ -75,6 +77,7 @@ class SkippedRange(msgspec.Struct, frozen=True, array_like=True):
         return replace(
             before,
             parent_hash=self.hash_at(number - 1),
+            prev_randao=random_after(self.hash_at(number - 1)) if self.has_random_per_block else before.prev_randao,
             state_root=self.state_root,
             number=number,
             timestamp=self.place(number).timestamp,

@@ -105,7 +105,7 @@ async def test_node_rejects_skipped_blocks_and_the_block_after_them(short_end):
         await node("hardhat_mine", hex(MILLION))
         network = node.network
     genesis, store = parse_genesis(network.genesis.to_json()), network.executors[0]._executor.store
-    assert not any(rules.allows_skipped_blocks for rules in (*VERSIONS.values(), genesis.parameters.rules))
+    assert not any(rules.allows_skipped_blocks or rules.has_random_per_block for rules in (*VERSIONS.values(), genesis.parameters.rules))
     database = MemoryDatabase()
     regular = ShardExecutor(
         database,
