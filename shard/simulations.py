@@ -40,6 +40,8 @@ class BlockToSimulate(msgspec.Struct, frozen=True):
     moves: tuple[tuple[bytes, bytes], ...] = ()
     """Precompiles to move to another address during the simulation, as (old address, new address) pairs."""
     calls: tuple[CallToSimulate, ...] = ()
+    blob_base_fee: Big | None = None
+    """The result of BLOBBASEFEE in wei, or None for that of a real block."""
 
 
 class SimulatedTransaction(msgspec.Struct, frozen=True):

@@ -189,6 +189,8 @@ class BlockOverride(msgspec.Struct, frozen=True):
     prev_randao: bytes | None = None
     beacon_root: bytes | None = None
     """Parent beacon block root. Only eth_simulateV1 uses this override, and plain calls ignore it."""
+    blob_base_fee: Big | None = None
+    """The result of BLOBBASEFEE, in wei."""
 
 
 class SignedAuthorization(msgspec.Struct, frozen=True):
@@ -270,7 +272,7 @@ class TraceConfig(msgspec.Struct, frozen=True):
     """The tracer and options of a trace request."""
 
     tracer: str = ""
-    """Tracer name: `callTracer`, `prestateTracer`, `erc7562Tracer`, `parity`, or Otterscan's `flat`, `internal` or `error`.
+    """Tracer name: `callTracer`, `prestateTracer`, `erc7562Tracer`, `noopTracer`, `parity`, or Otterscan's `flat`, `internal` or `error`.
 
     Empty for struct logs.
     """

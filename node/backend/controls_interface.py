@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum
 from typing import Protocol
 
@@ -43,6 +43,8 @@ class UnsignedTransaction:
     """Maximum fee per gas in wei, or the gas price if `tip` is None."""
     tip: int | None
     nonce: int | None
+    is_typed: bool = field(default=False, kw_only=True)
+    """True if the transaction is not a legacy one even with a gas price and an empty access list."""
     access_list: AccessList
     authorizations: tuple[SignedAuthorization, ...] = ()
     """The EIP-7702 authorizations. Only a signed transaction can have them."""

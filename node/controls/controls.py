@@ -390,6 +390,7 @@ class Controls:
                 nonce=nonce,
                 fee=wanted.fee,
                 tip=wanted.tip,
+                is_typed=wanted.is_typed,
                 gas=wanted.gas,
                 to=wanted.to,
                 value=wanted.value,

@@ -26,7 +26,7 @@ DIALECT = ContextVar("dialect", default=Dialect.GETH)
 """The dialect of the request that is being handled."""
 _OF_BOTH = ("rlp", "typed transaction", "chainId does not match")
 _INVALID_PARAMS = {
-    Dialect.ANVIL: (*_OF_BOTH, "unknown account", "timestamp", "both gasPrice", "max priority fee"),
+    Dialect.ANVIL: (*_OF_BOTH, "unknown account", "timestamp", "max priority fee"),
     Dialect.HARDHAT: (*_OF_BOTH, "invalid chain id"),
 }
 """Beginnings of the messages that have code -32000 in geth, and -32602 in a dialect."""
@@ -55,7 +55,7 @@ def in_dialect(error: RpcError, method: str, params: object) -> RpcError:
 def _anvil_code(error: RpcError, method: str, params: object) -> int:
     match error:
         case Halted():
-            lacks_gas = method == "eth_estimateGas" and error.message.startswith(("out of gas", "gas required"))
+            lacks_gas = method in ("eth_estimateGas", "eth_fillTransaction") and error.message.startswith(("out of gas", "gas required"))
             return TRANSACTION_REJECTED if lacks_gas else INTERNAL
         case Rejected() if not error.message.startswith((*_OF_BOTH, "intrinsic gas", "exceeds block gas limit")):
             return TRANSACTION_REJECTED

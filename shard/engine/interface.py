@@ -78,6 +78,8 @@ class BlockContext:
     """
     is_whole: Callable[[bytes, bytes], bool] = lambda storage_root, code_hash: True
     """Function that tells whether a contract moving to this shard is fully downloaded. It takes the storage root and the code hash."""
+    blob_base_fee: int = 1
+    """The result of BLOBBASEFEE in wei. Only a simulation overrides it: without blobs, it stays at EIP-4844's minimum."""
 
 
 class TransactionOutcome(msgspec.Struct, frozen=True, gc=False):

@@ -18,6 +18,7 @@ def encode_impersonated(
     nonce: int,
     fee: int,
     tip: int | None,
+    is_typed: bool = False,
     gas: int,
     to: bytes | None,
     value: int,
@@ -30,7 +31,19 @@ def encode_impersonated(
     With a `tip`, the transaction has type 2 and `fee` is its max fee. Without one, it has type 0 or 1 and `fee` is its gas price.
     Both amounts are in wei per gas. With `authorizations`, it has type 4.
     """
-    kind, fields = _encode_fields(chain_id, nonce, fee, tip, gas, to, value, data, access_list, authorizations)
+    kind, fields = _encode_fields(
+        chain_id=chain_id,
+        nonce=nonce,
+        fee=fee,
+        tip=tip,
+        gas=gas,
+        to=to,
+        value=value,
+        data=data,
+        access_list=access_list,
+        authorizations=authorizations,
+        is_typed=is_typed,
+    )
     return _with_signature(kind, fields, chain_id, 0, int.from_bytes(sender, "big"), 0)
 
 
@@ -52,8 +65,9 @@ def encode_signed(
     data: bytes,
     access_list: AccessList = (),
     authorizations: Sequence[SignedAuthorization] = (),
+    is_typed: bool = False,
 ) -> bytes:
-    """Sign and encode a transaction, using the lowest transaction type that supports the given fields."""
+    """Sign and encode a transaction, using the lowest type that supports the given fields. With `is_typed`, that is at least type 1."""
     kind, fields = _encode_fields(
         chain_id=chain_id,
         nonce=nonce,
@@ -65,6 +79,7 @@ def encode_signed(
         data=data,
         access_list=access_list,
         authorizations=authorizations,
+        is_typed=is_typed,
     )
     replay_protection = b"" if kind else encode_number(chain_id) + 2 * encode_number(0)  # EIP-155
     signature = key.sign_recoverable(keccak256(kind + encode_list(fields + replay_protection)), hasher=None)

@@ -1,4 +1,4 @@
-"""The txpool_* methods, in geth's format: transactions by sender, then by nonce as a decimal string."""
+"""The txpool_* methods, in geth's format: transactions by sender, then by nonce as a decimal string. Also Hardhat's flat list."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from collections.abc import Callable, Mapping
 
 import trio
 
-from node.backend.values import PooledTransaction
+from node.backend.values import PooledTransaction, PoolView
 from node.rpc.context import Context
-from node.rpc.declarations import Cost, shard_method
+from node.rpc.declarations import Cost, dev_method, shard_method
 from node.rpc.errors import RESPONSE_TOO_LARGE, RpcError
 from node.rpc.limits import ITEMS_PER_TURN, POOL_LISTED_BYTES_MAX, POOL_LISTED_MAX
 from node.rpc.params.forms import data, parse_address
@@ -55,7 +55,8 @@ async def _by_sender(senders: Mapping[bytes, _Waiting], show: Show) -> dict[str,
     return {data(sender): await _by_nonce(waiting, show) for sender, waiting in senders.items()}
 
 
-async def _whole(context: Context, show: Show) -> object:
+def _checked_content(context: Context) -> PoolView:
+    """Return the whole pool. Raise `RpcError` if it is too large for one response."""
     shard = context.shard()
     counts = shard.pool_counts()
     if counts.pending + counts.queued > POOL_LISTED_MAX:
@@ -67,6 +68,11 @@ async def _whole(context: Context, show: Show) -> object:
         )
     content = shard.pool_content(None)
     _check_size(context, *content.pending.values(), *content.queued.values())
+    return content
+
+
+async def _whole(context: Context, show: Show) -> object:
+    content = _checked_content(context)
     return {"pending": await _by_sender(content.pending, show), "queued": await _by_sender(content.queued, show)}
 
 
@@ -80,6 +86,14 @@ async def content(context: Context, arguments: list[object]) -> object:
 async def inspect(context: Context, arguments: list[object]) -> object:
     """One line of text for each transaction in the pool."""
     return await _whole(context, _sentence)
+
+
+@dev_method("eth_pendingTransactions() -> array", is_control=False, cost=Cost.HEAVY)
+async def pending_transactions(context: Context, arguments: list[object]) -> object:
+    """All transactions in the pool, as in Hardhat: first the executable ones, then those behind a nonce gap."""
+    content = _checked_content(context)
+    senders = (*content.pending.values(), *content.queued.values())
+    return [each for waiting in senders for each in (await _by_nonce(waiting, render_pooled)).values()]
 
 
 @shard_method("txpool_contentFrom(address) -> object")

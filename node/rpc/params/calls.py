@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.limits import ACCESS_LIST_ENTRIES_MAX, AUTHORIZATIONS_MAX, OVERRIDE_BYTES_MAX, OVERRIDE_ENTRIES_MAX
 from node.rpc.params.forms import parse_address, parse_array, parse_data, parse_hash, parse_object, parse_quantity
@@ -28,6 +29,7 @@ def parse_access_list(value: object, where: str) -> AccessList:
 
 _CALL_NUMBERS = {"gas": 64, "gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "value": 256, "chainId": 256, "nonce": 64}
 """Numeric fields of a call object, with their bit lengths. As in geth, unused fields such as `type` are not validated."""
+FEE_FIELDS = ("gasPrice", "maxFeePerGas", "maxPriorityFeePerGas")
 _NOT_SIMULATED = ("blobVersionedHashes", "blobs", "maxFeePerBlobGas")
 
 
@@ -41,9 +43,18 @@ def parse_call_object(value: object, where: str) -> dict[str, object]:
 
 
 def parse_numbers(value: dict[str, object], where: str) -> dict[str, int]:
-    """Parse the numeric fields of a call object. An empty string counts as absent, because form-based clients send that."""
+    """Parse the numeric fields of a call object. An empty string counts as absent, because form-based clients send that.
+
+    A rendered EIP-1559 transaction also has a `gasPrice`, and clients pass it on. So that field is dropped if it only repeats
+    `maxFeePerGas`, or if `type` excludes it. In anvil's dialect, it takes the place of the other fee fields.
+    """
     given = {name: (value[name], bits) for name, bits in _CALL_NUMBERS.items() if value.get(name) not in (None, "")}
-    return {name: parse_quantity(number, f"{where}, field {name}", bits) for name, (number, bits) in given.items()}
+    numbers = {name: parse_quantity(number, f"{where}, field {name}", bits) for name, (number, bits) in given.items()}
+    if "gasPrice" in numbers and DIALECT.get() is Dialect.ANVIL:
+        return {name: number for name, number in numbers.items() if name == "gasPrice" or name not in FEE_FIELDS}
+    if "maxFeePerGas" in numbers and (numbers.get("gasPrice") == numbers["maxFeePerGas"] or value.get("type") in ("0x2", "0x4")):
+        numbers.pop("gasPrice", None)
+    return numbers
 
 
 def parse_call(

@@ -105,6 +105,7 @@ def _block(
         coinbase=override.coinbase,
         gas_limit=override.gas_limit,
         base_fee=override.base_fee,
+        blob_base_fee=override.blob_base_fee,
         prev_randao=override.prev_randao or ZERO_ROOT,
         beacon_root=override.beacon_root or ZERO_ROOT,
         overrides=() if accounts is None else parse_overrides(accounts, f"{where}, field stateOverrides", budget),

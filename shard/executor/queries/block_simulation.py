@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 from primitives.blocks import ChannelTerms, ShardReference
 from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
@@ -88,7 +89,7 @@ def _context(
     version: int,
 ) -> BlockContext:
     no_terms = (ChannelTerms(0, 0),)
-    return BlockContext(
+    context = BlockContext(
         number=block.number,
         timestamp=block.timestamp,
         coinbase=parent.coinbase if block.coinbase is None else block.coinbase,
@@ -99,6 +100,7 @@ def _context(
         block_hash=hashes,
         version=version,
     )
+    return context if block.blob_base_fee is None else replace(context, blob_base_fee=small(block.blob_base_fee))
 
 
 def _header(block: BlockToSimulate, context: BlockContext, result: SimulatedResult) -> ShardHeader:

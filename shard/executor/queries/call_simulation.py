@@ -286,6 +286,7 @@ def _overridden(context: BlockContext, override: BlockOverride) -> BlockContext:
         "gas_limit": override.gas_limit,
         "coinbase": override.coinbase,
         "base_fee": None if override.base_fee is None else small(override.base_fee),
+        "blob_base_fee": None if override.blob_base_fee is None else small(override.blob_base_fee),
         "reference": None if override.prev_randao is None else replace(context.reference, mix=override.prev_randao),
     }
     return replace(context, **{name: value for name, value in named.items() if value is not None})  # type: ignore[arg-type]

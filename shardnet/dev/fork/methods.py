@@ -35,6 +35,10 @@ async def _node_info(asked: Asked) -> object:
     return await asked.local() | {"forkConfig": config}
 
 
+async def _genesis_time(asked: Asked) -> object:
+    return asked.remote.pin.timestamp
+
+
 _ROUTES: dict[str, Route] = {
     **accounts.ROUTES,
     **history.ROUTES,
@@ -43,6 +47,7 @@ _ROUTES: dict[str, Route] = {
     "hardhat_metadata": _metadata,
     "anvil_metadata": _metadata,
     "anvil_nodeInfo": _node_info,
+    "anvil_getGenesisTime": _genesis_time,
 }
 _RESETS = ("dev_reset", "anvil_reset", "hardhat_reset")
 

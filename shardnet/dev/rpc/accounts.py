@@ -27,6 +27,7 @@ from shardnet.dev.rpc import typed_data
 TYPED_DATA_BYTES_MAX = 256 * 1024
 TYPED_DATA_NESTING_MAX = 64
 _V_OFFSET = 27
+_CALLS = ("eth_call", "eth_estimateGas", "debug_traceCall")
 
 
 class UnlockedAccounts:
@@ -43,7 +44,9 @@ class UnlockedAccounts:
         if "eth_sendTransaction" not in methods:
             return methods
         return methods | {
+            **{name: replace(methods[name], handler=partial(self.call, methods[name].handler)) for name in _CALLS},
             "eth_accounts": Method(self.accounts),
+            "eth_requestAccounts": Method(self.accounts),
             "eth_sendTransaction": Method(self.send_transaction, 1),
             "eth_sendTransactionSync": Method(partial(controls.send_and_wait, self.send_transaction), 1),
             "eth_fillTransaction": Method(partial(self.fill, methods["eth_fillTransaction"].handler), 1),
@@ -119,6 +122,10 @@ class UnlockedAccounts:
         """eth_fillTransaction: Fills in a transaction's missing fields, and its sender as eth_sendTransaction does."""
         return await plain(context, [self._with_sender(arguments[0])])
 
+    async def call(self, plain: Handler, context: Context, arguments: list[object]) -> object:
+        """Serve a simulated call. For Hardhat, the first test account takes the place of a missing sender."""
+        return await plain(context, [self._with_sender(arguments[0]), *arguments[1:]] if hardhat.is_hardhat(context) else arguments)
+
     def _with_sender(self, fields: object) -> object:
         """Return a transaction object with the first test account in place of a missing sender, as in anvil and Hardhat."""
         if DIALECT.get() is not Dialect.GETH and isinstance(fields, dict) and fields.get("from") is None and self._keys:
@@ -165,4 +172,5 @@ def _encode(wanted: UnsignedTransaction, chain_id: int, signer: PrivateKey) -> b
         data=wanted.data,
         access_list=wanted.access_list,
         authorizations=wanted.authorizations,
+        is_typed=wanted.is_typed,
     )

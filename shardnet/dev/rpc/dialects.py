@@ -9,11 +9,13 @@ from typing import Any
 
 import msgspec
 
+from consensus.beacon.crosslinks import GAS_AND_TIME_LIMIT
 from node.rpc.context import Context, Handler, Method
 from node.rpc.dialects import DIALECT, Dialect
-from node.rpc.errors import RpcError
+from node.rpc.errors import Halted, RpcError
 from node.rpc.methods.eth import execution
 from node.rpc.methods.eth.blocks import get_block_by_number
+from node.rpc.params.calls import FEE_FIELDS, parse_numbers
 from node.rpc.params.forms import data, parse_address
 from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
 
@@ -111,10 +113,32 @@ async def _call(handler: Handler, context: Context, arguments: list[Any]) -> obj
             return await _call(handler, context, [call, block, accounts, {"baseFeePerGas": "0x0"}])
         if error.reason is not TransactionReason.INSUFFICIENT_FUNDS or DIALECT.get() is not Dialect.HARDHAT:
             raise
-        sender = data(parse_address(call.get("from") or data(bytes(20)), "argument 0, field from"))
-        accounts = {address.lower(): account for address, account in (accounts or {}).items()}
-        accounts[sender] = accounts.get(sender, {}) | {"balance": hex(min(error.details["cost"], 2**256 - 1))}
-        return await handler(context, [call, block, accounts, header])
+        return await handler(context, [call, block, _funded(call, accounts, error.details["cost"]), header])
+
+
+def _funded(call: Any, accounts: Any, wei: int) -> dict[str, Any]:
+    """Return the state overrides `accounts` of a valid call, with a balance of `wei` for its sender."""
+    sender = data(parse_address(call.get("from") or data(bytes(20)), "argument 0, field from"))
+    overrides = {address.lower(): account for address, account in (accounts or {}).items()}
+    return overrides | {sender: overrides.get(sender, {}) | {"balance": hex(min(wei, 2**256 - 1))}}
+
+
+def _cost_max(call: Any) -> int:
+    """Return an amount in wei that pays for a valid call's value, and for any amount of gas."""
+    numbers = parse_numbers(call, "argument 0")
+    return numbers.get("value", 0) + GAS_AND_TIME_LIMIT * numbers.get("gasPrice", numbers.get("maxFeePerGas", 0))
+
+
+async def _estimate(handler: Handler, context: Context, arguments: list[Any]) -> object:
+    """Estimate gas. A call needs no funds if it has no sender, or comes from Hardhat."""
+    call, block, accounts, header = arguments
+    try:
+        return await _call(handler, context, arguments)
+    except (InvalidTransaction, Halted) as error:
+        lacks_funds = error.message.startswith(("insufficient funds", "gas required exceeds allowance"))
+        if not (lacks_funds and _cost_max(call) and (call.get("from") is None or DIALECT.get() is Dialect.HARDHAT)):
+            raise
+    return await _call(handler, context, [call, block, _funded(call, accounts, _cost_max(call)), header])
 
 
 async def _access_list(handler: Handler, context: Context, arguments: list[Any]) -> object:
@@ -126,7 +150,7 @@ async def _access_list(handler: Handler, context: Context, arguments: list[Any])
     except InvalidTransaction as error:
         if error.reason is not TransactionReason.FEE_BELOW_BASE:
             raise
-        free = arguments[0] | dict.fromkeys(("gasPrice", "maxFeePerGas", "maxPriorityFeePerGas"))
+        free = arguments[0] | dict.fromkeys(FEE_FIELDS)
         return await _access_list(handler, context, [free, *arguments[1:]])
     if "error" in found:  # The field has only the text. The same call raises the error with its code and data.
         await execution.call(context, [arguments[0] | {"accessList": found["accessList"]}, *arguments[1:]])
@@ -146,7 +170,7 @@ _WRAPPERS: dict[str, Wrapper] = {
     "eth_getFilterChanges": _filter,
     "eth_getFilterLogs": _filter,
     "eth_call": _call,
-    "eth_estimateGas": _call,
+    "eth_estimateGas": _estimate,
     "eth_createAccessList": _access_list,
     "eth_getTransactionReceipt": partial(_converted, _receipt),
     **dict.fromkeys(("eth_getBlockByNumber", "eth_getBlockByHash"), partial(_converted, lambda block: block | {"totalDifficulty": "0x0"})),

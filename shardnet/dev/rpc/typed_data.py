@@ -60,7 +60,7 @@ def _checked(types: dict[str, Any], kind: str, value: Any, where: str) -> Any:
     elif kind.startswith("bytes"):
         if isinstance(value, list) and all(type(each) is int and 0 <= each <= 255 for each in value):
             value = "0x" + bytes(value).hex()
-        is_valid = isinstance(value, str) and bool(_HEX.fullmatch(value))
+        is_valid = isinstance(value, str) and bool(_HEX.fullmatch(value)) and kind in ("bytes", f"bytes{len(value) // 2 - 1}")
     else:  # The library checks numbers, addresses and sizes.
         is_valid = value is not None
     if not is_valid:

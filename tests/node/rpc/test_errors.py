@@ -264,7 +264,7 @@ async def test_named_params_are_rejected():
 
 CALLS = {
     "two inputs": ({"data": "0x01", "input": "0x02"}, 'both "data" and "input" are set and not equal'),
-    "two prices": ({"gasPrice": "0x1", "maxFeePerGas": "0x1"}, "both gasPrice and (maxFeePerGas or maxPriorityFeePerGas) specified"),
+    "two prices": ({"gasPrice": "0x1", "maxFeePerGas": "0x2"}, "both gasPrice and (maxFeePerGas or maxPriorityFeePerGas) specified"),
     "tip above fee": ({"maxFeePerGas": "0x1", "maxPriorityFeePerGas": "0x2"}, "max priority fee per gas higher than max fee per gas"),
     "chain id": ({"chainId": "0x1"}, "chainId does not match node's (have=1, want=735700)"),
 }

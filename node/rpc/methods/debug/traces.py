@@ -2,25 +2,23 @@
 
 from __future__ import annotations
 
-import re
-
 import msgspec
 
 from node.executors.requests.calls import TraceBlock, TraceCall, TraceTransaction
-from node.rpc.context import USER_AGENT, Context
+from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
 from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import NotFound, invalid_params, require_block
 from node.rpc.limits import DEV_TRACE_BYTES_MAX
+from node.rpc.methods.dev.hardhat import is_hardhat_before
 from node.rpc.params.block_overrides import parse_block_override
 from node.rpc.params.forms import parse_bool, parse_hash, parse_number_or_tag, parse_options, parse_quantity
 from node.rpc.pending import parse_call_at
 from shard.views import TRACE_BYTES_MAX, BlockSelector, StepFormat, TraceConfig
 
-TRACERS = ("callTracer", "prestateTracer", "erc7562Tracer")
+TRACERS = ("callTracer", "prestateTracer", "erc7562Tracer", "noopTracer")
 _STEPS_MAX = 2**53
 OPCODES_MAX = 256
-_HARDHAT_VERSION = re.compile(rb"hardhat (\d{1,4})\.(\d{1,4})\.(\d{1,4})", re.IGNORECASE)
 _HARDHAT_LIKE_ANVIL = (3, 1, 11)
 """The first version of Hardhat whose struct logs have anvil's format."""
 
@@ -29,8 +27,7 @@ def _step_format(context: Context) -> StepFormat:
     """Return the format of struct logs that the client expects. A node uses geth's, because a peer may serve the call."""
     if not context.is_dev or DIALECT.get() is Dialect.GETH:
         return "geth"
-    version = _HARDHAT_VERSION.match(USER_AGENT.get())
-    return "hardhat2" if version and tuple(map(int, version.groups())) < _HARDHAT_LIKE_ANVIL else "anvil"
+    return "hardhat2" if is_hardhat_before(_HARDHAT_LIKE_ANVIL) else "anvil"
 
 
 def parse_config(context: Context, value: object, where: str) -> TraceConfig:

@@ -12,7 +12,8 @@ from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import REVERTED, Halted, RpcError, invalid_params
 from node.rpc.methods.dev import hardhat
 from node.rpc.methods.dev.control_helpers import controls_of, parse_number, shard_of
-from node.rpc.methods.eth.execution import TIP_DEFAULT_WEI, estimate_gas
+from node.rpc.methods.eth.execution import TIP_DEFAULT_WEI
+from node.rpc.methods.eth.filling import estimate_for_filling
 from node.rpc.methods.eth.sending import wait_for_receipt
 from node.rpc.params.calls import parse_call, parse_numbers
 from node.rpc.params.forms import data, parse_address, parse_bool, parse_data, parse_object, parse_slot
@@ -214,15 +215,17 @@ async def prepare_transaction(context: Context, fields: object) -> UnsignedTrans
         nonce=given.get("nonce"),
         access_list=request.access_list,
         authorizations=request.authorizations,
+        is_typed=fields.get("accessList") is not None,
     )
 
 
-async def _gas_for(context: Context, fields: object) -> int:
-    """Estimate a transaction's gas. If it fails in anvil mode, return the highest allowed gas, because anvil mines failing transactions."""
+async def _gas_for(context: Context, fields: dict[str, object]) -> int:
+    """Estimate a transaction's gas. anvil and Hardhat 2 mine a transaction that fails, so for them it gets the highest allowed gas."""
     try:
-        return int(str(await estimate_gas(context, [fields, None, None])), 16)
+        return await estimate_for_filling(context, fields, checks_fees=DIALECT.get() is Dialect.GETH)
     except RpcError as error:
-        if DIALECT.get() is not Dialect.ANVIL or not (error.code == REVERTED or isinstance(error, Halted)):
+        mines_failures = DIALECT.get() is Dialect.ANVIL or hardhat.is_hardhat_before(hardhat.HARDHAT_3)
+        if not (mines_failures and (error.code == REVERTED or isinstance(error, Halted))):
             raise
     block = await read_block(context, "pending")
     assert block is not None, "a development chain has a pending block"

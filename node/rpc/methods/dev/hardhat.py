@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import re
+
 import msgspec
 
 from node.executors.requests.calls import TraceTransaction
-from node.rpc.context import Context
+from node.rpc.context import USER_AGENT, Context
 from node.rpc.declarations import dev_method
 from node.rpc.dialects import DIALECT, Dialect
-from node.rpc.errors import outcome_error
+from node.rpc.errors import REVERTED, RpcError, outcome_error
 from node.rpc.methods.dev.control_helpers import controls_of
 from node.rpc.params.forms import data
 from primitives.hashing import keccak256
@@ -16,6 +18,19 @@ from shard.views import CallOutcome, TraceConfig
 
 VERSION_PREFIX = "anvil-compatible "
 """Start of the client version that Hardhat gets. Its network helpers work only with a version that starts with a name that they know."""
+HARDHAT_3 = (3, 0, 0)
+_VERSION = re.compile(rb"hardhat (\d{1,4})\.(\d{1,4})\.(\d{1,4})", re.IGNORECASE)
+
+
+class _FailedSend(RpcError):
+    """Hardhat 2's error for a transaction that was mined and has failed. Its `data` is an object that also names the transaction."""
+
+    def __init__(self, failure: RpcError, transaction_hash: bytes) -> None:
+        super().__init__(REVERTED, failure.message, failure.data or "0x")
+        self._hash = transaction_hash
+
+    def body(self) -> dict[str, object]:
+        return super().body() | {"data": {"message": self.message, "txHash": data(self._hash), "data": self.data}}
 
 
 class _Frame(msgspec.Struct):
@@ -26,6 +41,12 @@ class _Frame(msgspec.Struct):
 def is_hardhat(context: Context) -> bool:
     """Return whether the request comes from Hardhat, on a network with development controls."""
     return DIALECT.get() is Dialect.HARDHAT
+
+
+def is_hardhat_before(version: tuple[int, int, int]) -> bool:
+    """Return whether the request is in Hardhat's dialect, and comes from a release that is older than `version`."""
+    found = _VERSION.match(USER_AGENT.get())
+    return DIALECT.get() is Dialect.HARDHAT and found is not None and tuple(map(int, found.groups())) < version
 
 
 def client_version(context: Context) -> str:
@@ -42,7 +63,8 @@ async def hash_or_failure(context: Context, transaction_hash: bytes) -> str:
     if is_hardhat(context) and (receipt := await shard.receipt(transaction_hash)) is not None and not receipt.status:
         trace = await context.execute(TraceTransaction(transaction_hash, TraceConfig(tracer="callTracer", only_top_call=True)))
         frame = msgspec.json.decode(trace or b"{}", type=_Frame)
-        raise outcome_error(CallOutcome(False, bytes.fromhex(frame.output[2:]), receipt.gas_used, frame.error))
+        failure = outcome_error(CallOutcome(False, bytes.fromhex(frame.output[2:]), receipt.gas_used, frame.error))
+        raise _FailedSend(failure, transaction_hash) if is_hardhat_before(HARDHAT_3) else failure
     return data(transaction_hash)
 
 

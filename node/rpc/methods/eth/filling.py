@@ -11,7 +11,7 @@ from node.rpc.declarations import Cost, shard_method
 from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import SERVER, Halted, RpcError, invalid_params
 from node.rpc.methods.eth.execution import estimate_gas, max_priority_fee_per_gas
-from node.rpc.params.calls import parse_call, parse_call_object, parse_numbers
+from node.rpc.params.calls import FEE_FIELDS, parse_call, parse_call_object, parse_numbers
 from node.rpc.params.forms import data, parse_quantity
 from node.rpc.render import render_pooled
 from primitives.errors import InvalidTransaction
@@ -43,14 +43,14 @@ async def _missing_fees(context: Context, given: dict[str, int], kind: int | Non
     return {"maxFeePerGas": given.get("maxFeePerGas", fee), "maxPriorityFeePerGas": tip}
 
 
-async def _gas(context: Context, filled: dict[str, object]) -> int:
-    """Estimate the gas with the fees, which a contract can read. In anvil's dialect, accept fees that the sender cannot pay."""
+async def estimate_for_filling(context: Context, filled: dict[str, object], *, checks_fees: bool) -> int:
+    """Estimate the gas with the fees, which a contract can read. Without `checks_fees`, accept fees that are too low or unaffordable."""
     try:
         return int(str(await estimate_gas(context, [filled, None, None])), 16)
     except (InvalidTransaction, Halted):
-        if DIALECT.get() is not Dialect.ANVIL:
+        if checks_fees or all(filled.get(name) is None for name in FEE_FIELDS):
             raise
-    free = filled | dict.fromkeys(("gasPrice", "maxFeePerGas", "maxPriorityFeePerGas"))
+    free = filled | dict.fromkeys(FEE_FIELDS)
     return int(str(await estimate_gas(context, [free, None, None])), 16)
 
 
@@ -61,6 +61,7 @@ async def fill_transaction(context: Context, arguments: list[object]) -> object:
     kind = _parse_type(fields)
     numbers = parse_numbers(fields, _WHERE)
     numbers |= await _missing_fees(context, numbers, kind)
+    is_anvil = DIALECT.get() is Dialect.ANVIL
     request = parse_call(fields | {name: hex(value) for name, value in numbers.items()}, _WHERE, context.chain_id, 0)
     if request.authorizations and request.to is None:
         raise RpcError(SERVER, "a transaction with an authorizationList cannot create a contract: set the field to")
@@ -68,7 +69,7 @@ async def fill_transaction(context: Context, arguments: list[object]) -> object:
         numbers["nonce"] = await context.shard().pending_nonce(request.sender)
     gas = request.gas
     if gas is None:
-        gas = await _gas(context, fields | {name: hex(value) for name, value in numbers.items()})
+        gas = await estimate_for_filling(context, fields | {name: hex(value) for name, value in numbers.items()}, checks_fees=not is_anvil)
     raw = encode_unsigned(
         chain_id=context.chain_id,
         nonce=numbers["nonce"],

@@ -227,6 +227,16 @@ class InternalTracer(CallTracer):
         return _encode(found)
 
 
+class NoopTracer(CallTracer):
+    """geth's noopTracer: the transaction runs, and its trace is an empty object."""
+
+    def __init__(self, config: TraceConfig, budget: TraceBudget) -> None:
+        super().__init__(TraceConfig(only_top_call=True), budget)
+
+    def result(self, traced: TracedTransaction) -> bytes:
+        return b"{}"
+
+
 class ErrorTracer(CallTracer):
     """Tracer for ots_getTransactionError: the raw revert data of a failed transaction."""
 

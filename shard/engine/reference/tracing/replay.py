@@ -12,7 +12,7 @@ from shard.engine.reference import calls, messages
 from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.errors import geth_error
-from shard.engine.reference.tracing.frames import CallTracer, ErrorTracer, FlatTracer, InternalTracer
+from shard.engine.reference.tracing.frames import CallTracer, ErrorTracer, FlatTracer, InternalTracer, NoopTracer
 from shard.engine.reference.tracing.parity import ParityTracer
 from shard.engine.reference.tracing.prestate import PrestateTracer
 from shard.engine.reference.tracing.state import TracedState
@@ -26,6 +26,7 @@ from shard.views import CallRequest, TraceConfig, small
 _FRAMES = {
     "callTracer": CallTracer,
     "erc7562Tracer": ValidationTracer,
+    "noopTracer": NoopTracer,
     "flat": FlatTracer,
     "internal": InternalTracer,
     "error": ErrorTracer,

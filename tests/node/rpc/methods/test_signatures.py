@@ -40,7 +40,7 @@ async def test_rpc_discover_lists_every_method_of_the_endpoint() -> None:
 
 async def test_results_have_the_types_that_rpc_discover_declares() -> None:
     client = Client()
-    kinds = {"string": str, "object": dict, "array": list, "boolean": bool, "number": (int, float), "null": type(None)}
+    kinds = {"string": str, "object": dict, "array": list, "boolean": bool, "number": (int, float), "integer": int, "null": type(None)}
     for method in (await client.result("rpc.discover"))["methods"]:
         if method["params"] and method["params"][0]["required"]:
             continue

@@ -59,7 +59,7 @@ async def test_call_gas_price_uses_the_overridden_base_fee():
         ([], "want an object, but got an array"),
         ({"gasLimits": "0x1"}, "unknown field gasLimits, want one of"),
         ({"beaconRoot": WORD}, "only eth_simulateV1 can override it"),
-        ({"blobBaseFee": "0x2"}, "overriding this field is not supported"),
+        ({"time": "0x1", "timestamp": "0x2"}, "timestamp and time name the same field"),
         ({"time": 5}, "field time: want a quantity as a hex string, but got a number"),
     ],
 )

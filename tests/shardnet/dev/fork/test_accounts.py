@@ -33,6 +33,11 @@ def test_hash_of_a_replaced_block_does_not_show_the_state_of_its_successor(fork,
         fork(method, STORE, word(1))
 
 
+def test_genesis_time_of_a_fork_is_that_of_the_forked_block(fork, live):
+    assert live.dev("anvil_getGenesisTime") == 1730000000
+    assert fork("anvil_getGenesisTime") == int(fork("eth_getBlockByNumber", hex(live.number), False)["timestamp"], 16) > 1730000000
+
+
 @pytest.mark.parametrize("has_method", [True, False])
 def test_transactions_are_found_by_nonce_on_both_sides_of_the_fork(fork, live, has_method):
     if not has_method:

@@ -42,7 +42,7 @@ def url(started):
 def test_only_hardhat_clients_see_an_exceptional_halt_as_a_revert_without_data(url, code):
     call, sent = caller(url), {"from": SENDER, "to": CONTRACT, "gas": "0x10000"}
     call("anvil_setCode", CONTRACT, code)
-    assert [caller(url, HARDHAT)(method, sent) for method in ("eth_call", "eth_sendTransaction")] == [(3, "0x")] * 2
+    assert [caller(url, "hardhat 3.0.0")(method, sent) for method in ("eth_call", "eth_sendTransaction")] == [(3, "0x")] * 2
     assert call("eth_call", sent) == (-32000, None)
 
 
@@ -61,6 +61,7 @@ def test_dev_account_with_code_can_send(url):
         ("bytes", "0x", None),
         ("bytes", "0x12", "text"),
         ("bytes2", "0x1234", 1),
+        ("bytes4", "0x12345678", "0x12"),
         ("bool", False, "no"),
         ("uint8[2]", [1, 2], [1]),
         ("Part", {"note": ""}, None),

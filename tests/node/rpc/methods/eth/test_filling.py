@@ -23,7 +23,7 @@ async def test_missing_fields_are_those_that_separate_requests_return(node):
     assert tx["maxPriorityFeePerGas"] == await node.result("eth_maxPriorityFeePerGas")
     assert tx["gas"] == await node.result("eth_estimateGas", call(SLOT))
     assert (tx["r"], tx["s"], tx["blockHash"], tx["hash"]) == ("0x0", "0x0", None, text(keccak256(bytes.fromhex(filled["raw"][2:]))))
-    assert await node.result("eth_fillTransaction", tx | {"gasPrice": None}) == filled
+    assert await node.result("eth_fillTransaction", tx) == filled
 
 
 async def test_gas_is_estimated_with_the_filled_fees(node):
@@ -56,7 +56,7 @@ async def test_given_fields_are_kept_and_choose_the_type(node, given, expected):
         ({"from": text(NOBODY), "value": "0x1"}, -32000, "insufficient funds"),
         ({"chainId": "0x1"}, -32000, "chainId does not match"),
         ({"maxFeePerGas": "0x5", "gas": "0x5208"}, -32000, "max priority fee per gas higher"),
-        ({"gasPrice": "0x5", "maxFeePerGas": "0x5"}, -32000, "both gasPrice"),
+        ({"gasPrice": "0x5", "maxFeePerGas": "0x6"}, -32000, "both gasPrice"),
         ({"to": None, "authorizationList": [AUTHORIZATION]}, -32000, "cannot create a contract"),
         ({"nonce": hex(2**64 - 1), "gas": "0x5208"}, -32000, "nonce"),
         ({"data": "0x" + "00" * 200_000, "gas": "0x5208"}, -32000, "oversized data"),

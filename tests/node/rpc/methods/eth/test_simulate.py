@@ -98,7 +98,7 @@ def test_simulation_parses_every_override_and_call_field() -> None:
         ([{"calls": [5]}], -32602, "invalid argument 0, block 0, call 0: want a call object"),
         ([{"calls": [{"value": 5}]}], -32602, "invalid argument 0, block 0, call 0, field value: want a quantity as a hex string"),
         ([{"calls": [{"chainId": "0x5"}]}], -32000, "chainId does not match node's"),
-        ([{"calls": [{"gasPrice": "0x5", "maxFeePerGas": "0x5"}]}], -32000, "both gasPrice and"),
+        ([{"calls": [{"gasPrice": "0x5", "maxFeePerGas": "0x6"}]}], -32000, "both gasPrice and"),
         ([{"calls": [{"blobVersionedHashes": ["0x"]}]}], -32602, "invalid argument 0, block 0, call 0, field blobVersionedHashes"),
     ],
 )
