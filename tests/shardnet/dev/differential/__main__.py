@@ -9,17 +9,18 @@ from contextlib import contextmanager
 
 from tests.shardnet.dev.differential.comparison import Comparison
 from tests.shardnet.dev.differential.forks.comparison import comparing_forks
-from tests.shardnet.dev.differential.nodes import missing, running_nodes
+from tests.shardnet.dev.differential.hardhat_2 import comparing_hardhat_2
+from tests.shardnet.dev.differential.nodes import HARDHAT, missing, running_nodes
 
 
 @contextmanager
-def _comparing(mode: str) -> Iterator[Comparison]:
+def _comparing(mode: str) -> Iterator[list[Comparison]]:
     if mode == "new":
-        with running_nodes() as nodes:
-            yield Comparison(*nodes)
+        with running_nodes() as (peers, devs), comparing_hardhat_2(devs[HARDHAT]) as older:
+            yield [Comparison(peers, devs), older]
     else:
         with comparing_forks(has_faults=mode == "faults") as comparison:
-            yield comparison
+            yield [comparison]
 
 
 def main() -> int:
@@ -36,14 +37,17 @@ def main() -> int:
     if (name := missing()) is not None:
         parser.error(f"{name} is missing: run make clients")
     seed, unlisted = options.seed, Counter[tuple[str, str, str]]()
-    with _comparing(options.mode) as comparison:
+    with _comparing(options.mode) as comparisons:
         end = time.monotonic() + options.seconds
         while time.monotonic() < end:
-            if (found := comparison.first_unlisted(comparison.draw(seed))) is not None:
-                unlisted[found.kind] += 1
-                print(f"seed {seed}:", comparison.shrink(found) if unlisted[found.kind] == 1 else found.kind, flush=True)
+            for comparison in comparisons:
+                if (found := comparison.first_unlisted(comparison.draw(seed))) is not None:
+                    unlisted[found.kind] += 1
+                    shown = comparison.shrink(found) if unlisted[found.kind] == 1 else found.kind
+                    print(f"seed {seed}, {type(comparison).__name__}:", shown, flush=True)
             seed += 1
-    print(f"{seed - options.seed} sequences, {comparison.compared_steps} steps compared, {unlisted.total()} unlisted differences")
+    steps = sum(each.compared_steps for each in comparisons)
+    print(f"{seed - options.seed} sequences, {steps} steps compared, {unlisted.total()} unlisted differences")
     print(f"resume with SEED={seed}")
     return 1 if unlisted else 0
 

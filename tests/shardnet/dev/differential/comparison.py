@@ -111,7 +111,7 @@ def compare(dialect: str, steps: list[Step], peers: dict[str, list[Outcome]], de
 
 
 def _changes_state(path: str) -> bool:
-    return path in ("accepted", "nonce", "pooled") or (path.startswith("chain.") and path != "chain.isLater")
+    return path in ("accepted", "nonce", "pooled") or (path.startswith("chain.") and path not in ("chain.isLater", "chain.hasNewRandom"))
 
 
 def _unequal(theirs: Outcome, ours: Outcome) -> Iterator[tuple[str, Any, Any]]:

@@ -9,7 +9,7 @@ SENDERS = list(KEYS)
 STRANGERS = ["0x" + "a1" * 20, "0x" + "a2" * 20]
 """Accounts without keys. The first has coins."""
 COINBASE = "0x" + "cb" * 20
-STORE, REVERTS, INVALID, EXHAUSTS, CONTEXT, FORWARDS = ("0x" + f"c{index}" * 20 for index in range(6))
+STORE, REVERTS, INVALID, EXHAUSTS, CONTEXT, FORWARDS, BLOCK = ("0x" + f"c{index}" * 20 for index in range(7))
 CODE = {
     # Stores the second word of its input under the first, logs both as topics, and returns the old value.
     STORE: "0x5f35545f526020355f35556020355f3560205fa260205ff3",
@@ -22,6 +22,8 @@ CODE = {
     CONTEXT: "0x435f5246602052346040524760605260805ff3",
     # Calls the address in its first word with the remaining input and its value, and returns the output even if the call failed.
     FORWARDS: "0x602036038060205f375f5f825f345f355af13d5f5f3e3d5ff3",
+    # Returns NUMBER, COINBASE, GASLIMIT, BLOBBASEFEE, and whether TIMESTAMP and PREVRANDAO are 7.
+    BLOCK: "0x435f5241602052456040524a606052426007146080524460071460a05260c05ff3",
 }
 INIT_CODES = [
     "0x6018600a5f3960185ff3" + CODE[STORE][2:],

@@ -4,9 +4,10 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import dropwhile
+from textwrap import wrap
 from typing import Any
 
-from tests.shardnet.dev.differential.contracts import CODE, FORWARDS, REVERTS, SENDERS, STORE, STRANGERS
+from tests.shardnet.dev.differential.contracts import BLOCK, CODE, FORWARDS, REVERTS, SENDERS, STORE, STRANGERS
 from tests.shardnet.dev.differential.nodes import ANVIL, HARDHAT, OTHER
 from tests.shardnet.dev.differential.steps import Step
 
@@ -79,11 +80,28 @@ def _is_header(d: Difference) -> bool:
     return d.field == "requestsHash" or (d.field == "isLater" and d.got) or (is_first and d.path.startswith("result"))
 
 
+def _is_bare_error(d: Difference) -> bool:
+    return d.dialect == HARDHAT and d.path == "data" and (d.expected, d.got) == ({"message": "text"}, None)
+
+
+def _is_geth_block(d: Difference) -> bool:
+    """Return whether each word in which the outputs of the contract `BLOCK` differ has a known cause."""
+    if (d.dialect, d.step.method, d.path) != (ANVIL, "eth_call", "result") or BLOCK not in str(d.step):
+        return False
+    causes = {
+        1: d.after("*_setCoinbase") and not _has(d.step, "coinbase|feeRecipient"),
+        2: d.after("evm_setBlockGasLimit") and not _has(d.step, "gasLimit"),
+        3: _has(d.step, "blobBaseFee"),
+    }
+    words = zip(wrap(d.expected[2:], 64), wrap(d.got[2:], 64), strict=True)
+    return all(causes.get(index, False) for index, (theirs, ours) in enumerate(words) if theirs != ours)
+
+
 def _has(step: Step, field: str) -> bool:
     return bool(re.search(f'{field}(?!": null)', str(step)))
 
 
-def _is_estimated(step: Step) -> bool:
+def is_estimated(step: Step) -> bool:
     return step.method == "eth_sendTransaction" and '"gas": "' not in str(step)
 
 
@@ -103,22 +121,26 @@ def _is_suggestion(d: Difference) -> bool:
             return True
     if (d.step.method, d.path) == ("eth_estimateGas", "result") and _may_have_pooled(d) and int(d.got, 16) > int(d.expected, 16):
         return True
-    if d.dialect == ANVIL and d.field == "gas" and any('"from": null' in str(step) for step in d.steps):  # anvil makes no estimate.
+    if d.step.method == "eth_fillTransaction" and d.field in ("gasPrice", "maxPriorityFeePerGas") and not _has(d.step, d.field):
+        return d.got != ABSENT
+    if (
+        d.dialect == ANVIL and d.field == "gas" and any(is_estimated(step) and not _has(step, '"from') for step in d.steps)
+    ):  # It makes none.
         return True
     # anvil and Hardhat settle for so little gas that the forwarder's inner call fails.
     if (d.field == "gas" and d.step.method.startswith("eth_")) or (d.step.method, d.path) == ("eth_estimateGas", "result"):
         return 0.97 < int(d.got, 16) / int(d.expected, 16) < 1.02 or FORWARDS in str(d.steps) or (d.field == "gas" and has_only_tip)
-    if d.field == "gas" and d.step.method.startswith(("trace_", "debug_traceTransaction")) and any(map(_is_estimated, d.steps)):
+    if d.field == "gas" and d.step.method.startswith(("trace_", "debug_traceTransaction")) and any(map(is_estimated, d.steps)):
         return True
-    if d.step.method == "debug_traceTransaction" and any(map(_is_estimated, d.steps)) and d.path.startswith("result.structLogs"):
+    if d.step.method == "debug_traceTransaction" and any(map(is_estimated, d.steps)) and d.path.startswith("result.structLogs"):
         return FORWARDS in str(d.steps) or d.field == "gasCost"  # A call or a creation passes on the remaining gas.
-    if _is_estimated(d.step) and FORWARDS in str(d.step) and d.path == "chain.gasUsed":
+    if is_estimated(d.step) and FORWARDS in str(d.step) and d.path == "chain.gasUsed":
         return True
     return d.dialect != HARDHAT and (d.field == "maxFeePerGas" or (d.peer_refuses("max.priority") and not _has(d.step, "maxFeePerGas")))
 
 
 def _is_released(d: Difference) -> bool:
-    if d.dialect == OTHER and d.refuses("^account limit exceeded|^max fee per gas less|^sender not an eoa"):
+    if d.dialect == OTHER and d.refuses("^account limit exceeded|^max fee per gas less|^sender not an eoa|has no .from. field"):
         return True
     # anvil queues a nonce that is too high and has no default tip, so it has refused such a transaction for its fee.
     is_underpriced = d.path == "accepted" and d.peer_refuses(r"too low for the next block|Nonce too high|\(1000000000\) is bigger")
@@ -137,6 +159,11 @@ def _is_more(d: Difference) -> bool:
         return True
     if d.path not in ("accepted", "code", "data"):
         return d.expected == ABSENT or (d.expected is None and "pending" in d.step.params)
+    lacks_sender = d.step.method in ("eth_estimateGas", "eth_fillTransaction") and not _has(d.step, '"from')
+    if lacks_sender and d.peer_refuses("^Insufficient funds|exceeds allowance"):
+        return not d.refuses("^insufficient funds")
+    if d.step.method == "eth_call" and len(d.step.params) == 4 and d.peer_refuses("^trailing characters"):  # It has block overrides.
+        return d.path == "accepted"
     if d.peer_refuses("ran out of gas"):
         return (d.ours.get("code"), d.ours.get("data")) == (3, "0x")
     if d.step.method == "personal_sign" and d.path == "accepted" and d.got and (d.step.params[2:] or d.step.params[0][:2] != "0x"):
@@ -152,17 +179,17 @@ def _is_more(d: Difference) -> bool:
     return d.peer_refuses(
         r'expected tuple variant|invalid value: string "0x\w{64}"|expected a 32 byte|must be a non-negative|is not supported|already mined'
         r"|creation without any data|Cannot set account nonce|Required data unavailable|expected fewer elements|nonce \d+ too low, expected"
-        r'|greater than the cap|gas limit is 16777216|expected type "bytes\d+", got value with type \W+0x'
+        r"|greater than the cap|gas limit is 16777216|^Method not found"
     )
 
 
 def _is_invalid(d: Difference) -> bool:
-    if d.step.method == "eth_estimateGas" and d.refuses(
+    if d.step.method in ("eth_estimateGas", "eth_fillTransaction", "eth_createAccessList") and d.refuses(
         r"^insufficient funds|^max .*fee per gas|exceeds allowance \((\d{1,4}|1\d{4}|20\d{3})\)"
     ):
         return d.dialect != HARDHAT or not d.refuses("^insufficient funds")
     if d.step.method == "debug_traceCall":
-        return d.dialect != ANVIL and d.refuses("^insufficient funds")
+        return d.refuses("^insufficient funds|^max .*fee per gas")
     if d.step.method == "eth_signTypedData_v4":
         return d.step.is_malformed and d.path == "accepted"
     return d.dialect == ANVIL and d.path == "accepted" and d.refuses("^(intrinsic gas|invalid chain id|chainId does not match)")
@@ -180,8 +207,8 @@ def _is_other_error(d: Difference) -> bool:
             d.refuses("^(invalid argument|too many arguments|missing value)")
             and (d.step.is_malformed or d.step.method == "eth_signTypedData_v4")
         )
-        or (ours is not None and (d.step.is_malformed or (_is_estimated(d.step) and d.theirs["code"] == 3)))
-        or (theirs is not None and _is_estimated(d.step) and d.dialect == HARDHAT and d.ours["code"] == 3)
+        or (ours is not None and (d.step.is_malformed or (is_estimated(d.step) and d.theirs["code"] == 3)))
+        or (theirs is not None and is_estimated(d.step) and d.dialect == HARDHAT and d.ours["code"] == 3)
         or (d.refuses("^gas required exceeds") and (d.peer_refuses("^EVM error") or d.theirs["code"] == 3))
     )
 
@@ -241,6 +268,8 @@ def _is_geth_step(d: Difference) -> bool:
 
 
 def _is_geth_trace(d: Difference) -> bool:
+    if d.step.method == "ots_getTransactionError":
+        return (d.path, d.expected, d.got) == ("result", "0x", None)
     if not d.step.method.startswith(("debug_", "trace_")):
         return False
     if _is_geth_step(d):
@@ -329,6 +358,21 @@ INTENDED = [
         [Step("eth_getBlockByNumber", ["latest", False])],
     ),
     Intended(
+        "Except under `shardnet-anvil`, blocks share their `PREVRANDAO` until the next beacon block, as on a network. "
+        "To vary a draw, call `hardhat_setPrevRandao` before each block.",
+        "The rules take the value from the beacon chain, and `dev` mines a beacon block only when it needs one.",
+        "A beacon block for every block, or chains that no node could replay.",
+        lambda d: d.dialect != ANVIL and d.path == "chain.hasNewRandom",
+        [Step("evm_mine", [])],
+    ),
+    Intended(
+        "Hardhat's errors do not repeat their message in `data`.",
+        "Clients read the message from the error itself, and take `data` for revert data.",
+        "Released programs that test for `data` would break.",
+        _is_bare_error,
+        [Step("eth_getBalance", ["text", "latest"])],
+    ),
+    Intended(
         "Estimates, suggested tips and default fees differ.",
         "They are a real node's, and cover inner calls and any place in the next block.",
         "An estimator for each peer, whose results could fail on a network.",
@@ -337,7 +381,8 @@ INTENDED = [
     ),
     Intended(
         "In `shardnet dev`, some controls such as `evm_mine` return other results than in Hardhat. Other clients get geth's error codes "
-        "and its checks of fees and pools, and cannot send a raw transaction from an account with code. Their reverts empty the pools.",
+        "and its checks of fees and pools, must name a send's sender, and cannot send a raw transaction from an account with code. "
+        "Their reverts empty the pools.",
         "Released programs rely on them.",
         "Those programs would break. `shardnet-anvil` has none of these differences.",
         _is_released,
@@ -351,7 +396,7 @@ INTENDED = [
         [Step("eth_getBalance", [STRANGERS[0]])],
     ),
     Intended(
-        "Sends and estimates that no block could hold, and incomplete typed data, are refused.",
+        "A transaction that no block could hold is not sent, estimated, filled or traced. Incomplete typed data is refused.",
         "The peers' results are unusable.",
         "Such a send would return a hash and never get a receipt.",
         _is_invalid,
@@ -385,6 +430,21 @@ INTENDED = [
         "A variant of the tracer for each peer. Programs that read geth's traces from `shardnet-anvil` would get other numbers.",
         _is_geth_trace,
         [Step("debug_traceTransaction", ["$transaction 0", {"tracer": "callTracer"}])],
+    ),
+    Intended(
+        "Hardhat's `4byteTracer` is missing.",
+        "The frames of `callTracer` have the same selectors.",
+        "Another tracer.",
+        lambda d: "4byteTracer" in str(d.step) and d.refuses("field tracer"),
+        [Step("debug_traceCall", [{"to": STORE}, "latest", {"tracer": "4byteTracer"}])],
+    ),
+    Intended(
+        "A call at `latest` sees that block's coinbase and gas limit, and not those set for the next one. "
+        "The block override `blobBaseFee` takes effect.",
+        "Calls follow geth.",
+        "Calls would see a block that does not exist, and not the value that they name.",
+        _is_geth_block,
+        [Step("eth_call", [{"to": BLOCK}, "latest", {}, {"blobBaseFee": "0x7"}])],
     ),
     Intended(
         "A revert restores the pools and all settings of the next block, and a failed one deletes nothing. "

@@ -23,6 +23,8 @@ ANVIL, HARDHAT, OTHER = "anvil", "hardhat", "other"
 """The dialects: `shardnet-anvil`, `dev` with Hardhat as its client, and `dev` with any other client."""
 _HARDHAT_MODULES = ROOT / "docs" / "wallets" / "hardhat3" / "node_modules"
 _HARDHAT_CONFIG = 'export default { networks: { node: { type: "edr-simulated", accounts: { count: 10 } } } };'
+_HARDHAT_2_MODULES = ROOT / "docs" / "wallets" / "hardhat" / "node_modules"
+_HARDHAT_2_CONFIG = "module.exports = { networks: { hardhat: { accounts: { count: 10 }, gas: 16000000 } } };"
 _DEV = [sys.executable, "-m", "shardnet", "dev", "--port", "0", "--json", "--quiet", "--shards", "1", "--chain-id-base", str(CHAIN_ID)]
 DEV_AS_ANVIL = [sys.executable, "-c", "from shardnet.cli.main import anvil; anvil()", "--port", "0", "--silent"]
 _ADDRESS = r"(?m)^(?!Endpoint).*?127\.0\.0\.1:(\d+)\D"
@@ -61,10 +63,14 @@ class Node:
 
     def request(self, method: str, params: list[Any], agent: str = "") -> dict[str, Any]:
         """Return the whole response to a request. `agent` is the client's `User-Agent`."""
+        return self.post({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}, agent)
+
+    def post(self, request: Any, agent: str = "") -> Any:
+        """Send a request or a batch, and return the decoded response."""
         if self._connection is None:
             port = self._port()
             self._connection = HTTPConnection("127.0.0.1", port, timeout=REQUEST_TIMEOUT_SECONDS)  # expires: a peer can hang
-        body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": params})
+        body = json.dumps(request)
         self._connection.request("POST", "/", body.encode(), {"content-type": "application/json", "user-agent": agent})
         return json.load(self._connection.getresponse())
 
@@ -93,7 +99,34 @@ def anvil_command(folder: Path) -> list[str]:
 
 def missing() -> str | None:
     """Return the name of a peer that is not installed, or None."""
-    return "anvil" if _anvil() is None else None if (_HARDHAT_MODULES / "hardhat").exists() else "Hardhat 3"
+    return next((name for name, program in programs().items() if program is None), None)
+
+
+def programs() -> dict[str, Path | None]:
+    """Return the file that implements each peer's JSON-RPC methods, or None if the peer is not installed."""
+    engine = "@nomicfoundation/edr*/edr.*.node"
+    return {
+        "anvil": _anvil(),
+        "Hardhat 3": next(_HARDHAT_MODULES.glob(engine), None),
+        "Hardhat 2": next(_HARDHAT_2_MODULES.glob(engine), None),
+    }
+
+
+def _hardhat_command(script: str) -> list[str]:
+    node = shutil.which("node", path=f"{ROOT / '.venv' / 'node22' / 'bin'}{os.pathsep}{os.environ['PATH']}")
+    return [str(node), f"node_modules/hardhat/{script}", "node", "--hostname", "127.0.0.1", "--port", "0"]
+
+
+@contextmanager
+def running_hardhat_2() -> Iterator[Node]:
+    """Start Hardhat 2's node, and yield it."""
+    with TemporaryDirectory() as name:
+        folder = Path(name)
+        (folder / "node_modules").symlink_to(_HARDHAT_2_MODULES)
+        (folder / "package.json").write_text("{}")
+        (folder / "hardhat.config.js").write_text(_HARDHAT_2_CONFIG)
+        with closing(Node(_hardhat_command("internal/cli/cli.js"), folder)) as node:
+            yield node
 
 
 @contextmanager
@@ -104,8 +137,7 @@ def running_nodes() -> Iterator[tuple[dict[str, Node], dict[str, Node]]]:
         (folder / "node_modules").symlink_to(_HARDHAT_MODULES)
         (folder / "package.json").write_text('{"type": "module"}')
         (folder / "hardhat.config.js").write_text(_HARDHAT_CONFIG)
-        node = shutil.which("node", path=f"{ROOT / '.venv' / 'node22' / 'bin'}{os.pathsep}{os.environ['PATH']}")
-        hardhat = [str(node), "node_modules/hardhat/dist/src/cli.js", "node", "--hostname", "127.0.0.1", "--port", "0"]
+        hardhat = _hardhat_command("dist/src/cli.js")
         anvil = anvil_command(folder)
         nodes = [stack.enter_context(closing(Node(command, folder))) for command in (anvil, hardhat, DEV_AS_ANVIL, _DEV)]
         yield {ANVIL: nodes[0], HARDHAT: nodes[1]}, {ANVIL: nodes[2], HARDHAT: nodes[3], OTHER: nodes[3]}

@@ -18,7 +18,7 @@ FIRST_HEIGHT, START = 4, 4_000_000_000
 GAS_LIMIT = 16_000_000
 ANVIL_MINING_SECONDS = 1.0
 Outcome = dict[str, Any]
-"""A step's `result`, or its error's `code`, `data` and `message`. After a step that can change the chain, `chain` has the chain's state,
+"""A step's `result`, or all fields of its error. After a step that can change the chain, `chain` has the chain's state,
 `pooled` the transactions in the pool, and `nonce` the pending nonce that was last looked up. In anvil's dialect, a read of the next block
 has that block's transactions in `preview`."""
 _READS = (
@@ -26,6 +26,10 @@ _READS = (
     "eth_call",
     "eth_estimateGas",
     "eth_feeHistory",
+    "eth_fillTransaction",
+    "eth_createAccessList",
+    "eth_pendingTransactions",
+    "ots_",
     "eth_sign",
     "personal_",
     "net_",
@@ -45,7 +49,7 @@ _CREATES = {
     "eth_newPendingTransactionFilter": "filter",
 }
 _OPAQUE = frozenset({"parentHash", "stateRoot", "transactionsRoot", "receiptsRoot", "withdrawalsRoot", "mixHash", "parentBeaconBlockRoot"})
-_UNCOMPARED = frozenset({"r", "s", "v", "yParity", "size", "extraData", "error"})
+_UNCOMPARED = frozenset({"r", "s", "v", "yParity", "size", "extraData", "error", "raw", "message"})
 """Fields that depend on a node's default fees, its header format or its wording."""
 
 
@@ -56,7 +60,8 @@ class BrokenNodeError(Exception):
 class Session:
     """One run of a sequence: the hashes and ids that the node returned so far, and its latest block."""
 
-    def __init__(self, node: Node, dialect: str, *, is_peer: bool) -> None:
+    def __init__(self, node: Node, dialect: str, *, is_peer: bool, hardhat_agent: str = "hardhat 3.18.0") -> None:
+        self._hardhat_agent = hardhat_agent
         self._node, self._dialect, self._is_peer = node, dialect, is_peer
         self._is_real_anvil = is_peer and dialect == ANVIL
         self._created: dict[str, list[str]] = defaultdict(list)
@@ -68,6 +73,7 @@ class Session:
         """True once `dev` can mine after a response: a transaction may be queued, or automine was turned on again."""
         self._height, self._timestamp, self._requested_times = 0, 0, set[int]()
         self._first_height = FIRST_HEIGHT
+        self._random = ""
 
     def run(self, steps: list[Step]) -> list[Outcome]:
         """Return the outcome of each step on a fresh chain. A peer's transcript ends early if the peer breaks."""
@@ -85,7 +91,7 @@ class Session:
         return transcript
 
     def _request(self, method: str, *params: Any) -> dict[str, Any]:
-        prefix, agent = ("hardhat_", "Hardhat 3") if self._dialect == HARDHAT else ("anvil_", "")
+        prefix, agent = ("hardhat_", self._hardhat_agent) if self._dialect == HARDHAT else ("anvil_", "")
         return self._node.request(method.replace("*_", prefix), list(params), agent)
 
     def _call(self, method: str, *params: Any) -> Any:
@@ -137,12 +143,11 @@ class Session:
             self._restore_base_fee(step.method, params, result)
         if error is not None:
             self._requested_times = requested_before  # A later block may have the refused time by chance.
-            data = error.get("data")
-            outcome = {"code": error["code"], "data": data if isinstance(data, str) else None, "message": error["message"]}
+            outcome = error | {"data": self._error_data(error.get("data"), index)}
         elif (kind := _CREATES.get(step.method)) is not None and isinstance(result, str) and result.startswith("0x"):
             self._created[kind].append(result)
             outcome = {"result": self._names.setdefault(result, f"transaction {index}") if kind == "transaction" else kind}
-        elif step.method in ("evm_increaseTime", "anvil_setTime"):  # The offset depends on the wall clock.
+        elif step.method in ("evm_increaseTime", "anvil_setTime", "anvil_getGenesisTime"):  # The result depends on the wall clock.
             outcome = {"result": "hex" if str(result).startswith("0x") else type(result).__name__}
         else:
             outcome = {"result": self._named(result)}
@@ -153,6 +158,11 @@ class Session:
         if step.method.startswith(_READS):
             return outcome
         return outcome | {"chain": self._observe(index), "pooled": self._pooled(), "nonce": self._nonce}
+
+    def _error_data(self, data: Any, index: int) -> Any:
+        if isinstance(data, dict) and "txHash" in data:
+            self._names.setdefault(data["txHash"], f"transaction {index}")
+        return self._named(data) if isinstance(data, dict) else data
 
     def _pooled(self) -> set[str]:
         """Return the transactions in the pool. So a difference between pools shows at its cause, and not in some later step."""
@@ -167,11 +177,12 @@ class Session:
             self._call("anvil_setNextBlockBaseFeePerGas", self._base_fees[params[0]])
 
     def _completed(self, fields: dict[str, Any]) -> dict[str, Any]:
-        """Fill in fees as Hardhat's client does. If the transaction may wait, also fill in gas, so that no node's guess matters."""
+        """Fill in fees as Hardhat's client does. If the transaction may wait, also fill in gas, unless that is null."""
         may_wait = "nonce" in fields or not self._call("*_getAutomine")
         if fields.get("gasPrice") is None and (self._dialect == HARDHAT or may_wait):
             fields = {"maxFeePerGas": hex(50 * GWEI), "maxPriorityFeePerGas": hex(GWEI)} | fields
-        return {"gas": hex(300_000)} | fields if may_wait else fields
+        fields = {"gas": hex(300_000)} | fields if may_wait else fields
+        return {name: value for name, value in fields.items() if (name, value) != ("gas", None)}
 
     def _observe(self, index: int = 0) -> dict[str, Any]:
         if self._is_real_anvil or (self._may_mine_late and not self._is_peer):
@@ -189,8 +200,10 @@ class Session:
         chain["transactions"] = self._named(transactions)
         if height > self._height:
             chain["isLater"] = timestamp > self._timestamp
+            randoms = [self._random, *(each["mixHash"] for each in (*skipped, block))]
+            chain["hasNewRandom"] = len(set(randoms)) == len(randoms)
             chain["isAtRequestedTime"] = height == self._height + 1 and timestamp > self._timestamp and timestamp in self._requested_times
-        self._height, self._timestamp = height, timestamp
+        self._height, self._timestamp, self._random = height, timestamp, block["mixHash"]
         return chain
 
     def _await_mining(self) -> None:
@@ -207,7 +220,9 @@ class Session:
         if field in ("timestamp", "blockTimestamp") and value is not None:
             return f"period {max(-1, round((int(str(value), 0) - START) / PERIOD_SECONDS))}"
         if not isinstance(value, str):
-            return round(value * GAS_LIMIT) if isinstance(value, float) else value  # A share of the gas limit, as whole gas.
+            return (
+                round(value * GAS_LIMIT) if isinstance(value, float) or field == "gasUsedRatio" else value
+            )  # A share of the gas limit, as whole gas.
         if field in _UNCOMPARED:
             return "text"
         if value not in self._names and len(value) == 66 and field in ("", "hash", "blockHash"):
@@ -241,6 +256,10 @@ class Session:
                 return Account.sign_authorization(
                     {"chainId": CHAIN_ID, "address": to_checksum_address(target), "nonce": nonce}, KEYS[account]
                 )
+            case ["filled", *_]:
+                fields = json.loads(value.partition(" ")[2])
+                filled = self._request("eth_fillTransaction", fields).get("result", {}).get("tx", {})
+                return fields | {name: filled[name] for name in ("gasPrice", "maxFeePerGas", "maxPriorityFeePerGas") if name in filled}
             case ["signed", "again"]:
                 return self._raw
             case ["signed", *_]:
@@ -254,7 +273,7 @@ class Session:
 
 def reads_next_block(step: Step) -> bool:
     """Return whether a step's result depends on the transactions that the next block would have."""
-    if step.method == "eth_estimateGas" and step.params[1:] in ([], [None]):
+    if step.method in ("eth_estimateGas", "eth_fillTransaction") and step.params[1:] in ([], [None]):
         return True
     return "pending" in step.params and step.method != "eth_getTransactionCount"
 

@@ -53,9 +53,11 @@ def draw_steps(seed: int) -> list[Step]:
         draw.read,
         draw.signature,
         draw.trace,
+        draw.preparation,
+        draw.lookup,
     ]
     # Each seed prefers some kinds, so that long chains of related steps occur.
-    weights = [weight * draw.choice([0.2, 1, 3]) for weight in (6, 3, 2, 2, 1, 1.5, 2, 6, 0.7, 1.5)]
+    weights = [weight * draw.choice([0.2, 1, 3]) for weight in (6, 3, 2, 2, 1, 1.5, 2, 6, 0.7, 1.5, 1.5, 1.5)]
     if seed % 3 == 0:  # Hardhat lacks these, so its comparison ends at the first.
         kinds, weights = [*kinds, draw.anvil_control], [*weights, 5]
     steps = [Step(method, params) for method, *params in (kind() for kind in draw.choices(kinds, weights, k=STEPS))]
@@ -78,6 +80,11 @@ class _Draw(Random):
 
     def some(self, **fields: Any) -> dict[str, Any]:
         return {name: value for name, value in fields.items() if self.random() < 0.5}
+
+    def thinned(self, fields: dict[str, Any]) -> dict[str, Any]:
+        """Return the fields of a call or a send, often without its sender, and sometimes without any other one."""
+        omitted = self.one(None, None, None, None, "from", self.choice(list(fields)))
+        return {name: value for name, value in fields.items() if name != omitted}
 
     def account(self) -> str:
         return self.one(*SENDERS, *STRANGERS, STORE, COINBASE)
@@ -107,7 +114,7 @@ class _Draw(Random):
 
     def fees(self) -> dict[str, Any]:
         price, tip = hex(self.rarely(self.one(20, 30, 40) * GWEI, 1, 0)), hex(self.rarely(self.one(1, 2, 3) * GWEI, 0, 99 * GWEI))
-        listed = {"accessList": [{"address": STORE, "storageKeys": [word(1)]}]}
+        listed = {"accessList": self.one([{"address": STORE, "storageKeys": [word(1)]}], [{"address": STORE, "storageKeys": []}], [])}
         dynamic = {"maxFeePerGas": price, "maxPriorityFeePerGas": tip}
         return self.one(dynamic, dynamic, dynamic | listed, {"gasPrice": price}, {"gasPrice": price} | listed)
 
@@ -124,12 +131,45 @@ class _Draw(Random):
             return ["eth_sendRawTransaction", self.rarely("$signed " + json.dumps(fields), "$signed again")]
         fields = self.one({"from": sender}, {"from": sender} | self.some(nonce=nonce, chainId=chain), {"from": self.account()})
         fees = self.rarely(self.one({}, self.fees()), {"maxFeePerGas": hex(20 * GWEI)}, {"maxPriorityFeePerGas": hex(2 * GWEI)})
-        return ["eth_sendTransaction", fields | self.action() | self.some(gas=self.gas()) | fees]
+        gas = self.one({"gas": self.gas()}, {"gas": self.gas()}, {}, {"gas": None})  # A session fills in no null.
+        return ["eth_sendTransaction", self.thinned(fields | self.action() | gas | self.rarely(fees, self.both_fees()))]
+
+    def both_fees(self) -> dict[str, Any]:
+        return {"gasPrice": hex(20 * GWEI), "maxFeePerGas": hex(30 * GWEI), "maxPriorityFeePerGas": hex(GWEI)}
+
+    def call(self) -> dict[str, Any]:
+        extra = self.rarely({}, {"gas": self.gas()}, self.fees(), self.fees(), self.both_fees())
+        return self.thinned({"from": self.rarely(self.choice(SENDERS), self.account())} | self.action() | extra)
+
+    def block_override(self) -> dict[str, Any]:
+        time, coinbase, random = self.one("time", "timestamp"), self.one("coinbase", "feeRecipient"), self.one("random", "prevRandao")
+        return self.some(**{time: "0x7", coinbase: STRANGERS[1], random: word(7)}, number="0x63", gasLimit="0xf4240", blobBaseFee="0x7")
+
+    def preparation(self) -> list[Any]:
+        return self.one(
+            ["eth_fillTransaction", self.call()],
+            ["eth_createAccessList", self.call()],
+            ["eth_call", {"to": contracts.BLOCK}, "latest", {}, self.block_override()],
+            [self.one("eth_call", "eth_estimateGas"), "$filled " + json.dumps({"from": SENDERS[0], "to": STORE})],
+        )
+
+    def lookup(self) -> list[Any]:
+        return self.one(
+            *[["eth_pendingTransactions"]] * 2,
+            [self.one("eth_mining", "eth_requestAccounts", "anvil_getGenesisTime")],
+            ["eth_getUncleCountByBlockNumber", "$number 0"],
+            ["eth_getUncleCountByBlockHash", "$block 0"],
+            ["eth_getUncleByBlockNumberAndIndex", "$number 0", "0x0"],
+            ["eth_getStorageValues", {STORE: [word(0), word(1)]}, "latest"],
+            ["ots_hasCode", self.account(), "latest"],
+            ["ots_getTransactionError", self.transaction()],
+            ["debug_traceTransaction", self.transaction(), {"tracer": "noopTracer"}],
+            ["debug_traceCall", self.call(), "latest", {"tracer": self.one("noopTracer", "noopTracer", "4byteTracer")}],
+            ["debug_traceBlockByNumber", "$number 0", {"tracer": "noopTracer"}],
+        )
 
     def execution(self) -> list[Any]:
-        call = (
-            {"from": self.rarely(self.choice(SENDERS), self.account())} | self.action() | self.rarely({}, {"gas": self.gas()}, self.fees())
-        )
+        call = self.call()
         override = {
             STORE: self.one({"stateDiff": {word(1): word(5)}}, {"state": {}}, {"code": CODE[contracts.REVERTS]}, {"balance": "0x5"})
         }
@@ -227,7 +267,7 @@ class _Draw(Random):
         )
 
     def trace(self) -> list[Any]:
-        sent, call = self.transaction(), {"from": SENDERS[0], "gas": hex(300_000)} | self.action()
+        sent, call = self.transaction(), self.some(**{"from": SENDERS[0]}) | {"gas": hex(300_000)} | self.action()
         return self.one(
             ["trace_transaction", sent],
             ["trace_block", "$number 0"],

@@ -8,9 +8,11 @@ import pytest
 from tests.shardnet.dev.differential import comparison as comparing
 from tests.shardnet.dev.differential.comparison import Comparison
 from tests.shardnet.dev.differential.contracts import STRANGERS
+from tests.shardnet.dev.differential.hardhat_2 import INTENDED_FOR_HARDHAT_2, Hardhat2Comparison
 from tests.shardnet.dev.differential.intended import INTENDED
 from tests.shardnet.dev.differential.manual import rendered
-from tests.shardnet.dev.differential.nodes import missing, running_nodes
+from tests.shardnet.dev.differential.methods import UNSERVED, candidates, served
+from tests.shardnet.dev.differential.nodes import ANVIL, HARDHAT, OTHER, missing, programs, running_hardhat_2, running_nodes
 from tests.shardnet.dev.differential.steps import Step, draw_steps
 from tools.references.methods import PAGE
 
@@ -18,11 +20,21 @@ SEEDS = range(1, 25)
 
 
 @pytest.fixture(scope="module")
-def comparison():
+def nodes():
     if (name := missing()) is not None:
         pytest.skip(f"{name} is missing: run make clients")
-    with running_nodes() as nodes:
-        yield Comparison(*nodes)
+    with running_nodes() as (peers, devs), running_hardhat_2() as older:
+        yield peers, devs, older
+
+
+@pytest.fixture(scope="module")
+def comparison(nodes):
+    return Comparison(*nodes[:2])
+
+
+@pytest.fixture(scope="module")
+def with_hardhat_2(nodes):
+    return Hardhat2Comparison(nodes[2], nodes[1][HARDHAT])
 
 
 def test_manual_lists_the_intended_differences():
@@ -43,11 +55,35 @@ def test_random_request_sequences_show_no_unlisted_difference_from_anvil_or_hard
 
 @pytest.mark.long
 @pytest.mark.real_time
-def test_each_intended_difference_still_exists(comparison):
-    for row in INTENDED:
-        rows = [covering for _, covering in comparison.findings(row.example)]
-        assert row in rows, row.difference
-        assert None not in rows, row.difference
+def test_random_request_sequences_show_no_unlisted_difference_from_hardhat_2(with_hardhat_2):
+    before = with_hardhat_2.compared_steps
+    for seed in SEEDS:
+        if (found := with_hardhat_2.first_unlisted(with_hardhat_2.draw(seed))) is not None:
+            pytest.fail(f"seed {seed}: {with_hardhat_2.shrink(found)}")
+    assert with_hardhat_2.compared_steps - before > 15 * len(SEEDS), "most sequences end early"
+
+
+@pytest.mark.long
+@pytest.mark.real_time
+def test_each_intended_difference_still_exists(comparison, with_hardhat_2):
+    for compared, table in ((comparison, INTENDED), (with_hardhat_2, INTENDED_FOR_HARDHAT_2)):
+        for row in table:
+            rows = [covering for _, covering in compared.findings(row.example)]
+            assert row in rows, row.difference
+            assert None not in rows, row.difference
+
+
+@pytest.mark.long
+@pytest.mark.real_time
+def test_each_method_of_a_peer_is_served_or_listed(nodes):
+    peers, devs, older = nodes
+    theirs = set()
+    for name, peer in {"anvil": peers[ANVIL], "Hardhat 3": peers[HARDHAT], "Hardhat 2": older}.items():
+        found = served(peer, candidates(programs()[name]))
+        assert {"eth_call", "evm_mine", "eth_signTypedData_v4", "hardhat_setNextBlockBaseFeePerGas"} <= found, name
+        theirs |= found
+    for dialect in (ANVIL, OTHER):
+        assert theirs - served(devs[dialect], theirs) == set(" ".join(UNSERVED).split())
 
 
 @pytest.mark.long
