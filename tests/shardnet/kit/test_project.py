@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -153,6 +154,20 @@ def test_the_template_makes_forge_explain_a_forgotten_select_shard(project: Path
     verbosity = tomllib.loads((ROOT / "shardnet/template/foundry.toml").read_text())["profile"]["default"]["verbosity"]
     output = run(project, "forge", "test", "--match-test", "wrongShard", check=False, FOUNDRY_VERBOSITY=str(verbosity))
     assert "[FAIL: call to non-contract address" in output
+
+
+def test_forge_trace_shows_each_delivery_once_and_hides_the_relay(project: Path) -> None:
+    trace = run(project, "forge", "test", "--match-test", "callbackSucceeds", "-vvvv")
+    assert set(re.findall(r"VM::(\w+)", trace)) == {"pauseTracing", "resumeTracing", "assertTrue", "assertApproxEqAbs"}
+    assert re.findall(r"Probe::(\w+)", trace) == ["bumpAndAsk", "returnBytes", "onCrossShardResult"]
+    # The first run of this callback succeeds, because its storage is warm.
+    assert "[Revert]" in run(project, "forge", "test", "--match-test", "callbackLacksGas", "-vvvv")
+    assert "Odd(" in run(project, "forge", "test", "--match-test", "misuse_constructor", "-vvv", check=False)
+
+
+def test_forge_gas_report_counts_a_callback_once(project: Path) -> None:
+    report = run(project, "forge", "test", "--match-test", "callbackSucceeds", "--gas-report")
+    assert re.search(r"\| onCrossShardResult .*\| +(\d+) \|\n", report)[1] == "1"
 
 
 def test_a_real_forge_build_is_stale_only_after_an_edit(project: Path, tmp_path: Path) -> None:

@@ -4,6 +4,7 @@ pragma solidity ^0.8.24;
 import {INBOX} from "../IInbox.sol";
 import {ICrossShardCaller, OUTBOX} from "../IOutbox.sol";
 import {Cheats, Log, cheats} from "./Cheats.sol";
+import {Forge} from "./Forge.sol";
 import {Message, Messages, Payload, SentKind} from "./Messages.sol";
 import {Warmth} from "./Warmth.sol";
 
@@ -38,7 +39,7 @@ interface IOutboxSystem {
     function fail(bytes32 id, bytes32 result) external;
 }
 
-/// The protocol's delivery rules, applied to the selected shard. Gas metering must be paused.
+/// The protocol's delivery rules, applied to the selected shard. Gas metering and tracing must be paused.
 library Deliveries {
     address private constant SYSTEM = 0xffffFFFfFFffffffffffffffFfFFFfffFFFfFFfE;
     uint256 private constant BASE_GAS = 21_000;
@@ -76,8 +77,7 @@ library Deliveries {
     /// Run a call as its sender's alias, and return the wei to refund.
     function deliverCall(Payload memory sent, Delivery memory delivery, uint256 baseFee) private returns (uint256 refund) {
         bytes memory data = Messages.slice(sent.data, sent.kind == SentKind.CallWithCallback ? 8 : 0, sent.data.length);
-        uint256 tokens; // EIP-7623
-        for (uint256 i; i < data.length; i++) tokens += data[i] == 0 ? 1 : 4;
+        uint256 tokens = tokensIn(data);
         address caller = INBOX.aliasOf(delivery.source, sent.sender);
         mint(caller, sent.amount);
         run(delivery, Call(caller, data, sent.amount, sent.gasLimit, BASE_GAS + 4 * tokens));
@@ -119,40 +119,78 @@ library Deliveries {
 
     /// Call the recipient with `gasLimit` less `intrinsicGas`, at the prices of a new transaction. Record the outcome in `delivery`.
     function run(Delivery memory delivery, Call memory call) private {
+        cheats.store(address(INBOX), INBOX_MESSAGE_SLOT, bytes32(abi.encodePacked(uint64(1), delivery.source, delivery.sender)));
+        uint256 available = call.gasLimit - min(call.gasLimit, call.intrinsicGas);
+        if (Forge.isolatesCalls()) runIsolated(delivery, call, available);
+        else runCooled(delivery, call, available);
+        cheats.store(address(INBOX), INBOX_MESSAGE_SLOT, 0);
+    }
+
+    /// Run a call that forge makes a transaction. Its storage is cold already, so it runs once, and a gas report counts it once.
+    function runIsolated(Delivery memory delivery, Call memory call, uint256 available) private {
+        // Forge adds the base gas to the limit, and then charges for it and for the data.
+        uint256 dataGas = 4 * tokensIn(call.data);
+        uint256 used = attempt(delivery, call, available + dataGas, true).gasTotalUsed;
+        delivery.gasUsed = call.intrinsicGas + min(available, used - min(used, BASE_GAS + dataGas));
+    }
+
+    /// Run a call within the test's transaction, and add the gas of cold storage and accounts.
+    function runCooled(Delivery memory delivery, Call memory call, uint256 available) private {
         Warmth.cool(delivery.to);
         Warmth.cool(address(OUTBOX));
         Warmth.cool(address(INBOX));
-        cheats.store(address(INBOX), INBOX_MESSAGE_SLOT, bytes32(abi.encodePacked(uint64(1), delivery.source, delivery.sender)));
         uint256 snapshot = cheats.snapshotState();
-        uint256 available = call.gasLimit - min(call.gasLimit, call.intrinsicGas);
         cheats.startStateDiffRecording();
-        Cheats.Gas memory gas = attempt(delivery, call, available);
+        Cheats.Gas memory gas = attempt(delivery, call, available, true);
         Cheats.AccountAccess[] memory accesses = cheats.stopAndReturnStateDiff();
         address[] memory cold = Warmth.coldAccounts(accesses, call.caller, delivery.to);
         uint256 coldGas = cold.length * Warmth.COLD_ACCOUNT_GAS + Warmth.coldSlotsGas(accesses, address(INBOX), INBOX_MESSAGE_SLOT);
         // The sum is not reliable near the limit, of which inner calls get 63/64, or if a contract was not cooled: writing a slot
         // that the test has written is then too cheap.
         if (gas.gasTotalUsed < available && (gas.gasTotalUsed + coldGas > available - available / 64 || hasOtherContract(cold))) {
-            cheats.revertToState(snapshot);
-            cheats.getRecordedLogs(); // Drop the logs of the first run.
-            for (uint256 i; i < cold.length; i++) if (cold[i] != address(INBOX)) Warmth.cool(cold[i]);
-            gas = attempt(delivery, call, available - min(available, coldGas));
+            gas = repeat(delivery, call, available - min(available, coldGas), snapshot, cold);
         }
         cheats.deleteStateSnapshot(snapshot);
-        cheats.store(address(INBOX), INBOX_MESSAGE_SLOT, 0);
         delivery.gasUsed = call.intrinsicGas + min(available, gas.gasTotalUsed + coldGas);
         if (delivery.success && gas.gasRefunded > 0) delivery.gasUsed -= min(uint64(gas.gasRefunded), delivery.gasUsed / 5);
     }
 
+    /// Undo an attempt, and repeat it with the accounts `cold` cooled. If that ends differently, repeat it once more for the trace.
+    function repeat(Delivery memory delivery, Call memory call, uint256 available, uint256 snapshot, address[] memory cold)
+        private
+        returns (Cheats.Gas memory gas)
+    {
+        bytes32 shown = keccak256(abi.encode(delivery.success, delivery.output));
+        undo(snapshot, cold);
+        gas = attempt(delivery, call, available, false);
+        if (shown == keccak256(abi.encode(delivery.success, delivery.output))) return gas;
+        undo(snapshot, cold);
+        return attempt(delivery, call, available, true);
+    }
+
+    /// Undo an attempt and drop its logs. Then cool the accounts `cold`.
+    function undo(uint256 snapshot, address[] memory cold) private {
+        cheats.revertToState(snapshot);
+        cheats.getRecordedLogs();
+        for (uint256 i; i < cold.length; i++) if (cold[i] != address(INBOX)) Warmth.cool(cold[i]);
+    }
+
     /// Call the recipient with `available` gas. Record success and output in `delivery`, and return forge's measurement.
-    function attempt(Delivery memory delivery, Call memory call, uint256 available) private returns (Cheats.Gas memory gas) {
+    function attempt(Delivery memory delivery, Call memory call, uint256 available, bool isShown) private returns (Cheats.Gas memory gas) {
         // A call with value adds a stipend, which a delivery does not get.
         if (call.amount != 0) available -= min(available, STIPEND_GAS);
         cheats.prank(call.caller, call.caller);
         cheats.resumeGasMetering();
+        Forge.showCalls(isShown);
         (delivery.success, delivery.output) = delivery.to.call{value: call.amount, gas: available}(call.data);
+        Forge.showCalls(false);
         gas = cheats.lastCallGas();
         cheats.pauseGasMetering();
+    }
+
+    /// Return the size of call data in the tokens of EIP-7623.
+    function tokensIn(bytes memory data) private pure returns (uint256 tokens) {
+        for (uint256 i; i < data.length; i++) tokens += data[i] == 0 ? 1 : 4;
     }
 
     function hasOtherContract(address[] memory accounts) private view returns (bool) {

@@ -5,6 +5,7 @@ import {IShardNft} from "../IShardNft.sol";
 import {IShardToken} from "../IShardToken.sol";
 import {Log, cheats} from "./Cheats.sol";
 import {Deliveries, Delivery, MessageKind} from "./Deliveries.sol";
+import {Forge} from "./Forge.sol";
 import {Genesis} from "./Genesis.sol";
 import {Network, Shards} from "./Shards.sol";
 import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "./tokens/TokenCode.sol";
@@ -20,10 +21,11 @@ import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "./tokens/TokenCode.sol";
 ///
 /// Differences from a network:
 /// - Each delivery pays for cold storage and accounts. Its gas is still an estimate, and transient storage outlives it, because forge
-///   runs a test as one transaction. With `--isolate` or `--gas-report`, deliveries cost more gas, and callbacks cost no fee.
-/// - A delivery that reaches a second contract, or nears its gas limit, is undone and run again with cold storage. Traces,
-///   `console.log` and `expectCall` see both runs.
-/// - Deliveries restart `startStateDiffRecording`, which forge never ends. The test's later calls pay nothing for cold storage.
+///   runs a test as one transaction. With `--isolate` or `--gas-report`, each delivery is a transaction, and callbacks cost no fee.
+/// - Without those options, a delivery that reaches a second contract, or nears its gas limit, is undone and run again with cold storage.
+///   `console.log` and `expectCall` see every run. A trace shows the first, and a later one only if it ends differently.
+///   Deliveries then also restart `startStateDiffRecording`, which forge never ends: the test's later calls pay nothing for cold storage.
+/// - Traces show the deliveries, and hide the relay's own calls between `pauseTracing` and `resumeTracing`.
 /// - Staking and Mover are absent. Channels never close. A shard's block ends only with `roll`, and holds 500 messages.
 /// - Invariant tests cannot change the shard, and neither can calls from another contract.
 /// - The relay relies on `recordLogs`, so read logs with `takeLogs` or from a `Delivery`.
@@ -80,7 +82,9 @@ abstract contract ShardTest {
         for (uint32 shard; shard < network.shards.length; shard++) {
             network.select(shard);
             if (created.code.length != 0) continue;
+            Forge.showCalls(true);
             (bool success,) = Genesis.DEPLOYER.call(bytes.concat(salt, creationCode));
+            Forge.showCalls(false);
             require(success, "the constructor reverted: run forge test -vvv to see why");
             network.collect();
         }

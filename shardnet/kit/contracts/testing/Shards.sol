@@ -3,6 +3,7 @@ pragma solidity ^0.8.24;
 
 import {OUTBOX} from "../IOutbox.sol";
 import {Cheats, Log, cheats} from "./Cheats.sol";
+import {Forge} from "./Forge.sol";
 import {Genesis} from "./Genesis.sol";
 import {Message, Messages} from "./Messages.sol";
 
@@ -43,6 +44,7 @@ library Shards {
     function start(uint32 count) internal {
         require(stored().network.length == 0, "startShards was already called: call it once, in setUp");
         require(count >= 1 && count <= SHARDS_MAX, "startShards takes 1 to 32 shards");
+        Forge.showCalls(false);
         cheats.pauseGasMetering();
         Network memory network;
         network.shards = new Shard[](count);
@@ -55,10 +57,11 @@ library Shards {
         close(network);
     }
 
-    /// Pause gas metering and any prank, and return the network. `close` must follow.
+    /// Pause tracing, gas metering and any prank, and return the network. `close` must follow.
     function open() internal returns (Network memory network) {
         // A snapshot also restores the call depth.
         require(msg.sender.code.length == 0, "call the relay from the test function, not through an external call");
+        Forge.showCalls(false);
         cheats.pauseGasMetering();
         require(stored().network.length != 0, "there are no shards yet: call startShards in setUp");
         network = abi.decode(stored().network, (Network));
@@ -77,6 +80,7 @@ library Shards {
         cheats.record();
         if (network.isPranking) cheats.startPrank(network.prankSender, network.prankOrigin);
         cheats.resumeGasMetering();
+        Forge.showCalls(true);
     }
 
     /// Queue the messages that the selected shard has sent since the last call. Return all logs since then.

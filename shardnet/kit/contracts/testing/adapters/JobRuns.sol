@@ -6,6 +6,7 @@ import {IAdapter, Job, JobState} from "../../adapters/IAdapter.sol";
 import {console} from "../../console.sol";
 import {Log, cheats} from "../Cheats.sol";
 import {Delivery, MessageKind} from "../Deliveries.sol";
+import {Forge} from "../Forge.sol";
 import {Network, Shards} from "../Shards.sol";
 import {Warmth} from "../Warmth.sol";
 import {JobList, JobLists, JobStatus, PendingJob} from "./JobList.sol";
@@ -75,7 +76,9 @@ library JobRuns {
         bytes memory data = abi.encodeCall(IAdapter.execute, (job.id, gas));
         cheats.prank(RUNNER, RUNNER);
         cheats.resumeGasMetering();
+        Forge.showCalls(true);
         (bool success,) = job.adapter.call(data);
+        Forge.showCalls(false);
         cheats.pauseGasMetering();
         require(success, "the test has too little gas left for this job: give the job less, or raise gas_limit in foundry.toml");
         addAttempts(run, run.network.collect());
