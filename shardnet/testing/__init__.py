@@ -8,7 +8,7 @@
 
 The entry point is `network.Network`, which builds on the `shards`, `contracts` and `messages` modules. `process` runs `shardnet dev`.
 `values` converts between Python and ABI values. `orders` tests different interleavings of user actions and message deliveries.
-`following` waits for messages. `adapters`, `jobs` and `order_jobs` serve LayerZero, Hyperlane and ERC-7786.
+`following` waits for messages, and `call_trees` traces them. `adapters`, `jobs` and `order_jobs` serve LayerZero, Hyperlane and ERC-7786.
 
 `plugin` is an automatically registered pytest plugin. Its `shardnet` fixture provides one network per test process, and `isolation` undoes
 each test's changes. Only these two modules need pytest. Every pytest run in the environment imports them and this module, so all three
@@ -27,7 +27,9 @@ if TYPE_CHECKING:
     from shardnet.client.adapters.pending import Job
     from shardnet.testing.adapters import Adapter
     from shardnet.testing.builds import StaleBuildWarning
+    from shardnet.testing.call_trees import CallTree
     from shardnet.testing.contracts import Contract, Deployed
+    from shardnet.testing.following import Progress
     from shardnet.testing.messages import HeldMessage, Message
     from shardnet.testing.network import Network, connect, start_network
     from shardnet.testing.order_run import Step
@@ -36,6 +38,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Adapter",
+    "CallTree",
     "Contract",
     "Deployed",
     "Exploration",
@@ -44,6 +47,7 @@ __all__ = [
     "Message",
     "Network",
     "OrderFailed",
+    "Progress",
     "Reverted",
     "Shard",
     "StaleBuildWarning",

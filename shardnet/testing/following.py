@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from functools import partial
 from typing import Any, TypeVar
 
@@ -23,18 +24,33 @@ Receipt = dict[str, Any]
 Found = TypeVar("Found")
 
 
-def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> list[Message]:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Progress:
+    """The state of one message during `Network.wait_for_messages`. All fields but `message` are as in `Message`."""
+
+    kind: str
+    source: int
+    destination: int
+    id: str
+    message: Message | None
+    """The outcome, or None when the wait for this message starts."""
+
+
+def wait_for_messages(
+    shards: Sequence[Shard], hash: str, timeout: float, on_progress: Callable[[Progress], object] | None = None
+) -> list[Message]:
     """Wait for all cross-shard messages that the transaction `hash` causes, and return them. Each is listed after its cause."""
     __tracebackhide__ = True
     if not any(shard.rpc("eth_getTransactionByHash", hash) for shard in shards):
         raise NotCompleted(f"no shard knows the transaction {hash}: it was never sent, or a snapshot revert has undone it")
-    return _Follower(shards, hash, timeout).follow()
+    return _Follower(shards, hash, timeout, on_progress or (lambda _: None)).follow()
 
 
 class _Follower:
     """One wait. It lists an adapter's jobs in place of the calls, transfers and refunds that carry them."""
 
-    def __init__(self, shards: Sequence[Shard], hash: str, timeout: float) -> None:
+    def __init__(self, shards: Sequence[Shard], hash: str, timeout: float, on_progress: Callable[[Progress], object]) -> None:
+        self._on_progress = on_progress
         self._shards = shards
         self._hash = hash
         self._timeout = timeout
@@ -70,11 +86,14 @@ class _Follower:
                 raise NotCompleted(f"transaction {self._hash} keeps causing messages ({count}): check the contracts for a loop")
             if each.destination == len(self._shards):
                 late = partial(NotCompleted, f"{each.id} is not on the beacon chain after {self._timeout:g} s: raise the timeout")
-                self._messages.append(poll(partial(beacon_message, shard, each.id), self._deadline, late, POLL_SECONDS))
+                self._announce("beacon", shard.number, each.destination, each.id)
+                self._add(poll(partial(beacon_message, shard, each.id), self._deadline, late, POLL_SECONDS))
             elif each in carried:
+                self._announce("job", shard.number, each.destination, carried[each])
                 self._follow_carrier(shard, each, carried[each])
             elif (each.sender, each.to) not in escrows and not (each.kind == "refund" and self._adapters.get(each.to)):
-                self._messages.append(self._delivery(shard, each.destination, each.id))
+                self._announce(each.kind, shard.number, each.destination, each.id)
+                self._add(self._delivery(shard, each.destination, each.id))
         for each, id in carried.items():
             self._follow_job(self._shards[each.destination], each.to, id)
 
@@ -90,13 +109,14 @@ class _Follower:
         if is_missing(client_of(self._shards[sent.destination]), source.number, sent.to, number) and self._is_new(
             sent.destination, sent.to, id
         ):
-            self._messages.append(undelivered_job(id, carrier))
+            self._add(undelivered_job(id, carrier))
 
     def _follow_job(self, shard: Shard, adapter: str, id: str) -> None:
         __tracebackhide__ = True
         if self._is_new(shard.number, adapter, id) and (job := read_job(client_of(shard), adapter, id)):
+            self._announce("job", job.source, shard.number, id)
             message = job_message(shard, self._poll(partial(settled_job, shard, job), f"job {id} has not run on shard {shard.number}"))
-            self._messages.append(message)
+            self._add(message)
             if message.receipt:
                 self._add_receipt(shard, message.receipt)
 
@@ -106,6 +126,17 @@ class _Follower:
         receipt = self._poll(partial(find_delivery, source, shard, id), f"message {id} is not delivered on shard {destination}")
         self._add_receipt(shard, receipt)
         return delivered_message(id, source, shard, receipt)
+
+    def _announce(self, kind: str, source: int, destination: int, id: str) -> None:
+        """Report that the wait for a message starts. A job is reported once, although several messages may carry it."""
+        if self._is_new("announced", destination, id):
+            self._on_progress(Progress(kind=kind, source=source, destination=destination, id=id, message=None))
+
+    def _add(self, message: Message) -> None:
+        self._messages.append(message)
+        self._on_progress(
+            Progress(kind=message.kind, source=message.source, destination=message.destination, id=message.id, message=message)
+        )
 
     def _add_receipt(self, shard: Shard, receipt: Receipt) -> None:
         if self._is_new(shard.number, receipt["transactionHash"]):

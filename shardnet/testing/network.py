@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Self
@@ -23,8 +23,9 @@ from shardnet.client.rpc import Client
 from shardnet.client.tracker import run_steps
 from shardnet.testing.adapters import Adapter, provide_adapter
 from shardnet.testing.builds import warn_if_stale
+from shardnet.testing.call_trees import CallTree, call_tree
 from shardnet.testing.contracts import Contract, Deployed
-from shardnet.testing.following import wait_for_messages
+from shardnet.testing.following import Progress, wait_for_messages
 from shardnet.testing.jobs import hold_jobs, run_job
 from shardnet.testing.messages import HeldMessage, Message, deliver_message, held_messages
 from shardnet.testing.order_run import Check, Step
@@ -193,15 +194,31 @@ class Network:
         __tracebackhide__ = True
         return provide_adapter(self._session, self.shards, Placement(standard, address, ids))
 
-    def wait_for_messages(self, transaction: Transaction | str | bytes, timeout: float = TIMEOUT_SECONDS) -> list[Message]:
+    def wait_for_messages(
+        self,
+        transaction: Transaction | str | bytes,
+        timeout: float = TIMEOUT_SECONDS,
+        *,
+        on_progress: Callable[[Progress], object] | None = None,
+    ) -> list[Message]:
         """Wait for a transaction's cross-shard messages, and for the refunds, results and further messages that they cause.
 
         Return all of them, causes before effects. A failed delivery does not raise, so check `success` and `reason`.
         An adapter's message appears as its jobs, of the kind `job`. A job that has failed or cannot run yet has no `success`.
+        `on_progress` is called when the wait for each message starts, and again with its outcome.
         """
         __tracebackhide__ = True
-        hash = transaction.hash if isinstance(transaction, Transaction) else transaction
-        return wait_for_messages(self.shards, hash if isinstance(hash, str) else "0x" + bytes(hash).hex(), timeout)
+        return wait_for_messages(self.shards, _hash_of(transaction), timeout, on_progress)
+
+    def trace(self, transaction: Transaction | Message | Job | str | bytes, *, full: bool = False, fold_inbox: bool = False) -> CallTree:
+        """Return a transaction's call tree over all shards, as `shardnet trace` shows it. This does not wait for messages.
+
+        For a message or job, return the whole tree that contains it. `full` also shows the inner work of adapters, and `fold_inbox`
+        hides the calls to Inbox that authenticate a sender.
+        """
+        __tracebackhide__ = True
+        hash = transaction.id if isinstance(transaction, Message | Job) else _hash_of(transaction)
+        return call_tree(self._session, hash, full=full, fold_inbox=fold_inbox)
 
     def hold_messages(self) -> None:
         """Hold back all cross-shard messages from now on, including refunds and results. This needs `shardnet dev`."""
@@ -255,13 +272,17 @@ class Network:
         fail_fast: bool = False,
         shrink: bool = True,
         retries: bool = True,
+        keep: bool = False,
     ) -> Exploration:
         """Test every interleaving of the users' steps and message deliveries. Print and return the count, or raise OrderFailed.
 
         `always` is checked after each step and delivery, and `invariant` at the end of each interleaving. At most `orders_max`
         interleavings run, sampled with `seed`. To rerun a failed one, pass its name from the error as `replay`.
         `fail_fast` stops at the first failure. `shrink` leaves out of a failing order the steps that do not matter, which takes at most
-        100 more runs. A terminal shows the progress. The network's state is restored afterwards.
+        100 more runs. A terminal shows the progress. The reported order runs once more, for its call trees.
+
+        The network's state is restored afterwards. With `keep`, a failure leaves the chains as the reported order left them, and
+        messages stay held.
 
         The jobs of adapters run in every order that their standard allows. With `retries`, a failed job also runs again, at any point
         at which it would succeed.
@@ -278,6 +299,9 @@ class Network:
             fail_fast=fail_fast,
             shrink=shrink,
             retries=retries,
+            keep=keep,
+            trace=lambda hash: self.trace(hash, fold_inbox=True).text,
+            explorer=self.explorer,
         )
 
     def snapshot(self) -> str:
@@ -300,6 +324,11 @@ class Network:
         compiled = artifact if isinstance(artifact, abis.Contract) else read_artifact(artifact, self._folder)
         warn_if_stale(compiled)
         return compiled
+
+
+def _hash_of(transaction: Transaction | str | bytes) -> str:
+    hash = transaction.hash if isinstance(transaction, Transaction) else transaction
+    return hash if isinstance(hash, str) else "0x" + bytes(hash).hex()
 
 
 def start_network(

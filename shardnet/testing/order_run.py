@@ -11,6 +11,7 @@ from typing import Any
 from primitives.errors import UserError
 from shardnet.client.adapters.pending import function_of
 from shardnet.testing.messages import HeldMessage, deliver_message
+from shardnet.testing.order_activity import Activity, StepWatch
 from shardnet.testing.order_count import Choice
 from shardnet.testing.order_jobs import Backlog, Origin, Scheduler
 from shardnet.testing.order_tree import Moves
@@ -82,6 +83,8 @@ class Order:
     lines: tuple[str, ...] = ()
     deliveries: tuple[Delivery | None, ...] = ()
     """One entry for each line, which is None for a step."""
+    activities: tuple[Activity, ...] = ()
+    """One entry for each line."""
     backlog: Backlog = field(default_factory=Backlog)
     failure: Failure | None = None
     left_out: frozenset[StepId] = frozenset()
@@ -102,6 +105,8 @@ class OrderRun:
         self.order = Order(backlog=self._scheduler.start())
         self.reverts: dict[StepId, str | None] = {}
         """Maps (user, step index) to the step's report line if it has reverted in every run so far, and otherwise to None."""
+        self.idle: dict[StepId, str | None] = {}
+        """Like `reverts`, for the steps that have sent nothing in every run so far."""
 
     def ready(self) -> Moves:
         if self.order.failure is not None:
@@ -122,10 +127,11 @@ class OrderRun:
         if move in self._users:
             after = max((number for number, earlier in enumerate(before.moves, 1) if earlier.name == move), default=0)
             origin = Origin(f"{move}>{self._next_index(move) + 1}", after)
-            done, line, failure = self._step(move)
+            done, line, activity, failure = self._step(move)
             delivery = None
         else:
             done, line, origin, delivery = self._run_job(move) if move in before.backlog.jobs else self._deliver(move)
+            activity = Activity(id=None if origin.line else _id_of(move, before.backlog))
             failure = None
         backlog = self._scheduler.collect(before.backlog, Origin(origin.name, len(before.lines) + 1))
         self.order = replace(
@@ -134,6 +140,7 @@ class OrderRun:
             choices=(*before.choices, Choice(options=len(ready), shard=ready[move], after=origin.line)),
             lines=(*before.lines, line),
             deliveries=(*before.deliveries, delivery),
+            activities=(*before.activities, activity),
             backlog=backlog,
             failure=failure or _failure_of(self._always, "always", done.cause),
         )
@@ -175,28 +182,31 @@ class OrderRun:
         count = len(self._users[user])
         return next((index for index in range(count) if (user, index) not in past), count)
 
-    def _step(self, user: str) -> tuple[Move, str, Failure | None]:
+    def _step(self, user: str) -> tuple[Move, str, Activity, Failure | None]:
         position = self._next_index(user)
         move = Move(user, (user, position), success=False)
         step = self._users[user][position]
         line = f"{user} {step.name}"
-        heights = self._other_heights(step)
+        watch = StepWatch(self._shards, may_move_clock=step.shard is None)
         try:
             step.run()
         except Reverted as error:
             line += f", which reverts: {error.reason}"
             self.reverts.setdefault((user, position), line)
         except Exception as error:
-            return move, line, _failure(error, "step", move.cause)
+            self.idle[user, position] = None
+            return move, line, watch.finish(success=False), _failure(error, "step", move.cause)
         else:
             move = replace(move, success=True)
             self.reverts[user, position] = None
-        if heights != self._other_heights(step):
+        activity = watch.finish(success=move.success)
+        if any(each.start != each.stop and step.shard not in (None, shard) for shard, each in enumerate(activity.blocks)):
             raise UserError(f'the step "{user} {step.name}" changed a shard other than {step.shard}: correct or omit its shard argument')
-        return move, line, None
-
-    def _other_heights(self, step: Step) -> list[str]:
-        return [shard.rpc("eth_blockNumber") for shard in self._shards if step.shard not in (None, shard.number)]
+        if activity.is_idle:
+            self.idle.setdefault((user, position), f"{line}, which sends no transaction: check that the step calls its function")
+        else:
+            self.idle[user, position] = None
+        return move, line, activity, None
 
     def _deliver(self, name: str) -> tuple[Move, str, Origin, Delivery]:
         """Deliver a message. Return the move, its line, the message's origin, and further details."""
@@ -234,6 +244,13 @@ class OrderRun:
         caution = f"the {held.kind}{f' of {function}' if function else ''} from {origin} fails on shard {held.destination}: {reason}"
         label = "the call failed" if has_call_failed else function
         return Delivery((move.cause, held.kind, target, has_call_failed), label, None if move.success else caution)
+
+
+def _id_of(move: str, backlog: Backlog) -> str:
+    """Return the id of the job or message that `move` runs next."""
+    if move in backlog.jobs:
+        return backlog.jobs[move].record.id
+    return next(held.id for held in backlog.held if f"{held.source}>{held.destination}" == move)
 
 
 def _place(origin: Origin, source: int) -> str:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from random import Random
 from typing import Literal
 
 from primitives.errors import UserError
+from shardnet.testing.order_activity import describe_trees
 from shardnet.testing.order_cautions import failing_messages, unreported
 from shardnet.testing.order_count import describe_estimate, estimate_orders
 from shardnet.testing.order_progress import Show, progress_line
@@ -24,6 +25,7 @@ FAILURES_MAX = 4
 """Maximum number of distinct failures that a report names."""
 Ending = Literal["complete", "sample", "failure", "replay"]
 _NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order."
+_NOT_REPEATED = "The order did not fail when it ran again, so it has no call trees: keep no state outside the chains in steps and checks."
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +57,9 @@ class OrderFailed(AssertionError):
         self.replay = _replay(order, users)
         heading = "Shortest failing order:" if exploration.is_complete else "Shortest failing order found:"
         labels = [f"  [{delivery.label}]" if delivery and delivery.label else "" for delivery in order.deliveries]
+        labels = [
+            "  [sent no transaction]" if activity.is_idle else label for activity, label in zip(order.activities, labels, strict=True)
+        ]
         numbered = [f"  {at + 1}. {line}{labels[at]}" for at, line in enumerate(order.lines)]
         outcome = f"Then: {_error_line(order)}"
         total = sum(map(len, users.values()))
@@ -88,30 +93,54 @@ def explore(
     fail_fast: bool,
     shrink: bool,
     retries: bool,
+    keep: bool,
+    trace: Callable[[str], str],
+    explorer: str | None,
 ) -> Exploration:
-    """Implement `Network.explore`."""
+    """Implement `Network.explore`. `trace` returns the call tree of a hash as text, and `explorer` is a URL for the report."""
     __tracebackhide__ = True
     _validate(len(shards), users, orders_max)
     # A search would bury its report under thousands of transactions, so only a replay prints them.
-    with _holding(shards[0], is_quiet=replay is None), progress_line() as show:
+    with _holding(shards[0], is_quiet=replay is None) as keep_state, progress_line() as show:
         run = OrderRun(shards, users, invariant, always, retries=retries)
         if replay is None:
             orders, ending = _search(run, orders_max, seed, fail_fast, show)
         else:
             orders = [run.follow(*_parse_replay(users, replay))]
             ending = "replay"
-        exploration = _summarize(orders, ending, seed, run.reverts.values())
+        exploration = _summarize(orders, ending, seed, [*run.reverts.values(), *run.idle.values()])
         groups = _by_assertion(orders)
         shrinker = Shrinker(run, users, show)
         shrunk = [shrinker.shrink(group[0], orders) if shrink and replay is None else group[0] for group in groups[:FAILURES_MAX]]
-    found = sorted(((order or groups[at][0], len(groups[at])) for at, order in enumerate(shrunk)), key=lambda each: len(each[0].moves))
-    if found and (failure := found[0][0].failure):
-        others = _other_failures(found[1:], len(groups) - len(found), users)
-        raise OrderFailed(exploration, found[0][0], users, [] if shrunk[0] else [_NONE_PASSED], others) from failure.error
+        found = sorted(((order or groups[at][0], len(groups[at])) for at, order in enumerate(shrunk)), key=lambda each: len(each[0].moves))
+        if found and (failure := (first := found[0][0]).failure):
+            others = _other_failures(found[1:], len(groups) - len(found), users)
+            show("explore: tracing the failing order")
+            again = _run_again(run, first) if replay is None else first
+            others += describe_trees(shards, again.lines, again.activities, trace) if again else [_NOT_REPEATED]
+            if keep and again:
+                keep_state()
+                others.append(_kept(explorer))
+            raise OrderFailed(exploration, first, users, [] if shrunk[0] else [_NONE_PASSED], others) from failure.error
     print(exploration.summary)
     if not exploration.is_complete or "\n" in exploration.summary:
         unreported.append(exploration.summary)
     return exploration
+
+
+def _run_again(run: OrderRun, order: Order) -> Order | None:
+    """Run a failing order, and leave the chains in its state. Return None unless it fails again after the same moves."""
+    try:
+        again = run.follow([move.name for move in order.moves], order.left_out)
+    except UserError:
+        return None
+    return again if again.failure and again.moves == order.moves else None
+
+
+def _kept(explorer: str | None) -> str:
+    kept = "The chains stay in this state, and messages stay held."
+    remedy = f"The explorer is at {explorer} while the network runs" if explorer else "Look at them in the explorer"
+    return f"{kept} {remedy}. pytest undoes a test's changes when it ends: run it with --pdb to pause before that."
 
 
 def _by_assertion(orders: Sequence[Order]) -> list[list[Order]]:
@@ -132,7 +161,7 @@ def _other_failures(found: Sequence[tuple[Order, int]], unnamed: int, users: Map
     return [*lines, f"  And {unnamed} more."] if unnamed else lines
 
 
-def _summarize(orders: Sequence[Order], ending: Ending, seed: int, reverts: Iterable[str | None]) -> Exploration:
+def _summarize(orders: Sequence[Order], ending: Ending, seed: int, futile_steps: Iterable[str | None]) -> Exploration:
     count = len(orders)
     scopes = {
         "complete": "all that are distinct",
@@ -147,7 +176,7 @@ def _summarize(orders: Sequence[Order], ending: Ending, seed: int, reverts: Iter
         lines.append(describe_estimate(estimate, count))
     if ending != "replay":
         lines += failing_messages(orders)
-    lines += [f"In every order, {line}" for line in reverts if line]
+    lines += [f"In every order, {line}" for line in dict.fromkeys(futile_steps) if line]
     return Exploration(orders=count, is_complete=ending == "complete", summary="\n".join(lines), orders_estimate=estimate)
 
 
@@ -168,18 +197,20 @@ def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max:
 
 
 @contextmanager
-def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[None]:
-    """Hold back cross-shard messages during the `with` block, then revert the network. `is_quiet` turns off transaction logging."""
+def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[Callable[[], object]]:
+    """Hold back cross-shard messages during the `with` block, then revert the network. Yield a function that cancels the revert.
+
+    `is_quiet` turns off transaction logging.
+    """
     if not shard.rpc("dev_getAutomine") or shard.rpc("dev_getIntervalMining"):
         raise UserError("explore() cannot run with manual or interval mining: use shardnet dev with automine and without --block-time")
     snapshot = shard.rpc("evm_snapshot")
-    try:
+    with ExitStack() as logging, ExitStack() as reverting:
+        logging.callback(shard.rpc, "anvil_setLoggingEnabled", True)
+        reverting.callback(shard.rpc, "evm_revert", snapshot)
         shard.rpc("dev_holdMessages", True)
         shard.rpc("anvil_setLoggingEnabled", not is_quiet)
-        yield
-    finally:
-        shard.rpc("evm_revert", snapshot)
-        shard.rpc("anvil_setLoggingEnabled", True)
+        yield reverting.pop_all
 
 
 def _search(run: OrderRun, orders_max: int, seed: int, fail_fast: bool, show: Show) -> tuple[list[Order], Ending]:

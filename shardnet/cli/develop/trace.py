@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import sys
 from dataclasses import dataclass
 from pathlib import Path
@@ -46,7 +45,7 @@ def trace(
 
     The inner work of adapters is folded, and each job shows its state and its later attempts. JSON is never folded.
     """
-    if not re.fullmatch(r"0x[0-9a-fA-F]{64}", name):
+    if not mined.is_hash(name):
         raise click.BadParameter(f"{name!r} is not a transaction hash or message id: write 0x and 64 hex digits", param_hint="'HASH'")
     form = TreeFormat(as_json, full, fold_inbox)
     abis = read_abis(abi_paths)
@@ -55,12 +54,11 @@ def trace(
 
 def print_tree(tree: Node, form: TreeFormat) -> None:
     """Print a call tree. Characters that the terminal's encoding lacks become question marks."""
-    from shardnet.client.traces.folding import without_adapters, without_inbox
+    from shardnet.client.traces.folding import folded
 
     if form.as_json:
         print_json(tree.to_json())
     else:
-        tree = tree if form.is_full else without_adapters(tree)
-        tree = without_inbox(tree) if form.folds_inbox else tree
+        tree = folded(tree, is_full=form.is_full, folds_inbox=form.folds_inbox)
         encoding = sys.stdout.encoding or "utf-8"
         click.echo("\n".join(tree.lines()).encode(encoding, "replace").decode(encoding))

@@ -15,6 +15,12 @@ INBOX = f"0x{0x5A02:040x}"
 _AUTHENTICATING = ("isDelivering", "messageSender", "aliasOf", "thisShard")
 
 
+def folded(tree: Node, *, is_full: bool, folds_inbox: bool) -> Node:
+    """Return a tree as its text shows it: without the inner work of adapters unless `is_full`, and optionally without Inbox."""
+    tree = tree if is_full else without_adapters(tree)
+    return without_inbox(tree) if folds_inbox else tree
+
+
 def without_inbox(node: Node) -> Node:
     """Return a copy of a tree without the successful calls to Inbox that authenticate a sender."""
     # The outermost call is the subject of the tree.

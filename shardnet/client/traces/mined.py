@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
 from functools import partial
 
@@ -29,6 +30,11 @@ def trace(client: Client, abis: Abis, name: str) -> Node:
     tree = collector.root(name)
     collector.jobs.attach()
     return tree
+
+
+def is_hash(name: str) -> bool:
+    """Return whether `name` has the form of a transaction hash or message id."""
+    return re.fullmatch(r"0x[0-9a-fA-F]{64}", name) is not None
 
 
 def sent_id(log: Json) -> str | None:

@@ -86,7 +86,12 @@ export interface WaitOptions {
   abi?: Abi;
   /** The limit for the whole wait. The default is one minute. */
   timeoutMs?: number;
+  /** Called when the wait for each message starts, and again with its outcome. A promise that it returns is awaited. */
+  onProgress?: (progress: Progress) => unknown;
 }
+
+/** The state of one message during `waitForMessages`. `message` is its outcome, or null when the wait for it starts. */
+export type Progress = Pick<Message, "id" | "kind" | "source" | "destination"> & { message: Message | null };
 
 /**
  * Wait for a transaction's messages and all that follow from them: refunds, results, and messages that deliveries send.
@@ -99,7 +104,7 @@ export function waitForMessages(clients: readonly Client[], hash: Hash, options?
 /** A message that `shardnet dev` holds. `data` is the call data that `to` will receive: for a result, the call of `onCrossShardResult`. */
 export type HeldMessage = Pick<Message, "id" | "kind" | "source" | "destination" | "sender" | "to" | "amount"> & { data: Hex };
 
-export type DecodeOptions = Omit<WaitOptions, "timeoutMs">;
+export type DecodeOptions = Omit<WaitOptions, "timeoutMs" | "onProgress">;
 
 /** Hold all messages between shards from now on, including refunds and results. This needs `shardnet dev`. */
 export function holdMessages(clients: readonly Client[]): Promise<void>;
@@ -140,6 +145,8 @@ export interface ExploreOptions extends DecodeOptions {
   shrink?: boolean;
   /** Run an adapter's failed job again, at any point at which it would succeed. The default is true. */
   retries?: boolean;
+  /** After a failure, leave the chains as the reported order left them, with messages held. By default, they are restored. */
+  keep?: boolean;
 }
 
 export interface Exploration {
@@ -165,6 +172,7 @@ export class OrderFailed extends Error {
  * Run the users' steps and their messages in every distinct order. Print and return how many ran, or throw `OrderFailed`.
  * Each user's steps keep their order. `invariant` is checked at the end of each order. Afterwards, the network is as it was before.
  * The jobs of adapters run in every order that their standard allows.
+ * Only a `Network`'s `explore` adds the call trees of the failing order to its report.
  * A terminal shows the progress, from Node.js 20.16.
  */
 export function explore(

@@ -45,7 +45,7 @@ export interface Job {
   failures: number;
 }
 
-export interface RunJobOptions extends WaitOptions {
+export interface RunJobOptions extends Omit<WaitOptions, "onProgress"> {
   /** Replaces the job's own gas, and must not be less. */
   gas?: bigint | number;
   /** The sender. The default is the client's account. */

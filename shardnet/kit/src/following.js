@@ -10,8 +10,8 @@ import { Deadline, receiptOrNull } from "./rpc.js";
 /** Maximum number of messages that one wait follows. Contracts can send each other messages without end. */
 const MESSAGES_MAX = 10_000;
 
-export function waitForMessages(clients, hash, { timeoutMs, ...decoding } = {}) {
-  return new Follower(clients, hash, new Deadline(timeoutMs), decoding).follow();
+export function waitForMessages(clients, hash, { timeoutMs, onProgress, ...decoding } = {}) {
+  return new Follower(clients, hash, new Deadline(timeoutMs), decoding, onProgress).follow();
 }
 
 /** One wait. It lists an adapter's jobs in place of the calls, transfers and refunds that carry them. */
@@ -23,8 +23,8 @@ class Follower {
   /** Whether each address that was checked is an adapter. */
   #adapters = new Map();
 
-  constructor(clients, hash, deadline, decoding) {
-    Object.assign(this, { clients, hash, deadline, decoding });
+  constructor(clients, hash, deadline, decoding, onProgress) {
+    Object.assign(this, { clients, hash, deadline, decoding, onProgress });
   }
 
   async follow() {
@@ -61,9 +61,16 @@ class Follower {
       this.#checkLimits();
       const isAdaptersCoins = escrows.has(`${each.sender} ${each.to}`) || (each.kind === "refund" && this.#adapters.get(each.to));
       // The beacon chain's number follows those of the shards.
-      if (each.destination === this.clients.length) this.#messages.push(await waitForBeacon(this.clients, each, this.deadline));
-      else if (carriers.includes(each)) await this.#followCarrier(each);
-      else if (!isAdaptersCoins) this.#messages.push(await this.#delivery(each));
+      if (each.destination === this.clients.length) {
+        await this.#announce({ ...each, kind: "beacon" });
+        await this.#add(await waitForBeacon(this.clients, each, this.deadline));
+      } else if (carriers.includes(each)) {
+        await this.#announce({ ...each, kind: "job", id: carriedId(each) });
+        await this.#followCarrier(each);
+      } else if (!isAdaptersCoins) {
+        await this.#announce(each);
+        await this.#add(await this.#delivery(each));
+      }
     }
     for (const each of carriers) await this.#followJob(each.destination, each.to, carriedId(each));
   }
@@ -74,7 +81,7 @@ class Follower {
     const channel = { adapter: sent.to, source: sent.source, destination: sent.destination };
     const latest = await this.#delivery({ ...sent, id: await carrierOf(this.clients, channel, partNumber(sent)) });
     if (await isMissing(this.clients, channel, partNumber(sent)) && this.#isNew(sent.destination, sent.to, carriedId(sent))) {
-      this.#messages.push(undeliveredJob(carriedId(sent), latest));
+      await this.#add(undeliveredJob(carriedId(sent), latest));
     }
   }
 
@@ -82,9 +89,10 @@ class Follower {
     const client = this.clients[shard];
     const job = this.#isNew(shard, adapter, id) && await readJob(client, adapter, id);
     if (!job) return;
+    await this.#announce({ kind: "job", source: job.source, destination: shard, id });
     const settled = await this.deadline.poll(() => settledJob(client, job), `Shard ${shard} has not run the job ${id}`);
     const message = await jobMessage(this.clients, shard, settled, this.decoding);
-    this.#messages.push(message);
+    await this.#add(message);
     if (message.receipt) this.#addReceipt(shard, message.receipt);
   }
 
@@ -92,6 +100,17 @@ class Follower {
     const message = await waitForDelivery(this.clients, sent, this.deadline, this.decoding);
     this.#addReceipt(sent.destination, message.receipt);
     return message;
+  }
+
+  /** Report that the wait for a message starts. A job is reported once, although several messages may carry it. */
+  async #announce({ kind, source, destination, id }) {
+    if (this.#isNew("announced", destination, id)) await this.onProgress?.({ kind, source, destination, id, message: null });
+  }
+
+  async #add(message) {
+    const { kind, source, destination, id } = message;
+    this.#messages.push(message);
+    await this.onProgress?.({ kind, source, destination, id, message });
   }
 
   #checkLimits() {

@@ -15,6 +15,28 @@ export type ShardClient = Client<
   { mode: "anvil" } & TestActions & PublicActions<HttpTransport, Chain, Account> & WalletActions<Chain, Account>
 >;
 
+/** A transaction, message, call, event, job or remark. Its other fields are those that `shardnet trace --json` prints. */
+export interface TreeNode {
+  type: string;
+  children: TreeNode[];
+  [field: string]: unknown;
+}
+
+/** The calls, events and messages of a transaction on all shards. As a string, it is `text`. */
+export interface CallTree {
+  /** The tree as `shardnet trace` prints it. */
+  text: string;
+  /** The tree as data, which is never folded. */
+  root: TreeNode;
+}
+
+export interface TraceOptions {
+  /** Also show the inner work of adapters. */
+  full?: boolean;
+  /** Hide the calls to Inbox that authenticate a sender. */
+  foldInbox?: boolean;
+}
+
 export interface Network {
   url: string;
   /** The explorer's URL, if `startNetwork` started the network. */
@@ -34,6 +56,11 @@ export interface Network {
   deployEverywhere<const abi extends Abi>(artifact: Artifact<abi>, options?: DeployOptions): Promise<Deployed<abi, ShardClient>>;
   /** Wait for a transaction's messages and all that follow from them. A failed delivery throws nothing, so check `success`. */
   waitForMessages(hash: Hash, options?: WaitOptions): Promise<Message[]>;
+  /**
+   * Return a transaction's call tree over all shards, or the whole tree that contains a message or job. This does not wait for messages.
+   * It runs `shardnet trace`, which takes names and source lines from the build folders in the working directory.
+   */
+  trace(subject: Hash | { id: Hash }, options?: TraceOptions): Promise<CallTree>;
   /** Hold all messages between shards from now on, including refunds and results. This needs `shardnet dev`. */
   holdMessages(): Promise<void>;
   /** Return the held messages by source and destination, oldest first. */
@@ -81,7 +108,7 @@ export interface StartOptions {
 export function startNetwork(options?: StartOptions): Promise<Network>;
 
 /** Return the running network at `url`, of `shardnet dev` or `shardnet up`. The default accounts are the ten test accounts. */
-export function connect(url?: string, options?: { accounts?: Account[] }): Promise<Network>;
+export function connect(url?: string, options?: { accounts?: Account[] } & Pick<StartOptions, "command">): Promise<Network>;
 
 /** Read the JSON file that a compiler or framework wrote for one contract. Warn if a source has changed since forge or Hardhat built it. */
 export function readArtifact<abi extends Abi = Abi>(path: string | URL): Artifact<abi>;

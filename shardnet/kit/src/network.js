@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { createClient, createTestClient, http, publicActions, walletActions } from "viem";
 import { hdKeyToAccount, mnemonicToAccount, privateKeyToAccount } from "viem/accounts";
 import { adapter } from "./adapters.js";
+import { callTree, runTrace } from "./call-trees.js";
 import { shardChain } from "./chains.js";
 import { create, deploy, deployEverywhere } from "./deploy.js";
 import { explainingReverts } from "./errors.js";
@@ -18,6 +19,7 @@ const TEST_MNEMONIC = "test test test test test test test test test test test ju
 const TEST_ACCOUNTS = 10;
 const REQUEST_MS_MAX = 120_000;
 const POLL_MS = 50;
+const defaultCommand = () => process.env.SHARDNET_COMMAND || "shardnet";
 
 export function readArtifact(path) {
   try {
@@ -31,7 +33,7 @@ export function readArtifact(path) {
 }
 
 export async function startNetwork({
-  shards, fork = [], adapters = [], args = [], quiet = true, command = process.env.SHARDNET_COMMAND || "shardnet",
+  shards, fork = [], adapters = [], args = [], quiet = true, command = defaultCommand(),
 } = {}) {
   if ([adapters].flat().some((each) => typeof each !== "string")) {
     throw new TypeError('`adapters` has the wrong type: give each as a string STANDARD[@ADDRESS][=IDS], such as "layerzero=30101,30110".');
@@ -43,10 +45,10 @@ export async function startNetwork({
   ];
   const { ready, stop } = await startDev(command, [...options, ...args], quiet);
   const accounts = ready.accounts.map(({ privateKey }) => privateKeyToAccount(privateKey));
-  return network(ready.url, ready.shards.length, ready.shards[0].chainId, accounts, ready.explorer, stop);
+  return network(ready.url, ready.shards.length, ready.shards[0].chainId, accounts, ready.explorer, stop, command);
 }
 
-export async function connect(url = "http://127.0.0.1:8545", { accounts = testAccounts() } = {}) {
+export async function connect(url = "http://127.0.0.1:8545", { accounts = testAccounts(), command = defaultCommand() } = {}) {
   let described;
   try {
     const client = createClient({ transport: http(new URL("/shard/0", url).href, { retryCount: 0 }) });
@@ -55,7 +57,7 @@ export async function connect(url = "http://127.0.0.1:8545", { accounts = testAc
     throw new Error(`No shardnet node responds at ${url}: check the URL, or start one with \`shardnet dev\`.`, { cause });
   }
   const [{ shardCount }, chainId] = described;
-  return network(new URL(url).origin, Number(shardCount), Number(chainId), accounts, null, async () => {});
+  return network(new URL(url).origin, Number(shardCount), Number(chainId), accounts, null, async () => {}, command);
 }
 
 function testAccounts() {
@@ -63,7 +65,7 @@ function testAccounts() {
   return Array.from({ length: TEST_ACCOUNTS }, (_, addressIndex) => hdKeyToAccount(root, { addressIndex }));
 }
 
-function network(url, shardCount, chainIdBase, accounts, explorer, stop) {
+function network(url, shardCount, chainIdBase, accounts, explorer, stop, command) {
   const shards = Array.from({ length: shardCount }, (_, shard) =>
     createTestClient({
       mode: "anvil",
@@ -95,6 +97,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop) {
     deploy: (artifact, options) => deployWith(deploy, artifact, options),
     deployEverywhere: (artifact, options) => deployWith(deployEverywhere, artifact, options),
     waitForMessages: (hash, options) => waitForMessages(shards, hash, withAbis(options)),
+    trace: (subject, options) => callTree(command, url, subject, options),
     holdMessages: () => holdMessages(shards),
     heldMessages: () => heldMessages(shards),
     deliverMessage: (source, destination, options) => deliverMessage(shards, source, destination, withAbis(options)),
@@ -104,7 +107,9 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop) {
     jobs: (options) => jobs(shards, withAbis(options)),
     runJob: (job, options) => runJob(shards, job, withAbis(options)),
     releaseJobs: () => releaseJobs(shards),
-    explore: (users, invariant, options) => explore(shards, users, invariant, withAbis(options)),
+    explore: (users, invariant, options) => explore(shards, users, invariant, {
+      trace: (hash) => runTrace(command, url, hash, "--fold-inbox"), explorer, ...withAbis(options),
+    }),
     snapshot: () => shards[0].snapshot(),
     async revert(id) {
       if (await shards[0].request({ method: "evm_revert", params: [id] })) return;

@@ -1,6 +1,7 @@
 // Runs one order of steps, deliveries and jobs on a network that holds messages, and records it in words.
 import { decodeFunctionData } from "viem";
 import { deliverMessage } from "./holding.js";
+import { runsAndWaits, watchStep } from "./order-activity.js";
 import { asFailure, failureOf, revertReason } from "./order-failures.js";
 import { Scheduler } from "./order-jobs.js";
 
@@ -17,6 +18,8 @@ export const allSteps = (users) => [...users].flatMap(([user, own]) => stepIds(u
 export class OrderRun {
   /** For each step that has run, its line if it has always reverted. Otherwise null. */
   reverts = new Map();
+  /** Like `reverts`, for the steps that have always sent nothing. */
+  idle = new Map();
 
   /** `users` is a Map from names to steps. Call `start` before any other method. */
   constructor(clients, users, { invariant, always, abi, abiAt, retries = true }) {
@@ -27,8 +30,9 @@ export class OrderRun {
   async start() {
     // An order is never changed. A move's `name` is a user's name, SOURCE>DESTINATION, or the name of a job's origin. Its `cause` is the id
     // of the step, or of the step that the message stems from. order-count.js describes `choices`, and order-jobs.js the `backlog`.
-    // `deliveries` has details as those of #details for each line, or undefined for a step.
-    this.order = { moves: [], choices: [], lines: [], deliveries: [], backlog: await this.scheduler.start(), failure: null, leftOut: [] };
+    // `deliveries` has details as those of #details for each line, or undefined for a step. order-activity.js describes `activities`.
+    const backlog = await this.scheduler.start();
+    this.order = { moves: [], choices: [], lines: [], deliveries: [], activities: [], backlog, failure: null, leftOut: [] };
   }
 
   /** Return the moves that can run next, with their shards. There are none once the order is complete or has failed. */
@@ -44,18 +48,19 @@ export class OrderRun {
 
   /** Run a move. Return the users with a step on a shard to which it has sent a job. Such a step could notice the arrival. */
   async run(move) {
-    const { moves, choices, lines, deliveries, backlog: before, leftOut } = this.order;
+    const { moves, choices, lines, deliveries, activities, backlog: before, leftOut } = this.order;
     const ready = this.ready();
     if (moves.length === MOVES_MAX) {
       throw new Error(`A run of explore() exceeded ${MOVES_MAX} steps and message deliveries: check the contracts for a message loop.`);
     }
-    const { cause, success, line, origin, failure, delivery } = await this.#perform(move);
+    const { cause, success, line, origin, failure, delivery, activity } = await this.#perform(move);
     const backlog = await this.scheduler.collect(before, { name: origin.name, line: lines.length + 1 });
     this.order = {
       moves: [...moves, { name: move, cause, success }],
       choices: [...choices, { options: ready.size, shard: ready.get(move), after: origin.line }],
       lines: [...lines, line],
       deliveries: [...deliveries, delivery],
+      activities: [...activities, activity],
       backlog,
       failure: failure ?? await failureOf(this.always, "always", cause),
       leftOut,
@@ -109,22 +114,28 @@ export class OrderRun {
   async #step(user) {
     const position = this.#position(user), step = this.users.get(user)[position], cause = stepIds(user, this.users.get(user))[position];
     const origin = { name: `${user}>${position + 1}`, line: this.order.moves.findLastIndex(({ name }) => name === user) + 1 };
-    const others = this.clients.filter((_, shard) => shard !== (step.shard ?? shard));
-    const heights = async () => String(await Promise.all(others.map((client) => client.request({ method: "eth_blockNumber" }))));
-    const before = await heights();
-    let line = `${user} ${step.name}`, success = false;
+    const finish = await watchStep(this.clients, (step.shard ?? null) === null);
+    let line = `${user} ${step.name}`, success = false, hasWaited = true;
     try {
-      await step.run();
+      hasWaited = await runsAndWaits(() => step.run());
       success = true;
       this.reverts.set(cause, null);
     } catch (error) {
       const reason = revertReason(error, this.decoding.abi);
-      if (reason === null) return { cause, success, line, origin, failure: asFailure(error, "step", cause) };
+      this.idle.set(cause, null);
+      if (reason === null) return { cause, success, line, origin, failure: asFailure(error, "step", cause), activity: await finish(false) };
       line += `, which reverts: ${reason}`;
       if (!this.reverts.has(cause)) this.reverts.set(cause, line);
     }
-    if (before === await heights()) return { cause, success, line, origin };
-    throw new Error(`The step "${user} ${step.name}" changed a shard other than ${step.shard}: correct or omit its shard argument.`);
+    const activity = await finish(success);
+    // A step that did not wait for its transaction may see the one that it sent in an earlier order.
+    activity.isIdle ||= !hasWaited && Boolean(this.idle.get(cause));
+    if (!activity.isIdle && activity.blocks.some(([before, after], shard) => before !== after && shard !== (step.shard ?? shard))) {
+      throw new Error(`The step "${user} ${step.name}" changed a shard other than ${step.shard}: correct or omit its shard argument.`);
+    }
+    if (!activity.isIdle) this.idle.set(cause, null);
+    else if (!this.idle.has(cause)) this.idle.set(cause, `${line}, which sends no transaction: check that the step returns or awaits it`);
+    return { cause, success, line, origin, activity };
   }
 
   async #deliver(source, destination) {
@@ -133,7 +144,7 @@ export class OrderRun {
     const origin = this.order.backlog.origins.get(id);
     const cause = this.#cause(origin);
     const line = withReason(`shard ${destination} receives the ${kind} from ${placeOf(origin, source)}`, reason);
-    return { cause, success, line, origin, delivery: this.#details(held, cause, success, reason) };
+    return { cause, success, line, origin, delivery: this.#details(held, cause, success, reason), activity: origin.line ? {} : { id } };
   }
 
   async #runJob(job) {
@@ -143,7 +154,7 @@ export class OrderRun {
     const cause = this.#cause(origin);
     const line = withReason(`shard ${shard} ${job.failures ? "retries" : "runs"} the job from ${placeOf(origin, source)}`, reason);
     const caution = success ? null : `the job of ${label} from ${this.#describe(cause, source)} fails on shard ${shard}: ${reason}`;
-    return { cause, success, line, origin, delivery: { key: origin.name, label, caution } };
+    return { cause, success, line, origin, delivery: { key: origin.name, label, caution }, activity: origin.line ? {} : { id: job.id } };
   }
 
   #cause({ line }) {

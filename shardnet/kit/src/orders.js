@@ -1,5 +1,6 @@
 // Runs the steps of several users and their messages in the orders that a network could choose, and reports those that fail.
 import { holdMessages } from "./holding.js";
+import { describeTrees } from "./order-activity.js";
 import { failingMessages } from "./order-cautions.js";
 import { describeEstimate, estimateOrders } from "./order-count.js";
 import { progressLine } from "./order-progress.js";
@@ -10,15 +11,17 @@ import { OrderTree, chooser } from "./order-tree.js";
 /** Maximum number of distinct failures that a report names. */
 const FAILURES_MAX = 4;
 const NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order.";
+const NOT_REPEATED = "The order did not fail when it ran again, so it has no call trees: keep no state outside the chains in steps and checks.";
 
 export class OrderFailed extends Error {
   name = "OrderFailed";
 
   constructor(exploration, order, users, notes, others = []) {
-    const { lines, deliveries, failure: { error } } = order, steps = allSteps(users);
+    const { lines, deliveries, activities, failure: { error } } = order, steps = allSteps(users);
     const leftOut = skippedSteps(order, users).map(({ line }) => line), replay = replayOf(order, users);
     const heading = exploration.isComplete ? "Shortest failing order:" : "Shortest failing order found:";
-    const numbered = lines.map((line, at) => `  ${at + 1}. ${line}${deliveries[at]?.label ? `  [${deliveries[at].label}]` : ""}`);
+    const labels = activities.map(({ isIdle }, at) => (isIdle ? "sent no transaction" : deliveries[at]?.label));
+    const numbered = lines.map((line, at) => `  ${at + 1}. ${line}${labels[at] ? `  [${labels[at]}]` : ""}`);
     const omission = leftOut.length ? [`Left out ${leftOut.length} of ${steps.length} steps: ${leftOut.join(", ")}.`] : [];
     const ending = [`Then: ${error.name}: ${error.message.trim()}`, ...omission, ...notes, `Repeat it with replay: ${JSON.stringify(replay)}`];
     super([exploration.summary, heading, ...numbered, ...ending, ...others].join("\n"), { cause: error });
@@ -26,7 +29,9 @@ export class OrderFailed extends Error {
   }
 }
 
-export async function explore(clients, users, invariant, { ordersMax = 100, seed = 0, replay, failFast = false, shrink = true, ...options } = {}) {
+export async function explore(clients, users, invariant, {
+  ordersMax = 100, seed = 0, replay, failFast = false, shrink = true, keep = false, trace, explorer, ...options
+} = {}) {
   validate(clients, users, invariant, ordersMax);
   const request = (method, ...params) => clients[0].request({ method, params });
   if (!await request("dev_getAutomine") || await request("dev_getIntervalMining")) {
@@ -34,33 +39,53 @@ export async function explore(clients, users, invariant, { ordersMax = 100, seed
   }
   const snapshot = await request("evm_snapshot"), isReplay = replay !== undefined;
   const progress = progressLine();
-  const shrunk = [];
-  let run, exploration, groups;
+  let isKept = false;
   try {
     await holdMessages(clients);
     // A search would bury its report under thousands of transactions, so only a replay prints them.
     await request("anvil_setLoggingEnabled", isReplay);
-    run = new OrderRun(clients, new Map(Object.entries(users)), { ...options, invariant });
+    const run = new OrderRun(clients, new Map(Object.entries(users)), { ...options, invariant });
     await run.start();
     const [orders, ending] = isReplay
       ? [[await run.follow(...parseReplay(run.users, replay))], "replay"]
       : await search(run, { ordersMax, seed, failFast }, progress.show);
-    exploration = summarize(orders, ending, seed, [...run.reverts.values()]);
-    groups = byAssertion(orders);
+    const exploration = summarize(orders, ending, seed, [...run.reverts.values(), ...run.idle.values()]);
+    const groups = byAssertion(orders);
+    if (!groups.length) {
+      progress.show("");
+      console.log(exploration.summary);
+      return exploration;
+    }
     const shrinker = new Shrinker(run, progress.show);
+    const shrunk = [];
     for (const [order] of groups.slice(0, FAILURES_MAX)) shrunk.push(shrink && !isReplay ? await shrinker.shrink(order, orders) : order);
-  } finally {
-    progress.close();
-    await request("evm_revert", snapshot);
-    await request("anvil_setLoggingEnabled", true);
-  }
-  if (groups.length) {
     const [first, ...rest] = shrunk.map((order, at) => ({ ...(order ?? groups[at][0]), count: groups[at].length })).sort(byLength);
     const others = otherFailures(rest, groups.length - shrunk.length, run.users);
+    progress.show("explore: tracing the failing order");
+    const again = isReplay || !(trace || keep) ? first : await runAgain(run, first);
+    if (!again) others.push(NOT_REPEATED);
+    if (again && trace) others.push(...await describeTrees(clients, again, trace));
+    isKept = Boolean(again && keep);
+    if (isKept) others.push(kept(explorer));
     throw new OrderFailed(exploration, first, run.users, shrunk[0] ? [] : [NONE_PASSED], others);
+  } finally {
+    progress.close();
+    if (!isKept) await request("evm_revert", snapshot);
+    await request("anvil_setLoggingEnabled", true);
   }
-  console.log(exploration.summary);
-  return exploration;
+}
+
+/** Run a failing order, and leave the chains in its state. Return null unless it fails again after the same moves. */
+async function runAgain(run, { moves, leftOut }) {
+  const again = await run.follow(moves.map(({ name }) => name), leftOut).catch(() => null);
+  return again?.failure && JSON.stringify(again.moves) === JSON.stringify(moves) ? again : null;
+}
+
+function kept(explorer) {
+  const remedy = explorer
+    ? `The explorer is at ${explorer} while the network runs. To outlast the test, start shardnet dev, and use connect().`
+    : "Look at them in the explorer.";
+  return `The chains stay in this state, and messages stay held. ${remedy}`;
 }
 
 const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
@@ -90,7 +115,7 @@ function otherFailures(found, unnamed, users) {
   return found.length ? ["Other failures:", ...lines, ...(unnamed ? [`  And ${unnamed} more.`] : [])] : [];
 }
 
-function summarize(orders, ending, seed, reverts) {
+function summarize(orders, ending, seed, futileSteps) {
   const skipped = orders[0].leftOut.length, failed = orders.filter(({ failure }) => failure).length;
   const scopes = {
     complete: "all that are distinct",
@@ -103,7 +128,7 @@ function summarize(orders, ending, seed, reverts) {
     `Ran ${counted(orders.length, "order")} (${scopes[ending]}), and ${failed || "none"} failed.`,
     ...(ordersEstimate === null ? [] : [describeEstimate(ordersEstimate, orders.length)]),
     ...(ending === "replay" ? [] : failingMessages(orders)),
-    ...reverts.filter(Boolean).map((line) => `In every order, ${line}`),
+    ...[...new Set(futileSteps)].filter(Boolean).map((line) => `In every order, ${line}`),
   ].join("\n");
   return { orders: orders.length, isComplete: ending === "complete", summary, ordersEstimate };
 }

@@ -34,6 +34,12 @@ export async function startDev(command, args, isQuiet) {
   }
 }
 
+/** Return the message for a command that did not start. `code` is the system's error code. */
+export function cannotRun(command, code) {
+  const problem = code === "ENOENT" ? "was not found" : `cannot be run (${code})`;
+  return `The command \`${command}\` ${problem}: put shardnet on the PATH, or set SHARDNET_COMMAND to its path.`;
+}
+
 /** Return the JSON line that the child prints when it is ready. */
 function readiness(child, command) {
   let errors = "";
@@ -42,10 +48,7 @@ function readiness(child, command) {
   return new Promise((resolve, reject) => {
     const fail = (message) => reject(new Error(message));
     timer = setTimeout(fail, START_MS_MAX, `\`${command} dev\` was not ready after ${START_MS_MAX / 1000} s: run it by hand to see why.`);
-    child.on("error", ({ code }) => {
-      const problem = code === "ENOENT" ? "was not found" : `cannot be run (${code})`;
-      fail(`The command \`${command}\` ${problem}: put shardnet on the PATH, or set SHARDNET_COMMAND to its path.`);
-    });
+    child.on("error", ({ code }) => fail(cannotRun(command, code)));
     child.once("close", (code, signal) => fail(`\`${command} dev\` exited (${signal ?? code}) before it was ready: ${errors.trim()}`));
     createInterface(child.stdout).once("line", (line) => {
       try {

@@ -41,7 +41,8 @@ def test_python_and_viem_leave_out_the_same_four_of_eight_steps_and_replay_alike
         return found.value
 
     def without_spelling(report: str) -> str:
-        """Drop the error's text, and the spelling of options and strings, which belong to each language."""
+        """Drop the error's text, and the spelling of options and strings, which belong to each language. Drop the trees' hashes."""
+        report = re.sub(r"0x\S+|[\d.,…]+ (gas|coins)|block \d+", "", report)
         return re.sub(r"Then: .*?(?=\nLeft out|\nRepeat)|orders_?[mM]ax|=|: |['\"]", "", report, flags=re.DOTALL)
 
     shrunk = failure(fail_fast=True)

@@ -184,7 +184,7 @@ def test_guide_example_of_a_failing_message_order_matches_the_real_output(projec
     assert section.partition("```python\n")[2].partition("```")[0] in tests
     quoted = section.partition("```text\n")[2].partition("```")[0].splitlines()
     assert quoted
-    assert [line for line in quoted if line not in output] == [], output
+    assert [line for line in quoted if line != "…" and line not in output] == [], output
 
 
 @pytest.mark.parametrize("ahead", [0, 1])

@@ -17,6 +17,7 @@ class Ledger:
     def __init__(self) -> None:
         self.state = Counter[str]()
         self.snapshots: list[Counter[str]] = []
+        self.height = 0
         self._rpc = SimpleNamespace(call=self.rpc)
 
     def rpc(self, method: str, *params: Any) -> Any:
@@ -25,6 +26,10 @@ class Ledger:
             return len(self.snapshots) - 1
         if method == "evm_revert":
             self.state = self.snapshots[params[0]].copy()
+        if method == "eth_blockNumber":
+            return hex(self.height)
+        if method == "eth_getBlockByNumber":
+            return {"timestamp": "0x0", "transactions": []}
         return {"dev_getIntervalMining": 0, "dev_heldMessages": [], "eth_call": "0x"}.get(method, True)
 
     def sets(self, name: str, value: Callable[[Counter[str]], int | None]) -> Step:
@@ -34,9 +39,10 @@ class Ledger:
             if (result := value(self.state)) is None:
                 raise Reverted(0, "refused", None)
             self.state[name] = result
+            self.height += 1
 
         return Step(f"sets {name}", run)
 
     def explore(self, users: dict[str, list[Step]], invariant: Callable[[], object], **options: Any) -> Exploration:
         defaults = {"always": None, "orders_max": 100, "seed": 0, "replay": None, "fail_fast": False, "shrink": True, "retries": True}
-        return explore([self], users, invariant, **defaults | options)
+        return explore([self], users, invariant, **defaults | {"keep": False, "trace": str, "explorer": None} | options)

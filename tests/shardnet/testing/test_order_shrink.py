@@ -102,7 +102,8 @@ def test_fail_fast_stops_at_the_first_failure_and_shrinking_is_bounded(ledger: L
     exploration = failure(ledger, users, invariant, fail_fast=True).exploration
     assert exploration.summary.endswith("(stopped at the first failure), and 1 failed.")
     assert (exploration.orders, exploration.is_complete) == (results.index(False) + 1, False)
-    assert len(results) == exploration.orders + SHRINK_RUNS_MAX
+    # The reported order runs once more, for its call trees.
+    assert len(results) == exploration.orders + SHRINK_RUNS_MAX + 1
 
 
 def test_replay_cannot_skip_an_unknown_step(ledger: Ledger) -> None:

@@ -5,10 +5,13 @@ import { OrderFailed, explore } from "shardnet-kit/actions";
 import { BaseError, ExecutionRevertedError } from "viem";
 
 let state = { total: 0, debt: 0 };
+let height = 0;
 const snapshots = [];
 async function request({ method, params }) {
   if (method === "evm_snapshot") return snapshots.push({ ...state }) - 1;
   if (method === "evm_revert") state = { ...snapshots[params[0]] };
+  if (method === "eth_blockNumber") return height;
+  if (method === "eth_getBlockByNumber") return { timestamp: 0, transactions: [] };
   return { dev_getIntervalMining: 0, dev_heldMessages: [], eth_call: "0x" }[method] ?? true;
 }
 
@@ -18,6 +21,7 @@ const sets = (name, value) => ({
   async run() {
     if (value() === undefined) throw new BaseError("refused", { cause: new ExecutionRevertedError() });
     state[name] = value();
+    height++;
   },
 });
 const adds = (copy, amount) => [sets(copy, () => state.total), sets("total", () => (state[copy] ?? 0) + amount)];

@@ -1,0 +1,64 @@
+// From a failing test to its cause. test_causes.py has the same cases.
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { OrderFailed, connect, readArtifact, startNetwork } from "shardnet-kit";
+import { parseEther, zeroHash } from "viem";
+
+const fee = { value: parseEther("0.01") };
+const network = await startNetwork({ shards: 2 });
+after(network.stop);
+const deploy = async (file) => (await network.deployEverywhere(readArtifact(`out/${file}.sol/Counter.json`), { args: [10n] })).on;
+const reportOf = (search) => search.then(() => assert.fail("no order failed"), (error) => (error instanceof OrderFailed ? error.message : Promise.reject(error)));
+
+test("returns a call tree", async () => {
+  const hash = await (await deploy("Counter"))[0].write.addOn([1, 30n], fee);
+  const tree = await network.trace((await network.waitForMessages(hash))[1], { foldInbox: true });
+  assert.match(`${tree}`, /Counter\.add\(30\) ✗ reverted: OverLimit\(30, 10\) at src\/Counter\.sol:/);
+  assert.doesNotMatch(tree.text, /Inbox\./);
+  assert.deepEqual([tree.root.hash, tree.root.children[0].function.name], [hash, "addOn"]);
+  await assert.rejects(network.trace(zeroHash), /^Error: no shard has a transaction/);
+  await assert.rejects(network.trace("--help"), /64 hex digits/);
+});
+
+test("shows the trees of a failing order, and keeps its state on request", async () => {
+  const on = await deploy("Losing");
+  const adds = (amount) => [{ name: "adds", run: () => on[0].write.addOn([1, amount], fee), shard: 0 }];
+  const search = [{ alice: adds(2n), bob: adds(3n) }, async () => await on[1].read.total() === 5n];
+  // A missing command must not hide the failure.
+  const other = await connect(network.url, { command: "./no-shardnet" });
+  assert.match(await reportOf(other.explore(...search)), /\nA call tree is missing: The command `\.\/no-shardnet` was not found/);
+  assert.equal(await on[1].read.total(), 0n);
+  const report = await reportOf(network.explore(...search, { keep: true }));
+  assert.equal(report.match(/\nCall tree of line \d \(\w+ adds\):\n {2}transaction of /g).length, 2);
+  assert.ok(report.includes(network.explorer));
+  assert.equal(report.match(/Counter\.add\(\d\)/g).at(-1), `Counter.add(${await on[1].read.total()})`);
+  await network.releaseMessages();
+});
+
+test("reports a message before and after its delivery", async () => {
+  const on = await deploy("Counter");
+  await network.holdMessages();
+  const seen = [];
+  async function onProgress({ kind, id, source, destination, message }) {
+    seen.push([kind, id, message]);
+    if (!message) await network.deliverMessage(source, destination);
+  }
+  const [call, result] = await network.waitForMessages(await on[0].write.addOn([1, 3n], fee), { onProgress });
+  assert.deepEqual(seen, [["call", call.id, null], ["call", call.id, call], ["result", result.id, null], ["result", result.id, result]]);
+  await network.releaseMessages();
+});
+
+test("does not caution against moving the clock", async () => {
+  const clock = [{ name: "moves a day", run: () => network.shards[0].increaseTime({ seconds: 86_400 }) }];
+  assert.doesNotMatch((await network.explore({ clock }, () => true)).summary, /In every order/);
+  assert.match(await reportOf(network.explore({ dave: [{ name: "waits", async run() {} }] }, () => false)), /1\. dave waits {2}\[sent no transaction\]\n/);
+});
+
+test("names a step that does not await its transaction, although that arrives during later steps", async () => {
+  const sends = [];
+  const run = async () => void sends.push(network.shards[0].sendTransaction({ to: network.accounts[1].address }).catch(() => {}));
+  const reads = Array(12).fill({ name: "reads", run: () => network.shards[0].getChainId(), shard: 0 });
+  const { summary } = await network.explore({ alice: [{ name: "pays", run, shard: 0 }], bob: reads }, () => true);
+  await Promise.all(sends);
+  assert.match(summary, /\nIn every order, alice pays, which sends no transaction: check that the step returns or awaits it/);
+});
