@@ -39,6 +39,15 @@ def test_a_payload_up_to_the_limit_runs_within_a_delivery(network, adapter, reco
     assert count(recorder, payload) == 1
 
 
+def test_a_job_in_several_parts_reports_its_progress_once_and_has_a_call_tree(network, adapter, recorder):
+    seen = []
+    sent = send(adapter, 0, 1, recorder.address, b"\xff" * 10_000, gas=450_000, value=3)
+    (job,) = network.wait_for_messages(sent, on_progress=seen.append)
+    assert [(each.kind, each.id, each.message) for each in seen] == [("job", job.id, None), ("job", job.id, job)]
+    assert network.trace(job) == network.trace(sent)
+    assert len(network.trace(sent, full=True).text) > len(network.trace(sent).text)
+
+
 @pytest.mark.parametrize("size", [0, 1_000, 2_000])
 def test_a_job_of_up_to_750_000_gas_needs_no_runner(network, adapter, recorder, size):
     """The sender decides whether a second delivery must bring gas. Only a path's first message pays for new storage everywhere."""
