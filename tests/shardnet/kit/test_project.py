@@ -162,7 +162,8 @@ def test_forge_trace_shows_each_delivery_once_and_hides_the_relay(project: Path)
     assert re.findall(r"Probe::(\w+)", trace) == ["bumpAndAsk", "returnBytes", "onCrossShardResult"]
     # The first run of this callback succeeds, because its storage is warm.
     assert "[Revert]" in run(project, "forge", "test", "--match-test", "callbackLacksGas", "-vvvv")
-    assert "Odd(" in run(project, "forge", "test", "--match-test", "misuse_constructor", "-vvv", check=False)
+    trace = run(project, "forge", "test", "--match-test", "misuse_constructor", "-vvv", check=False)
+    assert re.search(r"→ new .*\n.*\[Revert\] (Odd|0x922e883a)", trace), trace
 
 
 def test_forge_gas_report_counts_a_callback_once(project: Path) -> None:

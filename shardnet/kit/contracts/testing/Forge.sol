@@ -7,7 +7,7 @@ import {cheats} from "./Cheats.sol";
 library Forge {
     address private constant PROBE = address(uint160(uint256(keccak256("shardnet-kit.probe"))));
     /// Returns the transient slot 0, and sets it to 1.
-    bytes private constant PROBE_CODE = hex"5f5c5f5260015f5d60205ff3";
+    bytes private constant PROBE_RUNTIME = hex"5f5c5f5260015f5d60205ff3";
 
     /// Choose whether traces show the following calls. A test runner that lacks these cheatcodes shows all calls.
     function showCalls(bool isShown) internal view {
@@ -17,7 +17,7 @@ library Forge {
 
     /// Return whether each call of the test is a transaction of its own, as with `--isolate` or `--gas-report`.
     function isolatesCalls() internal returns (bool) {
-        cheats.etch(PROBE, PROBE_CODE);
+        cheats.etch(PROBE, PROBE_RUNTIME);
         bool success;
         bytes memory output;
         for (uint256 i; i < 2; i++) {
