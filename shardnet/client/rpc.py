@@ -7,6 +7,7 @@ import json
 import os
 import re
 import ssl
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -264,7 +265,13 @@ def decode_response(response: bytes) -> Any:
         shape = measure_json(response, RESPONSE_DEPTH_MAX, RESPONSE_VALUES_MAX)
         if shape.depth > RESPONSE_DEPTH_MAX or shape.values > RESPONSE_VALUES_MAX:
             raise ValueError("the JSON nests too deeply, or has too many values")
-    return json.loads(response.decode())  # the check above holds only for UTF-8
+    text = response.decode()  # the check above holds only for UTF-8
+    try:
+        return json.loads(text)
+    except RecursionError:
+        # Without eth_account, the limit is too low for a deep call trace.
+        sys.setrecursionlimit(max(sys.getrecursionlimit(), 2 * RESPONSE_DEPTH_MAX))
+        return json.loads(text)
 
 
 def _parse_entry(entry: dict[str, Any]) -> _Answer:

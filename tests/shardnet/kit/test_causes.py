@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from primitives.errors import UserError
+from shardnet.client.traces.mined import DEPTH_MAX
 from shardnet.testing import Network, OrderFailed, Progress, Step
 from shardnet.testing.order_activity import TREES_MAX
 from tests.shardnet.kit.test_orders import DAY, FEE, lost_update, network, project, shared
@@ -39,6 +40,16 @@ def test_trace_returns_the_tree_of_the_command(network: Network, project: Path) 
         network.trace("0x" + "00" * 32)
     with pytest.raises(ValueError, match="64 hex digits"):
         network.trace("0x12")
+
+
+def test_endless_recursion_has_a_tree(network: Network, project: Path) -> None:
+    shard = network.shards[0]
+    calls_itself = shard.send(None, bytes.fromhex("60098060095f395ff35f5f5f5f5f305af100")).receipt["contractAddress"]
+    sent = shard.send(calls_itself, b"", gas=30_000_000)
+    # The command runs with Python's default recursion limit.
+    text = run(project, sys.executable, "-m", "shardnet", "trace", sent.hash, "--rpc", network.url)
+    assert text == f"{network.trace(sent)}\n"
+    assert len(text.splitlines()) > DEPTH_MAX
 
 
 def test_report_has_the_trees_of_the_failing_order_and_keep_leaves_its_state(network: Network) -> None:
