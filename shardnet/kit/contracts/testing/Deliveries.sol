@@ -131,6 +131,8 @@ library Deliveries {
         // Forge adds the base gas to the limit, and then charges for it and for the data.
         uint256 dataGas = 4 * tokensIn(call.data);
         uint256 used = attempt(delivery, call, available + dataGas, true).gasTotalUsed;
+        // Forge reports no gas for a transaction that halts, for example for lack of gas. Such a call uses all of it.
+        if (!delivery.success && used < BASE_GAS) used = type(uint256).max;
         delivery.gasUsed = call.intrinsicGas + min(available, used - min(used, BASE_GAS + dataGas));
     }
 

@@ -23,6 +23,14 @@ contract OutputTest is ShardTest {
 
     function test_callbackLacksGasForColdStorage() external {
         probe.bumpAndAsk{value: 1 ether}(35_000);
-        cheats.assertFalse(relay()[1].success);
+        Delivery memory result = relay()[1];
+        cheats.assertFalse(result.success);
+        // A caller keeps a 64th of its gas when an inner call runs out.
+        cheats.assertApproxEqAbs(result.gasUsed, 35_000, 400);
+    }
+
+    function test_callThatRunsOutOfGasPaysForAllOfIt() external {
+        probe.tell{value: 1 ether}(1, address(probe), abi.encodeCall(Probe.spin, ()), 0);
+        cheats.assertApproxEqAbs(relay()[0].gasUsed, 200_000, 2300);
     }
 }
