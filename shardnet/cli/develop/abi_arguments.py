@@ -24,7 +24,7 @@ _UNIT_WEI = {"ether": 10**18, "gwei": 10**9, "nanoether": 10**9, "nano": 10**9, 
 _PREFIXED = r"0[xX][0-9a-fA-F]{1,80}(?![0-9a-fA-F])|0[oO][0-7]{1,100}|0[bB][01]{1,256}"
 _DECIMAL = r"[0-9]{1,100}(?:\.[0-9]{1,100})?(?:[eE][+-]?[0-9]{1,2})?"
 _NUMBER = re.compile(rf"([+-]?)(?:({_PREFIXED})|({_DECIMAL}))[ \t]*({'|'.join(_UNIT_WEI)})?")
-_DIGIT_SEPARATOR = re.compile(r"(?<=[0-9a-fA-F])_(?=[0-9a-fA-F])")
+_DIGIT_SEPARATOR = re.compile(r"(?<=[0-9a-fA-Fx])_(?=[0-9a-fA-Fgw])")
 
 
 def encode_arguments(parameters: Sequence[Parameter], texts: Sequence[str]) -> bytes:

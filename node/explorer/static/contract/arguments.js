@@ -10,7 +10,7 @@ const COIN_DECIMALS = 18;
 const UNIT_DECIMALS = { ether: COIN_DECIMALS, gwei: 9, nanoether: 9, nano: 9, wei: 0 };
 const DECIMAL = /^(\d{1,100})(?:\.(\d{1,100}))?(?:e([+-]?\d{1,2}))?$/i;
 const NUMBER = /^([+-]?)(?:(0[xX][\da-fA-F]{1,80}(?![\da-fA-F])|0[oO][0-7]{1,100}|0[bB][01]{1,256})|([\d.]+(?:[eE][+-]?\d+)?))[ \t]*(ether|gwei|nanoether|nano|wei)?$/;
-const DIGIT_SEPARATOR = /([\da-f])_(?=[\da-f])/gi;
+const DIGIT_SEPARATOR = /([\da-fA-Fx])_(?=[\da-fA-Fgw])/g;
 
 /** Return a parameter's type as a signature writes it, such as `(uint8,string)[]`. */
 export const typeOf = ({ type, components }) => (components ? `(${components.map(typeOf).join(",")})${type.slice("tuple".length)}` : type);

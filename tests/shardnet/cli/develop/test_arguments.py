@@ -43,7 +43,7 @@ AS_IN_CAST = [
     ("(address,bool,string)[]", f'[({ADDRESS}, true, "a)")]', [(ADDRESS, True, "a)")]),
 ]
 BEYOND_CAST = [
-    *(("uint256", text, 1000) for text in ("1_000", "1000.0", "10000e-1", "+1000", " 1000")),
+    *(("uint256", text, 1000) for text in ("1_000", "1_000_wei", "0.000_001_gwei", "0x_3e8", "1000.0", "10000e-1", "+1000", " 1000")),
     *(("uint8[]", text, [1, 2]) for text in ('["1","2"]', "[\n 1,\n 2\n]")),
     ("(uint8,string)", "[1,a]", (1, "a")),
     ("(uint8,string)", "(1,f(x,y))", (1, "f(x,y)")),
