@@ -18,8 +18,9 @@ from node.core.records import GENESIS_KEY, marked_version
 from primitives.errors import InvalidEncoding, InvalidGenesis, StartupRefused, StorageFailed
 from primitives.forks import AMSTERDAM, FORKS, GENESIS_VERSION
 from primitives.genesis import Genesis, parse_genesis
+from primitives.hashing import keccak256
 from shard.database.fsync import fsync
-from shard.executor.store.schema import SKIPPED_TABLE
+from shard.executor.store.schema import SKIPPED_TABLE, STATE_TABLE
 from shard.executor.store.skipped import is_valid_record
 from shardnet.dev.fork.pin import Pin
 from shardnet.dev.rules import DevGenesis
@@ -100,6 +101,9 @@ class StateFile:
         ranges = (item for values in saved.databases[:-1] for item in values.items() if item[0].startswith(SKIPPED_TABLE))
         if not all(is_valid_record(key, value) for key, value in ranges):
             raise StartupRefused(f"{self._name} is damaged (a record of skipped blocks is invalid): {_REMEDY}")
+        nodes = (item for values in saved.databases[:-1] for item in values.items() if item[0].startswith(STATE_TABLE))
+        if any(key != STATE_TABLE + keccak256(value) for key, value in nodes):
+            raise StartupRefused(f"{self._name} is damaged (a trie node or a contract's code does not match its hash): {_REMEDY}")
         # Both the command that created the chains and one that names their present fork resume them.
         created_with = AMSTERDAM if saved.inherits_amsterdam else parameters.chain_config(0).fork_at(genesis.timestamp, GENESIS_VERSION)
         if settings.hardfork not in (None, created_with.name, saved.hardfork):

@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from primitives.errors import StartupRefused
-from shard.executor.store.schema import GENESIS_KEY, SKIPPED_TABLE
+from shard.executor.store.schema import GENESIS_KEY, SKIPPED_TABLE, STATE_TABLE
 from shard.executor.store.skipped import SkippedRange
 from shardnet.dev.files.state_file import SavedState, StateFile
 from tests.shardnet.dev.support import COMMAND, running
@@ -49,3 +49,11 @@ def test_other_undecodable_record_gets_an_error_and_leaves_the_file_alone(state:
     refused = subprocess.run(command, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
     assert (refused.returncode, "is damaged" in refused.stderr, "Traceback" in refused.stderr) == (2, True, False)
     assert path.read_bytes() == before
+
+
+def test_garbled_trie_node_is_refused(state: SavedState, tmp_path: Path) -> None:
+    key, value = next(item for item in state.databases[0].items() if item[0].startswith(STATE_TABLE) and len(item[1]) == 532)
+    for bad in (b"", b"\x01", value[:-1], value[:100] + bytes([value[100] ^ 1]) + value[101:]):
+        save(tmp_path / "state", state, key, bad)
+        with pytest.raises(StartupRefused, match="does not match its hash"):
+            load(tmp_path / "state")
