@@ -290,6 +290,7 @@ def test_timestamp_interval(dev: Dev, method: str) -> None:
         dev(method, seconds * unit)
         assert field(dev, "timestamp") + seconds == mined(dev, "timestamp")
     refuses(dev, method, (TIMESTAMP_INTERVAL_SECONDS_MAX + 1) * unit, match="too long")
+    refuses(dev, method, 1.5 if unit == 1 else 1500)
     refuses(dev, "dev_mine", 300, match="after the year 9999")
     refuses(dev, "anvil_setTime", TIMESTAMP_MAX, match="after the year 9999")
     assert dev("anvil_removeBlockTimestampInterval")
