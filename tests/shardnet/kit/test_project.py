@@ -48,7 +48,10 @@ MISUSES = {
     "unknownShard": "no such shard",
     "secondStart": "call it once",
     "externalCall": "not through an external call",
-    "constructor": "the constructor reverted",
+    "constructor": "Odd(1)",
+    "silentCreation": "the constructor failed without a reason",
+    "noSupply": "the supply must be more than 0",
+    "longSymbol": "the symbol is longer than 8 bytes",
     "wrongShard": "Revert",
     "assertion": "0 != 1",
 }
@@ -126,6 +129,12 @@ def test_kit_interfaces_match_the_standard_tokens(project: Path) -> None:
 def test_a_contract_sends_the_standard_tokens_in_forge(project: Path) -> None:
     results = forge_test(project, "--match-contract", "Tokens").values()
     assert [result["reason"] or result["status"] for result in results] == ["Success"] * 2
+
+
+def test_forge_trace_names_a_standard_token_by_its_symbol(project: Path) -> None:
+    trace = run(project, "forge", "test", "--match-contract", "Tokens", "-vvvv")
+    assert set(re.findall(r"(\w+)::sendTo", trace)) == {"GLD", "STN"}
+    assert "VM::label" not in trace
 
 
 def test_a_contract_sends_the_standard_tokens_in_viem(project: Path) -> None:

@@ -15,6 +15,14 @@ library Forge {
         isSupported; // Solidity warns of an unused result.
     }
 
+    /// Make traces show `account` as `name`. Return `account`.
+    function labeled(address account, string memory name) internal returns (address) {
+        showCalls(false);
+        cheats.label(account, name);
+        showCalls(true);
+        return account;
+    }
+
     /// Return whether each call of the test is a transaction of its own, as with `--isolate` or `--gas-report`.
     function isolatesCalls() internal returns (bool) {
         cheats.etch(PROBE, PROBE_RUNTIME);

@@ -34,6 +34,20 @@ library Genesis {
         return address(uint160(uint256(keccak256(abi.encodePacked(hex"ff", DEPLOYER, salt, keccak256(creationCode))))));
     }
 
+    /// Revert with the reason of a constructor that has failed. `DEPLOYER` drops revert data, so this repeats the creation in its name.
+    function revertLikeConstructor(bytes memory creationCode, bytes32 salt) internal {
+        cheats.prank(DEPLOYER);
+        assembly ("memory-safe") {
+            pop(create2(0, add(creationCode, 32), mload(creationCode), salt))
+            if returndatasize() {
+                let reason := mload(64)
+                returndatacopy(reason, 0, returndatasize())
+                revert(reason, returndatasize())
+            }
+        }
+        revert("the constructor failed without a reason: run forge test -vvv to see its calls");
+    }
+
     function store(address account, uint256 slot, uint256 value) private {
         cheats.store(account, bytes32(slot), bytes32(value));
     }

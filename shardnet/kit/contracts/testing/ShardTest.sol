@@ -54,7 +54,7 @@ abstract contract ShardTest {
         Network memory network = Shards.open();
         network.close();
         bytes memory arguments = abi.encode(name, symbol, supply, holder, network.selected, Genesis.CHAIN_ID_BASE);
-        return IShardToken(deployEverywhere(bytes.concat(SHARD_TOKEN_CODE, arguments)));
+        return IShardToken(Forge.labeled(deployEverywhere(bytes.concat(SHARD_TOKEN_CODE, arguments)), symbol));
     }
 
     /// Deploy a new standard ERC-721 token on all shards. Only `minter` can call `mint`, and only on the selected shard.
@@ -62,7 +62,7 @@ abstract contract ShardTest {
         Network memory network = Shards.open();
         network.close();
         bytes memory arguments = abi.encode(name, symbol, minter, network.selected, Genesis.CHAIN_ID_BASE);
-        return IShardNft(deployEverywhere(bytes.concat(SHARD_NFT_CODE, arguments)));
+        return IShardNft(Forge.labeled(deployEverywhere(bytes.concat(SHARD_NFT_CODE, arguments)), symbol));
     }
 
     /// Deploy a new contract at one address on all shards, with the first unused salt. Return the address.
@@ -74,6 +74,7 @@ abstract contract ShardTest {
     }
 
     /// Deploy with `salt` on all shards that lack the contract. Return the address, which is the same as on a network.
+    /// A constructor that fails runs a second time, and the test reverts with its reason.
     function deployEverywhere(bytes memory creationCode, bytes32 salt) internal returns (address created) {
         Network memory network = Shards.open();
         network.collect();
@@ -85,7 +86,7 @@ abstract contract ShardTest {
             Forge.showCalls(true);
             (bool success,) = Genesis.DEPLOYER.call(bytes.concat(salt, creationCode));
             Forge.showCalls(false);
-            require(success, "the constructor reverted: run forge test -vvv to see why");
+            if (!success) Genesis.revertLikeConstructor(creationCode, salt);
             network.collect();
         }
         network.select(selected);

@@ -118,6 +118,9 @@ contract RelayTest is ShardTest {
     function test_misuse_secondStart() external { startShards(2); }
     function test_misuse_externalCall() external { this.test_deliversStepByStep(); }
     function test_misuse_constructor() external { deployEverywhere(bytes.concat(type(Picky).creationCode, abi.encode(1))); }
+    function test_misuse_silentCreation() external { deployEverywhere(hex"5f5ffd"); }
+    function test_misuse_noSupply() external { deployToken("Gold", "G", 0, address(this)); }
+    function test_misuse_longSymbol() external { deployNft("Stones", "NINEBYTES", address(this)); }
     function test_misuse_wrongShard() external { selectShard(1); Probe remote = new Probe{salt: 0}(); selectShard(0); remote.bump(); }
     function test_misuse_assertion() external { selectShard(1); cheats.assertEq(probe.count(), 1); }
 }
