@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from shardnet.client.adapters.carriers import escrow_of
 from shardnet.client.traces.calls import APP_FAILED
+from shardnet.client.traces.refunds import without_forced_refunds
 from shardnet.client.traces.tree import OUTBOX, Node
 
 INBOX = f"0x{0x5A02:040x}"
@@ -16,8 +17,8 @@ _AUTHENTICATING = ("isDelivering", "messageSender", "aliasOf", "thisShard")
 
 
 def folded(tree: Node, *, is_full: bool, folds_inbox: bool) -> Node:
-    """Return a tree as its text shows it: without the inner work of adapters unless `is_full`, and optionally without Inbox."""
-    tree = tree if is_full else without_adapters(tree)
+    """Return a tree as its text shows it: with adapters and tokens' refunds folded unless `is_full`, and optionally without Inbox."""
+    tree = tree if is_full else without_forced_refunds(without_adapters(tree))
     return without_inbox(tree) if folds_inbox else tree
 
 

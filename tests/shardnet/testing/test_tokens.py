@@ -1,6 +1,7 @@
 """The standard tokens in pytest, in the commands and in the ABIs that every tool knows."""
 
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -43,10 +44,15 @@ def send_through_a_contract(network):
     address = network.shards[0].send(None, forwarder_to(token.address)).receipt["contractAddress"]
     token.on[0].write.transfer(address, 1000)
     data = artefact("token").encode_call("sendTo", 1, network.accounts[1], 300)
-    messages = network.wait_for_messages(network.shards[0].send(address, data, value=FEE))
+    sent = network.shards[0].send(address, data, value=FEE)
+    messages = network.wait_for_messages(sent)
     assert [message.success for message in messages] == [True, True]
     assert [token.on[0].read.balanceOf(address), token.on[1].read.balanceOf(network.accounts[1])] == [700, 300]
     assert network.shards[0].balance(address) > FEE * 0.9
+    tree = network.trace(sent).text
+    assert re.search(rf"└─ returns 0\.09\d* excess coins to {address[:6]}…{address[-4:]} without running its code$", tree), tree
+    assert not re.search("✗|new contract|selfdestruct", tree), tree
+    assert re.search("✗.*\n.*new contract.*\n.*selfdestruct", network.trace(sent, full=True).text)
 
 
 def test_a_contract_sends_the_token(network):
@@ -57,6 +63,15 @@ def test_a_contract_sends_the_token(network):
 def test_a_contract_sends_the_token_under_amsterdam(tmp_path):
     with start_network(args=["--quiet", "--hardfork", "amsterdam"], folder=tmp_path) as network:
         send_through_a_contract(network)
+
+
+def test_the_same_refund_by_another_contract_is_not_folded(network):
+    rejecter = network.shards[0].send(None, forwarder_to(network.accounts[1])).receipt["contractAddress"][2:]
+    # Call the rejecter with the value, then create a contract that self-destructs to it.
+    code = f"5f5f5f5f3473{rejecter}5af1507573{rejecter}ff5f526016600a34f000"
+    payer = network.shards[0].send(None, bytes.fromhex(f"60{len(code) // 2:02x}8060095f395ff3{code}")).receipt["contractAddress"]
+    tree = network.trace(network.shards[0].send(payer, b"", value=FEE)).text
+    assert re.search("✗.*\n.*new contract.*\n.*selfdestruct", tree), tree
 
 
 def test_the_sender_is_the_default_holder_and_minter(network):
