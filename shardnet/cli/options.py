@@ -177,9 +177,10 @@ def _unreachable_hint(layout: Layout, options: Options, node: int) -> str:
 
 
 class Coins(click.ParamType[int]):
-    """Option type for a decimal number of coins. Converts it to wei."""
+    """Option type for a decimal number of coins or tokens, which may end in `ether`. Converts it to wei."""
 
     name = "coins"
+    _unit = "coin"
 
     def __init__(self, *, allows_zero: bool = True) -> None:
         self._allows_zero = allows_zero
@@ -187,22 +188,37 @@ class Coins(click.ParamType[int]):
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
         if isinstance(value, int):
             return value
+        unit = self._unit
+        number = str(value).removesuffix("ether").strip()
         try:
-            coins = Decimal(value)
+            coins = Decimal(number)
         except InvalidOperation:
-            self.fail(f"{value!r} is not a number of coins: write it as 1.5", param, ctx)
+            self.fail(f"{value!r} is not a number of {unit}s: write it as 1.5", param, ctx)
         if not self._allows_zero and coins.is_finite() and coins <= 0:
             self.fail(f"{value} is not a positive amount: write a number above 0 like 1.5", param, ctx)
         if not coins.is_finite() or coins < 0 or coins.adjusted() > 20:
-            least = "0, or a number" if self._allows_zero else "a positive number"
-            self.fail(f"{value} coins cannot be sent: write {least} below 1e21, like 1.5", param, ctx)
+            self.fail(self._out_of_range(number), param, ctx)
+        too_fine = f"{number} {unit}s cannot be sent: the smallest unit of a {unit} is 1e-18"
         if coins and coins.adjusted() < -18:
-            self.fail(f"{value} coins cannot be sent: the smallest unit of a coin is 1e-18", param, ctx)
+            self.fail(too_fine, param, ctx)
         with localcontext(prec=_COIN_DIGITS_MAX):
             wei = coins * COIN
         if wei != wei.to_integral_value():
-            self.fail(f"{value} coins cannot be sent: the smallest unit of a coin is 1e-18", param, ctx)
+            self.fail(too_fine, param, ctx)
         return int(wei)
+
+    def _out_of_range(self, number: str) -> str:
+        least = "0, or a number" if self._allows_zero else "a positive number"
+        return f"{number} coins cannot be sent: write {least} below 1e21, like 1.5"
+
+
+class Tokens(Coins):
+    """Option type for a decimal number of tokens. It lets 0 pass, for which each command has its own answer."""
+
+    _unit = "token"
+
+    def _out_of_range(self, number: str) -> str:
+        return f"{number} is out of range: count in tokens, not in their units of 1e-18, and write a positive number below 1e21, like 1000"
 
 
 def _named_account(text: str) -> DevAccount | None:
@@ -272,6 +288,7 @@ ADDRESS = AddressType()
 COINS = Coins()
 CONTRACT = ContractType()
 SENDER = SenderType()
+TOKENS = Tokens()
 AMOUNT = Coins(allows_zero=False)
 SHARD = click.IntRange(0, SHARDS_MAX - 1)
 

@@ -11,7 +11,7 @@ import click
 from primitives.errors import UserError
 from shardnet.cli.accounts.send import WAIT_HELP, timeout_option
 from shardnet.cli.option_types import FloatRange
-from shardnet.cli.options import ADDRESS, COINS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
+from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, TOKENS, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
@@ -30,9 +30,9 @@ def token() -> None:
 
 @token.command(epilog="Example: shardnet token deploy --from 0 --name Pebble --symbol PBL --supply 1000000")
 @click.option("--from", "key", type=SENDER, required=True, help="Secret key or number of the test account that pays and gets all tokens.")
-@click.option("--name", default="Pebble", show_default=True, help="Name, at most 32 characters.")
-@click.option("--symbol", default="PBL", show_default=True, help="Symbol, at most 8 characters.")
-@click.option("--supply", type=COINS, default="1000000", show_default=True, help="Total supply, like 1000.5.")
+@click.option("--name", default="Pebble", show_default=True, help="Name, at most 32 bytes.")
+@click.option("--symbol", default="PBL", show_default=True, help="Symbol, at most 8 bytes.")
+@click.option("--supply", type=TOKENS, metavar="TOKENS", default="1000000", show_default=True, help="Total supply, like 1000.5.")
 @click.option("--nft", is_flag=True, help="Deploy an ERC-721 contract; create NFTs with token mint.")
 @click.option(
     "--royalty",
@@ -123,7 +123,7 @@ def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: P
 @click.argument("contract", metavar="TOKEN", type=CONTRACT)
 @click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 @click.option("--to", type=ADDRESS, required=True, help="Address, or number of a test account.")
-@click.option("--amount", "--value", type=COINS, help="Amount, like 1.5.")
+@click.option("--amount", "--value", type=TOKENS, metavar="TOKENS", help="Amount, like 1.5.")
 @click.option("--id", "number", type=click.IntRange(1, 2**256 - 1), help="Id of an NFT, in place of --amount.")
 @click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard that the tokens leave.")
 @click.option("--to-shard", type=SHARD, required=True, help="Shard that the tokens arrive on.")

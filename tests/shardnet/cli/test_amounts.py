@@ -1,9 +1,11 @@
 import click
 import pytest
+from click.testing import CliRunner
 from hypothesis import given
 from hypothesis import strategies as st
 
 from primitives.dev_accounts import TEST_ACCOUNTS
+from shardnet.cli.accounts.token import token
 from shardnet.cli.options import ADDRESS, COINS, SENDER
 from shardnet.client.format import show_coins
 
@@ -13,6 +15,8 @@ from shardnet.client.format import show_coins
     [
         ("1.5", 15 * 10**17),
         ("0", 0),
+        ("100ether", 10**20),
+        ("0.01 ether", 10**16),
         ("0.000000000000000001", 1),
         ("1e3", 10**21),
         ("10000", 10**22),
@@ -38,3 +42,21 @@ def test_dev_account_number_is_accepted_as_address_or_sender() -> None:
 def test_invalid_coin_amount_is_rejected(text: str) -> None:
     with pytest.raises(click.BadParameter):
         COINS.convert(text, None, None)
+
+
+@pytest.mark.parametrize("text", ["ether", "1nanoether", "1gwei", "1etherether"])
+def test_no_other_unit_is_taken_for_ether(text: str) -> None:
+    with pytest.raises(click.BadParameter, match=r"is not a number of coins: write it as 1\.5"):
+        COINS.convert(text, None, None)
+
+
+@pytest.mark.parametrize("words", ["deploy --supply", "send --amount"])
+def test_token_amounts_are_explained_in_tokens(words: str) -> None:
+    assert "1e24 is out of range: count in tokens" in CliRunner().invoke(token, [*words.split(), "1e24"]).output
+    assert "the smallest unit of a token" in CliRunner().invoke(token, [*words.split(), "1e-19"]).output
+
+
+def test_token_help_gives_the_limits_in_bytes() -> None:
+    output = CliRunner().invoke(token, ["deploy", "--help"]).output
+    assert "at most 32 bytes" in output
+    assert "at most 8 bytes" in output
