@@ -16,6 +16,7 @@ from primitives.support.texts import printable
 from shard.contracts.artefacts import DEPLOYER, created_address
 from shardnet.client.abis import Abis, Contract
 from shardnet.client.abis.lookup import NotDeployable, read_library
+from shardnet.client.abis.tokens import token_contract
 from shardnet.client.advice import funding_advice, unit_advice
 from shardnet.client.calls import CALL_TRACER, call_object, cause_of, failure_of, submit
 from shardnet.client.format import show_coins, with_checksum
@@ -172,6 +173,8 @@ def _failure(deployment: Deployment, rpc: ShardClient, shard: int, trace: dict[s
     name = deployment.contract.name
     size = len(deployment.contract.runtime_code)
     remedy = "check the arguments and the value, and note that its msg.sender is the deployer contract"
+    if any(deployment.contract.abi == token_contract(kind).abi for kind in ("token", "nft")):
+        remedy = "correct that argument"
     # Nodes before 0.5.0 report oversized code as a lack of gas.
     size_max = latest_rules(rpc).prices.code_bytes_max
     if not output and "revert" not in error and size > size_max:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
@@ -82,6 +82,17 @@ class Contract:
         return self.shard.send(self, _encode(entries, args)[1], value=value, sender=sender, gas=gas)
 
 
+class _Instances(list[Contract]):
+    """A contract's instances by shard. A shard that does not exist is explained."""
+
+    def __getitem__(self, shard: Any) -> Any:
+        __tracebackhide__ = True
+        try:
+            return super().__getitem__(shard)
+        except IndexError:
+            raise IndexError(f"there is no shard {shard}: choose one from 0 to {len(self) - 1}") from None
+
+
 class Deployed:
     """A contract with the same address on all shards. `on[shard]` is its instance on one shard."""
 
@@ -89,10 +100,18 @@ class Deployed:
         self.name = compiled.name
         self.address = address
         self.abi = list(compiled.abi)
-        self.on = [Contract(compiled, address, shard) for shard in shards]
+        self.on: list[Contract] = _Instances(Contract(compiled, address, shard) for shard in shards)
 
     def __repr__(self) -> str:
         return f"<{self.name} at {self.address}>"
+
+    if not TYPE_CHECKING:  # Type checkers would otherwise accept every attribute.
+
+        def __getattr__(self, name: str) -> object:
+            __tracebackhide__ = True
+            if name in ("read", "write"):
+                raise AttributeError(printable(f"{self.name} has an instance on each shard: choose one, as in `.on[0].{name}`"))
+            return object.__getattribute__(self, name)
 
 
 def _signature(entry: Entry) -> str:

@@ -33,7 +33,7 @@ from shardnet.testing.orders import ORDERS_MAX, Exploration, explore
 from shardnet.testing.parameters import check_integers, check_wei, salt_number
 from shardnet.testing.process import DevProcess
 from shardnet.testing.shards import TIMEOUT_SECONDS, Session, Shard, Transaction, client_of
-from shardnet.testing.tokens import owner_address, place_arguments
+from shardnet.testing.tokens import owner_address, place_arguments, supply_argument, text_arguments
 from shardnet.testing.values import encode_values
 
 Artifact = str | Path | abis.Contract
@@ -127,7 +127,8 @@ class Network:
         `holder`, by default the sender, gets the whole `supply` on the shard `home`. A token has 10**18 units, so the default is a million.
         """
         __tracebackhide__ = True
-        args = (name, symbol, supply, owner_address(self._session, "holder", holder, sender), *place_arguments(self.shards, home))
+        owner = owner_address(self._session, "holder", holder, sender)
+        args = (*text_arguments(name, symbol), supply_argument(supply), owner, *place_arguments(self.shards, home))
         return self.deploy_everywhere(token_contract("token"), args, sender=sender)
 
     def deploy_nft(
@@ -144,7 +145,8 @@ class Network:
         Only `minter`, by default the sender, can call `mint`, and only on the shard `home`.
         """
         __tracebackhide__ = True
-        args = (name, symbol, owner_address(self._session, "minter", minter, sender), *place_arguments(self.shards, home))
+        owner = owner_address(self._session, "minter", minter, sender)
+        args = (*text_arguments(name, symbol), owner, *place_arguments(self.shards, home))
         return self.deploy_everywhere(token_contract("nft"), args, sender=sender)
 
     def _deploy(

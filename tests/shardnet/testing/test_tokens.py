@@ -93,6 +93,33 @@ def test_wrong_arguments_are_explained(network):
         network.deploy_nft(minter=1)
 
 
+def test_a_refused_argument_gets_no_hint_about_the_sender(network):
+    with pytest.raises(UserError, match=r"the supply must be more than 0\W*: correct that argument$"):
+        network.deploy_token(supply=0)
+    with pytest.raises(UserError, match=r"the symbol is longer than 8 bytes\W*: correct that argument$"):
+        network.deploy_nft(symbol="TOO LONG!")
+
+
+@pytest.mark.parametrize(
+    ("name", "given"), [*(("supply", each) for each in (1e24, "5", -1, 2**256, None)), ("name", 5), ("symbol", 5), ("holder", "0x12")]
+)
+def test_a_type_error_names_the_parameter(network, name, given):
+    with pytest.raises(TypeError, match=f"^{name} "):
+        network.deploy_token(**{name: given})
+
+
+def test_a_forgotten_or_missing_shard_is_explained(network):
+    token = network.deploy_token()
+    for name in ("read", "write"):
+        with pytest.raises(AttributeError, match=rf"choose one, as in `.on\[0\].{name}`"):
+            getattr(token, name)
+    with pytest.raises(IndexError, match="there is no shard 3: choose one from 0 to 2"):
+        token.on[3]
+    first, second, third = token.on
+    assert (token.on, token.on[1:], token.on[-1]) == ([first, second, third], [second, third], third)
+    assert not hasattr(token, "other")
+
+
 def test_on_a_chain_without_outbox_the_token_deploys_only_with_its_supply(network):
     def construct(first_chain):
         data = artefact("token").creation(("Pebble", "PBL", 5, network.accounts[0], 0, first_chain))
