@@ -4,7 +4,7 @@ import { sendTransaction, waitForTransactionReceipt } from "viem/actions";
 import { ADAPTERS, defaultAddress } from "./adapter-code.js";
 import { findAdapters, readAdapter, standardOf } from "./adapter-directory.js";
 import { POOL_WEI, checkPlacement, place } from "./adapter-placing.js";
-import { contractOn } from "./contracts.js";
+import { contractOn, explainingShards } from "./contracts.js";
 import { deployEverywhere } from "./deploy.js";
 import { isRevert, rpc } from "./rpc.js";
 import { INBOX, inboxAbi, outboxAbi } from "./system.js";
@@ -30,7 +30,7 @@ async function describe(clients, standard, address) {
   const { abi } = ADAPTERS.get(standard);
   const ids = await Promise.all(clients.map(async (_, shard) => Number(await readAdapter(clients[0], address, "idOf", [shard]))));
   const withOutbox = [...abi, ...outboxAbi.filter(({ type }) => type === "error")];
-  return { standard, address, ids, abi, on: clients.map((_, shard) => contractOn(clients, shard, address, withOutbox)) };
+  return explainingShards({ standard, address, ids, abi, on: clients.map((_, shard) => contractOn(clients, shard, address, withOutbox)) });
 }
 
 /** Deploy an adapter on each shard that lacks it, and fill each pool. */

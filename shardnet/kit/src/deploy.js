@@ -1,6 +1,6 @@
 import { concat, encodeDeployData, getAddress, getContractAddress, isAddress, isHex, toHex } from "viem";
 import { call, getCode, sendTransaction, waitForTransactionReceipt } from "viem/actions";
-import { contractOn } from "./contracts.js";
+import { contractOn, explainingShards } from "./contracts.js";
 import { decodeError, formatError, kitErrors } from "./errors.js";
 import { DEPLOYER } from "./system.js";
 
@@ -67,7 +67,7 @@ async function deployOnShards(clients, shards, artifact, { args, salt, value, ac
   // Wait for all shards even if one fails, so that no transaction arrives after the caller has moved on.
   const failed = (await Promise.allSettled(deployments)).find(({ status }) => status === "rejected");
   if (failed) throw failed.reason;
-  return { address, abi, on: clients.map((_, shard) => contractOn(clients, shard, address, [...abi, ...passedOn])) };
+  return explainingShards({ address, abi, on: clients.map((_, shard) => contractOn(clients, shard, address, [...abi, ...passedOn])) });
 }
 
 /** Return the linked creation code of an artifact, followed by the constructor's arguments. */

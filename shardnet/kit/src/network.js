@@ -27,6 +27,10 @@ export function readArtifact(path) {
     warnIfStale(artifact, path);
     return artifact;
   } catch (cause) {
+    if (cause.code === "ENOENT" && typeof path === "string" && /^[\w$]+(\.sol)?$/.test(path)) {
+      const name = path.replace(".sol", "");
+      throw new Error(`There is no file ${path}: pass the path of the contract's artifact, such as "out/${name}.sol/${name}.json".`, { cause });
+    }
     const problem = cause.code === "ENOENT" ? "does not exist" : "is not a readable JSON file";
     throw new Error(`The artifact ${path} ${problem}: compile the contracts first, for example with \`npm run build\` or \`forge build\`.`, { cause });
   }

@@ -7,13 +7,19 @@ export const tokenAbi = token.abi;
 export const nftAbi = nft.abi;
 
 export async function deployToken(clients, { name = "Pebble", symbol = "PBL", supply = 10n ** 24n, holder, home = 0, ...options } = {}) {
-  const args = [name, symbol, supply, addressOf("holder", holder, clients, options), home, await getChainId(clients[0])];
+  const args = [name, symbol, exactSupply(supply), addressOf("holder", holder, clients, options), home, await getChainId(clients[0])];
   return deployEverywhere(clients, token, { ...knownOptions(options), args });
 }
 
 export async function deployNft(clients, { name = "Pebble", symbol = "PBL", minter, home = 0, ...options } = {}) {
   const args = [name, symbol, addressOf("minter", minter, clients, options), home, await getChainId(clients[0])];
   return deployEverywhere(clients, nft, { ...knownOptions(options), args });
+}
+
+/** Throw for a number that may have been rounded: 1e24 is 999999999999999983222784. */
+function exactSupply(supply) {
+  if (typeof supply !== "number" || Number.isSafeInteger(supply)) return supply;
+  throw new TypeError(`\`supply\` is the number ${supply}, which is not a safe integer: pass a bigint, such as 10n ** 24n for a million tokens.`);
 }
 
 /** Return the address of an account or contract. The default is the payer. */

@@ -138,7 +138,7 @@ def test_forge_trace_names_a_standard_token_by_its_symbol(project: Path) -> None
 
 
 def test_a_contract_sends_the_standard_tokens_in_viem(project: Path) -> None:
-    assert "# pass 4\n" in run(project, "node", "--test", "--test-reporter=tap", "test/tokens.test.js")
+    assert "# pass 7\n" in run(project, "node", "--test", "--test-reporter=tap", "test/tokens.test.js")
 
 
 def test_stored_ticket_shop_artifact_is_up_to_date(project: Path) -> None:
