@@ -43,14 +43,22 @@ def without_chain_id(signer) -> bytes:
     ids=["chain id", "sender with code", "nonce", "precompile", "gas limit"],
 )
 def test_block_that_needs_the_rules_of_dev_is_valid_only_there(candidates, edit, complaint):
-    builder = make_executor(LENIENT)
+    # A node refuses every block of `shardnet-anvil` for its random value, which would hide the other complaints.
+    lenient = with_dev_rules(GENESIS, is_anvil=complaint == "cannot decrease")
+    builder = make_executor(lenient)
     assert edit is None or builder.edit([encode_edit(edit)]).status is EditStatus.APPLIED
     built = build(builder, candidates, inbound=INBOUND)
     assert len(ShardBlock.decode(built.block).transactions) == 1
     arguments = (built.block, reference(inbound=INBOUND), COINBASE, {})
-    assert make_executor(LENIENT).execute(*arguments).hash == built.result.hash
+    assert make_executor(lenient).execute(*arguments).hash == built.result.hash
     with pytest.raises(InvalidBlock, match=complaint):
         make_executor(GENESIS).execute(*arguments)
+
+
+def test_node_refuses_the_random_value_of_shardnet_anvil():
+    built = build(make_executor(LENIENT), [], inbound=INBOUND)
+    with pytest.raises(InvalidBlock, match="bad_randao"):
+        make_executor(GENESIS).execute(built.block, reference(inbound=INBOUND), COINBASE, {})
 
 
 def test_pruning_keeps_the_newer_place_of_a_transaction_that_was_mined_twice():
