@@ -15,6 +15,8 @@ AGENT = "hardhat 2.26.3"
 
 def _is_newer_error(d: Difference) -> bool:
     """Return whether an error differs only as Hardhat 3's does: in a revert's code, and in `data` that is no object."""
+    if d.step.method == "eth_estimateGas" and d.path in ("code", "data") and d.refuses("^gas required exceeds allowance"):
+        return d.peer_refuses("ran out of gas|invalid opcode")
     if d.path == "code":
         return d.got == 3 and (d.expected == -32603 or d.peer_refuses("ran out of gas"))
     if d.path != "data" or not isinstance(d.expected, dict) or "txHash" in d.expected:
@@ -44,7 +46,8 @@ INTENDED_FOR_HARDHAT_2 = [
     ),
     Intended(
         "Errors are Hardhat 3's: a revert or halt has code 3, and `data` is its bytes. "
-        "Only a send that is mined and fails has Hardhat 2's object, with `message`, `txHash` and `data`.",
+        "Only a send that is mined and fails has Hardhat 2's object, with `message`, `txHash` and `data`. "
+        "An estimate that uses up its `gas` gets geth's `gas required exceeds allowance`.",
         "Hardhat 2's libraries take both forms.",
         "Released programs that read these errors would break.",
         _is_newer_error,

@@ -134,7 +134,7 @@ def _is_suggestion(d: Difference) -> bool:
         return True
     if d.step.method == "debug_traceTransaction" and any(map(is_estimated, d.steps)) and d.path.startswith("result.structLogs"):
         return FORWARDS in str(d.steps) or d.field == "gasCost"  # A call or a creation passes on the remaining gas.
-    if is_estimated(d.step) and FORWARDS in str(d.step) and d.path == "chain.gasUsed":
+    if d.path == "chain.gasUsed" and any(is_estimated(step) and FORWARDS in str(step) for step in d.steps):
         return True
     return d.dialect != HARDHAT and (d.field == "maxFeePerGas" or (d.peer_refuses("max.priority") and not _has(d.step, "maxFeePerGas")))
 
@@ -233,7 +233,13 @@ _FAULTS = (
 def _is_pool_order(d: Difference) -> bool:
     # anvil orders by fee cap, and loses a transaction whose cap is above that of its sender's previous one.
     if d.dialect == ANVIL and d.theirs.get("preview") != d.ours.get("preview"):
+        if "$authorization" in str(d.steps) and d.ours["preview"][:1] != d.theirs["preview"][:1]:  # If first, it uses up the other's nonce.
+            return bool(d.ours["preview"]) and len(d.theirs["preview"]) >= 2
         return len(d.ours["preview"]) >= max(2, len(d.theirs["preview"]))
+    if d.step.method == "eth_pendingTransactions" and d.path.startswith("result."):
+        theirs, ours = ([each["hash"] for each in side["result"]] for side in (d.theirs, d.ours))
+        if theirs != ours:
+            return sorted(theirs) == sorted(ours)
     if d.step.method in ("evm_setAutomine", "evm_revert", "*_setNonce", "*_setBalance") and d.path.startswith(("chain", "pooled")):
         heights = [int(each["chain"]["number"], 16) for each in (d.theirs, d.ours)]
         if heights[0] < heights[1] and d.ours["chain"]["transactions"]:
@@ -413,7 +419,8 @@ INTENDED = [
     Intended(
         "Blocks take pooled transactions by nonce and tip, with automine at once. "
         "Underpriced transactions wait. Pending nonces count them, but neither authorizations nor transactions behind a gap. "
-        "Pending filters report queued transactions. An account edit drops those that it makes invalid.",
+        "Pending filters report queued transactions. An account edit drops those that it makes invalid. "
+        "`eth_pendingTransactions` may list the senders in another order.",
         "The pool is a real node's.",
         "A second pool. Tests would no longer see the order that a network gives.",
         _is_pool_order,
