@@ -76,7 +76,9 @@ def relative(dev: Dev, result: Any, number: int) -> Any:
     text = json.dumps(result)
     for offset in (-1, 0, 1):
         found = block(dev, number + offset)
-        text = text.replace(found["hash"][2:], f"<hash {offset}>")
+        digits = found["hash"][2:]
+        # Stack words and error messages leave out leading zeros.
+        text = text.replace(digits, f"<hash {offset}>").replace(digits.lstrip("0"), f"<hash {offset}>")
         for name in ("number", "timestamp"):
             value = int(found[name], 16)
             text = text.replace(f"{value:064x}", f"<{name} {offset}>").replace(f'"{value:#x}"', f'"<{name} {offset}>"')
