@@ -32,7 +32,7 @@ describe("a contract on a development chain", () => {
   it("reports the data of a revert", async () => {
     const { store } = await helpers.loadFixture(deployed);
     await helpers.setCode(store.target, "0x602a5f5260205ffd");
-    await assert.rejects(store.set(1), (error) => BigInt(error.data) === 42n);
+    await assert.rejects(store.set(1), (error) => BigInt(error.data.data) === 42n);
   });
 
   it("sees a year pass", async () => {
