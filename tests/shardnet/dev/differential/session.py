@@ -192,6 +192,8 @@ class Session:
             raise BrokenNodeError
         height, timestamp = int(block["number"], 16), int(block["timestamp"], 16)
         skipped = [self._call("eth_getBlockByNumber", hex(number), False) for number in range(self._height + 1, height)]
+        if self._is_real_anvil and self._may_mine_late and block["transactions"] and not all(each["transactions"] for each in skipped):
+            raise BrokenNodeError  # On a busy machine, anvil may mine a stray empty block after a nonce gap was filled.
         transactions = [sent for each in (*skipped, block) for sent in each["transactions"]]
         self._mined.update(transactions)
         for sent in transactions:  # Hardhat gets no hash for a transaction that fails.
