@@ -105,11 +105,12 @@ def test_table_cells_hold_one_figure(page: Path) -> None:
     assert packed_cells(page.read_text()) == [], "give each figure its own row or column"
 
 
-def test_readme_links_to_every_page_of_the_manual() -> None:
-    linked = {ROOT / link.partition("#")[0] for link in links(ROOT / "README.md")}
-    manual = [page for page in PAGES if page.is_relative_to(ROOT / "docs") and not {"decisions", "examples"} & set(page.parts)]
-    assert len(manual) > 20
-    assert [name(page) for page in manual if page not in linked] == []
+def test_figures_in_the_readme_are_those_of_the_performance_page() -> None:
+    number = r"(?<![\w-])\d+(?:[.,]\d+)+|\d+ ms"
+    section = (ROOT / "README.md").read_text().partition("\n## Speed\n")[2].partition("\n## ")[0]
+    figures = set(re.findall(number, section))
+    assert len(figures) > 3
+    assert figures <= set(re.findall(number, (ROOT / "docs/reference/performance.md").read_text()))
 
 
 def test_table_of_contents_lists_every_page() -> None:

@@ -5,12 +5,14 @@ import subprocess
 import tomllib
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 import pytest
 import yaml
 
 from tests.docker.dockerfile import ROOT, last, stages
 from tests.needs import need_program
+from tests.readme import ADDRESSES
 
 NODES = 4
 SHARDS = 2
@@ -135,6 +137,11 @@ def test_published_ports_are_unique(compose: dict[str, Any]) -> None:
     ports = [port for service in compose["services"].values() for port in published({"ports": service.get("ports", [])})]
     assert len(ports) == len(set(ports))
     assert {3000, 9090} <= set(ports)
+
+
+def test_addresses_in_the_readme_lead_to_the_right_services(compose: dict[str, Any]) -> None:
+    owners = {port: name for name, service in compose["services"].items() for port in published({"ports": service.get("ports", [])})}
+    assert [owners[urlsplit(address).port] for address in ADDRESSES.values()] == [*["node-0"] * 4, "prometheus", "grafana"]
 
 
 def test_variables_give_the_network_its_own_accounts_and_committees(compose: dict[str, Any], tmp_path: Path) -> None:

@@ -1,7 +1,8 @@
 """Runs the README's shell examples as they stand, and compares their output with the one that it shows.
 
 Shell functions add free ports to `make up` and `shardnet dev`, and stop the latter. `make test` is only resolved, since it is the suite
-itself. tools/check_install.sh tests the installation.
+itself. tools/check_install.sh tests the installation, tests/docker/engine runs the Compose command, and
+tests/shardnet/adapters/test_explore.py finds the failing order.
 """
 
 import os
@@ -12,12 +13,10 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.harness import ROOT, make_options
+from tests.readme import EXAMPLES, README
 
 pytestmark = pytest.mark.long
 
-README = (ROOT / "README.md").read_text()
-EXAMPLES = re.findall(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", README, re.MULTILINE | re.DOTALL)
-"""The commands of each example, and its output if the README shows it."""
 END = "end of an example"
 PRELUDE = r"""
 set -eo pipefail
@@ -29,6 +28,7 @@ make() {
         *) command make --dry-run "$@" >/dev/null ;;
     esac
 }
+docker() { :; }
 shardnet() {
     case $1 in
         dev)
@@ -56,10 +56,9 @@ def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_pa
     done = subprocess.run(["bash", "-c", script], cwd=tmp_path, env=environment | {"PORTS": ports}, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     compared = [(shown, printed) for (_, shown), printed in zip(EXAMPLES, done.stdout.split(f"{END}\n")[:-1], strict=True) if shown]
-    assert len(compared) == README.count("```text") > 0
+    assert len(compared) == README.count("```text") - 1 > 0
     for shown, printed in compared:
-        # The README says that it omits these calls.
-        lines = [line for line in printed.splitlines() if "─ Inbox." not in line]
+        lines = printed.splitlines()
         assert len(lines) == len(shown.splitlines()), printed
         assert [line for line, own in zip(shown.splitlines(), lines, strict=True) if not re.fullmatch(pattern_of(line), own)] == [], printed
     assert (tmp_path / "counter/src/Counter.sol").exists()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import signal
 import sys
@@ -24,6 +25,7 @@ from tests.docker.engine import images, saved
 from tests.docker.engine.engine import ONLY_BUILDS, Engine, may_run
 from tests.e2e.harness import wait_for
 from tests.network.namespaces import Namespace
+from tests.readme import ADDRESSES, COMPOSE_ARGUMENTS
 
 SERVICES = ("genesis", "node-0", "node-1", "node-2", "node-3", "prometheus")
 """All but Grafana, which Debian does not package. The tests send its queries to Prometheus."""
@@ -31,6 +33,7 @@ RPC = "http://127.0.0.1:8545"
 PREFIX = "/opt/shardnet"
 NETWORK = "shardnet_default"
 READY_SECONDS_MAX = 240.0
+CHAIN_ID_REQUEST = b'{"jsonrpc": "2.0", "id": 1, "method": "eth_chainId"}'
 
 pytestmark = [
     pytest.mark.skipif(not may_run(), reason="a Docker engine needs root: run make test-docker as root"),
@@ -57,13 +60,16 @@ class Containers:
         with self._namespace.inside():
             return images.run(sys.executable, "-m", "shardnet", *words)
 
+    def fetch(self, address: str, body: bytes | None = None) -> bytes:
+        request = urllib.request.Request(address, body, {"Content-Type": "application/json"})
+        with self._namespace.inside(), urllib.request.urlopen(request, timeout=10) as response:
+            return bytes(response.read())
+
     def ask_too_much(self) -> None:
         """Send a failing call and one that hits a limit, so that the dashboard has data for both."""
         unknown = {"jsonrpc": "2.0", "id": 1, "method": "eth_unknown"}
         for body in (unknown, [unknown] * 10_000):
-            request = urllib.request.Request(RPC, json.dumps(body).encode(), {"Content-Type": "application/json"})
-            with self._namespace.inside(), urllib.request.urlopen(request, timeout=10) as answer:
-                assert b"error" in answer.read()
+            assert b"error" in self.fetch(RPC, json.dumps(body).encode())
 
     def prometheus(self, query: str) -> list[Any]:
         """Run a Prometheus query and return its series."""
@@ -92,7 +98,7 @@ def containers() -> Iterator[Containers]:
             saved.build_and_save(engine, saved.current_archive())
             prometheus.result()
         with engine.in_namespace() as namespace:
-            engine.compose("up", "--detach", *SERVICES)
+            engine.compose(*COMPOSE_ARGUMENTS, *SERVICES)
             found = Containers(engine, namespace)
             try:
                 wait_for("final block on every chain", lambda: found.status() and min(found.heights()) > 0, READY_SECONDS_MAX)
@@ -110,6 +116,14 @@ def test_cross_shard_transfer_succeeds_in_containers(containers: Containers) -> 
         "send", "--rpc", RPC, "--from", "0", "--to", "1", "--value", "1.5", "--to-shard", "1", "--wait", "finalized", "--json"
     )
     assert json.loads(told.splitlines()[-1])
+
+
+def test_addresses_in_the_readme_respond(containers: Containers) -> None:
+    for name, address in ADDRESSES.items():
+        if chain_id := re.search(r"chain id (\d+)", name):
+            assert int(json.loads(containers.fetch(address, CHAIN_ID_REQUEST))["result"], 16) == int(chain_id[1])
+        elif "Grafana" not in name:
+            assert containers.fetch(address), name
 
 
 def test_pool_command_in_one_container_reaches_all_nodes(containers: Containers) -> None:

@@ -6,6 +6,7 @@ from primitives.dev_accounts import COIN
 from primitives.errors import UserError
 from shardnet.client.abis.adapters import kit_contract
 from shardnet.testing import Adapter, OrderFailed, Step
+from tests.readme import FAILING_ORDER
 from tests.shardnet.adapters.support import (
     NOBODY,
     STANDARDS,
@@ -41,7 +42,7 @@ def rebasing_vault(network, version):
         collateral.write.rebase(mailbox.ids[1], *([] if version == "5.3.0" else [b"", NOBODY]))
 
     def rate_is_current():
-        assert abs(synthetic.read.exchangeRate() - vault.read.convertToAssets(10**10)) <= 1
+        assert abs(synthetic.read.exchangeRate() - vault.read.convertToAssets(10**10)) <= 1, "shard 1 has an outdated rate"
 
     users = {
         "alice": [Step("bridges 10", lambda: collateral.write.transferRemote(mailbox.ids[1], padded(bob), 10 * COIN), shard=0)],
@@ -58,6 +59,7 @@ def test_hyperlane_5_3_0_lets_an_old_exchange_rate_overwrite_a_new_one(network):
     assert sorted(failed.value.lines[:2]) == ["alice bridges 10", "keeper adds yield and rebases"]
     assert failed.value.lines[2:] == ("shard 1 runs the job from line 2", "shard 1 runs the job from line 1")
     assert failed.value.replay == "alice,keeper,keeper>1.1,alice>1.1"
+    assert str(failed.value) == FAILING_ORDER
     with pytest.raises(OrderFailed, match=r"a replay.*\n(.*\n)*.*line 1  \[handle\]"):
         network.explore(users, invariant, replay=failed.value.replay)
 
