@@ -1,0 +1,53 @@
+"""Keeps the changelog short, and each of its releases in one shape."""
+
+import re
+import tomllib
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).parent.parent
+ACTIONS = "Changes that need action"
+PARTS = ["Highlights", ACTIONS, "Added", "Fixed"]
+BULLETS_MAX = 45
+"""The aim is about 40 per release."""
+BULLET_LINES_MAX = 2
+
+
+def sections(text: str, marker: str) -> list[tuple[str, str]]:
+    """Return the title and body of each heading that starts with `marker`."""
+    pieces = re.split(rf"^{marker} (.+)\n", text, flags=re.MULTILINE)
+    return list(zip(pieces[1::2], pieces[2::2], strict=True))
+
+
+def bullets(text: str) -> list[str]:
+    return re.findall(r"^- .*(?:\n +.*)*", text, re.MULTILINE)
+
+
+RELEASES = {title.split()[0]: body for title, body in sections((ROOT / "CHANGELOG.md").read_text(), "##")}
+
+
+def test_changelog_and_versions_page_list_the_same_releases_from_the_current_one() -> None:
+    listed = re.findall(r"^\|(\d+\.\d+\.\d+)[,|]", (ROOT / "docs/reference/versions.md").read_text().partition("\n## ")[0], re.MULTILINE)
+    assert list(RELEASES) == listed
+    assert listed[0] == tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_release_has_the_same_parts_in_order(release: str) -> None:
+    parts = sections(RELEASES[release], "###")
+    assert [title for title, _ in parts] == PARTS
+    assert [title for title, body in parts if body.strip() != ("\n".join(bullets(body)) or "None.")] == [], "write bullets, or `None.`"
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_release_has_few_and_short_bullets(release: str) -> None:
+    found = bullets(RELEASES[release])
+    assert 0 < len(found) <= BULLETS_MAX, "drop the minor changes: git keeps them"
+    assert [bullet for bullet in found if len(bullet.splitlines()) > BULLET_LINES_MAX] == []
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_each_change_that_needs_action_names_the_action(release: str) -> None:
+    changes = bullets(dict(sections(RELEASES[release], "###"))[ACTIONS])
+    assert [change for change in changes if not re.search(r"\*\*Action:\*\*\s+\S", change)] == []
