@@ -25,7 +25,8 @@ def generate() -> dict[Path, str]:
         files[KIT / "compiled" / f"{contract.name}.json"] = artifact_json(artifact)
         for_forge += code_constant(f"SHARD_{kind.upper()}", artifact)
         entries = "".join(f"  {json.dumps(entry)},\n" for entry in contract.abi)
-        types += f"\n/** The ABI of {contract.name}. */\nexport const {kind}Abi: readonly [\n{entries}];\n"
+        comment = f"The ABI of the standard token {contract.name}, with all entries in its type. See `contracts/I{contract.name}.sol`."
+        types += f"\n/** {comment} */\nexport const {kind}Abi: readonly [\n{entries}];\n"
     return files | {KIT / "contracts" / "testing" / "tokens" / "TokenCode.sol": for_forge, KIT / "src" / "token-abis.d.ts": types}
 
 

@@ -1,27 +1,38 @@
+// The actions for your own viem clients, such as Hardhat's or a web page's. They also run in browsers.
+// Their argument `clients` has one client per shard, in order.
 import type { Abi, Account, Address, Chain, Client, GetContractReturnType, Hash, Hex, TransactionReceipt, Transport } from "viem";
 
 export * from "./adapters.js";
 export * from "./system.js";
 export * from "./tokens.js";
 
-/** Return the viem chain of a shard. `url` is any JSON-RPC URL of a node. The defaults are those of `shardnet dev` and `shardnet up`. */
+/**
+ * Return the viem chain of a shard. `url` is any JSON-RPC URL of a node, and `chainIdBase` is the chain id of shard 0.
+ * The defaults are those of `shardnet dev` and `shardnet up`: `http://127.0.0.1:8545` and 735700.
+ */
 export function shardChain(shard: number, options?: { url?: string; chainIdBase?: number }): Chain;
 
-/** A compiled contract, as forge, Hardhat, solc, Vyper, Remix or Ape writes it. With an `as const` ABI, the deployed contract's functions are typed. */
+/** A compiled contract, as forge, Hardhat, solc, Vyper, Remix or Ape writes it. */
 export interface Artifact<abi extends Abi = Abi> {
+  /** The contract's ABI. If it is `as const`, the deployed contract's functions are typed. */
   abi: abi;
+  /** The creation code, as forge, Hardhat and Vyper write it. */
   bytecode?: string | { object: string };
-  /** Other tools keep the code in one of these fields. */
+  /** The field that holds the code in the standard JSON output of solc and Vyper. */
   evm?: object;
+  /** The field that holds the code in Remix's artifacts. */
   data?: object;
+  /** The creation code, as `solc --combined-json` writes it. */
   bin?: string;
+  /** The field that holds the code in Ape's artifacts. */
   deploymentBytecode?: object;
 }
 
+/** The options of `deployEverywhere`, `deploy` and `create`. */
 export interface DeployOptions {
-  /** The constructor's arguments. Its `msg.sender` is the deterministic deployer, so pass an owner here. */
+  /** The constructor's arguments. Except in `create`, its `msg.sender` is the deterministic deployer, so pass an owner here. */
   args?: readonly unknown[];
-  /** With a salt, shards that have the contract are skipped. Without one, each call creates a new contract. */
+  /** The CREATE2 salt. With a salt, shards that have the contract are skipped. Without one, each call creates a new contract. */
   salt?: bigint | number | Hex;
   /** The deployed libraries to link, by `NAME` or `SOURCE:NAME`. */
   libraries?: Record<string, Address | { address: Address }>;
@@ -33,8 +44,11 @@ export interface DeployOptions {
   errors?: Abi;
 }
 
+/** A contract at one address on all shards. */
 export interface Deployed<abi extends Abi, client extends Client> {
+  /** Its address on every shard. */
   address: Address;
+  /** The artifact's ABI. */
   abi: abi;
   /** The contract on each shard, as viem's `getContract` returns it. `write` and `simulate` throw if the shard lacks the contract. */
   on: GetContractReturnType<abi, client, Address>[];
@@ -59,32 +73,40 @@ export function create<const abi extends Abi, client extends Client<Transport, C
 export interface Message {
   /** The message's id, which is also the hash of the transaction that delivered it. For a job, it is the job's id. */
   id: Hash;
-  /** A result returns the outcome of a call and runs its callback. A move carries contracts to another shard. A job is an adapter's call of `to`. */
+  /**
+   * A refund returns the coins of a failed call, or an unused fee. A result returns the outcome of a call and runs its callback.
+   * A move carries contracts to another shard. `beacon` is a message to the beacon chain. A job is an adapter's call of `to`.
+   */
   kind: "transfer" | "call" | "refund" | "result" | "move" | "beacon" | "job";
+  /** The shard that sent it. */
   source: number;
-  /** For a message from Staking to the beacon chain, this is the number of shards. */
+  /** The shard that received it. For a message from Staking to the beacon chain, this is the number of shards. */
   destination: number;
+  /** The account or contract that sent it. For a job, it is the adapter. */
   sender: Address;
+  /** The recipient. For a job, it is the application. */
   to: Address;
+  /** The wei that it carries. */
   amount: bigint;
-  /** For a result, this is the success of the callback and not of the call. */
+  /** Whether the delivery succeeded. For a result, this is the success of the callback and not of the call. */
   success: boolean;
-  /** The cause of a failure in one line, such as `SoldOut(2, 1)` or `out of gas`. */
+  /** The cause of a failure in one line, such as `SoldOut(2, 1)` or `out of gas`. Null after a success. */
   reason: string | null;
   /** The decoded revert data of a failure, if an ABI declares the error. */
   error: { name: string; args: readonly unknown[] } | null;
   /** Whether a call reached an address without code. Such a call succeeds, and leaves its amount there. */
   noCode: boolean;
-  /** For a job, the receipt of its latest attempt. Null for a job without one, and for a message to the beacon chain. */
+  /** The receipt of the delivery, or of a job's latest attempt. Null for a job without one, and for a message to the beacon chain. */
   receipt: TransactionReceipt | null;
 }
 
+/** The options of `waitForMessages`. */
 export interface WaitOptions {
   /** Return the ABI of the contract at an address. It decodes that contract's errors before `abi` is tried. */
   abiAt?: (address: Address) => Abi;
-  /** Errors for decoding reasons. */
+  /** Custom errors with which `reason` and `error` are decoded. Those of the kit's contracts are always known. */
   abi?: Abi;
-  /** The limit for the whole wait. The default is one minute. */
+  /** The timeout of the whole wait, in milliseconds. The default is one minute. */
   timeoutMs?: number;
   /** Called when the wait for each message starts, and again with its outcome. A promise that it returns is awaited. */
   onProgress?: (progress: Progress) => unknown;
@@ -97,13 +119,14 @@ export type Progress = Pick<Message, "id" | "kind" | "source" | "destination"> &
  * Wait for a transaction's messages and all that follow from them: refunds, results, and messages that deliveries send.
  * Return them with each message after the one that caused it. `clients` has one client per shard, in order.
  * Throw if the transaction itself reverted. A failed delivery throws nothing, so check `success`.
- * An adapter's message appears as its jobs. A job that has failed, cannot run yet or is undelivered has no `success`.
+ * An adapter's message appears as its jobs. A job that has failed, cannot run yet or is undelivered has a false `success`.
  */
 export function waitForMessages(clients: readonly Client[], hash: Hash, options?: WaitOptions): Promise<Message[]>;
 
 /** A message that `shardnet dev` holds. `data` is the call data that `to` will receive: for a result, the call of `onCrossShardResult`. */
 export type HeldMessage = Pick<Message, "id" | "kind" | "source" | "destination" | "sender" | "to" | "amount"> & { data: Hex };
 
+/** The options `abi` and `abiAt`, which decode the reasons of failures. */
 export type DecodeOptions = Omit<WaitOptions, "timeoutMs" | "onProgress">;
 
 /** Hold all messages between shards from now on, including refunds and results. This needs `shardnet dev`. */
@@ -112,8 +135,13 @@ export function holdMessages(clients: readonly Client[]): Promise<void>;
 /** Return the held messages by source and destination, oldest first. */
 export function heldMessages(clients: readonly Client[]): Promise<HeldMessage[]>;
 
-/** Deliver the oldest held message from one shard to another, and return it. Messages that it sends are held. It fails if its job does. */
-export function deliverMessage(clients: readonly Client[], source: number, destination: number, options?: DecodeOptions): Promise<Message>;
+/**
+ * Deliver the oldest held message from one shard to another, and return it. Messages that it sends are held.
+ * If it runs a job that fails, `success` is false.
+ */
+export function deliverMessage(
+  clients: readonly Client[], source: number, destination: number, options?: DecodeOptions,
+): Promise<Message>;
 
 /** Stop holding, and return once all messages are delivered. */
 export function releaseMessages(clients: readonly Client[]): Promise<void>;
@@ -122,6 +150,7 @@ export function releaseMessages(clients: readonly Client[]): Promise<void>;
 export interface Step {
   /** Words that follow the user's name in a report, such as "withdraws". */
   name: string;
+  /** Perform the action, and resolve once its transactions are sent. */
   run(): Promise<unknown>;
   /** The only shard that the step reads or changes, which spares equivalent orders. Leave it out if the step moves the clock. */
   shard?: number;
@@ -130,14 +159,15 @@ export interface Step {
 /** A function that throws or returns false if the state is wrong. */
 export type Check = () => unknown;
 
+/** The options of `explore`. */
 export interface ExploreOptions extends DecodeOptions {
   /** A check that runs after each step, delivery and job. */
   always?: Check;
-  /** The budget. The default is 100 orders. */
+  /** The maximum number of orders. If there are more, a sample runs. The default is 100. */
   ordersMax?: number;
-  /** Chooses the orders if there are more than `ordersMax`. The default is 0. */
+  /** The seed that chooses the sample. The default is 0. */
   seed?: number;
-  /** Run only the order that a failure has named. */
+  /** Run only this order. Copy it from the report of a failure, or from `OrderFailed.replay`. */
   replay?: string;
   /** Stop at the first failure. By default, the search continues and reports the shortest failing order. */
   failFast?: boolean;
@@ -149,28 +179,37 @@ export interface ExploreOptions extends DecodeOptions {
   keep?: boolean;
 }
 
+/** The result of `explore`. */
 export interface Exploration {
   /** The number of orders that ran. */
   orders: number;
   /** Whether these were all distinct orders. */
   isComplete: boolean;
+  /** The printed summary. It names the steps and messages that never succeeded, and the steps that never sent a transaction. */
   summary: string;
   /** If `ordersMax` ended the search after ten orders or more, a rough estimate of the number of distinct orders. */
   ordersEstimate: number | null;
 }
 
-/** At least one order of a search failed. `lines`, `replay` and `cause` belong to the shortest one. */
+/**
+ * The error that `explore` throws if an order fails. Its `message` is the report, and describes the shortest failing order found.
+ * Its `cause` is the error of that order.
+ */
 export class OrderFailed extends Error {
+  /** The result of the whole search. */
   exploration: Exploration;
+  /** The steps, deliveries and jobs of the reported order, in words. */
   lines: string[];
   /** The steps that this order omits because they do not matter. `replay` omits them too. */
   leftOut: string[];
+  /** The value of the option `replay` that runs this order again. */
   replay: string;
 }
 
 /**
  * Run the users' steps and their messages in every distinct order. Print and return how many ran, or throw `OrderFailed`.
- * Each user's steps keep their order. `invariant` is checked at the end of each order. Afterwards, the network is as it was before.
+ * `users` maps names to steps, and each user's steps keep their order. `invariant` is checked at the end of each order.
+ * This needs `shardnet dev` with automine. Afterwards, the network is as it was before, unless `keep` is set.
  * The jobs of adapters run in every order that their standard allows.
  * Only a `Network`'s `explore` adds the call trees of the failing order to its report.
  * A terminal shows the progress, from Node.js 20.16.

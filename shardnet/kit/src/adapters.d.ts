@@ -1,15 +1,18 @@
 import type { Abi, Account, Address, Chain, Client, Hash, Transport } from "viem";
 import type { DecodeOptions, Deployed, Message, WaitOptions } from "./actions.js";
 
+/** A messaging standard for which the kit has an adapter. */
 export type Standard = "layerzero" | "hyperlane" | "erc7786";
 
 /** A LayerZero endpoint, Hyperlane mailbox or ERC-7786 gateway at one address on all shards. */
 export interface Adapter<client extends Client = Client> extends Deployed<Abi, client> {
+  /** The standard that it implements. */
   standard: Standard;
   /** The endpoint id, domain or chain id of each shard. */
   ids: number[];
 }
 
+/** The options of `adapter`. */
 export interface AdapterOptions {
   /** The address that an application has hard-coded. This needs `shardnet dev`. */
   address?: Address;
@@ -30,23 +33,31 @@ export interface Job {
   id: Hash;
   /** A blocked job waits for an earlier message. A job is undelivered if Outbox skipped or failed the delivery of its message. */
   state: "waiting" | "blocked" | "failed" | "undelivered";
-  /** `lzReceive`, `lzCompose`, `handle` or `receiveMessage`. Null if undelivered. */
+  /** The function that it calls: `lzReceive`, `lzCompose`, `handle` or `receiveMessage`. Null if undelivered. */
   functionName: string | null;
+  /** The shard that sent the message. */
   source: number;
+  /** The shard on which the job runs. */
   destination: number;
   /** The cause of the latest failure in one line. Null for a job that is waiting or blocked. */
   reason: string | null;
+  /** The standard of its adapter. */
   standard: Standard;
+  /** The adapter's address. */
   adapter: Address;
   /** The application's address. Null if undelivered. */
   app: Address | null;
+  /** The gas limit of the application's call. It is 0 if undelivered. */
   gas: bigint;
+  /** The wei that the application's call carries. It is 0 if undelivered. */
   value: bigint;
+  /** The number of failed attempts. */
   failures: number;
 }
 
+/** The options of `runJob`. */
 export interface RunJobOptions extends Omit<WaitOptions, "onProgress"> {
-  /** Replaces the job's own gas, and must not be less. */
+  /** The gas limit of the application's call. It must not be less than the job's own. */
   gas?: bigint | number;
   /** The sender. The default is the client's account. */
   account?: Account | Address;

@@ -1,3 +1,4 @@
+// The entry point for tests and scripts on Node.js 20 or later. It starts a network, or connects to a running one.
 import type {
   Abi, Account, Chain, Client, Hash, Hex, HttpTransport, PublicActions, TestActions, TestRpcSchema, WalletActions,
 } from "viem";
@@ -9,49 +10,28 @@ import type { Nft, NftOptions, Token, TokenOptions } from "./tokens.js";
 
 export * from "./actions.js";
 
-/** A viem client of one shard, with the public, wallet and test actions. It sends from the network's first account by default. */
-export type ShardClient = Client<
-  HttpTransport, Chain, Account, TestRpcSchema<"anvil">,
-  { mode: "anvil" } & TestActions & PublicActions<HttpTransport, Chain, Account> & WalletActions<Chain, Account>
->;
-
-/** A transaction, message, call, event, job or remark. Its other fields are those that `shardnet trace --json` prints. */
-export interface TreeNode {
-  type: string;
-  children: TreeNode[];
-  [field: string]: unknown;
-}
-
-/** The calls, events and messages of a transaction on all shards. As a string, it is `text`. */
-export interface CallTree {
-  /** The tree as `shardnet trace` prints it. */
-  text: string;
-  /** The tree as data, which is never folded. */
-  root: TreeNode;
-}
-
-export interface TraceOptions {
-  /** Also show the inner work of adapters. */
-  full?: boolean;
-  /** Hide the calls to Inbox that authenticate a sender. */
-  foldInbox?: boolean;
-}
-
+/** A running network, as `startNetwork` and `connect` return it. */
 export interface Network {
+  /** The node's JSON-RPC URL. Shard N is at its path `/shard/N`. */
   url: string;
-  /** The explorer's URL, if `startNetwork` started the network. */
+  /** The explorer's URL. It is null after `connect`. */
   explorer: string | null;
-  /** The funded test accounts. */
+  /** The funded test accounts, or those passed to `connect`. The first is the default sender. */
   accounts: Account[];
+  /** One viem client per shard, in order. */
   shards: ShardClient[];
   /** Create a contract on one shard with a plain transaction. Its constructor sees the account as `msg.sender`. */
-  create<const abi extends Abi>(artifact: Artifact<abi>, options: Omit<DeployOptions, "salt"> & { shard: number }): Promise<Deployed<abi, ShardClient>["on"][number]>;
+  create<const abi extends Abi>(
+    artifact: Artifact<abi>, options: Omit<DeployOptions, "salt"> & { shard: number },
+  ): Promise<Deployed<abi, ShardClient>["on"][number]>;
   /** Deploy the standard ERC-20 token at one address on all shards. By default, the first account gets a million tokens on shard 0. */
   deployToken(options?: TokenOptions): Promise<Token<ShardClient>>;
   /** Deploy the standard ERC-721 token at one address on all shards. By default, the first account mints on shard 0. */
   deployNft(options?: NftOptions): Promise<Nft<ShardClient>>;
-  /** Deploy a contract on one shard. */
-  deploy<const abi extends Abi>(artifact: Artifact<abi>, options: DeployOptions & { shard: number }): Promise<Deployed<abi, ShardClient>["on"][number]>;
+  /** Deploy a contract on one shard through the deterministic deployer, and return it as viem's `getContract` does. */
+  deploy<const abi extends Abi>(
+    artifact: Artifact<abi>, options: DeployOptions & { shard: number },
+  ): Promise<Deployed<abi, ShardClient>["on"][number]>;
   /** Deploy a contract at one address on all shards. `waitForMessages` knows its errors, and those in `out/` and `artifacts/`. */
   deployEverywhere<const abi extends Abi>(artifact: Artifact<abi>, options?: DeployOptions): Promise<Deployed<abi, ShardClient>>;
   /** Wait for a transaction's messages and all that follow from them. A failed delivery throws nothing, so check `success`. */
@@ -79,16 +59,20 @@ export interface Network {
   runJob(job: Job, options?: RunJobOptions): Promise<Message>;
   /** Stop holding jobs, and return once those without an attempt have run, oldest first. */
   releaseJobs(): Promise<void>;
-  /** Run the users' steps and their messages in every distinct order, and check `invariant` after each. Throw `OrderFailed` if one fails. */
+  /**
+   * Run the users' steps and their messages in every distinct order, and check `invariant` after each. This needs `shardnet dev`.
+   * If an order fails, throw `OrderFailed`, whose report ends with that order's call trees.
+   */
   explore(users: Record<string, readonly Step[]>, invariant: Check, options?: ExploreOptions): Promise<Exploration>;
-  /** Take a snapshot of all shards, the messages between them and the clock. It needs `shardnet dev` or a single node. */
+  /** Snapshot all shards, the messages between them and the clock, and return the id. This needs `shardnet dev` or a single node. */
   snapshot(): Promise<Hex>;
-  /** Return to a snapshot. This deletes it and all later ones. */
+  /** Return to a snapshot. This deletes it and all later ones. Throw if it was already deleted. */
   revert(id: Hex): Promise<void>;
   /** Stop the network if `startNetwork` started it. It also stops when this process ends. */
   stop(): Promise<void>;
 }
 
+/** The options of `startNetwork`. */
 export interface StartOptions {
   /** The number of shards. The default is 2. */
   shards?: number;
@@ -104,11 +88,49 @@ export interface StartOptions {
   command?: string;
 }
 
+/** A viem client of one shard, with the public, wallet and test actions. It sends from the network's first account by default. */
+export type ShardClient = Client<
+  HttpTransport, Chain, Account, TestRpcSchema<"anvil">,
+  { mode: "anvil" } & TestActions & PublicActions<HttpTransport, Chain, Account> & WalletActions<Chain, Account>
+>;
+
+/** A transaction, message, call, event, job or remark. Its other fields are those that `shardnet trace --json` prints. */
+export interface TreeNode {
+  /** The kind of node, such as `transaction`, `message`, `call`, `event`, `job` or `remark`. */
+  type: string;
+  /** The nodes directly below it in the tree. */
+  children: TreeNode[];
+  /** The fields of its type, such as a message's `source` and `destination`. */
+  [field: string]: unknown;
+}
+
+/** The calls, events and messages of a transaction on all shards. As a string, it is `text`. */
+export interface CallTree {
+  /** The tree as `shardnet trace` prints it. */
+  text: string;
+  /** The tree as data, which is never folded. */
+  root: TreeNode;
+}
+
+/** The options of `Network.trace`. */
+export interface TraceOptions {
+  /** Also show the inner work of adapters. */
+  full?: boolean;
+  /** Hide the calls to Inbox that authenticate a sender. This cannot be combined with `full`. */
+  foldInbox?: boolean;
+}
+
 /** Start `shardnet dev` on a free port, and return the network when it is ready. */
 export function startNetwork(options?: StartOptions): Promise<Network>;
 
-/** Return the running network at `url`, of `shardnet dev` or `shardnet up`. The default accounts are the ten test accounts. */
+/**
+ * Return the running network at `url`, of `shardnet dev` or `shardnet up`. The default is `http://127.0.0.1:8545`.
+ * The default `accounts` are the ten test accounts. `command` is the program that prints call trees.
+ */
 export function connect(url?: string, options?: { accounts?: Account[] } & Pick<StartOptions, "command">): Promise<Network>;
 
-/** Read the JSON file that a compiler or framework wrote for one contract. Warn if a source has changed since forge or Hardhat built it. */
+/**
+ * Read the JSON file that a compiler or framework wrote for one contract, such as `out/Counter.sol/Counter.json`.
+ * Warn if a source has changed since forge or Hardhat built it.
+ */
 export function readArtifact<abi extends Abi = Abi>(path: string | URL): Artifact<abi>;

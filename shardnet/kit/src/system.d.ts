@@ -1,12 +1,13 @@
 import type { ParseAbi } from "viem";
 
-/** The system contract that sends messages. See contracts/IOutbox.sol. */
+/** The address of Outbox, the system contract that sends messages. See `contracts/IOutbox.sol`. */
 export const OUTBOX: "0x0000000000000000000000000000000000005A01";
-/** The system contract that describes incoming messages. See contracts/IInbox.sol. */
+/** The address of Inbox, the system contract that describes incoming messages. See `contracts/IInbox.sol`. */
 export const INBOX: "0x0000000000000000000000000000000000005a02";
-/** The deterministic CREATE2 deployer. */
+/** The address of the deterministic CREATE2 deployer, which `deploy` and `deployEverywhere` use. */
 export const DEPLOYER: "0x4e59b44847b379578588920cA78FbF26c0B4956C";
 
+/** The ABI of Outbox, with all entries in its type. See `contracts/IOutbox.sol`. */
 export const outboxAbi: ParseAbi<[
   "event Sent(bytes32 indexed id, uint32 indexed destination, uint64 indexed nonce, uint8 kind, address sender, address to, uint256 amount, uint64 gasLimit, uint256 fee, address refundTo, bytes data)",
   "event CallbackFailed(bytes32 indexed id)",
@@ -29,6 +30,7 @@ export const outboxAbi: ParseAbi<[
   "function failedCallback(bytes32 id) view returns (bytes32)",
 ]>;
 
+/** The ABI of Inbox, with all entries in its type. See `contracts/IInbox.sol`. */
 export const inboxAbi: ParseAbi<[
   "error NoMessage()",
   "function thisShard() view returns (uint32)",
