@@ -1,4 +1,4 @@
-"""Generates the reference pages of commands, settings, metrics, JSON-RPC methods and `shardnet.testing` from the code.
+"""Generates the reference pages of commands, settings, metrics, JSON-RPC methods, `shardnet.testing` and the npm kit from the code.
 
-`make references` writes them, and `make check` fails if one is stale. Each module has a function `render`, which returns its page.
+`make references` writes them, and `make check` fails if one is stale. Each page has a module, whose function `render` returns it.
 """

@@ -6,7 +6,8 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from tools.references import commands, methods, metrics, providers, python_api, settings
+from tools.references import commands, javascript_api, methods, metrics, providers, python_api, settings
+from tools.references.typescript import DeclarationError
 
 FOLDER = Path(__file__).parents[2] / "docs" / "reference"
 PAGES = {
@@ -16,13 +17,18 @@ PAGES = {
     "methods.md": methods.render,
     "providers.md": providers.render,
     "testing-api.md": python_api.render,
+    "javascript-api.md": javascript_api.render,
 }
 HEADER = "<!-- generated from the code by `make references`; do not edit -->\n"
 
 
 def main(arguments: Sequence[str], folder: Path = FOLDER) -> int:
     """Write or check the pages in `folder`. Return the exit code."""
-    texts = {folder / name: HEADER + render() for name, render in PAGES.items()}
+    try:
+        texts = {folder / name: HEADER + render() for name, render in PAGES.items()}
+    except DeclarationError as error:
+        print(error, file=sys.stderr)
+        return 1
     stale = [path for path, text in texts.items() if not path.exists() or path.read_text() != text]
     for path in stale:
         if "--check" in arguments:
