@@ -38,6 +38,7 @@ def _is_fixed_gas(d: Difference) -> bool:
 
 INTENDED_FOR_HARDHAT_2 = [
     Intended(
+        "default gas",
         "A send without `gas` gets an estimate. Only if that fails does it get the most gas allowed.",
         "A block holds many such transactions, and their senders need not afford a whole block.",
         "Released programs would get other blocks with automine off.",
@@ -45,6 +46,7 @@ INTENDED_FOR_HARDHAT_2 = [
         [Step("eth_sendTransaction", [{"from": SENDERS[0], "to": STORE}]), Step("eth_getTransactionByHash", ["$transaction 0"])],
     ),
     Intended(
+        "errors",
         "Errors are Hardhat 3's: a revert or halt has code 3, and `data` is its bytes. "
         "Only a send that is mined and fails has Hardhat 2's object, with `message`, `txHash` and `data`. "
         "An estimate that uses up its `gas` gets geth's `gas required exceeds allowance`.",

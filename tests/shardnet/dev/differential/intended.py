@@ -1,4 +1,4 @@
-"""The intended differences between `dev` and its peers. `make references` writes this table into the manual."""
+"""The intended differences between `dev` and its peers. `make references` writes them into the manual, and their costs into a decision."""
 
 import re
 from collections.abc import Callable
@@ -58,6 +58,8 @@ class Difference:
 class Intended:
     """A row of the table. `example` must still show the difference, so that a row cannot outlive its cause."""
 
+    subject: str
+    """A few words that name the row in the manual and in the decision."""
     difference: str
     reason: str
     cost: str
@@ -329,6 +331,7 @@ def _is_peer_fault(d: Difference) -> bool:
 _SEND = {"from": SENDERS[0], "to": STRANGERS[0], "gas": "0x5208", "nonce": "0x0", "chainId": "0x7a69", "gasPrice": hex(10**10)}
 INTENDED = [
     Intended(
+        "balances",
         "Balances that add up to more than about 10^30 wei are refused.",
         "A reserve account pays for them, so that the coin supply adds up.",
         "A genesis state of its own, which no node could replay. Near 2^256 wei, also the supply checks, whose sums would overflow.",
@@ -336,13 +339,15 @@ INTENDED = [
         [Step("*_setBalance", [STRANGERS[0], hex(2**255)])],
     ),
     Intended(
-        "A time before the latest block is refused.",
+        "earlier times",
+        "A time before the latest block is refused. To start a chain earlier, use `--timestamp`.",
         "All chains share one clock, and a message arrives after it was sent.",
-        "Exceptions in the checks of headers, the clock and the hard fork schedule. `--timestamp` starts a chain earlier.",
+        "Exceptions in the checks of headers, the clock and the hard fork schedule.",
         _refusal("is before the newest"),
         [Step("anvil_setTime", ["$time -1"])],
     ),
     Intended(
+        "gas limit",
         "A gas limit below 21,000 is refused, and one above 2^63 - 1 is lowered to that.",
         "No transaction fits in a smaller block, and none could use a larger one.",
         "Exceptions in the base fee's formula and in the checks of crosslinks.",
@@ -350,6 +355,7 @@ INTENDED = [
         [Step("evm_setBlockGasLimit", ["0x5207"])],
     ),
     Intended(
+        "system contracts",
         "System contracts and the code of precompiles cannot be edited.",
         "Messages and staking need the contracts. The peers never run such code.",
         "A check for precompiles before each call of the fast engine, and chains that an edit can halt.",
@@ -357,13 +363,16 @@ INTENDED = [
         [Step("*_setCode", [f"0x{1:040x}", CODE[STORE]])],
     ),
     Intended(
-        "No two blocks share a second, and hashes and roots differ. `shardnet dev` starts with an empty block 1.",
+        "blocks",
+        "No two blocks share a second, except with `--repeat-timestamps`. Hashes and roots differ. "
+        "`shardnet dev` starts with an empty block 1.",
         "Blocks are those of a real shard. Contracts that checkpoint by time merge blocks that share a second.",
-        "For times, `--repeat-timestamps`. For hashes, a second block format. Without block 1, released programs get other numbers.",
+        "For times, only another default. For hashes, a second block format. Without block 1, released programs get other numbers.",
         _is_header,
         [Step("eth_getBlockByNumber", ["latest", False])],
     ),
     Intended(
+        "random values",
         "Except under `shardnet-anvil`, blocks share their `PREVRANDAO` until the next beacon block, as on a network. "
         "To vary a draw, call `hardhat_setPrevRandao` before each block.",
         "The rules take the value from the beacon chain, and `dev` mines a beacon block only when it needs one.",
@@ -372,6 +381,7 @@ INTENDED = [
         [Step("evm_mine", [])],
     ),
     Intended(
+        "error data",
         "Hardhat's errors do not repeat their message in `data`.",
         "Clients read the message from the error itself, and take `data` for revert data.",
         "Released programs that test for `data` would break.",
@@ -379,6 +389,7 @@ INTENDED = [
         [Step("eth_getBalance", ["text", "latest"])],
     ),
     Intended(
+        "estimates and fees",
         "Estimates, suggested tips and default fees differ.",
         "They are a real node's, and cover inner calls and any place in the next block.",
         "An estimator for each peer, whose results could fail on a network.",
@@ -386,15 +397,17 @@ INTENDED = [
         [Step("eth_sendTransaction", [{"from": SENDERS[0], "to": STORE}]), Step("eth_getTransactionByHash", ["$transaction 0"])],
     ),
     Intended(
+        "`shardnet dev`'s own results",
         "In `shardnet dev`, some controls such as `evm_mine` return other results than in Hardhat. Other clients get geth's error codes "
         "and its checks of fees and pools, must name a send's sender, and cannot send a raw transaction from an account with code. "
-        "Their reverts empty the pools.",
-        "Released programs rely on them.",
-        "Those programs would break. `shardnet-anvil` has none of these differences.",
+        "Their reverts empty the pools. `shardnet-anvil` has none of these differences.",
+        "Programs written for `shardnet dev` rely on them.",
+        "Released programs would break.",
         _is_released,
         [Step("*_mine", [])],
     ),
     Intended(
+        "accepted requests",
         "Some requests that a peer refuses succeed, and some responses have more fields.",
         "Their meaning is clear.",
         "Released programs that send or read them would break.",
@@ -402,6 +415,7 @@ INTENDED = [
         [Step("eth_getBalance", [STRANGERS[0]])],
     ),
     Intended(
+        "invalid transactions",
         "A transaction that no block could hold is not sent, estimated, filled or traced. Incomplete typed data is refused.",
         "The peers' results are unusable.",
         "Such a send would return a hash and never get a receipt.",
@@ -409,6 +423,7 @@ INTENDED = [
         [Step("eth_sendTransaction", [_SEND | {"data": "0x11"}])],
     ),
     Intended(
+        "choice of error",
         "A request with several faults may get the error for another one. A malformed or extra argument, or a wrong `chainId` field, "
         "always gets -32602.",
         "Checks run in another order.",
@@ -417,6 +432,7 @@ INTENDED = [
         [Step("eth_sendTransaction", [{"from": STRANGERS[0], "to": REVERTS}])],
     ),
     Intended(
+        "pool",
         "Blocks take pooled transactions by nonce and tip, with automine at once. "
         "Underpriced transactions wait. Pending nonces count them, but neither authorizations nor transactions behind a gap. "
         "Pending filters report queued transactions. An account edit drops those that it makes invalid. "
@@ -431,6 +447,7 @@ INTENDED = [
         ],
     ),
     Intended(
+        "traces",
         "The outermost frame of `callTracer` has its transaction's gas, and an unknown transaction has no trace. "
         "An opcode that halts has geth's `gasCost` and error text. Other clients of `shardnet dev` get geth's struct logs.",
         "Traces follow geth.",
@@ -439,6 +456,7 @@ INTENDED = [
         [Step("debug_traceTransaction", ["$transaction 0", {"tracer": "callTracer"}])],
     ),
     Intended(
+        "`4byteTracer`",
         "Hardhat's `4byteTracer` is missing.",
         "The frames of `callTracer` have the same selectors.",
         "Another tracer.",
@@ -446,6 +464,7 @@ INTENDED = [
         [Step("debug_traceCall", [{"to": STORE}, "latest", {"tracer": "4byteTracer"}])],
     ),
     Intended(
+        "a call's block",
         "A call at `latest` sees that block's coinbase and gas limit, and not those set for the next one. "
         "The block override `blobBaseFee` takes effect.",
         "Calls follow geth.",
@@ -454,6 +473,7 @@ INTENDED = [
         [Step("eth_call", [{"to": BLOCK}, "latest", {}, {"blobBaseFee": "0x7"}])],
     ),
     Intended(
+        "reverts and filters",
         "A revert restores the pools and all settings of the next block, and a failed one deletes nothing. "
         "Filters omit undone blocks, and `eth_getFilterLogs` consumes nothing. `[]` matches any topic. "
         "Any pooled transaction can be dropped alone, and a replaced one leaves the pool. "

@@ -8,9 +8,10 @@ import pytest
 from tests.shardnet.dev.differential import comparison as comparing
 from tests.shardnet.dev.differential.comparison import Comparison
 from tests.shardnet.dev.differential.contracts import STRANGERS
+from tests.shardnet.dev.differential.forks.intended import INTENDED_ON_FORKS
 from tests.shardnet.dev.differential.hardhat_2 import INTENDED_FOR_HARDHAT_2, Hardhat2Comparison
 from tests.shardnet.dev.differential.intended import INTENDED
-from tests.shardnet.dev.differential.manual import rendered
+from tests.shardnet.dev.differential.manual import DECISION, TABLES, rendered
 from tests.shardnet.dev.differential.methods import UNSERVED, candidates, served
 from tests.shardnet.dev.differential.nodes import ANVIL, HARDHAT, OTHER, missing, programs, running_hardhat_2, running_nodes
 from tests.shardnet.dev.differential.steps import Step, draw_steps
@@ -37,10 +38,19 @@ def with_hardhat_2(nodes):
     return Hardhat2Comparison(nodes[2], nodes[1][HARDHAT])
 
 
-def test_manual_lists_the_intended_differences():
-    page = PAGE.read_text()
-    assert INTENDED[0].difference in page
-    assert rendered(page) == page, "run make references"
+@pytest.mark.parametrize("path", TABLES, ids=lambda path: path.name)
+def test_generated_tables_of_differences_are_current(path):
+    assert rendered(path) == path.read_text(), "run make references"
+
+
+def test_manual_lists_the_intended_differences_and_the_decision_lists_their_costs():
+    page, decision = PAGE.read_text(), DECISION.read_text()
+    rows = [*INTENDED, *INTENDED_FOR_HARDHAT_2, *INTENDED_ON_FORKS]
+    assert len({row.subject for row in rows}) == len(rows)
+    for row in rows:
+        assert f"|{row.subject}|{row.difference}|{row.reason}|\n" in page
+        assert f"|{row.subject}|{row.cost}|\n" in decision
+        assert row.cost not in page
 
 
 @pytest.mark.long

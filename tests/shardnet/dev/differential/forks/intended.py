@@ -52,6 +52,7 @@ def _is_undone_on_fork(d: Difference) -> bool:
 
 INTENDED_ON_FORKS = [
     Intended(
+        "history",
         "Reads of the forked block and of older ones, also in `eth_feeHistory`, return what the forked chain has.",
         "anvil omits or changes some of it.",
         "Wrong history.",
@@ -59,6 +60,7 @@ INTENDED_ON_FORKS = [
         [Inherited("eth_getTransactionByBlockNumberAndIndex", [_FORKED, "0x0"])],
     ),
     Intended(
+        "new blocks",
         "New blocks have no difficulty. `eth_simulateV1` builds on the latest block's header, "
         "and a call sees its base fee after a reset or revert.",
         "The forked chain would do the same.",
@@ -67,6 +69,7 @@ INTENDED_ON_FORKS = [
         [Step("eth_simulateV1", [{"blockStateCalls": [{"calls": [{"from": SENDERS[0], "to": STORE}]}]}])],
     ),
     Intended(
+        "rollbacks",
         "A rollback restores inherited storage, and can return to the forked block. "
         "A revert deletes the later snapshots, and a reset deletes all.",
         "A fork behaves like any other chain.",
