@@ -173,8 +173,8 @@ def test_docs_examples_that_set_genesis_options_also_pass_data_dir(page: Path) -
     assert [options for options in examples if options & others and "--data-dir" not in options] == []
 
 
-def test_contract_address_in_the_cross_shard_guide_matches_its_create2_example() -> None:
-    page = (ROOT / "docs/guide/cross-shard.md").read_text()
+def test_contract_address_in_the_outbox_reference_matches_its_create2_example() -> None:
+    page = (ROOT / "docs/reference/outbox.md").read_text()
     called, data = re.findall(r"--to (0x\w{40}) --to-shard 1[^\n]*\n  --data 0x(\w+)", page)[0]
     salt, creation = bytes.fromhex(data)[:32], bytes.fromhex(data)[32:]
     deployed = keccak256(b"\xff" + bytes.fromhex(called[2:]) + salt + keccak256(creation))[12:]

@@ -405,7 +405,7 @@ def test_callback_data_is_the_abi_encoding_of_id_success_and_return_data():
     assert callbacks.callback_data(said)[4:] == encode(("bytes32", "bool", "bytes"), (b"\7" * 32, True, b"\1\2"))
 
 
-# -- the example of docs/guide/cross-shard.md
+# -- the example of docs/reference/outbox.md
 
 ORDERS = json.loads((Path(__file__).parents[3] / "docs" / "examples" / "callback" / "orders.json").read_text())
 ORDERED, TAKEN, REFUSED = 1, 2, 4
