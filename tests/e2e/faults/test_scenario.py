@@ -13,6 +13,7 @@ from tests.shardnet.apps.scenarios.network import Network
 from tests.shardnet.apps.scenarios.test_playing import is_near, play
 
 KILLED_IN = list(OF_CONTRACTS) if os.environ.get("SCENARIOS") == "all" else ["art"]
+"""The scenarios in which a node is killed. `SCENARIOS=all` runs all ten."""
 SENTENCES_BEFORE_KILL = 3
 SCENARIO_SECONDS_MAX = 600
 
