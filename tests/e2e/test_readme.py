@@ -42,8 +42,15 @@ shardnet() {
 
 
 def pattern_of(line: str) -> str:
-    """Return a pattern for a line of the README's output. Abbreviated values, block numbers and durations may differ."""
-    return ".+".join(map(re.escape, re.split(r"(?:0x\w+|[\d.]+)?…\w*|(?<=block )\d+|^ *[\d.]+(?= s )", line)))
+    """Return a pattern for a line of the README's output. Hashes, refunds, block numbers and durations may differ."""
+    varying = r"(0x[0-9a-f]{64}|0x\w{4}…\w{4}|(?<=refunds )[\d.]+|(?<=block )\d+|^ *[\d.]+(?= s ))"
+    parts = re.split(varying, line)
+    return "".join(re.escape(part) if index % 2 == 0 else _form_of(part) for index, part in enumerate(parts))
+
+
+def _form_of(value: str) -> str:
+    """Return a pattern for any number, or for a hexadecimal value that is abbreviated in the same way."""
+    return "0x" + re.sub(r"\w", r"\\w", value[2:]) if value.startswith("0x") else r" *[\d.]+"
 
 
 def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_path: Path) -> None:
