@@ -19,6 +19,7 @@ SECONDS=0
 mode=${1:-base}
 log=.venv-setup.log
 get_uv='curl -LsSf https://astral.sh/uv/install.sh | sh'
+releases='3.11, 3.12 (from 3.12.3) or 3.13'
 
 say() { printf 'setup: %s\n' "$*"; }
 
@@ -62,11 +63,12 @@ require_platform() {
     esac
 }
 
-# Print the real path of the interpreter behind $1. Fail unless all dependencies have wheels for it.
+# Print the real path of the interpreter behind $1. Fail unless requires-python admits it, and all dependencies have wheels for it.
 supported_python() {
     "$1" -I -c '
 import os, platform, sys, sysconfig
 assert (3, 11) <= sys.version_info[:2] <= (3, 13) and platform.python_implementation() == "CPython"
+assert not (3, 12) <= sys.version_info[:3] < (3, 12, 3)
 assert not sysconfig.get_config_var("Py_GIL_DISABLED") and (sys.platform != "darwin" or platform.machine() == "arm64")
 print(os.path.realpath(sys._base_executable))' 2>/dev/null
 }
@@ -76,10 +78,10 @@ has_installer() { [ -n "$uv" ] || "$1" -c 'import ensurepip' 2>/dev/null || "$1"
 
 # Set `python`: from PYTHON, else from an existing .venv, else from the PATH, else from uv.
 choose_python() {
-    local candidate problem="Python 3.11 to 3.13 was not found: install uv, which provides it,"
+    local candidate problem="Python $releases was not found: install uv, which provides it,"
     if [ -n "${PYTHON:-}" ]; then
         python=$(supported_python "$PYTHON") ||
-            fail "PYTHON=$PYTHON is not a native CPython 3.11 to 3.13: name one, or leave PYTHON unset to have one found"
+            fail "PYTHON=$PYTHON is not a native CPython $releases: name one, or leave PYTHON unset to have one found"
         has_installer "$python" || fail "$PYTHON has no pip: install uv with \`$get_uv\`, then run the same command again"
         return
     fi

@@ -26,8 +26,9 @@ from typing import NoReturn
 import click
 
 from node.open_files import raise_open_files_limit
-from primitives.errors import UserError
+from primitives.errors import StartupRefused, UserError
 from primitives.support.disks import describe_full_disk, is_disk_full
+from primitives.support.python_release import check_python_release
 from primitives.support.texts import printable
 from shardnet.client.hints import NAME, own_command
 
@@ -139,6 +140,11 @@ def anvil(arguments: Sequence[str] | None = None) -> NoReturn:
 
 def run_and_exit(command: click.Command, name: str, arguments: Sequence[str]) -> NoReturn:
     """Run a click command and exit with 0 on success, 1 on failure, or 2 for invalid options or a refused start."""
+    try:
+        check_python_release()
+    except StartupRefused as error:
+        # No command starts, so no option applies, not even --json.
+        sys.exit(_report_error((), str(error), error.exit_code))
     raise_open_files_limit()
     code = 0
     try:

@@ -15,8 +15,9 @@ from typing import NamedTuple
 
 import click
 
-from primitives.errors import InvalidConfig
+from primitives.errors import InvalidConfig, UserError
 from primitives.hashing import sha256
+from primitives.support.python_release import check_python_release
 from primitives.support.texts import read_text
 from shardnet.simulator.drawn import draw, draw_nodes, run_drawn
 from shardnet.simulator.faults import FAULTS
@@ -119,8 +120,9 @@ def _results(seeds: list[int], jobs: int, work: partial[Result]) -> Iterator[Res
 def main(seeds: int, nodes: int | None, shards: int, views: int, faults: str, jobs: int | None, record: Path, pruning: bool) -> None:
     """Simulate a random network for each seed from 1 to SEEDS, and print one hash of all results."""
     try:
+        check_python_release()
         passed = Record(record, f"{nodes or 'drawn'} validators, {shards} shards, {views} views, faults {faults}, commit {commit()}")
-    except InvalidConfig as error:
+    except UserError as error:
         raise click.ClickException(str(error)) from error
     left = [seed for seed in range(1, seeds + 1) if seed not in passed.digests]
     left = [seed for seed in left if not pruning or draw(seed, nodes or draw_nodes(seed)).prunes]

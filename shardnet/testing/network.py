@@ -12,6 +12,7 @@ from eth_utils import to_checksum_address
 
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
+from primitives.support.python_release import check_python_release
 from shardnet.client import abis
 from shardnet.client.abis.lookup import NotDeployable, read_artifact
 from shardnet.client.abis.tokens import token_contract
@@ -346,6 +347,7 @@ def start_network(
     `--adapter`.
     """
     __tracebackhide__ = True  # pytest would print the arguments, and a URL may contain a key.
+    check_python_release()
     args = [*(f"--fork-url={each}" for each in ([fork] if isinstance(fork, str) else fork)), *args]
     args += [f"--adapter={each}" for each in ([adapters] if isinstance(adapters, str) else adapters)]
     process = DevProcess([*(() if shards is None else ("--shards", str(shards))), *args], Path(folder))

@@ -4,10 +4,12 @@ import os
 import shutil
 import subprocess
 import sys
+import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from packaging.specifiers import SpecifierSet
 
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -112,6 +114,20 @@ def test_uv_provides_a_missing_python(machine: Machine) -> None:
     assert machine.interpreter() == "downloaded"
 
 
+def python_of_release(release: str) -> str:
+    """Return a Python that runs the script's own check of the interpreter, as if it were `release`."""
+    pretend = f"import os, platform, sys, sysconfig; sys.version_info = ({release.replace('.', ',')}); exec(sys.argv[1])"
+    return PYTHON.replace("echo HERE", f"{sys.executable} -c '{pretend}' \"$3\" >/dev/null && echo HERE")
+
+
+@pytest.mark.parametrize("release", ["3.10.14", "3.11.0", "3.12.0", "3.12.2", "3.12.3", "3.13.0", "3.14.0"])
+def test_setup_passes_over_exactly_the_pythons_that_the_package_excludes(machine: Machine, release: str) -> None:
+    supported = SpecifierSet(tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["requires-python"])
+    machine.add("python3.12", python_of_release(release))
+    assert machine.run().returncode == 0
+    assert machine.interpreter() == ("python3.12" if release in supported else "python3")
+
+
 def test_make_setup_uses_the_python_variable_and_remembers_it_for_later_runs(machine: Machine) -> None:
     make = shutil.which("make")
     for name in ("first", "second"):
@@ -130,11 +146,13 @@ def test_make_setup_uses_the_python_variable_and_remembers_it_for_later_runs(mac
         ("exit 1", {}, "uv/install.sh"),
         (PYTHON, {"WITHOUT_PIP": "1"}, "uv/install.sh"),
         (PYTHON, {"PYTHON": "python2"}, "leave PYTHON unset"),
+        (python_of_release("3.12.2"), {}, "3.12.3"),
+        (python_of_release("3.12.2"), {"PYTHON": "python3"}, "3.12.3"),
         (PYTHON, {"UV": "missing"}, "set UV="),
         (PYTHON, {"PROCESSOR": "x86_64"}, "docker compose up"),
         (PYTHON, {"SYSTEM": "Linux", "PROCESSOR": "x86_64"}, "without glibc"),
     ],
-    ids=["no Python", "no pip", "wrong PYTHON", "wrong UV", "Intel Mac", "musl"],
+    ids=["no Python", "no pip", "wrong PYTHON", "early 3.12", "early 3.12 as PYTHON", "wrong UV", "Intel Mac", "musl"],
 )
 def test_unsupported_machine_fails_with_a_one_line_remedy(machine: Machine, python: str, variables: dict[str, str], remedy: str) -> None:
     machine.add("python3", python)
