@@ -53,11 +53,12 @@ services:
     healthcheck:
       disable: true
 
+  # Docker passes its configured proxies into containers. The health checks and Grafana must bypass them.
   node-0:
     <<: *node
     command: ["node", "--config", "network/node-0/node.toml"]
     healthcheck:
-      test: ["CMD", "python", "-c", "import urllib.request; urllib.request.urlopen('http://127.0.0.1:9100/health', timeout=3)"]
+      test: ["CMD", "python", "-c", "import urllib.request as r; r.build_opener(r.ProxyHandler({})).open('http://127.0.0.1:9100/health', timeout=3)"]
     ports:
       - "127.0.0.1:8545:8545"
       - "127.0.0.1:8546:8546"
@@ -67,7 +68,7 @@ services:
     <<: *node
     command: ["node", "--config", "network/node-1/node.toml"]
     healthcheck:
-      test: ["CMD", "python", "-c", "import urllib.request; urllib.request.urlopen('http://127.0.0.1:9101/health', timeout=3)"]
+      test: ["CMD", "python", "-c", "import urllib.request as r; r.build_opener(r.ProxyHandler({})).open('http://127.0.0.1:9101/health', timeout=3)"]
     ports:
       - "127.0.0.1:8645:8645"
       - "127.0.0.1:8646:8646"
@@ -77,7 +78,7 @@ services:
     <<: *node
     command: ["node", "--config", "network/node-2/node.toml"]
     healthcheck:
-      test: ["CMD", "python", "-c", "import urllib.request; urllib.request.urlopen('http://127.0.0.1:9102/health', timeout=3)"]
+      test: ["CMD", "python", "-c", "import urllib.request as r; r.build_opener(r.ProxyHandler({})).open('http://127.0.0.1:9102/health', timeout=3)"]
     ports:
       - "127.0.0.1:8745:8745"
       - "127.0.0.1:8746:8746"
@@ -87,7 +88,7 @@ services:
     <<: *node
     command: ["node", "--config", "network/node-3/node.toml"]
     healthcheck:
-      test: ["CMD", "python", "-c", "import urllib.request; urllib.request.urlopen('http://127.0.0.1:9103/health', timeout=3)"]
+      test: ["CMD", "python", "-c", "import urllib.request as r; r.build_opener(r.ProxyHandler({})).open('http://127.0.0.1:9103/health', timeout=3)"]
     ports:
       - "127.0.0.1:8845:8845"
       - "127.0.0.1:8846:8846"
@@ -119,6 +120,8 @@ services:
       GF_ANALYTICS_REPORTING_ENABLED: "false"
       GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/provisioning/dashboards/shardnet.json
+      NO_PROXY: prometheus
+      no_proxy: prometheus
     volumes:
       - ./docker/grafana/provisioning:/etc/grafana/provisioning:ro
     ports:

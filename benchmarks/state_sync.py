@@ -123,7 +123,7 @@ def _observer(cluster: BenchmarkNetwork, folder: Path) -> Iterator[int]:
 
 def _is_ready(port: int) -> bool:
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/ready", timeout=5) as response:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}/ready", timeout=5) as response:
             return bool(response.status == 200)
     except OSError:
         return False

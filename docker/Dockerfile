@@ -23,8 +23,9 @@ ENV PATH=/opt/shardnet/bin:$PATH PYTHONUNBUFFERED=1
 WORKDIR /opt/shardnet/data
 USER 10001:10001
 EXPOSE 8545 9000 9100
+# Docker passes its configured proxies into containers, and urllib would use them even for loopback.
 HEALTHCHECK --interval=5s --timeout=4s --start-period=30s --retries=6 \
-    CMD ["/opt/shardnet/bin/python", "-c", "import urllib.request; urllib.request.urlopen('http://127.0.0.1:9100/health', timeout=3)"]
+    CMD ["/opt/shardnet/bin/python", "-c", "import urllib.request as r; r.build_opener(r.ProxyHandler({})).open('http://127.0.0.1:9100/health', timeout=3)"]
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/opt/shardnet/bin/shardnet"]
 CMD ["--help"]

@@ -85,6 +85,11 @@ def test_tracked_text_contains_no_forbidden_pattern(what: str) -> None:
     assert not found
 
 
+def test_only_tests_call_urlopen() -> None:
+    """It sends even loopback requests to `HTTP_PROXY`. Use `http.client`, or an opener with an empty `ProxyHandler`."""
+    assert [name(path) for path in TEXT if not path.is_relative_to(ROOT / "tests") and "urlopen(" in path.read_text()] == []
+
+
 def test_lock_files_hold_pins_and_hashes_only() -> None:
     locks = [path for path in TRACKED if path.suffix == ".lock"]
     assert locks

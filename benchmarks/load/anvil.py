@@ -67,9 +67,11 @@ def _running(program: str, options: Sequence[str], folder: Path) -> Iterator[tup
     port = find_ports(1)
     command = [program, "--quiet", "--port", str(port), "--cache-path", str(folder), *options]
     url = f"http://127.0.0.1:{port}"
+    # anvil would otherwise reach a local chain that it forks through the machine's proxy.
+    environment = os.environ | {"NO_PROXY": "127.0.0.1", "no_proxy": "127.0.0.1"}
     with (folder / "anvil.log").open("wb") as log:
         # npm's wrapper starts the real program, so put both in a process group that can be stopped together.
-        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, start_new_session=True)
     try:
         _wait_ready(process, url, folder / "anvil.log")
         yield url, process.pid

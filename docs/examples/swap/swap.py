@@ -37,6 +37,8 @@ GAS = 200_000
 """Gas limit of the swap on shard 1."""
 DELIVERY_SECONDS_MAX = 120
 POLL_SECONDS = 0.2
+NO_PROXIES = {"http": "", "https": ""}
+"""Connect directly, as shardnet's commands do. web3.py would send even loopback requests to `HTTP_PROXY`."""
 STOPPING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
@@ -50,7 +52,7 @@ class Shard:
 
     def __init__(self, rpc: str, number: int) -> None:
         self.number = number
-        self.web3 = Web3(Web3.HTTPProvider(f"{rpc.rstrip('/')}/shard/{number}"))
+        self.web3 = Web3(Web3.HTTPProvider(f"{rpc.rstrip('/')}/shard/{number}", request_kwargs={"proxies": NO_PROXIES}))
         system = ROOT / "shard" / "contracts"
         self.outbox = self.web3.eth.contract(Web3.to_checksum_address(OUTBOX), abi=artefact(system / "outbox.json")["abi"])
         self.inbox = self.web3.eth.contract(Web3.to_checksum_address(INBOX), abi=artefact(system / "inbox.json")["abi"])

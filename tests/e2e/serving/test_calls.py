@@ -1,6 +1,7 @@
 """Cross-shard calls on a live network: the example, the command line, and deliveries over JSON-RPC."""
 
 import json
+import os
 import subprocess
 import sys
 from typing import Any
@@ -19,6 +20,7 @@ from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
 from tests.e2e.accounts import GWEI, KEEPER_INIT, known_account, new_account, next_nonce, sign
 from tests.e2e.harness import ROOT, NodeCluster, balance, lines_of, wait_for
+from tests.ports import reserve_port
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 OUTBOX = "0x" + OUTBOX_ADDRESS.hex()
@@ -32,9 +34,10 @@ FAILED_STEPS = ["sent", "included", "safe", "crosslinked", "received", "failed",
 
 
 @pytest.mark.long
-def test_swap_example_runs_to_completion(cluster: NodeCluster) -> None:
+def test_swap_example_runs_to_completion_despite_a_proxy(cluster: NodeCluster) -> None:
+    environment = os.environ | {"http_proxy": f"http://127.0.0.1:{reserve_port()}", "no_proxy": "", "NO_PROXY": ""}
     command = [sys.executable, str(ROOT / "docs" / "examples" / "swap" / "swap.py"), "--rpc", cluster.options.url(1)]
-    ran = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
+    ran = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
     assert ran.returncode == 0, ran.stdout + ran.stderr
     assert ran.stdout.splitlines()[-1] == "done"
     for words in ("msg.sender was the trader's alias", "wei that were left of the fee", "wei returned in block", "everything adds up"):
