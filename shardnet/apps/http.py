@@ -23,7 +23,7 @@ from primitives.support.texts import printable
 from shardnet.apps.errors import Refused
 from shardnet.client.endpoints import Endpoint, public_url
 from shardnet.client.responses import BoundedStream, limit_responses
-from shardnet.client.rpc import describe_failure, scheme_hint
+from shardnet.client.rpc import describe_failure, tls_hint
 
 BODY_BYTES_MAX = 256 * 1024
 HEAD_BYTES_MAX = 16 * 1024
@@ -100,7 +100,7 @@ class Peer:
                     why = str(getattr(error, "strerror", None) or error or type(error).__name__)
                     why = describe_failure(error) if isinstance(error, ssl.SSLError) else why
                     why = printable(self._endpoint.hide(why)[:REASON_CHARACTERS_MAX])  # it may quote the response
-                    raise NoResponse(f"{self.url} does not answer ({why}): {scheme_hint(error) or 'check that it is running'}") from error
+                    raise NoResponse(f"{self.url} does not answer ({why}): {tls_hint(error) or 'check that it is running'}") from error
                 is_last = True  # the server may have closed an idle connection
 
     def _post(self, name: str, body: bytes) -> tuple[int, bytes]:

@@ -55,6 +55,14 @@ _NO_SUCH_SHARD = re.compile(rb"no such shard: (this network has shards 0 to \d{1
 
 _Answer = tuple[Any, tuple[int, str, object, bool] | None]
 """The result of a call, and its error (code, message, data, innerOutOfGas) if it failed."""
+_CERTIFICATE_HINTS = (
+    ((2, 7, 18, 19, 20, 21), "set SSL_CERT_FILE to the certificate of the authority that issued it"),
+    ((9, 10), "renew the certificate, or correct this machine's clock"),
+    ((62, 64), "use a host name that the certificate lists, or reissue it for this one"),
+)
+"""Remedies by OpenSSL's `X509_V_ERR` codes: for an unknown issuer, a wrong date, and a wrong host."""
+_REISSUE_HINT = "reissue the certificate or its authority without this defect, which Python before 3.13 may have tolerated"
+"""Remedy for all other codes. Python 3.13 enforces RFC 5280, which the authority of a plain `openssl req -x509` violates."""
 _ADDRESS_HINT = "the status command shows the addresses of a local network's nodes"
 _HERE = CommandTarget()
 
@@ -206,7 +214,7 @@ class Client:
             except (OSError, http.client.HTTPException) as error:
                 self._connection.close()
                 if left == 0 or isinstance(error, TimeoutError):
-                    hint = scheme_hint(error) or (_ADDRESS_HINT if self._hint is None else self._hint())
+                    hint = tls_hint(error) or (_ADDRESS_HINT if self._hint is None else self._hint())
                     raise Unreachable(f"{self.url} does not answer ({self._endpoint.hide(describe_failure(error))}): {hint}") from error
         raise AssertionError("unreachable: the retry loop ended without a result or an error")
 
@@ -293,8 +301,10 @@ def _is_rate_limit(method: str, failure: tuple[int, str, object, bool] | None) -
     return is_standard or code == http.client.TOO_MANY_REQUESTS or _RATE_LIMIT.search(message) is not None
 
 
-def scheme_hint(error: Exception) -> str | None:
-    """Return a hint for the user if an https request failed because the server does not use TLS. Otherwise return None."""
+def tls_hint(error: Exception) -> str | None:
+    """Return the remedy if an https request failed because of the server's certificate, or its lack of TLS. Otherwise return None."""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return next((hint for codes, hint in _CERTIFICATE_HINTS if error.verify_code in codes), _REISSUE_HINT)
     is_plain = isinstance(error, ssl.SSLError) and getattr(error, "reason", None) in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")
     return "check the port, or write http:// for a local server" if is_plain else None
 
@@ -302,7 +312,7 @@ def scheme_hint(error: Exception) -> str | None:
 def describe_failure(error: Exception) -> str:
     """Describe a connection error in lower case, without its errno."""
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"its certificate is not trusted: {error.verify_message}; SSL_CERT_FILE can name another authority"
+        return f"its certificate is not trusted: {error.verify_message.rstrip('.')}"
     if isinstance(error, ssl.SSLError):
         return "it does not speak https"
     number = error.errno if isinstance(error, OSError) else None

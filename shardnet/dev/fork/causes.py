@@ -46,6 +46,7 @@ RATE_LIMITED = Cause("limits the rate of requests", 15, 2, _BATCH, False, _LATER
 QUOTA_SPENT = Cause("says that your quota is spent", 2, 0, (), False, "wait for its renewal, or use another key or endpoint")
 DENIED = Cause("denies access", 0, 0, _BATCH, False, "check the key, user and password in the URL, the headers and the proxy")
 MISADDRESSED = Cause("cannot be used at this URL", 0, 0, (), False, "give the final URL, with the right scheme and port")
+UNTRUSTED = Cause("cannot be authenticated", 0, 0, (), False, "set SSL_CERT_FILE or reissue the certificate, as the error says")
 LAGGING = Cause("lacks the block", 5, None, _NUMBER, False, "try again, or fork from an older block")
 REORGED = Cause("had a reorg", 2, None, (), False, "fork from an older block")
 PRUNED = Cause("has pruned the data", 2, 0, (), True, "use an archive node, or fork from a newer block")
@@ -118,6 +119,8 @@ class Failure:
     refusal: CallRefused | None = None
     wait_seconds: float = 0.0
     """The pause that the provider demands with `Retry-After`."""
+    advice: str | None = None
+    """Replaces the cause's general advice."""
 
 
 class ProviderFailed(OriginFailed):
@@ -125,6 +128,6 @@ class ProviderFailed(OriginFailed):
 
     def __init__(self, name: str, failure: Failure) -> None:
         cause = failure.cause
-        super().__init__(f"{name} {cause.summary} ({failure.detail}): {cause.advice}")
+        super().__init__(f"{name} {cause.summary} ({failure.detail}): {failure.advice or cause.advice}")
         self.cause = cause
         self.refusal = failure.refusal

@@ -17,7 +17,7 @@ from typing import Any
 import msgspec
 
 from primitives.support.texts import printable
-from shardnet.client.rpc import CallRefused, Calls, decode_response, describe_failure
+from shardnet.client.rpc import CallRefused, Calls, decode_response, describe_failure, tls_hint
 from shardnet.dev.fork import causes
 from shardnet.dev.fork.causes import Failure, find_cause
 from shardnet.dev.fork.channels import HttpChannel, Response, WebSocketChannel
@@ -102,9 +102,11 @@ class Exchange:
             return Failure(causes.DENIED if refused[1] in ("403", "407") else causes.DOWN, f"the proxy sent HTTP {refused[1]}")
         if isinstance(error, TimeoutError):
             return Failure(causes.TIMEOUT, f"no connection within {self._timeout_seconds:g} s")
+        detail = self._quote(describe_failure(error)) + ("" if self._location.proxy is None else ", through the proxy")
+        if isinstance(error, ssl.SSLCertVerificationError):
+            return Failure(causes.UNTRUSTED, detail, advice=tls_hint(error))
         is_wrong = isinstance(error, ssl.SSLError) and not isinstance(error, ssl.SSLEOFError | ssl.SSLZeroReturnError)
-        route = "" if self._location.proxy is None else ", through the proxy"
-        return Failure(causes.MISADDRESSED if is_wrong else causes.DOWN, self._quote(describe_failure(error)) + route)
+        return Failure(causes.MISADDRESSED if is_wrong else causes.DOWN, detail)
 
     def _read(self, response: Response, calls: list[dict[str, Any]]) -> list[Any]:
         try:
