@@ -37,6 +37,7 @@ setup-ci: setup-uv
 setup-deploy:
 	@$(SETUP) docker
 	@$(SETUP) kubernetes
+	@$(SETUP) actionlint
 
 up: setup ## Start a local network in the foreground; options through ARGS="--nodes 1 --data-dir .shardnet-solo"
 	@.venv/bin/shardnet up $(ARGS)
@@ -184,4 +185,4 @@ lock: ## Rewrite the lock files from requirements/*.in
 	@tools/lock.sh $(ARGS)
 
 clean: ## Remove environments, caches and builds
-	rm -rf .venv .venv-vyper .venv-ape .venv-wake .venv-uv .venv-kubernetes .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
+	rm -rf .venv .venv-vyper .venv-ape .venv-wake .venv-uv .venv-kubernetes .venv-actionlint .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache

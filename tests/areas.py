@@ -105,6 +105,7 @@ AREAS = {
         ),
         sources=(
             ".dockerignore",
+            ".github/",
             "MANIFEST.in",
             "Makefile",
             "README.md",
@@ -116,6 +117,7 @@ AREAS = {
             "shard/engine/native/loading/",
             "shardnet/cli/",
             "shardnet/cluster/",
+            "shardnet/template",
             "tools/check_install.sh",
             "tools/setup.sh",
         ),

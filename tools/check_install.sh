@@ -8,6 +8,7 @@
 #   project  from a wheel of HEAD, installed as a uv tool: `shardnet init` with each template, then the commands it prints
 #
 # Arguments select among these. INSTALL_PORT is the first of 700 ports (default 32000, above those of the tests).
+# The project's workflow also runs this script on macOS, with bash 3.2 and without GNU tools.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -72,7 +73,7 @@ check_clone() {
     local python
     python=$(find_python)
     git -c advice.detachedHead=false clone --quiet "$root" "$clone"
-    CC=/bin/false CXX=/bin/false UV=$uv make --no-print-directory -C "$clone" up PYTHON="$python" \
+    CC=false CXX=false UV=$uv make --no-print-directory -C "$clone" up PYTHON="$python" \
         ARGS="--detach --rpc-port $port --p2p-port $((port + 500)) --metrics-port $((port + 600))"
     (
         cd "$clone"
@@ -92,7 +93,7 @@ build_wheel() {
     local python=$root/.venv/bin/python
     [ ! -d "$work/dist" ] || return 0
     mkdir "$work/source"
-    git archive HEAD | tar -x -C "$work/source"
+    git archive HEAD | tar -x -f - -C "$work/source"
     mkdir -p "$work/source/build/lib/node/rpc/methods"
     echo 'raise ImportError("left by an earlier build")' >"$work/source/build/lib/node/rpc/methods/stale.py"
     "$uv" build --quiet --wheel --no-build-isolation --python "$python" --out-dir "$work/dist" "$work/source"
@@ -128,7 +129,7 @@ check_native() {
     local load='import sys; from shard.engines import preload_engine; sys.exit(preload_engine("fast"))'
     build_wheel
     "$root/.venv/bin/python" -m venv --without-pip "$work/native"
-    CC=/bin/false CXX=/bin/false "$uv" pip install --quiet --python "$python" --no-deps --require-hashes --only-binary :all: \
+    CC=false CXX=false "$uv" pip install --quiet --python "$python" --no-deps --require-hashes --only-binary :all: \
         --no-binary varint --no-binary python-baseconv -r requirements/runtime.lock
     "$uv" pip install --quiet --python "$python" --no-deps "$work"/dist/*.whl
     env -i PATH=/nonexistent HOME="$work/home" "$python" -I -c "$load"

@@ -8,6 +8,7 @@
 #   tools/setup.sh ape          also Ape (.venv-ape), for the project in tests/shardnet/dev/projects/ape
 #   tools/setup.sh wake         also Wake (.venv-wake), for the project in tests/shardnet/dev/projects/wake
 #   tools/setup.sh uv           only the pinned uv (.venv-uv), which later runs use
+#   tools/setup.sh actionlint   only the linter of workflows (.venv-actionlint); needs micromamba
 #
 # PYTHON names the interpreter. UV names the uv to install with; an empty UV selects pip.
 # System packages are installed only by root with CI=true. This script must run under macOS's bash 3.2 and without GNU tools.
@@ -186,32 +187,44 @@ unpack_prometheus_in_ci() {
     rm -rf "$folder"
 }
 
+# require_micromamba PURPOSE
+require_micromamba() {
+    command -v micromamba >/dev/null ||
+        fail "micromamba, which installs $1, was not found: put it on this user's PATH, then run the same command again"
+}
+
+# install_from_conda_forge FOLDER PACKAGE...: install the packages unless the folder has them.
+install_from_conda_forge() {
+    local folder=$1
+    shift
+    [ "$(cat "$folder/.stamp" 2>/dev/null)" != "$*" ] || return 0
+    say "installing $folder with micromamba"
+    rm -rf "$folder"
+    run micromamba create --yes --prefix "$PWD/$folder" --override-channels --channel conda-forge "$@"
+    echo "$*" >"$folder/.stamp"
+}
+
 require_kubernetes_machine() {
     [ "$(uname -s)" = Linux ] && [ "$(id -u)" = 0 ] || fail "the test cluster needs root on Linux: run make test-kubernetes there as root"
-    command -v micromamba >/dev/null ||
-        fail "micromamba, which installs Kubernetes, was not found: put it on root's PATH, then run the same command again"
+    require_micromamba Kubernetes
 }
 
 # The cluster uses the containerd, runc and iptables of the Docker engine that builds its image.
 install_kubernetes() {
-    local pair target=$PWD/.venv-kubernetes packages="kubernetes-server=1.34 kubernetes-client=1.34 etcd=3 cni-plugins=1 coredns=1"
+    local pair
     set -- dockerd:docker.io containerd:containerd mmdebstrap:mmdebstrap ip:iproute2 iptables:iptables openssl:openssl
     install_in_ci "$@"
     for pair in "$@"; do
         command -v "${pair%:*}" >/dev/null || fail "${pair%:*} was not found: run \`apt-get install ${pair#*:}\`, then the same command again"
     done
-    [ "$(cat "$target/.stamp" 2>/dev/null)" != "$packages" ] || return 0
-    say "installing .venv-kubernetes with micromamba"
-    rm -rf "$target"
-    # shellcheck disable=SC2086
-    run micromamba create --yes --prefix "$target" --override-channels --channel conda-forge $packages
-    echo "$packages" >"$target/.stamp"
+    install_from_conda_forge .venv-kubernetes kubernetes-server=1.34 kubernetes-client=1.34 etcd=3 cni-plugins=1 coredns=1
 }
 
 case $mode in
     base | checks | docker | ape | wake | uv) ;;
     kubernetes) require_kubernetes_machine ;;
-    *) fail "unknown mode $mode: use checks, docker, kubernetes, ape, wake, uv or none" ;;
+    actionlint) require_micromamba actionlint ;;
+    *) fail "unknown mode $mode: use checks, docker, kubernetes, ape, wake, uv, actionlint or none" ;;
 esac
 require_platform
 # uv's installer writes to ~/.local/bin, which is on the PATH of new shells only.
@@ -227,6 +240,10 @@ exec 9>.venv-setup.lock
 
 if [ "$mode" = uv ]; then
     prepare .venv-uv "$(digest requirements/uv.lock)" install_locked .venv-uv -r requirements/uv.lock
+    exit
+elif [ "$mode" = actionlint ]; then
+    # actionlint passes the scripts in a workflow to shellcheck.
+    install_from_conda_forge .venv-actionlint actionlint=1.7 shellcheck
     exit
 fi
 prepare .venv "$(digest requirements/build.lock requirements/runtime.lock requirements/dev.lock)" install_project

@@ -194,3 +194,13 @@ def test_machine_that_cannot_run_kubernetes_fails_with_a_one_line_remedy(linux: 
     done = linux.run("tools/setup.sh", "kubernetes", USER_ID="1000" if missing == "root" else "0")
     assert (done.returncode, done.stderr.count("\n")) == (1, 1)
     assert remedy in done.stderr
+
+
+def test_actionlint_is_installed_once_and_only_with_micromamba(linux: Machine) -> None:
+    assert [linux.run("tools/setup.sh", "actionlint").returncode for _ in range(2)] == [0, 0]
+    (call,) = linux.calls("micromamba create")
+    assert "--override-channels --channel conda-forge actionlint=" in call
+    (linux.folder / "bin/micromamba").unlink()
+    done = linux.run("tools/setup.sh", "actionlint")
+    assert (done.returncode, done.stderr.count("\n")) == (1, 1)
+    assert "micromamba" in done.stderr
