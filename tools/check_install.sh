@@ -165,6 +165,7 @@ check_template() {
     cd "$work/$1"
     commands=$(shardnet init --template "$1" --json |
         "$root/.venv/bin/python" -c 'import json, sys; print(*json.load(sys.stdin)["next"], sep="\n")')
+    [ -f .github/workflows/shardnet.yml ] || { echo "install: the wheel lacks the workflow: check package-data in pyproject.toml" >&2; exit 1; }
     bash -exc "$commands" 2>&1 | tee "$work/$1.log"
     # A runner that finds no tests may also succeed.
     for passed in "$2 tests passed, 0 failed" 'pass 3$' '= 3 passed in'; do

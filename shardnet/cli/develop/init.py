@@ -21,8 +21,9 @@ from shardnet.client.hints import NAME
 PACKAGE = Path(__file__).parents[2]
 KIT_FOLDER = Path("lib/shardnet-kit")
 TEMPLATES = {"counter": PACKAGE / "template", "layerzero": PACKAGE / "template-layerzero"}
-_DOTFILES = ("gitignore", "npmrc")
-"""Templates name these without the dot, because packaging leaves out hidden files."""
+_SHARED_TEMPLATE = PACKAGE / "template-shared"
+_HIDDEN = ("github", "gitignore", "npmrc")
+"""Templates name these files and folders without the dot, because packaging leaves out hidden ones."""
 _MERGE_ADVICE = {
     "foundry.toml": f'add "shardnet-kit/={KIT_FOLDER}/" to its remappings',
     "package.json": f"run npm install --save-dev ./{KIT_FOLDER} viem solc@0.8.30",
@@ -43,7 +44,8 @@ _MERGE_ADVICE = {
 def init(folder: Path, template: str, as_json: bool) -> None:
     """Write a cross-shard contract with forge, viem and pytest tests into FOLDER, by default the current one.
 
-    No existing file is changed. The kit's contracts and viem actions are copied to lib/shardnet-kit.
+    No existing file is changed. The kit's contracts and viem actions are copied to lib/shardnet-kit. A GitHub workflow runs the
+    tests, once the repository variable SHARDNET_SOURCE says where to get shardnet.
     """
     files = dict(_project_files(folder, TEMPLATES[template]))
     for parent in sorted({parent for name in files for parent in (folder / name).parents}):
@@ -68,13 +70,13 @@ def init(folder: Path, template: str, as_json: bool) -> None:
 
 def _project_files(folder: Path, template: Path) -> Iterator[tuple[Path, Path]]:
     """Yield (path in the new project, template file) for each file to create. A template's `.in` suffix is removed from the new path."""
-    for root, target in ((template, Path()), (PACKAGE / "kit", KIT_FOLDER)):
+    for root, target in ((template, Path()), (_SHARED_TEMPLATE, Path()), (PACKAGE / "kit", KIT_FOLDER)):
         for source in sorted(root.rglob("*")):
             name = source.relative_to(root).as_posix().removesuffix(".in")
             # A pytest.ini would override the settings in the user's own files.
             is_unwanted = name == "pytest.ini" and any((folder / own).exists() for own in ("pyproject.toml", "setup.cfg", "tox.ini"))
             if source.is_file() and not is_unwanted and not name.startswith("node_modules/"):
-                yield target / (f".{name}" if name in _DOTFILES else name), source
+                yield target / (f".{name}" if name.partition("/")[0] in _HIDDEN else name), source
 
 
 def _is_copy(path: Path, source: Path) -> bool:

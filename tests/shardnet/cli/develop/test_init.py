@@ -11,6 +11,8 @@ import pytest
 from shardnet.cli.develop import init
 from tests.shardnet.cli.test_commands import run
 
+WORKFLOW = ".github/workflows/shardnet.yml"
+
 
 def contents(folder):
     return {path.relative_to(folder).as_posix(): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
@@ -26,6 +28,7 @@ def test_init_writes_a_project_and_a_second_run_changes_nothing(tmp_path, capsys
     result, files = initialized(folder, capsys), contents(folder)
     assert sorted(result["written"]) == sorted(files)
     assert {".gitignore", "pytest.ini", "test/test_counter.py", "lib/shardnet-kit/contracts/ShardApp.sol"} <= files.keys()
+    assert WORKFLOW in files
     assert os.access(folder / "lib/shardnet-kit/solc.cjs", os.X_OK)
     assert f"cd '{folder}'" in result["next"]
     assert initialized(folder, capsys) == {**result, "written": []}
@@ -36,6 +39,7 @@ def test_init_writes_the_layerzero_template_with_the_compiled_adapters(tmp_path)
     assert run("init", tmp_path, "--template", "layerzero") == 0
     files = contents(tmp_path).keys()
     assert {".gitignore", ".npmrc", "test/test_rate_mirror.py", "lib/shardnet-kit/compiled/LayerZeroEndpoint.json"} <= files
+    assert WORKFLOW in files
     assert "src/Counter.sol" not in files
 
 
@@ -52,6 +56,10 @@ def test_init_names_the_packages_that_an_existing_project_lacks(tmp_path, capsys
     assert "kept your .npmrc: add legacy-peer-deps=true" in output
 
 
+def test_templates_have_no_hidden_file_for_packaging_to_lose():
+    assert list(init.PACKAGE.glob("template*/**/.*")) == []
+
+
 def test_init_rejects_an_unknown_template(tmp_path, capsys):
     assert run("init", tmp_path, "--template", "ccip") == 2
     assert "layerzero" in capsys.readouterr().err
@@ -63,7 +71,7 @@ def test_suggested_cd_command_handles_a_folder_starting_with_a_dash():
 
 
 def test_init_command_preserves_existing_files_and_symlinks(tmp_path, capsys, monkeypatch):
-    own = {"foundry.toml": b"mine", "pyproject.toml": b"", "lib/shardnet-kit/package.json": b"older"}
+    own = {"foundry.toml": b"mine", "pyproject.toml": b"", "lib/shardnet-kit/package.json": b"older", WORKFLOW: b"edited"}
     for name, content in own.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_bytes(content)
@@ -74,7 +82,7 @@ def test_init_command_preserves_existing_files_and_symlinks(tmp_path, capsys, mo
     assert {name: content for name, content in files.items() if name in own or name.startswith("lib/")} == own
     assert "src/Counter.sol" in files
     assert not {"elsewhere", "pytest.ini"} & files.keys()
-    assert re.findall(r"^kept your ([^:\n]*)", output, re.MULTILINE) == ["README.md", "foundry.toml", "lib/shardnet-kit"]
+    assert re.findall(r"^kept your ([^:\n]*)", output, re.MULTILINE) == ["README.md", "foundry.toml", WORKFLOW, "lib/shardnet-kit"]
     assert "to its remappings" in output
 
 
