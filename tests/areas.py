@@ -42,7 +42,14 @@ AREAS = {
         sources=(*_CORE, "node/driver/", "node/executors/", "node/hosting/", "shard/", "shardnet/simulator/"),
     ),
     "clients": Area(
-        tests=("tests/e2e/controls/", "tests/e2e/serving/", "tests/e2e/explorer/", "tests/node/rpc/", "tests/shardnet/"),
+        tests=(
+            "tests/e2e/controls/",
+            "tests/e2e/serving/",
+            "tests/e2e/explorer/",
+            "tests/e2e/teams/",
+            "tests/node/rpc/",
+            "tests/shardnet/",
+        ),
         sources=(
             "node/",
             "shard/",
@@ -51,6 +58,7 @@ AREAS = {
             "docs/examples/",
             "docs/guide/developing.md",
             "docs/guide/development-chain.md",
+            "docs/guide/teams.md",
             "docs/guide/tutorial.md",
             "docs/guide/wallets.md",
             "tools/clients.sh",
@@ -151,6 +159,7 @@ LONG_PATHS = (
     "tests/e2e/serving/test_rollback_reads.py",
     "tests/e2e/serving/test_tokens.py",
     "tests/e2e/serving/test_wallet_pages.py",
+    "tests/e2e/teams/test_page.py",
     "tests/e2e/test_adapters.py",
     "tests/e2e/test_benchmarks.py",
     "tests/e2e/test_bridge.py",

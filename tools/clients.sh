@@ -47,6 +47,8 @@ fi
 if has_node_22; then
     install_project docs/wallets/hardhat3
     install_project tests/shardnet/dev/projects/vitest
+    # Hardhat's plugin finds its peer viem in the root folder.
+    npm_config_legacy_peer_deps=true install_project tests/e2e/teams/packages
 else
-    echo "clients: Node 22 is missing, so the tests of Hardhat 3 and prool will be skipped"
+    echo "clients: Node 22 is missing, so the tests of Hardhat 3, Vite and prool will be skipped"
 fi
