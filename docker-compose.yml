@@ -3,7 +3,7 @@
 # Prometheus is on port 9090 with alert rules, Grafana on 3000 with a dashboard for everybody; all ports are open to this machine only.
 # A port that something else holds (3000 and 9090 are popular; `shardnet up` uses the nodes' own): change the middle number here.
 # The nodes keep all history, unless SHARDNET_KEEP is set in the shell or in .env: `SHARDNET_KEEP=24h docker compose up`.
-# SHARDNET_MNEMONIC and FUNDED_ACCOUNTS give a new network its own accounts (docs/guide/running.md#containers).
+# SHARDNET_MNEMONIC and FUNDED_ACCOUNTS give a new network its own accounts (docs/guide/compose.md#settings).
 # COMMITTEES chooses a new network's committees, such as wide (docs/guide/sizing.md).
 # `docker compose down --volumes` forgets the chain.
 x-bounded: &bounded

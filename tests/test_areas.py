@@ -86,7 +86,7 @@ def test_changed_file_touches_its_areas(path, areas):
         ("tests/e2e/harness.py", "upgrade"),
         ("tests/network/namespaces.py", "deploy"),
         ("benchmarks/load/stage.py", "clients"),
-        ("docs/guide/running.md", "deploy"),
+        ("docs/guide/kubernetes.md", "deploy"),
     ],
 )
 def test_changed_file_touches_the_areas_of_tests_that_use_it_from_another_folder(path, area):

@@ -1,6 +1,7 @@
 """The compose file is checked by docker-compose, and against the image and the output of the genesis command."""
 
 import json
+import re
 import subprocess
 import tomllib
 from pathlib import Path
@@ -16,6 +17,7 @@ from tests.readme import ADDRESSES
 
 NODES = 4
 SHARDS = 2
+MANUAL = ROOT / "docs/guide/compose.md"
 
 
 @pytest.fixture(scope="module")
@@ -160,3 +162,16 @@ def test_second_genesis_run_keeps_the_existing_file(compose: dict[str, Any], wri
     assert json.loads(before)
     _run_genesis(compose, written)
     assert genesis.read_bytes() == before
+
+
+def test_manual_lists_every_variable_and_when_it_is_read(compose: dict[str, Any]) -> None:
+    listed = dict(re.findall(r"(?m)^\| `([A-Z_]+)` \|.*\| (.+) \|$", MANUAL.read_text()))
+    moments = {"node-0": "at every start", "genesis": "for a new volume"}
+    assert listed == {name: moment for service, moment in moments.items() for name in compose["services"][service]["environment"]}
+
+
+def test_manual_gives_the_addresses_of_the_first_node_and_of_monitoring(compose: dict[str, Any], written: Path) -> None:
+    config = tomllib.loads((written / "network/node-0/node.toml").read_text())
+    monitoring = {port for name in ("prometheus", "grafana") for port in published(compose["services"][name])}
+    listed = set(map(int, re.findall(r"http://127\.0\.0\.1:(\d+)", MANUAL.read_text())))
+    assert listed == {config["rpc_port"], config["metrics_port"], *monitoring}

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 import yaml
 
+from shardnet.cluster.layout import Options
 from tests.docker.dashboard import PROVISIONING, Named, dashboard, graphs, parse, targets, tokens
 from tests.docker.dockerfile import ROOT
 
@@ -75,6 +76,19 @@ def test_grafana_allows_anonymous_read_only_access() -> None:
     assert (environment["GF_AUTH_ANONYMOUS_ENABLED"], environment["GF_AUTH_ANONYMOUS_ORG_ROLE"]) == ("true", "Viewer")
     assert environment["GF_AUTH_DISABLE_LOGIN_FORM"] == "true"
     assert dashboard()["editable"] is False
+
+
+def test_manual_describes_every_row() -> None:
+    table = (ROOT / "docs/guide/monitoring.md").read_text().partition("|tiles|")[2].partition("\n\n")[0]
+    assert re.findall(r"\n\|([^|]+)\|", table) == [panel["title"] for panel in dashboard()["panels"] if panel["type"] == "row"]
+
+
+def test_local_prometheus_configuration_is_that_of_compose_with_the_default_nodes_of_up() -> None:
+    expected = yaml.safe_load((ROOT / "docker/prometheus.yml").read_text())
+    options = Options()
+    nodes = [f"{options.listen_host}:{options.metrics_port + node}" for node in range(options.nodes)]
+    expected["scrape_configs"][0]["static_configs"] = [{"targets": nodes}]
+    assert yaml.safe_load((ROOT / "docker/prometheus-local.yml").read_text()) == expected
 
 
 def test_legends_use_only_labels_that_their_queries_keep() -> None:

@@ -28,7 +28,7 @@ pytestmark = pytest.mark.timeout(1800)
 
 def from_manual(start: str) -> list[str]:
     """Return the words of the manual's command that starts like this."""
-    (line,) = (line for line in (ROOT / "docs/guide/running.md").read_text().splitlines() if line.startswith(start))
+    (line,) = (line for line in (ROOT / "docs/guide/kubernetes.md").read_text().splitlines() if line.startswith(start))
     return shlex.split(line, comments=True)
 
 

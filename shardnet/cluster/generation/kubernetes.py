@@ -35,11 +35,11 @@ _KEY_FILES = ("node.key", "validator-keys.json")
 _USER = 10001
 """User id that the container image runs as."""
 _NODE_MILLICORES = 100
-"""A pod's CPU request for the node. With its shards' share, it covers about ten transfers per second."""
+"""A pod's CPU request for the node. A pod with two shards uses about 30m when idle, and 140m at ten transfers per second."""
 _SHARD_MILLICORES = 25
 """A pod's additional CPU request for each shard."""
 _NODE_MEBIBYTES = 128
-"""A pod's memory request for the node. With its shards' share, it is about twice what a new, idle pod uses."""
+"""A pod's memory request for the node. An idle new pod with two shards uses about 130 MiB."""
 _SHARD_MEBIBYTES = 64
 """A pod's additional memory request for each shard."""
 
