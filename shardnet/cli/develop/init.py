@@ -22,6 +22,7 @@ PACKAGE = Path(__file__).parents[2]
 KIT_FOLDER = Path("lib/shardnet-kit")
 TEMPLATES = {"counter": PACKAGE / "template", "layerzero": PACKAGE / "template-layerzero"}
 _SHARED_TEMPLATE = PACKAGE / "template-shared"
+_WORKFLOW = Path(".github/workflows/shardnet.yml")
 _HIDDEN = ("github", "gitignore", "npmrc")
 """Templates name these files and folders without the dot, because packaging leaves out hidden ones."""
 _MERGE_ADVICE = {
@@ -65,6 +66,9 @@ def init(folder: Path, template: str, as_json: bool) -> None:
         click.echo(f"wrote {name}")
     for name in kept:
         click.echo(f"kept your {name}" + (f": {advice}" if (advice := _advice(folder / name, name, TEMPLATES[template])) else ""))
+    if _WORKFLOW in written:
+        for note in _workflow_notes(folder, kept):
+            click.echo(f"note: {note}")
     click.echo("\nNext:\n" + "\n".join(f"  {printable(command)}" for command in commands))
 
 
@@ -112,6 +116,14 @@ def _advice(path: Path, name: Path, template: Path) -> str | None:
     wanted = json.loads((template / name).read_text()).get("dependencies", {})
     missing = [f"{package}@{version}" for package, version in wanted.items() if f'"{package}"'.encode() not in content]
     return " ".join([advice or "run npm install --save-dev", *missing]) if missing else advice
+
+
+def _workflow_notes(folder: Path, kept: list[Path]) -> Iterator[str]:
+    """Yield the changes that the workflow needs in a project that is part of an existing one."""
+    if not (folder / ".git").exists() and any((parent / ".git").exists() for parent in folder.resolve().parents):
+        yield "GitHub reads workflows only at a repository's root: move this one there, and set its working-directory"
+    if Path("package.json") in kept:
+        yield "the workflow runs npm test and then pytest: adapt it if your test script does not build the contracts"
 
 
 def _next_commands(folder: Path) -> Iterator[str]:

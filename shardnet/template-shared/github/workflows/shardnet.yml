@@ -39,5 +39,7 @@ jobs:
           python -m pip install uv
           python -m uv pip install --overrides "$RUNNER_TEMP/overrides.txt" "shardnet @ $SHARDNET_SOURCE" pytest
       - run: npm install
+      # This must also build the contracts, because pytest reads them from out/.
       - run: npm test
-      - run: pytest
+      # Without the folder's name, pytest could also collect the tests of shardnet's own sources.
+      - run: pytest test

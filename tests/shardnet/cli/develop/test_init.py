@@ -86,6 +86,17 @@ def test_init_command_preserves_existing_files_and_symlinks(tmp_path, capsys, mo
     assert "to its remappings" in output
 
 
+@pytest.mark.parametrize(
+    ("own", "notes"),
+    [("project/.git", []), (".git", ["GitHub reads workflows only"]), ("project/package.json", ["the workflow runs npm"])],
+)
+def test_init_says_what_the_workflow_needs_in_an_existing_project(tmp_path, capsys, own, notes):
+    (tmp_path / "project").mkdir()
+    (tmp_path / own).write_text("{}")
+    assert run("init", tmp_path / "project") == 0
+    assert re.findall(r"^note: ((?:\w+ ){3}\w+)", capsys.readouterr().out, re.MULTILINE) == notes
+
+
 @pytest.mark.parametrize("folder", [".", "test", "test/inside"])
 def test_init_writes_nothing_if_a_file_blocks_a_folder(tmp_path, capsys, folder):
     (tmp_path / "test").write_text("mine")
