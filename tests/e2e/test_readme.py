@@ -1,7 +1,7 @@
 """Runs the README's shell examples as they stand, and compares their output with the one that it shows.
 
 Shell functions add free ports to `make up` and `shardnet dev`, and stop the latter. `make test` is only resolved, since it is the suite
-itself. tools/check_install.sh tests the installation, tests/docker/engine runs the Compose command, and
+itself, and links replace `npm install`. tools/check_install.sh tests both installations, tests/docker/engine runs the Compose command, and
 tests/shardnet/adapters/test_explore.py finds the failing order.
 """
 
@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT, make_options
 from tests.readme import EXAMPLES, README
 
@@ -29,6 +30,15 @@ make() {
     esac
 }
 docker() { :; }
+npm() {
+    case $1 in
+        install)
+            mkdir -p node_modules/.bin
+            ln -s "$PWD/lib/shardnet-kit" "$PACKAGES/solc" "$PACKAGES/viem" node_modules
+            ln -s "$PACKAGES"/@foundry-rs/forge-*/bin/forge node_modules/.bin ;;
+        *) command npm "$@" ;;
+    esac
+}
 shardnet() {
     case $1 in
         dev)
@@ -54,13 +64,15 @@ def _form_of(value: str) -> str:
 
 
 def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_path: Path) -> None:
+    require_installed("forge", PACKAGES / ".bin/forge", PACKAGES / "solc", PACKAGES / "viem")
     for name in ("Makefile", ".venv", "docs"):
         (tmp_path / name).symlink_to(ROOT / name)
     options = make_options()
     ports = f"--rpc-port {options.rpc_port} --p2p-port {options.p2p_port} --metrics-port {options.metrics_port}"
     environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL")}
+    environment |= {"PORTS": ports, "PACKAGES": str(PACKAGES), "FOUNDRY_OFFLINE": "true", "npm_config_update_notifier": "false"}
     script = PRELUDE + "".join(f"{commands}echo {END}\n" for commands, _ in EXAMPLES)
-    done = subprocess.run(["bash", "-c", script], cwd=tmp_path, env=environment | {"PORTS": ports}, capture_output=True, text=True)
+    done = subprocess.run(["bash", "-c", script], cwd=tmp_path, env=environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     compared = [(shown, printed) for (_, shown), printed in zip(EXAMPLES, done.stdout.split(f"{END}\n")[:-1], strict=True) if shown]
     assert len(compared) == README.count("```text") - 1 > 0
@@ -68,5 +80,5 @@ def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_pa
         lines = printed.splitlines()
         assert len(lines) == len(shown.splitlines()), printed
         assert [line for line, own in zip(shown.splitlines(), lines, strict=True) if not re.fullmatch(pattern_of(line), own)] == [], printed
-    assert (tmp_path / "counter/src/Counter.sol").exists()
+    assert "= 3 passed in" in done.stdout
     assert "\nready at http://127.0.0.1:" in done.stdout

@@ -87,8 +87,7 @@ def test_init_command_preserves_existing_files_and_symlinks(tmp_path, capsys, mo
 
 
 @pytest.mark.parametrize(
-    ("own", "notes"),
-    [("project/.git", []), (".git", ["GitHub reads workflows only"]), ("project/package.json", ["the workflow runs npm"])],
+    ("own", "notes"), [("project/.git", []), (".git", ["GitHub reads workflows only"]), ("project/package.json", ["the workflow runs npm"])]
 )
 def test_init_says_what_the_workflow_needs_in_an_existing_project(tmp_path, capsys, own, notes):
     (tmp_path / "project").mkdir()
