@@ -153,7 +153,8 @@ def send(
     if amount == 0:
         raise click.BadParameter("the amount is 0: send more than 0", param_hint="'--amount'")
     if shard == to_shard:
-        raise click.BadParameter("the tokens are on this shard already: name another shard", param_hint="'--to-shard'")
+        remedy = "name another shard, or use `send` to call the token's own transfer function"
+        raise click.BadParameter(f"the tokens are on this shard already: {remedy}", param_hint="'--to-shard'")
     client = open_client(data_dir, node, rpc)
     check_shards(client, {"--shard": shard, "--to-shard": to_shard})
     asset = Token(client, contract) if number is None else _nft_contract(client, contract)

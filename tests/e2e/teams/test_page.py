@@ -46,6 +46,7 @@ def test_the_workflow_runs_all_tests_and_fails_on_a_bug(project: Project) -> Non
 
 def test_coverage_and_gas_report_count_the_code_that_messages_run(project: Project) -> None:
     (commands,) = blocks("Measure coverage and gas", "sh")
+    project.save("Deploy to several shards")
     output = project.run(commands)
     assert re.findall(r"^\| (\S+\.sol) +\| (\S+)%", output, re.MULTILINE) == [("src/Counter.sol", "100.00")]
     assert "FNDA:2,Counter.add\n" in (project.folder / "lcov.info").read_text()
@@ -76,6 +77,8 @@ def test_forge_script_deploys_twins_and_a_second_run_sends_nothing(project: Proj
     network.wait_for_messages(counter.on[0].write.addOn(1, 3, value=FEE))
     assert counter.on[1].read.total() == 3
     heads = [shard.rpc("eth_blockNumber") for shard in network.shards]
+    # A teammate's build, with another package installed, gives the same address.
+    project.run(blocks("Use OpenZeppelin", "sh")[0] + "npx forge clean")
     assert address in project.run(command)
     assert [shard.rpc("eth_blockNumber") for shard in network.shards] == heads
 
@@ -119,6 +122,9 @@ def test_web_page_follows_each_message(project: Project, network: Network, tmp_p
                     page.click("button")
                     lines = lines_shown(page, 4 * presses)
                 assert lines[-4:] == blocks(heading, "text")[0].splitlines()
+                network.shards[0].rpc("anvil_setCode", project.run("shardnet deploy --quiet Counter 10").strip(), "0x")
+                page.click("button")
+                assert lines_shown(page, 17)[-1].startswith("no counter at")
                 assert [problem for problem in page.problems if "favicon" not in problem] == []
         finally:
             vite.expect_exit()
