@@ -21,7 +21,7 @@ from consensus.simplex import certificates, intake, journal, proposals, state, v
 from consensus.simplex.events import Observe
 from node.core import effects as fx
 from node.core.building.pool_fork import PoolFork
-from node.core.chains import beacon_chain, evidence, forks, shard_chain, shard_validation, upgrades
+from node.core.chains import beacon_chain, beacon_proposer, evidence, forks, shard_chain, shard_validation, upgrades
 from node.core.history import pruning as history
 from node.core.receipts import channels
 from node.driver import pruning
@@ -309,7 +309,7 @@ MUTATIONS: dict[str, Mutation] = {
     ),
     "blocks from the future": Mutation(
         "a crosslink is no later than its beacon block",
-        together(replaced(transition, "is_from_future", lambda *_: False), replaced(beacon_chain, "is_from_future", lambda *_: False)),
+        together(replaced(transition, "is_from_future", lambda *_: False), replaced(beacon_proposer, "is_from_future", lambda *_: False)),
         Sampled(corrupted.Forgers, liars=3, nodes=12, shards=3, height=12, is_forged=True),
     ),
     "invented coins leave": Mutation(

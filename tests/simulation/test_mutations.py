@@ -7,6 +7,13 @@ from tests.simulation.mutations import MUTATIONS, Scenario, catch
 NETWORKS = {f"{mutation.scenario}, seed {mutation.seed}": (mutation.scenario, mutation.seed) for mutation in MUTATIONS.values()}
 
 
+def test_each_mutation_replaces_something_that_exists() -> None:
+    """This runs in the gate, so that a refactoring cannot break a mutation unnoticed."""
+    for mutation in MUTATIONS.values():
+        with mutation.how():
+            pass
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("name", MUTATIONS)
 def test_simulation_detects_each_mutation_with_its_recorded_seed(name: str) -> None:
