@@ -13,6 +13,7 @@ RELEASES = sorted(folder.name for folder in RECORDS.iterdir())
 SINCE_0_2 = [release for release in RELEASES if release not in ("a1b72c4", "253bf59")]
 SINCE_0_3 = [release for release in SINCE_0_2 if release != "7c36d0c"]
 SINCE_0_4 = [release for release in SINCE_0_3 if release != "c632a9e"]
+SINCE_0_5 = [release for release in SINCE_0_4 if release != "9f190d7"]
 DATA = Path(__file__).parent / "data"
 """Holds archives of the data that releases stored."""
 CHANGES = "changes.txt"

@@ -4,6 +4,7 @@ Each archive in `data` holds two stopped networks, `network` and `solo`, and `an
 From 0.2.0 on, it also holds `pruned`, a node whose first blocks are gone, and `dev.state`, a state file of `shardnet dev`.
 From 0.3.0 on, it holds `zk`, a node with a zk rollup and its proving key. test_applications.py uses that, and the payment channel.
 From 0.4.0 on, it holds `upgraded`, a node that moved from Osaka to Amsterdam, and `skipped.state`, a state file with skipped blocks.
+From 0.5.0 on, it holds `restored`, a network with wide committees, adapters and a failed job, and the `backup` that it came from.
 """
 
 import json
@@ -14,7 +15,7 @@ import pytest
 
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
 from tests.e2e.harness import balance, make_options, run_command, wait_for
-from tests.released.kept import DATA, RELEASES, SINCE_0_2, SINCE_0_4
+from tests.released.kept import DATA, RELEASES, SINCE_0_2, SINCE_0_4, SINCE_0_5
 from tests.released.services import serving
 from tests.shardnet.dev.support import RECEIVER as DEV_RECEIVER
 from tests.shardnet.dev.support import running
@@ -31,6 +32,8 @@ CHECKED = {
     "pruned": {"pruned"},
     "zk": {"zk"},
     "upgraded": {"upgraded"},
+    "restored": {"restored"},
+    "backup": {"restored"},
     "dev.state": {"dev"},
     "skipped.state": {"skipped"},
 }
@@ -79,6 +82,11 @@ def require_same_responses(clients, rows):
         assert without_additions(result, row["answer"]["result"]) == row["answer"]["result"], (row["method"], row["params"])
 
 
+def require_same_outputs(folder, rows):
+    for row in rows:
+        assert without_additions(json.loads(shardnet(folder, *row["arguments"])), row["answer"]) == row["answer"]
+
+
 def require_rollup_continues(folder, rollup):
     with serving(folder, "rollup", "start", "--from", rollup["from"]) as sequencer, closing(Client(sequencer["url"])) as client:
         wait_for("stored deposit", lambda: balance(client, rollup["holder"]) == int(rollup["balance"], 16))
@@ -97,8 +105,7 @@ def test_network_data_written_by_a_release_still_opens_and_the_chains_advance(re
     recorded, folder = unpack(release, tmp_path), tmp_path / "network"
     with started(folder) as (_, clients):
         require_same_responses(clients, recorded["network"])
-        for row in recorded.get("commands", []):
-            assert without_additions(json.loads(shardnet(folder, *row["arguments"])), row["answer"]) == row["answer"]
+        require_same_outputs(folder, recorded.get("commands", []))
         if "rollup" in recorded:
             require_rollup_continues(folder, recorded["rollup"])
         wait_for("messages in flight", lambda: balance(clients[1], RECEIVER) >= RECEIVER_WEI)
@@ -116,8 +123,7 @@ def test_network_of_a_release_adopts_amsterdam_and_keeps_its_responses(release, 
         parameters = clients[0].call("beacon_getParameters")
         assert (parameters["activeVersion"]["number"], parameters.get("rulesVersion")) == (hex(10 * rules + 2), genesis_rules)
         require_same_responses(clients, recorded["network"])
-        for row in recorded.get("commands", []):
-            assert without_additions(json.loads(shardnet(folder, *row["arguments"])), row["answer"]) == row["answer"]
+        require_same_outputs(folder, recorded.get("commands", []))
         if "rollup" in recorded:
             require_rollup_continues(folder, recorded["rollup"])
         wait_for("messages in flight", lambda: balance(clients[1], RECEIVER) >= RECEIVER_WEI)
@@ -156,6 +162,27 @@ def test_network_upgraded_by_a_release_stays_on_amsterdam_and_accepts_transactio
         shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
         assert clients[0].call("beacon_getParameters")["activeVersion"]["hardfork"] == "amsterdam"
         shardnet(folder, "audit")
+
+
+@pytest.mark.parametrize("release", SINCE_0_5)
+def test_restored_network_and_backup_of_a_release_keep_their_adapters_and_retry_the_failed_job(release, tmp_path):
+    recorded = unpack(release, tmp_path)["restored"]
+    folder = tmp_path / "restored"
+
+    def require_job_succeeds():
+        with started(folder) as (_, clients):
+            require_same_responses(clients, recorded["rows"])
+            require_same_outputs(folder, recorded["commands"])
+            shardnet(
+                folder, "send", "--from", "0", "--to", recorded["unblocking_account"], "--value", "1", "--shard", "1", "--wait", "finalized"
+            )
+            shardnet(folder, "jobs", "--retry")
+            assert json.loads(shardnet(folder, "jobs", "--json"))["jobs"] == []
+            shardnet(folder, "audit")
+
+    require_job_succeeds()
+    shardnet(folder, "restore", str(tmp_path / "backup"))
+    require_job_succeeds()
 
 
 @pytest.mark.parametrize("release", SINCE_0_2)

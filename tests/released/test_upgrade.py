@@ -23,8 +23,10 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
-RELEASE = "9f190d7"
+RELEASE = "c7957ad"
 """The last release."""
+RELEASE_0_4 = "9f190d7"
+"""The last release that knows neither wide committees nor restore ids."""
 RELEASE_0_3 = "c632a9e"
 """The last release that knows neither upgrades nor the native interpreter."""
 WRITE_NETWORK = """
@@ -162,6 +164,7 @@ def test_node_of_0_3_halts_at_a_hard_fork_without_a_conflict_and_catches_up_once
     cluster.audit()
 
 
+@pytest.mark.parametrize("release", [RELEASE_0_4, RELEASE])
 def test_restored_network_refuses_a_stale_node_of_the_release_and_keeps_its_others(cluster, released, tmp_path):
     def start_all():
         cluster.start(0, 1, 2)

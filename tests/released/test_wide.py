@@ -1,4 +1,4 @@
-"""The last release knows no wide committees. It must refuse such a network, and never run it with other committees."""
+"""Release 0.4.0 knows no wide committees. It must refuse such a network, and never run it with other committees."""
 
 import subprocess
 import sys
@@ -8,13 +8,14 @@ import pytest
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout
 from tests.e2e.harness import make_options
-from tests.released.test_upgrade import release, released  # noqa: F401 - fixtures
+from tests.released.test_upgrade import RELEASE_0_4, released  # noqa: F401 - a fixture
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
 
-def test_last_release_refuses_a_wide_genesis(released, tmp_path):  # noqa: F811
+@pytest.mark.parametrize("release", [RELEASE_0_4])
+def test_release_0_4_refuses_a_wide_genesis(released, tmp_path):  # noqa: F811
     layout = Layout(tmp_path / "network")
     write_network(layout.folder, make_options(nodes=2, committees="wide"))
     genesis = layout.genesis.read_bytes()
