@@ -138,6 +138,12 @@ COUNTERS = (
         ("shard",),
     ),
     CounterField(
+        "transactions_deferred",
+        "shardnet_transactions_deferred",
+        "Transactions that blocks made here left waiting for room in Outbox. Each counts once.",
+        ("shard",),
+    ),
+    CounterField(
         "shard_gas",
         "shardnet_shard_gas",
         "Gas of confirmed blocks: of the shard's own users, of coins from other shards, and of their calls.",
