@@ -11,6 +11,7 @@ import msgspec
 from primitives.blocks import ShardReference
 from primitives.forks import GENESIS_VERSION
 from primitives.receipts import CrossShardReceipt
+from shard.outbox import NO_SPACE, Space
 from shard.views import Big, DeliveryNote
 
 NO_ROOM = "no_room"
@@ -42,6 +43,8 @@ class SlowWork(msgspec.Struct, frozen=True, kw_only=True):
     """Gas that ordinary transactions must leave for the first candidate. Unless it is 0, they leave room for its bytes too."""
     extra_code_gas: int = 0
     """Code gas that slow transactions may use beyond the block's `code_gas_max`."""
+    reserved_outbox: Space = NO_SPACE
+    """Space in Outbox that ordinary transactions must leave for the first candidate."""
 
 
 class BuildContext(msgspec.Struct, frozen=True):
@@ -68,6 +71,10 @@ class BuildContext(msgspec.Struct, frozen=True):
     """Limit on the gas that contract code may use, apart from mandatory receipts. None unless other validators have proved slower."""
     version: int = GENESIS_VERSION
     """Version of the referenced beacon block, and so of the new block."""
+    outbox_share: Space = NO_SPACE
+    """Space in Outbox that optional deliveries must leave for pooled transactions."""
+    outbox_turn: Space = NO_SPACE
+    """The need of a large transaction whose turn it is. Optional deliveries leave this much, if the mandatory ones have."""
 
     @classmethod
     def of(
@@ -144,6 +151,10 @@ class FillProgress(msgspec.Struct, frozen=True):
     """Hashes of the transactions that exceeded the CPU time limit, and so cannot be mined."""
     postponed: tuple[bytes, ...] = ()
     """Hashes of the transactions that timed out in this block. They must wait for a block with extra build time."""
+    deferred: tuple[tuple[bytes, Space], ...] = ()
+    """The hash and the need of each transaction that must wait for room in Outbox."""
+    outbox_left: Space | None = None
+    """Space that further transactions may use in Outbox, or None if it is unknown."""
 
 
 class BuiltBlock(msgspec.Struct, frozen=True):
@@ -163,6 +174,8 @@ class BuiltBlock(msgspec.Struct, frozen=True):
     """Gas that contract code used in the block's user transactions and optional cross-shard receipts."""
     worked_ms: float = 0.0
     """CPU time that these took."""
+    deferred: tuple[tuple[bytes, Space], ...] = ()
+    """The hash and the need of each transaction that found no room in Outbox since the last `FillProgress`."""
 
 
 class EditStatus(StrEnum):

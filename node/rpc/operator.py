@@ -15,6 +15,7 @@ from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.limits import ITEMS_PER_TURN, POOL_LISTED_MAX
 from node.rpc.params.forms import data, parse_address, parse_hash, parse_quantity
+from shard.outbox import Space
 from shard.pool import PoolTransaction
 
 
@@ -78,7 +79,8 @@ class OperatorMethods:
             )
             found = list(islice(matching, POOL_LISTED_MAX + 1))
             is_complete &= len(found) <= POOL_LISTED_MAX
-            listed += [_render(shard, each, each.hash in pool.slow.entries) for each in found[:POOL_LISTED_MAX]]
+            deferred = pool.waiting_for_outbox(Space.of_block(self._core.context.parameters)) if found else set()
+            listed += [_render(shard, each, each.hash in pool.slow.entries, each.hash in deferred) for each in found[:POOL_LISTED_MAX]]
             await trio.lowlevel.checkpoint()
         return {"transactions": listed, "complete": is_complete}
 
@@ -128,7 +130,7 @@ def upgrade_methods(
     return {"operator_checkUpgrade": Method(on_check, 1, 1), "operator_acceptUpgrade": Method(on_accept, 1, 1, is_control=is_control)}
 
 
-def _render(shard: int, pooled: PoolTransaction, is_slow: bool) -> dict[str, object]:
+def _render(shard: int, pooled: PoolTransaction, is_slow: bool, is_deferred: bool) -> dict[str, object]:
     transaction = pooled.transaction
     return {
         "shard": shard,
@@ -138,4 +140,5 @@ def _render(shard: int, pooled: PoolTransaction, is_slow: bool) -> dict[str, obj
         "to": None if transaction.to is None else data(transaction.to),
         "gas": transaction.gas_limit,
         "slow": is_slow,
+        "deferred": is_deferred,
     }

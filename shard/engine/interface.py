@@ -16,6 +16,7 @@ from primitives.blocks import ChannelTerms, ShardReference
 from primitives.genesis import GenesisAccount
 from primitives.receipts import CrossShardReceipt, Summary
 from shard.operations import Operation
+from shard.outbox import Space
 from shard.simulations import BlockToSimulate, SimulatedTransaction
 from shard.transactions import Transaction
 from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, DeliveryNote, Log, TraceConfig
@@ -230,11 +231,26 @@ class BlockExecution(Protocol):
     def is_replaying(self) -> bool:
         """True while the current transaction is re-executing a challenged rollup block."""
 
-    def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
+    @property
+    def outbox_limit(self) -> Space:
+        """The messages and bytes that Outbox lets a block send."""
+
+    @property
+    def outbox_used(self) -> Space:
+        """The part of `outbox_limit` that is used. Refunds, results, Staking's messages and Mover's replies do not count."""
+
+    @property
+    def outbox_refusals(self) -> int:
+        """A number that grows whenever Outbox itself reverts with `OutboxFull()`, even if the error is caught or the call is undone."""
+
+    def measure_outbox_need(self, transaction: Transaction, sender: bytes, meter: Meter | None) -> Space | None:
+        """Run a valid transaction on an empty Outbox, and undo it. Return the space that it used, or None if Outbox refused it even so."""
+
+    def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None, check: Meter | None = None) -> TransactionOutcome:
         """Deliver the next inbound receipt. No receipt is ever rejected, even one from a corrupted shard.
 
         Raises:
-            Interrupted: raised by `meter`. The block is unchanged.
+            Interrupted: raised by `meter`, or by `check`, which runs just before the block keeps the delivery. The block is unchanged.
         """
 
     def apply(

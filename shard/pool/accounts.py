@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from primitives.types import Address
+from shard.outbox import Space, direct_need
 from shard.pool.heap import Key, KeyedHeap
 from shard.pool.model import PoolTransaction
 
@@ -39,11 +40,24 @@ class Entry:
         self.slow_attempts = 0
         """Number of this node's long views that ran the timed-out transaction first because it was the oldest."""
 
+    @property
+    def function(self) -> tuple[bytes | None, bytes]:
+        """The address and the selector that the transaction calls."""
+        return self.pooled.transaction.to, self.pooled.transaction.data[:4]
+
+    @property
+    def outbox_need(self) -> Space | None:
+        """The space that the transaction is expected to need in Outbox, or None if it is not known to send a message."""
+        transaction = self.pooled.transaction
+        need = direct_need(transaction.to, transaction.data)
+        measured = self.account.measured
+        return measured[1] if need is None and measured is not None and measured[0] == self.function else need
+
 
 class Account:
     """A sender's on-chain nonce and balance, and its pooled transactions."""
 
-    __slots__ = ("address", "balance", "cost_max", "cost_total", "end", "entries", "head", "nonce", "tail")
+    __slots__ = ("address", "balance", "cost_max", "cost_total", "deferred", "end", "entries", "head", "measured", "nonce", "tail")
 
     def __init__(self, address: Address, nonce: int, balance: int) -> None:
         self.address = address
@@ -58,6 +72,10 @@ class Account:
         """Upper bound on the cost of the sender's most expensive pooled transaction, in wei."""
         self.head: Entry | None = None
         self.tail: Entry | None = None
+        self.deferred = range(0)
+        """The nonces that had to wait when a block last had no room in Outbox for this sender."""
+        self.measured: tuple[tuple[bytes | None, bytes], Space] | None = None
+        """The function and the need of the sender's last deferred transaction. Its other calls of that function likely need the same."""
 
     def run(self) -> Iterator[Entry]:
         """Yield the sender's executable transactions in nonce order."""
@@ -71,7 +89,7 @@ class Account:
 class Ranks:
     """Heaps that order all senders' transactions for selection, eviction and expiry."""
 
-    __slots__ = ("_moved", "_protected", "_tails", "expiry", "head_fees", "heads", "queued", "slow_head_fees")
+    __slots__ = ("_moved", "_protected", "_tails", "expiry", "head_fees", "heads", "queued", "sending_head_fees", "slow_head_fees")
 
     def __init__(self, protected: int) -> None:
         """Create empty heaps. A full pool prefers to evict from senders that have more than `protected` executable transactions."""
@@ -79,9 +97,11 @@ class Ranks:
         self.heads: dict[Entry, None] = {}
         """Each sender's first executable transaction, in the order in which they became first."""
         self.head_fees: KeyedHeap[Entry] = KeyedHeap()
-        """Those of `heads` that have not timed out, highest max fee first."""
+        """Those of `heads` that are in neither of the next two heaps, highest max fee first."""
+        self.sending_head_fees: KeyedHeap[Entry] = KeyedHeap()
+        """Those that are known to send a message. A block whose Outbox is full skips them all at once."""
         self.slow_head_fees: KeyedHeap[Entry] = KeyedHeap()
-        """Those that have. They are kept apart, because every ordinary block would have to skip them all."""
+        """Those that have timed out. They are kept apart, because every ordinary block would have to skip them all."""
         self._tails: KeyedHeap[Entry] = KeyedHeap()
         """Eviction heap with each sender's last executable transaction.
 
@@ -108,12 +128,26 @@ class Ranks:
     def postpone(self, entry: Entry, now_ms: int) -> None:
         """Record that `entry` has timed out."""
         entry.postponed_ms = now_ms
-        if entry in self.heads:
-            self.head_fees.discard(entry)
-            self._rank_head(entry)
+        self._rank_again(entry.account)
+
+    def set_need(self, entry: Entry, need: Space) -> None:
+        """Record the space that `entry` waits for in Outbox."""
+        entry.account.measured = (entry.function, need) if need else None
+        self._rank_again(entry.account)
+
+    def _rank_again(self, account: Account) -> None:
+        if (head := account.head) is not None and head not in self._fees_of(head):
+            self._unrank_head(head)
+            self._rank_head(head)
 
     def _fees_of(self, head: Entry) -> KeyedHeap[Entry]:
-        return self.head_fees if head.postponed_ms is None else self.slow_head_fees
+        if head.postponed_ms is not None:
+            return self.slow_head_fees
+        return self.head_fees if head.outbox_need is None else self.sending_head_fees
+
+    def _unrank_head(self, head: Entry) -> None:
+        for fees in (self.head_fees, self.sending_head_fees, self.slow_head_fees):
+            fees.discard(head)
 
     def _rank_head(self, head: Entry) -> None:
         self._fees_of(head).set(head, (-head.price[0], head.pooled.arrival))
@@ -124,7 +158,7 @@ class Ranks:
         if account.head is not head:
             if account.head is not None:
                 del self.heads[account.head]
-                self._fees_of(account.head).discard(account.head)
+                self._unrank_head(account.head)
             if head is not None:
                 self.heads[head] = None
                 self._rank_head(head)

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import heapq
+import math
 from collections.abc import Mapping
+from itertools import islice, takewhile
 
 from primitives.types import Address
-from shard.pool.accounts import Account, Entry
+from shard.outbox import NO_SPACE, ONE_TRANSFER, Space
+from shard.pool.accounts import Account, Entry, Ranks
+from shard.pool.deferred import DeferredQueue
 from shard.pool.heap import Key
 from shard.pool.model import PoolTransaction
 
@@ -14,12 +18,27 @@ TAKEN_BYTES_MAX = 2 * 1024 * 1024
 """Limit on the total size of the transactions that one `Draw.take` returns. More would not fit in a block."""
 COMPARED_MIN = 1024
 """Senders are ranked by tip in batches, because ranking a large pool at once is slow. This is the minimum batch per `Draw.take` call."""
+SKIPPED_MAX = 1024
+"""Once Outbox is half full, a block skips at most this many senders in search of a message that still fits."""
+DEMAND_EXTRA_MAX = 1024
+"""Number of transactions that `Draw.outbox_demand` may read, beyond one for each message of the share."""
+
+
+class _Lane:
+    """The candidates of one kind: those that are known to send a message, or the others."""
+
+    def __init__(self, heads: list[tuple[Key, Entry]]) -> None:
+        self.heads = heads
+        """Heap of each sender's first executable transaction, highest max fee first. It may have stale entries, and is consumed."""
+        self.ready: list[tuple[int, int, Entry]] = []
+        """Heap of each sender's next transaction, ordered by (-tip, arrival)."""
 
 
 class Draw:
     """Selects executable transactions for a block by effective tip, then by arrival. Each sender's transactions come in nonce order.
 
-    No transaction is returned twice. A transaction whose execution has timed out is skipped, along with its sender's later ones.
+    No transaction is returned twice. A transaction is skipped, along with its sender's later ones, if its execution has timed out or
+    Outbox has no room for it. Those that send messages have their own heaps, so that a full Outbox skips any number of them at once.
 
     In a large pool the order is approximate: for speed, tips are compared only among the senders with the highest max fees.
     """
@@ -27,7 +46,8 @@ class Draw:
     def __init__(
         self,
         accounts: Mapping[Address, Account],
-        heads: list[tuple[Key, Entry]],
+        ranks: Ranks,
+        deferred: DeferredQueue,
         base_fee: int,
         nonces: Mapping[Address, int],
         only: Address | None = None,
@@ -36,20 +56,29 @@ class Draw:
 
         Args:
             accounts: the senders in the pool.
-            heads: a heap of each sender's first executable transaction, highest max fee first. It may have stale entries, and is consumed.
+            ranks: their order.
+            deferred: receives the transactions that are skipped for lack of room in Outbox.
             base_fee: the block's base fee in wei per gas. A transaction that cannot pay it also blocks its sender's later ones.
             nonces: the next nonce of each sender that has transactions in unfinalized blocks.
             only: the one sender to select from, or None for all.
         """
         self._only = only
+        self._deferred = deferred
         self._base_fee = base_fee
         self._next = dict(nonces)
-        self._ready: list[tuple[int, int, Entry]] = []
-        """Heap of each sender's next transaction, ordered by (-tip, arrival)."""
+        self._local = _Lane(ranks.head_fees.copy() if only is None else [])
+        self._sending = _Lane(ranks.sending_head_fees.copy() if only is None else [])
         self._ready_senders: set[Address] = set()
-        """Senders whose next transaction is already in the heap of candidates."""
-        self._heads = heads if only is None else []
-        # If a pending block already has a sender's first transaction, `heads` ranks that sender by the wrong max fee.
+        """Senders whose next transaction is already in a heap of candidates."""
+        self._skipped: set[Address] = set()
+        self._outbox_left = NO_SPACE
+        self._outbox_limit = NO_SPACE
+        self._is_outbox_closed = False
+        self.first: Entry | None = None
+        """A sender's next transaction, to select before all others."""
+        self.is_held_back = False
+        """True if the last `take` stopped at its limit on transactions that send messages."""
+        # If a pending block already has a sender's first transaction, `ranks` has that sender under the wrong max fee.
         for address in nonces if only is None else (only,):
             if address in accounts:
                 self.offer(accounts[address])
@@ -57,21 +86,23 @@ class Draw:
 
     def __bool__(self) -> bool:
         """Return whether there may be another transaction to take for the block."""
-        return bool(self._ready)
+        return bool(self._local.ready or self._sending.ready)
 
     def has_passed(self, sender: Address, nonce: int) -> bool:
         """Return whether the sender's `nonce` is already used by a transaction selected for this block or for an unfinalized ancestor."""
         return nonce < self._next.get(sender, 0)
 
     def _compare(self, count: int) -> None:
-        """Move the next `count` senders, by highest max fee, into the set whose tips are compared. Move more if that set is still empty."""
-        heads = self._heads
-        while heads and (count > 0 or not self._ready):
-            (negative_fee, _), entry = heapq.heappop(heads)
-            if -negative_fee < self._base_fee:
-                heads.clear()
-            self.offer(entry.account)
-            count -= 1
+        """Move each lane's next `count` senders, by max fee, into the set whose tips are compared. Move more if that set is still empty."""
+        for lane in (self._local, self._sending):
+            heads = lane.heads
+            left = count
+            while heads and (left > 0 or not lane.ready):
+                (negative_fee, _), entry = heapq.heappop(heads)
+                if -negative_fee < self._base_fee:
+                    heads.clear()
+                self.offer(entry.account)
+                left -= 1
 
     def offer(self, account: Account) -> None:
         """Make a sender's next executable transaction a candidate for the block. Call this when the sender's transactions have changed."""
@@ -85,26 +116,89 @@ class Draw:
     def _push(self, entry: Entry) -> None:
         pooled = entry.pooled
         tip = pooled.transaction.effective_tip(self._base_fee)
-        if tip >= 0 and entry.postponed_ms is None:
-            heapq.heappush(self._ready, (-tip, pooled.arrival, entry))
+        is_local = entry.outbox_need is None
+        if tip >= 0 and entry.postponed_ms is None and (is_local or not self._is_outbox_closed):
+            heapq.heappush((self._local if is_local else self._sending).ready, (-tip, pooled.arrival, entry))
             self._ready_senders.add(entry.account.address)
 
-    def take(self, count_max: int) -> list[PoolTransaction]:
-        """Select and return up to `count_max` more transactions. Stop early once their total size reaches `TAKEN_BYTES_MAX`."""
+    def take(self, count_max: int, sending_max: float = math.inf) -> list[PoolTransaction]:
+        """Select and return up to `count_max` more transactions.
+
+        Stop early once their total size reaches `TAKEN_BYTES_MAX`, or before more than `sending_max` of them are known to send messages.
+        """
         self._compare(max(count_max, COMPARED_MIN))
-        ready = self._ready
+        local = self._local.ready
+        sending = self._sending.ready
         chosen: list[PoolTransaction] = []
         size = 0
-        while ready and len(chosen) < count_max and size < TAKEN_BYTES_MAX:
-            entry = heapq.heappop(ready)[2]
+        self.is_held_back = False
+        if self.first is not None and self._is_next(self.first):
+            chosen.append(self.first.pooled)
+            self._next[self.first.account.address] = self.first.nonce + 1
+        while (local or sending) and len(chosen) < count_max and size < TAKEN_BYTES_MAX:
+            is_sending = not local or (bool(sending) and sending[0][:2] < local[0][:2])
+            if is_sending and sending_max <= 0:
+                self.is_held_back = True
+                break
+            entry = heapq.heappop(sending if is_sending else local)[2]
             account = entry.account
-            nonce = entry.nonce
             self._ready_senders.discard(account.address)
-            if account.entries.get(nonce) is entry and nonce < account.end:
+            if account.address in self._skipped:
+                continue
+            if self._is_next(entry):
+                if is_sending and self._defer_if_too_large(entry):
+                    continue
                 chosen.append(entry.pooled)
                 size += len(entry.pooled.transaction.raw)
-                self._next[account.address] = nonce + 1
+                sending_max -= is_sending
+                self._next[account.address] = entry.nonce + 1
             # If the entry was replaced or removed, this offers its successor.
             self.offer(account)
         self._compare(0)
         return chosen
+
+    def _is_next(self, entry: Entry) -> bool:
+        account = entry.account
+        return account.entries.get(entry.nonce) is entry and self._next.get(account.address, 0) <= entry.nonce < account.end
+
+    # Outbox
+
+    def outbox_demand(self, share: Space) -> Space:
+        """Return how much of `share` the transactions that are known to send messages could use. Call this before `take`."""
+        self._compare(max(share.messages, COMPARED_MIN) if self._sending.heads else 0)
+        demand = NO_SPACE
+        reads_left = share.messages + DEMAND_EXTRA_MAX
+        for _, _, head in self._sending.ready:
+            run = (head.account.entries[nonce] for nonce in range(head.nonce, head.account.end))
+            for entry in islice(takewhile(lambda each: each.price[0] >= self._base_fee, run), reads_left):
+                reads_left -= 1
+                more = demand + (entry.outbox_need or NO_SPACE)
+                if not more.fits(share):
+                    break
+                demand = more
+        return demand
+
+    def set_outbox_left(self, left: Space, limit: Space) -> None:
+        """From now on, skip the transactions that need more than `left`, unless they exceed a whole block's `limit`."""
+        self._outbox_left = left
+        self._outbox_limit = limit
+
+    def skip(self, sender: Address) -> None:
+        """Select no more transactions of a sender."""
+        self._skipped.add(sender)
+
+    def close_outbox(self) -> None:
+        """Select no more transactions that are known to send messages."""
+        self._is_outbox_closed = True
+        self._sending.heads.clear()
+        self._sending.ready.clear()
+
+    def _defer_if_too_large(self, entry: Entry) -> bool:
+        need = entry.outbox_need
+        if need is None or need.fits(self._outbox_left) or not need.fits(self._outbox_limit):
+            return False
+        self._deferred.add(entry)
+        self.skip(entry.account.address)
+        if len(self._skipped) >= SKIPPED_MAX and not self._outbox_limit.half.at_least(ONE_TRANSFER).fits(self._outbox_left):
+            self.close_outbox()
+        return True

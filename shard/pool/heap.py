@@ -26,6 +26,9 @@ class KeyedHeap(Generic[Item]):
     def __len__(self) -> int:
         return len(self._keys)
 
+    def __contains__(self, item: Item) -> bool:
+        return item in self._keys
+
     def set(self, item: Item, key: Key) -> None:
         """Add `item`, or change its key."""
         if self._keys.get(item) == key:

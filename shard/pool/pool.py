@@ -11,7 +11,9 @@ from operator import attrgetter
 
 from primitives.errors import InvalidTransaction, Reason, TransactionReason
 from primitives.types import Address
+from shard.outbox import Space
 from shard.pool.accounts import Account, Entry, Ranks
+from shard.pool.deferred import DeferredQueue, find_waiting
 from shard.pool.draw import Draw
 from shard.pool.dropped import Dropped, DroppedTransactions
 from shard.pool.model import Added, DropReason, PoolContent, PoolLimits, PoolTransaction
@@ -44,6 +46,8 @@ class Pool:
         self._ranks = Ranks(limits.transactions_per_sender_protected)
         self.slow = SlowQueue(self._ranks.heads)
         """Transactions that timed out and now wait for a block with extra build time."""
+        self.deferred = DeferredQueue()
+        """Senders that wait for a block with room in Outbox."""
         self._bytes = 0
         self._arrivals = 0
         self._draw: Draw | None = None
@@ -102,7 +106,7 @@ class Pool:
 
     def has_executable(self, base_fee: int) -> bool:
         """Return whether any executable transaction pays this base fee."""
-        tops = self._ranks.head_fees.peek(), self._ranks.slow_head_fees.peek()
+        tops = self._ranks.head_fees.peek(), self._ranks.sending_head_fees.peek(), self._ranks.slow_head_fees.peek()
         return any(top is not None and -top[0][0] >= base_fee for top in tops)
 
     def content(self, sender: Address | None = None) -> PoolContent:
@@ -117,17 +121,31 @@ class Pool:
 
     def draw(self, base_fee: int, nonces: Mapping[Address, int] | None = None, only: Address | None = None) -> Draw:
         """Return a `Draw`, which selects transactions for a block. It sees new transactions until `end_draw` or the next `draw`."""
-        self._draw = Draw(self._accounts, self._ranks.head_fees.copy(), base_fee, nonces or {}, only)
+        self._draw = Draw(self._accounts, self._ranks, self.deferred, base_fee, nonces or {}, only)
         return self._draw
 
     def preview(self, base_fee: int, count_max: int, only: Address | None = None) -> list[PoolTransaction]:
         """Return the first `count_max` transactions that `draw` would select, without disturbing the selection for a real block."""
-        heads = self._ranks.head_fees.copy() if only is None else []
-        return Draw(self._accounts, heads, base_fee, {}, only).take(count_max)
+        return Draw(self._accounts, self._ranks, self.deferred, base_fee, {}, only).take(count_max)
 
     def end_draw(self) -> None:
         """Detach the current transaction selection (`Draw`) from the pool, so that it receives no more new transactions."""
         self._draw = None
+
+    # transactions that send messages
+
+    def defer(self, transaction_hash: bytes, need: Space) -> None:
+        """Record that a transaction waits for a block with `need` free in Outbox. If it is slow, this uses up none of its attempts."""
+        if (entry := self._entries.get(transaction_hash)) is not None:
+            self._ranks.set_need(entry, need)
+            self.deferred.add(entry)
+            self.slow.pass_turn(transaction_hash)
+            if self._draw is not None and self._draw.has_passed(entry.account.address, entry.nonce):
+                self._draw.skip(entry.account.address)
+
+    def waiting_for_outbox(self, limit: Space) -> set[bytes]:
+        """Return the hashes of the transactions that wait because a block may send only `limit`. This reads the whole pool."""
+        return find_waiting(self._entries.values(), limit)
 
     # slow transactions
 
@@ -407,6 +425,7 @@ class Pool:
         self._ranks.unqueue(entry)
         if not account.entries:
             del self._accounts[account.address]
+            self.deferred.remove(account)
 
     def _insert(self, entry: Entry) -> None:
         account = entry.account

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from itertools import islice, takewhile
 
 from primitives.types import Address
+from shard.outbox import NO_SPACE, Space
 from shard.pool.accounts import Entry
 from shard.pool.model import PoolTransaction
 from shard.pool.repeats import Repeats
@@ -38,6 +39,8 @@ class SlowPlan:
     """Senders whose next transaction copies a flood's call, even if it has not timed out yet."""
     reserved_gas: int = 0
     """Gas to reserve for the first candidate. Only the oldest gets any, so that a flood cannot take the gas of every long view."""
+    reserved_outbox: Space = NO_SPACE
+    """Space in Outbox to reserve for the first candidate, if it is the oldest and has timed out."""
 
 
 def _is_untried(entry: Entry) -> bool:
@@ -133,7 +136,10 @@ class SlowQueue:
         reserved_gas = order[0].pooled.transaction.gas_limit if order and order[0] is self._served else 0
         timed_out_repeats = [entry for entry in reversed(repeats) if not _is_untried(entry)]
         repeat_senders = frozenset(entry.account.address for entry in [*timed_out_repeats, *repeats][:REPEAT_SENDERS_MAX])
-        return SlowPlan(_select(order, base_fee), _select(timed_out_repeats, base_fee), exhausted, repeat_senders, reserved_gas)
+        need = order[0].outbox_need if reserved_gas and not _is_untried(order[0]) else None
+        return SlowPlan(
+            _select(order, base_fee), _select(timed_out_repeats, base_fee), exhausted, repeat_senders, reserved_gas, need or NO_SPACE
+        )
 
     def pass_turn(self, transaction_hash: bytes) -> None:
         """Move a transaction to the back of the line, if this view is its turn. That uses up no attempt."""

@@ -58,6 +58,7 @@ class Pools:
             for each in result["transactions"]:
                 known = found.setdefault(each["hash"], each | {"nodes": 0})
                 known.update(nodes=known["nodes"] + 1, slow=known["slow"] or each["slow"])
+                known["deferred"] = known.get("deferred") or each.get("deferred", False)  # Releases before 0.6.0 omit the field.
         return sorted(found.values(), key=lambda each: each["shard"]), is_complete
 
     def drop(self, selection: Mapping[str, object]) -> Sequence[str]:

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from node.core.effects import Build
-from shard.pool import Draw
+from shard.outbox import Space
+from shard.pool import Draw, PoolTransaction
 from shard.results import BuildContext, FillProgress
 from shard.transactions.handover import hand_over
 
 CANDIDATES_WAITING_MAX = 4096
 """Maximum number of transactions that wait at the executor to be added to the block being built."""
+SENDING_EXTRA_MAX = 64
+"""Number of transactions with messages that may wait at the executor beyond what a block can send. Some of the others may fail."""
 FILL_MS = 40
 """Duration in ms of one step of adding transactions to a new block. Between steps, the executor can run other jobs."""
 PAUSE_MS = 40
@@ -24,11 +27,12 @@ RESTART_WORKED_MS_MAX = 100
 class PendingBlock:
     """A shard block that is being built. It sends transactions to the executor in batches until the block is sealed."""
 
-    def __init__(self, shard: int, parent: bytes, context: BuildContext, draw: Draw) -> None:
+    def __init__(self, shard: int, parent: bytes, context: BuildContext, draw: Draw, outbox_limit: Space) -> None:
         self.parent = parent
         self.context = context
         self._shard = shard
         self._draw = draw
+        self._outbox_limit = outbox_limit
         self._seal_by_ms: int | None = None
         self._waiting = 0
         self._is_full = False
@@ -59,12 +63,14 @@ class PendingBlock:
         self._waiting = filled.waiting
         self._is_full = filled.is_full
         self._worked_ms = filled.worked_ms
+        if filled.outbox_left is not None:
+            self._draw.set_outbox_left(filled.outbox_left, self._outbox_limit)
 
     def next(self, now_ms: int) -> Build | None:
         """Return the executor's next build step, or None if there is nothing to do."""
         if self._is_pausing(now_ms):
             return None
-        chosen = [] if self._is_full else self._draw.take(CANDIDATES_WAITING_MAX - self._waiting)
+        chosen = [] if self._is_full else self._take(now_ms)
         candidates = tuple([(pooled.transaction.raw, pooled.sender) for pooled in chosen])
         checked = hand_over(pooled.transaction for pooled in chosen)
         self._drawn += len(chosen)
@@ -79,12 +85,22 @@ class PendingBlock:
         budget_ms = max(left_ms, SEAL_MS) if is_sealed else FILL_MS
         return Build(self._shard, self.parent, self.context, candidates, budget_ms, is_sealed, checked)
 
+    def _take(self, now_ms: int) -> list[PoolTransaction]:
+        """Return the next candidates. Beyond one Outbox's worth, the draw waits for the executor to report how much room is left."""
+        count_max = CANDIDATES_WAITING_MAX - self._waiting
+        chosen = self._draw.take(count_max, self._outbox_limit.messages + SENDING_EXTRA_MAX - self._waiting)
+        if self._draw.is_held_back and self._seal_by_ms is not None and now_ms >= self._seal_by_ms:
+            # No report will come, and local transactions must not wait behind messages.
+            self._draw.close_outbox()
+            chosen += self._draw.take(count_max - len(chosen))
+        return chosen
+
     def _is_pausing(self, now_ms: int) -> bool:
         """Return whether to pause building the block, so that more transactions can arrive first.
 
         No timer ends the pause. At the latest, building resumes when consensus requests the block.
         """
-        if self.is_due or self._drawn < BUSY_TRANSACTIONS or now_ms >= self._last_step_ms + PAUSE_MS:
+        if self.is_due or self._draw.is_held_back or self._drawn < BUSY_TRANSACTIONS or now_ms >= self._last_step_ms + PAUSE_MS:
             return False
         # The executor runs the second half of a step's transactions after it has responded, without another step.
         return 2 * self._waiting <= self._last_step_transactions < CANDIDATES_WAITING_MAX // 4

@@ -18,6 +18,7 @@ from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.errors import geth_error
 from shard.engine.reference.transactions import run_transaction
 from shard.engine.state.accesses import AccessListAccounts
+from shard.engine.state.outbox import clear_used
 from shard.engine.state.supply_guard import SupplyGuard
 from shard.transactions.checks import check_creation, check_fee, check_funds, check_init_code_size, check_prices
 from shard.transactions.model import Authorization, Signature, Transaction, intrinsic_gas_of
@@ -26,12 +27,14 @@ from shard.views import AccessOutcome, AccountOverride, CallOutcome, CallRequest
 
 def simulate(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOutcome:
     """Run a call with its state overrides applied. This modifies `state`, so pass a temporary one."""
+    empty_outbox(state)
     override(state, request.overrides, meter)
     return run(state, request, meter, pays_tip=False)
 
 
 def simulate_accesses(state: ShardState, accesses: AccessListAccounts, request: CallRequest, meter: Meter | None) -> AccessOutcome:
     """Simulate a call. Return its outcome and its access list. `accesses` must be the account state that `state` uses."""
+    empty_outbox(state)
     override(state, request.overrides, meter)
     target = request.to or messages.created_address(request.sender, accesses.get_nonce(request.sender))
     outcome = run(state, request, meter, pays_tip=False)
@@ -74,6 +77,12 @@ def outcome_of(result: messages.MessageResult) -> CallOutcome:
     """Convert a message result to a `CallOutcome` with geth's error text."""
     error = geth_error(result.error)
     return CallOutcome(success=result.success, output=result.output, gas_used=result.gas_used, error=error)
+
+
+def empty_outbox(state: ShardState) -> None:
+    """Give a simulated call the whole of Outbox. A real one would wait for room, so the block's earlier messages must not fail it."""
+    clear_used(state.accounts, state.context.number)
+    state.accounts.end_transaction()
 
 
 def override(state: ShardState, overrides: tuple[AccountOverride, ...], meter: Meter | None) -> None:
@@ -135,6 +144,7 @@ def _transaction_of(state: ShardState, request: CallRequest) -> Transaction:
 
 def simulate_transaction(state: ShardState, request: CallRequest, meter: Meter) -> StepResult:
     """Run a call request as a transaction on the throwaway `state`. Raises the errors of `Engine.call`."""
+    empty_outbox(state)
     result = execute(state, request, meter)
     to = request.to
     has_no_code = to is not None and bool(request.data) and to not in state.precompiles and not messages.code_to_run(state, to)[0]
@@ -143,10 +153,12 @@ def simulate_transaction(state: ShardState, request: CallRequest, meter: Meter) 
 
 def simulate_delivery(state: ShardState, receipt: CrossShardReceipt, gas: int, parameters: Parameters, meter: Meter) -> StepResult:
     """Simulate the delivery of a cross-shard receipt, as if its sender had prepaid a gas limit of `gas`."""
+    empty_outbox(state)
     if gas != receipt.gas_limit:
         receipt = _with_gas(state, receipt, gas, parameters)
     state.use_inbound_prices(meter)
     result = deliver(state, receipt, parameters, receipt.destination, SupplyGuard(state.accounts, parameters.shard_count, None))
+    state.accounts.end_transaction()
     outcome = CallOutcome(result.success, result.output, result.gas_used, result.error, failed_calls=state.failed_calls)
     return StepResult(with_cause(state, outcome), result.logs, result.has_no_code)
 

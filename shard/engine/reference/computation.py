@@ -17,7 +17,7 @@ from eth.vm.forks.tangerine_whistle.constants import GAS_SELFDESTRUCT_EIP150
 from eth.vm.opcode import as_opcode
 from eth_typing import Address
 
-from shard.contracts import REPLAY_OPCODE
+from shard.contracts import OUTBOX, REPLAY_OPCODE
 from shard.engine.interface import CALL_PAIRS_MAX, MEMORY_BYTES_MAX
 from shard.engine.reference.amsterdam import with_amsterdam_prices
 from shard.engine.reference.amsterdam.destruction import self_destruct
@@ -31,6 +31,7 @@ from shard.engine.reference.moving import run_accounts_opcode
 from shard.engine.reference.replay import run_replay
 from shard.engine.state.accounts import Accounts
 from shard.moving.stubs import ACCOUNTS_OPCODE
+from shard.outbox import OUTBOX_FULL
 from shard.views import Log
 
 _SSTORE = PragueComputation.opcodes[opcode_values.SSTORE]
@@ -114,6 +115,8 @@ class ShardComputation(PaysStateGas, PragueComputation):
     ) -> bool | None:
         if isinstance(exc_value, VMError):
             self.undo_state_gas()
+            if self.here == OUTBOX and isinstance(exc_value, Revert) and self.output == OUTBOX_FULL:
+                cast(Any, self.state).outbox_refusals += 1
         return super().__exit__(exc_type, exc_value, traceback)
 
     @classmethod

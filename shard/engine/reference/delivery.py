@@ -31,7 +31,7 @@ MOVE_REFUSED = "the move was refused"
 def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
     """Deliver a verified cross-shard receipt. Its amount and fee are minted on this shard, whether or not the delivery succeeds.
 
-    If the receipt calls a contract, that call cannot send more wei to other chains than this shard holds.
+    If the receipt calls a contract, that call cannot send more wei to other chains than this shard holds. The caller ends the transaction.
     """
     if receipt.kind == ReceiptKind.CREDIT:
         messages.mint(state, receipt.to, receipt.amount + receipt.fee)
@@ -47,7 +47,6 @@ def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
     else:
         logs = _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard)
         delivered = DeliveryResult(False, CREDIT_GAS, 0, logs, error=refusal)
-    state.accounts.end_transaction()
     return delivered
 
 

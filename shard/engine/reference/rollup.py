@@ -97,16 +97,16 @@ class RollupBlock(ReferenceBlock):
         super().__init__(state, parameters, shard)
         self._reads = reads
 
-    def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
+    def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None, check: Meter | None = None) -> TransactionOutcome:
         parameters = self._parameters
         self._reads.limit(CALL_READ_BYTES_MAX)
         try:
-            return super().deliver(receipt, meter)
+            return super().deliver(receipt, meter, check)
         except ReadLimitExceeded:
             self._reads.limit(None)
             # Deliver it again as if its gas limit were too high, so that it is refunded without running.
             self._parameters = parameters.model_copy(update={"receipt_gas_max": 0})
-            return super().deliver(receipt, meter)
+            return super().deliver(receipt, meter, check)
         finally:
             self._parameters = parameters
             self._reads.limit(None)

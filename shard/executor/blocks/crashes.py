@@ -60,12 +60,19 @@ class CrashRecord:
         keys = [_BLOCK_KEY.unpack(key) for key in self.counts if len(key) == _BLOCK_KEY.size and self.is_guilty(key)]
         return list(dict.fromkeys(message for number, message in keys if number >= height and any(message)))
 
-    def deliver(self, execution: BlockExecution, form: ReceiptForm, receipt: CrossShardReceipt, meter: Meter | None = None) -> None:
+    def deliver(
+        self,
+        execution: BlockExecution,
+        form: ReceiptForm,
+        receipt: CrossShardReceipt,
+        meter: Meter | None = None,
+        check: Meter | None = None,
+    ) -> None:
         """Deliver a cross-shard receipt. Record it first, so that it can be identified as the cause if the executor crashes."""
         if self.on_running is not None:
             self.set_running(_BLOCK_KEY.pack(self.height, receipt.identity(form)))
         try:
-            execution.deliver(receipt, meter)
+            execution.deliver(receipt, meter, check)
         except Interrupted:
             self.set_running(b"")
             raise

@@ -18,6 +18,7 @@ from shard.executor.building.body import Candidates, Checked
 from shard.executor.building.code_gas import CodeGas
 from shard.executor.building.delivery import deliver_more
 from shard.executor.building.open_block import OpenBlock
+from shard.executor.building.outbox_room import Needs, OutboxRoom
 from shard.inbound import choose_inbound, choose_more
 from shard.moving.openings import OpeningThrottle
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
@@ -64,6 +65,7 @@ class BlockBuilder:
         self._edits = edits
         self._claim = claim
         self._openings = OpeningThrottle(claim)
+        self._outbox_needs = Needs()
         self._clocks = clocks
         self._monotonic, self._cpu_time = clocks
         self.sealed_height = 0
@@ -184,9 +186,11 @@ class BlockBuilder:
         required = len(chosen)
         more = choose_more(parent_header.number + 1, before.incoming, reference.inbound, context.receipts(), chosen, self._parameters)
         code_gas = CodeGas(context.code_gas_max)
+        outbox = OutboxRoom(execution, self._outbox_needs)
+        outbox.reserve(context.outbox_share, context.outbox_turn)
         chosen = (
             *chosen,
-            *deliver_more(execution, more, context.work_ms_max, code_gas, self._parameters, self._runner.crashes, self._monotonic),
+            *deliver_more(execution, more, context.work_ms_max, code_gas, self._parameters, self._runner.crashes, self._monotonic, outbox),
         )
         room = self._parameters.block_bytes_max - len(ShardBlock(bytes(HEADER_BYTES_MAX), tuple(chosen), edits).encode())
         block = OpenBlock(
@@ -201,6 +205,7 @@ class BlockBuilder:
             crashes=self._runner.crashes,
             code_gas=code_gas,
             worked_ms=1000 * (self._cpu_time() - worked),
+            outbox=outbox,
         )
         return Draft(
             parent=parent,

@@ -14,6 +14,7 @@ the node also limits the gas that contract code may use in the block (`CodeGas`)
 over that limit is treated like one that timed out.
 
 The passes decide only which transaction runs next, and for how long. Both hand it to `Body`, which executes it if `Capacity` has space.
+`OutboxRoom` undoes one whose messages do not fit, which is then *deferred* to a later block.
 `LeftOut` collects the reports for the pool. All of this is the proposer's policy: the validity of a block never depends on a clock.
 """
 
@@ -28,7 +29,9 @@ from shard.executor.building.body import Body, Candidates, Checked, LeftOut
 from shard.executor.building.capacity import Capacity
 from shard.executor.building.code_gas import CodeGas
 from shard.executor.building.ordinary_pass import OrdinaryPass
+from shard.executor.building.outbox_room import OutboxRoom
 from shard.executor.building.slow_pass import SlowPass
+from shard.outbox import NO_SPACE
 from shard.results import BlockResult, BuiltBlock, FillProgress, RejectedTransaction, SlowWork
 from shard.transactions import Transaction
 
@@ -49,6 +52,7 @@ class OpenBlock:
         crashes: CrashRecord | None = None,
         code_gas: CodeGas | None = None,
         worked_ms: float = 0.0,
+        outbox: OutboxRoom | None = None,
     ) -> None:
         """Wrap a block execution whose inbound receipts are already delivered.
 
@@ -64,6 +68,7 @@ class OpenBlock:
             crashes: tracks which transactions crash the executor, so that the block can reject them.
             code_gas: the gas that contract code has used so far, and its limit.
             worked_ms: CPU time that optional cross-shard receipts have taken.
+            outbox: the block's room for messages, or None to defer no transaction.
         """
         self.execution = execution
         self.offered: list[tuple[bytes, bytes]] = []
@@ -71,7 +76,10 @@ class OpenBlock:
         self._code_gas = code_gas or CodeGas()
         self._capacity = Capacity(execution, gas_end, block_bytes, work_ms_max, worked_ms)
         self._left_out = LeftOut()
-        self._body = Body(execution, self._capacity, self._code_gas, self._left_out, decode, crashes or CrashRecord())
+        self._body = Body(execution, self._capacity, self._code_gas, self._left_out, decode, crashes or CrashRecord(), outbox)
+        self._outbox = outbox
+        if outbox is not None:
+            outbox.reserve(turn=NO_SPACE if slow_work is None else slow_work.reserved_outbox)
         self._ordinary = OrdinaryPass(self._body, self._capacity, self._left_out, clocks, transaction_timeout_ms)
         self._slow = (
             None
@@ -101,6 +109,8 @@ class OpenBlock:
 
     def work_on_slow(self) -> None:
         """Retry the slow transactions, if this block has extra time for them."""
+        if self._outbox is not None:
+            self._outbox.release()
         if self._slow is not None:
             self._slow.work(self._ordinary.timed_out, self.offered)
 
@@ -110,8 +120,11 @@ class OpenBlock:
 
     def progress(self) -> FillProgress:
         """Return a report on the unfinished block. Each left-out transaction is in one report only."""
-        return FillProgress(self._ordinary.waiting, self._capacity.is_full, self._capacity.worked_ms, *self.take_rejected())
+        left = None if self._outbox is None else self._outbox.left
+        deferred = self._left_out.take_deferred()
+        return FillProgress(self._ordinary.waiting, self._capacity.is_full, self._capacity.worked_ms, *self.take_rejected(), deferred, left)
 
     def built(self, body: bytes, result: BlockResult, received_more: int = 0) -> BuiltBlock:
         """Return the report on the sealed block. `received_more` is its number of optional cross-shard receipts."""
-        return BuiltBlock(body, result, *self.take_rejected(), received_more, self._code_gas.used, self._capacity.worked_ms)
+        deferred = self._left_out.take_deferred()
+        return BuiltBlock(body, result, *self.take_rejected(), received_more, self._code_gas.used, self._capacity.worked_ms, deferred)

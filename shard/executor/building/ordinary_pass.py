@@ -5,6 +5,8 @@ A transaction that times out pays no fee, but endless loops must not crowd out o
 - After one timeout, heavy transactions (code with a gas limit above `LIGHT_GAS`) run after the light ones, lowest gas limit first.
 - After two timeouts, heavy transactions to the contracts that caused the most timeouts run last.
 - After `OVERRUNS_MAX` timeouts, heavy transactions are skipped. After another timeout, only plain transfers are accepted.
+
+A transaction that Outbox refuses pays no fee either. Such runs are added up, and count as a timeout whenever they have lasted as long.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from shard.executor.blocks.timers import Clocks
 from shard.executor.building.body import Body, Candidates, LeftOut
 from shard.executor.building.capacity import Capacity
 from shard.executor.building.code_gas import TooMuchCodeGas
+from shard.executor.building.outbox_room import Deferred
 from shard.time_limits import LIGHT_GAS
 from shard.transactions import Transaction
 from shard.transactions.model import TRANSACTION_GAS
@@ -34,6 +37,8 @@ OVERRUNS_MAX = 6
 
 A timed-out transaction pays no fee, so without this limit anybody could waste the build time for free.
 """
+REFUSED_MS_MIN = 1
+"""Least time that a run counts for if Outbox refuses it. So the number of such runs in a block is bounded on any machine."""
 
 
 class _Overruns:
@@ -41,6 +46,8 @@ class _Overruns:
 
     def __init__(self) -> None:
         self.count = 0
+        self.refused_ms = 0.0
+        """CPU time of the runs that Outbox has refused, since they last counted as a timeout."""
         self.by_target: Counter[bytes | None] = Counter()
         self.gas_max: int | None = None
         """Highest gas limit that a transaction may have to run right away. None (no limit) until a transaction in this block times out."""
@@ -144,6 +151,9 @@ class OrdinaryPass:
             self._deadline = min(full, self._end)
         try:
             reason = self._body.apply(transaction, raw, sender, self._check_time)
+        except Deferred as deferred:
+            if deferred.has_run:
+                self._note_refused(transaction)
         except Interrupted as error:
             self._left_out.senders.add(sender)
             self._timed_out_senders.add(sender)
@@ -157,6 +167,18 @@ class OrdinaryPass:
             if reason is TransactionReason.REPLAY_TAKEN:
                 # Its work so far is discarded unpaid, as after a timeout.
                 self._note_overrun(raw, had_full_timeout=False)
+
+    def _note_refused(self, transaction: Transaction) -> None:
+        now = self._cpu_time()
+        worked_ms = 1000 * (now - self._cpu_before)
+        self._cpu_before = now
+        self._capacity.worked_ms -= worked_ms
+        overruns = self._overruns
+        overruns.by_target[transaction.to] += 1
+        overruns.refused_ms += max(worked_ms, REFUSED_MS_MIN)
+        if overruns.refused_ms >= self._transaction_timeout_ms:
+            overruns.refused_ms %= self._transaction_timeout_ms
+            overruns.add()
 
     def _note_overrun(self, raw: bytes, *, had_full_timeout: bool) -> None:
         worked_ms = 1000 * (self._cpu_time() - self._cpu_before)

@@ -9,6 +9,7 @@ from shard.executor.building.body import Body, Candidates, LeftOut
 from shard.executor.building.capacity import Capacity
 from shard.executor.building.code_gas import CodeGas, TooMuchCodeGas
 from shard.executor.building.ordinary_pass import CPU_SHARE_DIVISOR
+from shard.executor.building.outbox_room import Deferred
 from shard.results import NO_ROOM, RejectedTransaction, SlowWork
 from shard.time_limits import cpu_allowance_ms, wall_allowance_ms
 
@@ -100,6 +101,8 @@ class SlowPass:
                     self._capacity.worked_ms += 1000 * (self._cpu_time() - began) * is_included
                     if is_included and slow_work.detects_endless_loops and self._body.has_used_up_gas(transaction):
                         self._left_out.too_slow.append(transaction.hash)
+            except Deferred:
+                continue
             except TooMuchCodeGas:
                 self._left_out.senders.add(sender)
                 self._left_out.rejected.append(RejectedTransaction(keccak256(raw), NO_ROOM, ""))

@@ -16,6 +16,7 @@ from shard.contracts import DEVELOPER
 from shard.engine.interface import BlockContext, BlockExecution, Engine, Meter
 from shard.executor.blocks.rules import child_header
 from shard.executor.blocks.terms import HeaderTerms, terms_of
+from shard.executor.building.outbox_room import Needs, OutboxOverflow, OutboxRoom
 from shard.executor.executor import ShardExecutor
 from shard.executor.queries.reads import require_block
 from shard.executor.store.store import ancestor_hashes
@@ -211,12 +212,13 @@ class PendingStates:
         return _State(after, is_own, tuple(tried), worked_ms)
 
     def _try(self, execution: BlockExecution, transaction: Transaction, sender: bytes, meter: Meter, deadline: float) -> bool:
-        """Execute a transaction for the pending block, unless it is invalid or too slow. Return False if `deadline` cut it short."""
+        """Execute a pending transaction, unless it is invalid, too slow or deferred. Return False if `deadline` cut it short."""
         if transaction.hash in self._slow:
             return True
         try:
-            execution.apply(transaction, sender, self._limited(meter, deadline))
-        except InvalidTransaction:
+            check = OutboxRoom(execution, Needs()).guard()
+            execution.apply(transaction, sender, self._limited(meter, deadline), lambda _: check())
+        except (InvalidTransaction, OutboxOverflow):
             pass
         except _OutOfTime as error:
             if error.limit == "pending_wait_ms_max":

@@ -44,7 +44,8 @@ def list_(data_dir: Path, rpc: str | None, node_key: Path | None, as_json: bool,
     else:
         for each in found:
             facts = f"from {each['from']}  nonce {each['nonce']}  to {each['to'] or 'a new contract'}  gas {each['gas']:,}"
-            click.echo(f"shard {each['shard']}  {each['hash']}  {facts}  at {counted(each['nodes'], 'nodes')}{'  slow' * each['slow']}")
+            causes = "  slow" * each["slow"] + "  waits for room in Outbox" * each["deferred"]
+            click.echo(f"shard {each['shard']}  {each['hash']}  {facts}  at {counted(each['nodes'], 'nodes')}{causes}")
         click.echo(counted(len(found), "transactions") + ("" if is_complete else ", and more: narrow the list with --from, --to or --slow"))
     _require_all(pools)
 

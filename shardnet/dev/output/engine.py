@@ -62,9 +62,9 @@ class RecordingBlock(FastBlock):
             record.lacks_code = bool(to and record.data) and outcome.calls is None and to not in self._recording.precompiles
         return outcome
 
-    def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
+    def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None, check: Meter | None = None) -> TransactionOutcome:
         self._recording.begin_record()
-        outcome = super().deliver(receipt, meter)
+        outcome = super().deliver(receipt, meter, check)
         is_refund = receipt.kind == ReceiptKind.CREDIT and receipt.sender == OUTBOX
         call = delivered_call(receipt, self.parameters)
         kind = "callback" if receipt.kind == ReceiptKind.RESULT else "refund" if is_refund else "message"

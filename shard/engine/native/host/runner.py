@@ -23,6 +23,7 @@ _read_ending = Registers.layout(
     "ending", "gas_left", "spare_gas", "refund", "logs_end", "pairs_end", "trace_end", "failed_calls", "out_of_gas_depth"
 ).unpack_from
 _SPILLED_GAS = register("spilled_gas")
+_OUTBOX_REFUSALS = register("outbox_refusals")
 _read_pairs = Pair.layout(*Pair.FIELDS).iter_unpack
 
 
@@ -82,6 +83,7 @@ def _finish(execution: Execution) -> Result:
         execution.undo_changes(0)
     slots.write_all(execution)
     state.failed_calls += failed_calls
+    state.outbox_refusals += execution.cells[_OUTBOX_REFUSALS]
     state.out_of_gas_depth = depth or None
     state.reservoir = execution.cells[RESERVOIR]
     if execution.calls_outbox:

@@ -9,7 +9,7 @@ from shard.engine.native.machine.layout import PRICES, REGISTERS, RETURNED, STAR
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import push
 from shard.engine.native.machine.state_gas import settle_state_gas, undo_state_gas
-from shard.engine.native.machine.statistics import count_call, note_failure, note_needed_gas, spare_gas
+from shard.engine.native.machine.statistics import count_call, note_failure, note_needed_gas, note_revert, spare_gas
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import ask
 from shard.engine.native.machine.trace import add_event, is_trace_full
@@ -78,7 +78,9 @@ def leave(frame: Frame, ending: int) -> Step:
         REGISTERS.logs_end = frame.logs_end
         REGISTERS.refund = frame.refund
         undo_state_gas(frame)
-        if ending != Step.REVERT:
+        if ending == Step.REVERT:
+            note_revert(frame)
+        else:
             frame.gas = 0
             REGISTERS.returned_size = 0
     if not frame.depth:

@@ -25,6 +25,8 @@ class Registers(Record):
     reservoir: int
     """Gas that can only pay for state (EIP-8037)."""
     spilled_gas: int
+    outbox_refusals: int
+    """Number of Outbox's own frames that have reverted with `OutboxFull()`."""
 
     frame: Frame
     subject: int

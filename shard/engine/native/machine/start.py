@@ -24,6 +24,7 @@ def start() -> Step:
     REGISTERS.trace_end = layout.TRACE
     REGISTERS.journal_end = layout.JOURNAL
     REGISTERS.failed_calls = 0
+    REGISTERS.outbox_refusals = 0
     REGISTERS.out_of_gas_depth = START.out_of_gas_depth
     REGISTERS.reservoir = START.reservoir
     REGISTERS.epoch = 1

@@ -1,12 +1,16 @@
-"""Adds a finished inner frame to the load statistics, and to the hints for gas estimation. None of it affects a block."""
+"""Adds a finished frame to the load statistics, and to the hints for gas estimation and block building. None of it affects execution."""
 
 from __future__ import annotations
 
 from primitives.evm.opcodes import Op
-from shard.engine.native.machine.layout import PAIRS, PAIRS_MAX, REGISTERS
+from shard.engine.native.machine.layout import PAIRS, PAIRS_MAX, REGISTERS, RETURNED, WORD_BYTES
 from shard.engine.native.machine.records import Frame, Pair
 from shard.engine.native.machine.steps import Step
-from shard.engine.native.subset import Word, inline
+from shard.engine.native.subset import BIG_WORDS, Word, inline
+
+_OUTBOX = 0x5A01
+_OUTBOX_FULL = 0x86CF97AA
+_SELECTOR_BYTES = 4
 
 
 def count_call(caller: Frame, frame: Frame) -> None:
@@ -54,6 +58,13 @@ def note_needed_gas(caller: Frame, frame: Frame) -> None:
     # To pass on `needed` gas, a caller must have 64/63 of that amount (EIP-150).
     required = needed + (needed - 1) // 63 if needed > 0 else 0
     caller.spare_gas = min(caller.spare_gas, caller.gas + passed - required)
+
+
+def note_revert(frame: Frame) -> None:
+    """Count a reverted frame if it is Outbox's own refusal of a message over the block's limits."""
+    is_outbox_error = frame.address == Word(_OUTBOX) and REGISTERS.returned_size == _SELECTOR_BYTES
+    if is_outbox_error and BIG_WORDS[RETURNED] >> (8 * (WORD_BYTES - _SELECTOR_BYTES)) == Word(_OUTBOX_FULL):
+        REGISTERS.outbox_refusals += 1
 
 
 def note_failure(frame: Frame, ending: int) -> None:

@@ -110,6 +110,7 @@ def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome, par
 
 def trace_request(state: TracedState, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
     """Simulate a call and return its trace as JSON. Raises the errors of `Engine.call`, and `InvalidQuery` if the trace is too large."""
+    calls.empty_outbox(state)
     calls.override(state, request.overrides, meter)
     tracer = _tracer(state, config, TraceBudget(config.bytes_max))
     state.set_tracer(tracer)

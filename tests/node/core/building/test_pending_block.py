@@ -13,6 +13,7 @@ from node.core.building.pending_block import (
     SEAL_MS,
     PendingBlock,
 )
+from shard.outbox import Space
 from shard.results import BuildContext, FillProgress
 from tests.node.support import make_core, solo_genesis
 from tests.shard.transactions.signing import transaction
@@ -23,13 +24,15 @@ TRANSFER = transaction()
 class Draw:
     """A pool draw that yields numbered transactions."""
 
+    is_held_back = False
+
     def __init__(self, count):
         self.left = list(range(count))
 
     def __bool__(self):
         return bool(self.left)
 
-    def take(self, count):
+    def take(self, count, sending_max):
         taken, self.left = self.left[:count], self.left[count:]
         return [SimpleNamespace(transaction=replace(TRANSFER, raw=number), sender=b"s") for number in taken]
 
@@ -39,7 +42,7 @@ def context(timestamp=100, available=None):
 
 
 def assemble(count, **given):
-    return PendingBlock(0, b"p", context(**given), Draw(count))
+    return PendingBlock(0, b"p", context(**given), Draw(count), Space(500, 200_000))
 
 
 def numbers(build):
