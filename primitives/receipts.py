@@ -192,12 +192,21 @@ class Bundle(Container):
     """Running hash of all receipt ids that `source` sent to `destination` before this bundle."""
     receipts: Annotated[tuple[CrossShardReceipt, ...], Repeated(BUNDLE_RECEIPTS_MAX)]
 
+    @property
+    def end_nonce(self) -> int:
+        """One past the nonce of the last receipt."""
+        return self.first_nonce + len(self.receipts)
+
+    def accumulators(self, form: ReceiptForm) -> list[bytes]:
+        """Return the channel's running hash of receipt ids before each receipt of this bundle, and after the last."""
+        found = [self.accumulator_before]
+        for receipt in self.receipts:
+            found.append(keccak256(found[-1] + receipt.identity(form)))
+        return found
+
     def accumulator_after(self, form: ReceiptForm) -> Root:
         """Return the channel's running hash of receipt ids, as it stands after this bundle's last receipt."""
-        accumulator = self.accumulator_before
-        for receipt in self.receipts:
-            accumulator = keccak256(accumulator + receipt.identity(form))
-        return Root(accumulator)
+        return Root(self.accumulators(form)[-1])
 
 
 def alias_of(source: int, sender: bytes) -> Address:

@@ -6,6 +6,7 @@ source as missing when it lacks the next receipt. So no receipt can be censored,
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
@@ -135,6 +136,28 @@ def choose_more(
     progress, budget = _beyond(taken, chosen, parameters)
     most = INBOUND_PER_BLOCK_MAX - len(chosen)
     return _in_order(height, progress, recorded, lambda source, nonce, _budget: _lookup(available, source, nonce), budget, most)
+
+
+def deliveries_max(parameters: Parameters) -> int:
+    """Return the largest number of receipts that one block can deliver."""
+    return min(INBOUND_PER_BLOCK_MAX, parameters.inbound_gas_max // CREDIT_GAS, parameters.inbound_bytes_max // RECEIPT_FIXED_BYTES)
+
+
+def one_block_of(
+    height: int,
+    taken: Sequence[ChannelTotals],
+    recorded: Sequence[ChannelTotals],
+    available: Mapping[int, Sequence[CrossShardReceipt]],
+    parameters: Parameters,
+) -> dict[int, tuple[CrossShardReceipt, ...]]:
+    """Return the part of `available` from which `choose_inbound` and `choose_more` choose the same as from all of it.
+
+    Each source keeps one receipt more than fits. Without that, it would be marked as missing.
+    """
+    required, _ = choose_inbound(height, taken, recorded, available, parameters)
+    more = choose_more(height, taken, recorded, available, required, parameters)
+    counts = Counter(receipt.source for receipt in (*required, *more))
+    return {source: tuple(receipts[: counts[source] + 1]) for source, receipts in available.items() if receipts}
 
 
 def check_inbound(

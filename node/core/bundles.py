@@ -8,8 +8,21 @@ from consensus.simplex import events as simplex
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.shard_chain import ShardChain
 from node.core.effects import OutgoingRead, Peer
-from node.core.receipts.inbound import BeaconInbound, Inbound, MissingReceipts
-from primitives.receipts import Bundle
+from node.core.receipts.beacon_inbound import BeaconInbound
+from node.core.receipts.inbound import Inbound, MissingReceipts
+from node.core.sync.fetch import PendingRequest
+from p2p.messages import GOSSIP_BYTES_MAX, BundleByNonce
+from primitives.receipts import Bundle, ReceiptForm
+
+
+def split_for_gossip(bundle: Bundle, form: ReceiptForm) -> list[Bundle]:
+    """Return a page of receipts in parts that each fit into one gossip message."""
+    if len(bundle.encode()) <= GOSSIP_BYTES_MAX:
+        return [bundle]
+    half = len(bundle.receipts) // 2
+    older = Bundle(bundle.source, bundle.destination, bundle.first_nonce, bundle.accumulator_before, bundle.receipts[:half])
+    newer = Bundle(bundle.source, bundle.destination, older.end_nonce, older.accumulator_after(form), bundle.receipts[half:])
+    return [*split_for_gossip(older, form), *split_for_gossip(newer, form)]
 
 
 class BundleRouter:
@@ -28,13 +41,19 @@ class BundleRouter:
     def add(self, peer: Peer | None, bundle: Bundle) -> bool:
         """Add a batch of cross-shard receipts from a peer. Return whether it contained new receipts that could be verified."""
         inbound = self._channels_to(bundle.destination)
-        return inbound is not None and self._wake_if_new(bundle.destination, inbound.offer(peer, bundle))
+        return inbound is not None and self._wake_if_new(bundle.destination, inbound.receive(peer, bundle))
 
     def read(self, event: OutgoingRead) -> None:
         """Add a batch of cross-shard receipts that came from a shard hosted on this node, rather than from a peer."""
         inbound = self._channels_to(event.destination)
         if inbound is not None:
-            self._wake_if_new(event.destination, inbound.read(event.source, event.bundle))
+            self._wake_if_new(event.destination, inbound.read(event))
+
+    def on_response(self, sent: PendingRequest, request: BundleByNonce, page: Bundle | None) -> None:
+        """Pass a peer's response to the chain that requested it. `page` is None if the request failed."""
+        inbound = self._channels_to(request.destination)
+        if inbound is not None:
+            self._wake_if_new(request.destination, inbound.on_response(sent, request, page))
 
     def _channels_to(self, destination: int) -> Inbound | None:
         if destination == self._beacon.number:
@@ -44,6 +63,7 @@ class BundleRouter:
     def _wake_if_new(self, destination: int, is_new: bool) -> bool:
         if is_new:
             chain = self._shards[destination] if destination in self._shards else self._beacon
+            chain.mark_dirty()  # A proposal may be waiting for these receipts.
             chain.post(simplex.ChainChanged())
         return is_new
 

@@ -12,7 +12,7 @@ from consensus.signatures import SignatureScheme
 from consensus.simplex import events as simplex
 from node.core import effects as fx
 from node.core.backfill import Backfill
-from node.core.bundles import BundleRouter
+from node.core.bundles import BundleRouter, split_for_gossip
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.beacon_records import load_start
 from node.core.chains.chain import Chain
@@ -30,7 +30,7 @@ from node.core.production.choice import production_for
 from node.core.production.interface import ProductionFactory
 from node.core.records import INCARNATION_KEY, Opening, instance_key, released_keys
 from node.core.sync.fetch import GREETING
-from p2p.messages import GOSSIP_BYTES_MAX, ChainStatus, Status
+from p2p.messages import ChainStatus, Status
 from p2p.topics import Topic, TopicKind
 from primitives.blocks import BeaconBlock, Evidence
 from primitives.errors import InvalidTransaction
@@ -346,9 +346,10 @@ class Core:
 
     def _outgoing(self, event: fx.OutgoingRead) -> None:
         self.bundles.read(event)
-        if event.bundle is not None and self._proposed_head(event.source) and event.destination != self.beacon.number:
-            if len(event.bundle.encode()) <= GOSSIP_BYTES_MAX:
-                self.context.emit(fx.Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
+        is_news = not event.is_missing and event.destination != self.beacon.number
+        if event.bundle is not None and is_news and self._proposed_head(event.source):
+            for part in split_for_gossip(event.bundle, self.context.parameters.receipt_form):
+                self.context.emit(fx.Publish(Topic(TopicKind.RECEIPTS, event.destination), part))
 
     def _proposed_head(self, source: int) -> bool:
         """Return whether this node proposed the finalized head of shard `source`. If so, it must gossip the header and receipts."""

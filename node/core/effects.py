@@ -138,6 +138,8 @@ class OutgoingRead:
     source: int
     destination: int
     bundle: Bundle | None
+    is_missing: bool = False
+    """The request's `is_missing`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -300,6 +302,8 @@ class ReadOutgoing:
     destination: int
     first_nonce: int
     end_nonce: int
+    is_missing: bool = False
+    """True if the receipts are read because their destination on this node lacks them. They are then not gossiped."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,9 +16,11 @@ from node.core.chains.shard_chain import ShardChain
 from node.core.checkpoint_sync import CheckpointSync
 from node.core.context import Context
 from node.core.operation_pool.contents import BeaconContents
+from node.core.sync.fetch import PendingRequest
 from p2p.messages import (
     Ancestry,
     Blocks,
+    BlocksByRoot,
     BundleByNonce,
     Certificates,
     ChainStatus,
@@ -151,6 +153,9 @@ class PeerMessages:
             page = event.response if isinstance(event.response, CheckpointPage) else None
             self._checkpoints.on_page(sent.peer, sent.request.epoch, page)
             return
+        if kind == "bundle":
+            self._on_bundle_response(sent, event.response if isinstance(event.response, Bundle) else None)
+            return
         match event.response:
             case Status(genesis_root, rows):
                 self.on_status(sent.peer, genesis_root, rows)
@@ -169,14 +174,17 @@ class PeerMessages:
                 if (chain := self._chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
                     for certificate in certificates:
                         chain.post(simplex.CertificateReceived(sent.peer, certificate))
-            case Bundle() as bundle:
-                request = sent.request
-                assert isinstance(request, BundleByNonce)
-                if (bundle.source, bundle.destination) != (request.source, request.destination):
-                    self._context.penalize(sent.peer, ReceiptsReason.WRONG_CHANNEL)
-                elif self._bundles.add(sent.peer, bundle):
-                    self._context.fetcher.allow_retry(sent.need)
             case None:
-                pass  # Whoever needs the data asks again.
-            case KnownPeers() | RpcAnswer() | Ancestry() | StateNodes() | TransactionBatch() | CheckpointPage():
-                pass  # Checkpoints are handled above. The core requests none of the others.
+                # Whoever needs other data asks again.
+                if isinstance(sent.request, BlocksByRoot) and (chain := self._chain(sent.request.chain)) is not None:
+                    chain.blocks.on_fetch_failed(sent.request.roots[0], sent.peer)
+            case KnownPeers() | RpcAnswer() | Ancestry() | StateNodes() | TransactionBatch() | CheckpointPage() | Bundle():
+                pass  # Checkpoints and bundles are handled above. The core requests none of the others.
+
+    def _on_bundle_response(self, sent: PendingRequest, page: Bundle | None) -> None:
+        request = sent.request
+        assert isinstance(request, BundleByNonce)
+        if page is not None and (page.source, page.destination) != (request.source, request.destination):
+            self._context.penalize(sent.peer, ReceiptsReason.WRONG_CHANNEL)
+            page = None
+        self._bundles.on_response(sent, request, page)

@@ -180,4 +180,5 @@ class BlockWork:
         except Unavailable:
             data = None
         bundle = None if data is None else Bundle.decode(data)
-        return OutgoingRead(effect.source, effect.destination, bundle if bundle is not None and len(bundle.receipts) == count else None)
+        is_whole = bundle is not None and len(bundle.receipts) == count
+        return OutgoingRead(effect.source, effect.destination, bundle if is_whole else None, effect.is_missing)

@@ -352,7 +352,7 @@ class CoreLoop:
         event = await self._block_work.event_of(effect, number)
         if isinstance(event, OutgoingRead) and event.bundle is not None and self._gate is not None:
             for page in self._gate.own(event.bundle) or (None,):
-                await self._inbox.tell(OutgoingRead(event.source, event.destination, page))
+                await self._inbox.tell(OutgoingRead(event.source, event.destination, page, event.is_missing))
         else:
             await self._inbox.tell(event)
 

@@ -5,6 +5,7 @@ Nothing records that receipts are missing. The database is compared with the bea
 
 from __future__ import annotations
 
+import functools
 import logging
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -21,6 +22,8 @@ from primitives.support.log_events import LogEvent
 
 RETRY_SECONDS_MAX = 8.0
 """The delay between two attempts doubles up to this limit."""
+PAGES_AHEAD_MAX = 12
+"""Number of earlier pages that are requested at once from a peer that has served a page."""
 
 _LOG = logging.getLogger("shardnet.node")
 
@@ -91,12 +94,15 @@ class OutgoingSync:
         self, shard: int, destination: int, end: ChannelTotals, link: ExecutorClient, older: ExecutorClient | None
     ) -> BundleByNonce | None:
         """Walk one channel from its newest page to its oldest, because each page proves the hash of the receipts before it."""
+        ahead: dict[int, tuple[str, Bundle]] = {}
         # Every host deletes delivered receipts, so the lower bound is read again for each page.
         while (delivered := self._core.beacon.final_state.recorded_in(shard, destination).count) < end.count:
             request = BundleByNonce(shard, destination, max(delivered, end.count - BUNDLE_RECEIPTS_MAX), end.count)
             page = await self._read(link, request, end)
             if page is None:
-                page = (None if older is None else await self._read(older, request, end)) or await self._download(request, end)
+                page = (None if older is None else await self._read(older, request, end)) or await self._download(
+                    request, end, delivered, ahead
+                )
                 if page is None:
                     return request
                 await link.request(work.KeepOutgoing(page.encode()))
@@ -111,16 +117,40 @@ class OutgoingSync:
                 return page
         return None
 
-    async def _download(self, request: BundleByNonce, end: ChannelTotals) -> Bundle | None:
-        """Return the requested page from the first peer that has it, or None. A useless response does not hide the other peers."""
+    async def _download(
+        self, request: BundleByNonce, end: ChannelTotals, delivered: int, ahead: dict[int, tuple[str, Bundle]]
+    ) -> Bundle | None:
+        """Return the requested page from the first peer that has it, or None. A useless response does not hide the other peers.
+
+        `ahead` holds unverified pages and their peers, by end nonce. It is tried first, and is refilled down to the nonce `delivered`.
+        """
+        if (found := ahead.pop(request.end_nonce, None)) is not None and self._is_served(*found, request, end):
+            return found[1]
+        ahead.clear()
         for peer in self._peers.of(request.source):
             response = await self._peers.exchange(peer, request)
-            try:
-                if isinstance(response, Bundle) and self._is_whole(response, request, end):
-                    return response
-            except InvalidReceipts as error:
-                self._penalize(peer, error.reason)
+            if isinstance(response, Bundle) and self._is_served(peer, response, request, end):
+                ahead.update({page.end_nonce: (peer, page) for page in await self._pages_before(peer, request, delivered)})
+                return response
         return None
+
+    async def _pages_before(self, peer: str, request: BundleByNonce, delivered: int) -> list[Bundle]:
+        """Request the pages before that of `request` all at once, and return the responses unverified."""
+        ends = range(request.first_nonce, delivered, -BUNDLE_RECEIPTS_MAX)[:PAGES_AHEAD_MAX]
+        async with self._runtime.tasks() as tasks:
+            for end in ends:
+                earlier = BundleByNonce(request.source, request.destination, max(delivered, end - BUNDLE_RECEIPTS_MAX), end)
+                tasks.start(functools.partial(self._peers.exchange, peer, earlier))
+            responses = [await tasks.next_result() for _ in ends]
+        return [response for response in responses if isinstance(response, Bundle)]
+
+    def _is_served(self, peer: str, page: Bundle, request: BundleByNonce, end: ChannelTotals) -> bool:
+        """Return whether a peer's page has exactly the requested receipts. Penalize the peer for a forgery."""
+        try:
+            return self._is_whole(page, request, end)
+        except InvalidReceipts as error:
+            self._penalize(peer, error.reason)
+            return False
 
     def _is_whole(self, page: Bundle, request: BundleByNonce, end: ChannelTotals) -> bool:
         """Return whether `page` has exactly the requested receipts. Raise `InvalidReceipts` if they do not hash to `end`."""

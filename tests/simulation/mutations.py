@@ -23,7 +23,7 @@ from node.core import effects as fx
 from node.core.building.pool_fork import PoolFork
 from node.core.chains import beacon_chain, beacon_proposer, evidence, forks, shard_chain, shard_validation, upgrades
 from node.core.history import pruning as history
-from node.core.receipts import channels
+from node.core.receipts import channels, inbound
 from node.driver import pruning
 from primitives.parameters import Parameters
 from primitives.receipts import ReceiptKind
@@ -142,8 +142,7 @@ def choose_again(height: int, taken: Any, *rest: Any) -> Any:
 
 
 def available_again(self: Any, cursor: int, end: int) -> Any:
-    found = [receipt for page in self._pages for receipt in page.receipts if receipt.nonce < end]
-    return tuple(found)
+    return self.held.contiguous(0, end)
 
 
 def xored(state: Any, block: Any, *rest: Any, **named: Any) -> Any:
@@ -181,7 +180,12 @@ plain_book = crosslinks._book
 
 
 def take_in_unfolded(self: Any, bundle: Any, now_ms: int) -> bool:
-    with mock.patch.object(type(bundle), "accumulator_after", lambda page, base: self._known(page.first_nonce + len(page.receipts))):
+    plain = type(bundle).accumulators
+
+    def trusted(page: Any, form: Any) -> Any:
+        return [*plain(page, form)[:-1], self.hash_at(page.end_nonce)]
+
+    with mock.patch.object(type(bundle), "accumulators", trusted):
         return bool(plain_offer(self, bundle, now_ms))
 
 
@@ -274,6 +278,7 @@ MUTATIONS: dict[str, Mutation] = {
             replaced(standin, "choose_inbound", choose_again),
             replaced(shard_validation, "check_inbound", lambda *_, **__: {}),
             replaced(channels.InboundChannel, "available", available_again),
+            replaced(inbound, "one_block_of", lambda height, taken, recorded, found, _: {s: each for s, each in found.items() if each}),
             replaced(channels.InboundChannel, "advance_base", lambda self, base: None),
         ),
         CROSSING,

@@ -22,6 +22,8 @@ CHECKS_WAITING_MAX = 64
 """Maximum number of proposed blocks per chain that wait to be validated."""
 REQUIRED_BLOCKS_MAX = 64
 """Maximum number of notarized or finalized blocks per chain that wait to be downloaded or executed."""
+QUICK_RETRIES_MAX = 3
+"""Number of failed requests for a proposed block that are repeated at once. Later ones wait for the usual interval."""
 FETCHES_WHILE_BEHIND_MAX = 2
 """Maximum number of single blocks that a chain requests at once while it is far behind. More would delay the ranges that it needs."""
 
@@ -171,7 +173,20 @@ class BlockStore(Generic[Outcome]):
         if check.block and not self.insert(check.root, check.block, check.peer) and not self.is_body(check.root, check.block):
             # not the block that the leader's vote names: penalize the sender, and fetch the real body
             self._context.penalize(check.peer, BlockReason.BAD_BODY)
+        elif not check.block and self._tree.get(check.root) is None:
+            # A large block is proposed without its body. So far, only the proposal's author has it.
+            self.fetch_block(check.root, check.peer)
         self.advance(check.root)
+
+    def on_fetch_failed(self, root: bytes, peer: Peer) -> None:
+        """Request a proposed block from another peer at once, because its view is running."""
+        check = self._checks.get(root)
+        if check is None or self._tree.get(root) is not None or len(check.failed_peers) >= QUICK_RETRIES_MAX:
+            return
+        check.failed_peers.append(peer)
+        others = [other for other in self._context.fetcher.followers(self._number) if other not in check.failed_peers]
+        if others:
+            self._context.request_from(others[check.view % len(others)], ("block", self._number, root), BlocksByRoot(self._number, (root,)))
 
     def advance_all(self) -> None:
         """Continue fetching and executing every block that consensus is waiting for."""
@@ -189,6 +204,7 @@ class BlockStore(Generic[Outcome]):
             return
         parent = self._tree.head
         for place, entry in enumerate(path):
+            entry.is_notarized |= root in self._required
             if entry.status is Status.UNCHECKED:
                 if entry.info.height == parent.info.height + 1:
                     self._handler.validate(entry, parent)

@@ -80,13 +80,13 @@ class ShardValidation:
                     extra.missing,
                     chain.context.parameters,
                     shard=chain.number,
-                    available=inbound.available_with(parent.executed.summary, reference, block.inbound),
+                    available=inbound.for_checking(parent.executed.summary, reference, block.inbound),
                 )
             except InvalidBlock as error:
                 if self._check_body(entry, header, block):
                     chain.blocks.set_outcome(entry, error)
                 return
-            if needed:
+            if needed and not entry.is_notarized:
                 if self._check_body(entry, header, block):
                     inbound.fetch()
                 return

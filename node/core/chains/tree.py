@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum
 from typing import Generic, TypeVar
 
@@ -46,6 +46,8 @@ class BlockEntry(Generic[Outcome]):
     """Peer that delivered the body, or None if it was built or loaded locally."""
     executions_lost: int = 0
     """Number of times that the executor process crashed while executing this block."""
+    is_notarized: bool = False
+    """True if a quorum has voted for this block or a descendant. The node then does not wait for receipts to compare it with."""
     is_body_checked: bool = False
     """True once the body is known to match the header. Until then, an error may come from a forged body rather than an invalid block."""
 
@@ -63,6 +65,8 @@ class PendingCheck:
     view: View
     parent: Certificate
     is_reproposal: bool
+    failed_peers: list[str] = field(default_factory=list)
+    """Peers that did not serve the block's body."""
 
     def fits(self, info: BlockInfo) -> bool:
         """Return whether a block has the view and parent that the proposal claims. Always True if the proposal repeats an earlier block."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from node.core.chains.beacon_chain import BeaconChain
@@ -16,6 +17,22 @@ from primitives.parameters import Parameters
 
 CROSSLINKING_BLOCKS = 2
 """Beacon blocks needed to crosslink a newly final shard block. The next beacon block may already be built, so it can take two."""
+
+
+def unexcused_omissions(header: ShardHeader, parent: BlockEntry[ShardOutcome] | None) -> Iterable[int]:
+    """Return the sources that a block marks as missing, except those that the committee may really lack.
+
+    A failed view excuses the next block, and a block excuses its child. Otherwise the validators that hold the receipts would refuse
+    every block that the others can verify.
+    """
+    extra = header.extra()
+    if not extra.missing or parent is None:
+        return sources_of(extra.missing)
+    parent_view = parent.info.view if parent.info.epoch == extra.epoch else 0
+    if extra.view > parent_view + 1:
+        return ()
+    inherited = ShardHeader.decode(parent.executed.result.header).extra().missing if parent.info.view else 0
+    return sources_of(extra.missing & ~inherited)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,12 +70,20 @@ class ViewStart:
         return self.is_closing or (closing_since_ms is not None and self.at_ms - closing_since_ms >= 2 * delta_ms)
 
     def refusal(
-        self, entry: BlockEntry[ShardOutcome], header: ShardHeader, inbound: Inbound, closing_since_ms: int | None, parameters: Parameters
+        self,
+        entry: BlockEntry[ShardOutcome],
+        omitted: Iterable[int],
+        inbound: Inbound,
+        closing_since_ms: int | None,
+        parameters: Parameters,
     ) -> BlockReason | None:
-        """Return why this node must not vote for a block, or None. Judge by what the node knew when the view started."""
+        """Return why this node must not vote for a block, or None. Judge by what the node knew when the view started.
+
+        `omitted` is the result of `unexcused_omissions` for the block.
+        """
         if self.is_ending or (self.is_handover_overdue(closing_since_ms, parameters.delta_ms) and not entry.info.is_boundary):
             return BlockReason.AFTER_BOUNDARY
         if entry.executed.reference_height < self.beacon_height - parameters.reference_lag_max:
             return BlockReason.REFERENCE_TOO_OLD
-        waits = [inbound.available_for_ms(source, entry.executed.summary, self.at_ms) for source in sources_of(header.extra().missing)]
+        waits = [inbound.available_for_ms(source, entry.executed.summary, self.at_ms) for source in omitted]
         return BlockReason.CENSORS_RECEIPTS if any(wait_ms >= 4 * parameters.delta_ms for wait_ms in waits) else None

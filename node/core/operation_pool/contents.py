@@ -12,7 +12,7 @@ from node.core.context import Context
 from node.core.operation_pool.instructions import InstructionPool
 from node.core.operation_pool.readiness import ReadinessPool
 from node.core.operation_pool.shard_heads import ShardHeads
-from node.core.receipts.inbound import BeaconInbound
+from node.core.receipts.beacon_inbound import BeaconInbound
 from primitives.blocks import Crosslink
 from primitives.operations import Operation
 

@@ -1,41 +1,33 @@
 """Verifies the receipts that one chain has sent to another (docs/reference/protocol/receipts.md#delivery).
 
-Receipts form a hash chain, and each crosslink records the chain's latest hash. A batch of receipts is verified when its last hash equals
-a recorded hash, or the starting hash of a verified batch. A verified batch is called a page.
+Receipts form a hash chain, and each crosslink records the chain's latest hash. A page of receipts is verified when its last hash equals
+a recorded hash, or a hash beside a verified receipt. So proofs run from new to old, while delivery runs from old to new.
 """
 
 from __future__ import annotations
 
 import bisect
-from collections.abc import Sequence
+import itertools
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
+from node.core.receipts.held import Held, HeldReceipts, counted_bytes
 from primitives.errors import InvalidReceipts, ReceiptsReason
-from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, CrossShardReceipt, ReceiptForm
+from primitives.receipts import BUNDLE_RECEIPTS_MAX, RECEIPT_FIXED_BYTES, Bundle, ChannelTotals, CrossShardReceipt, ReceiptForm
 
-PENDING_BUNDLES_MAX = 16
-"""Maximum number of unverified receipt batches buffered per channel. A batch cannot be verified until its crosslink arrives."""
-CHECKPOINTS_MAX = 256
-"""Maximum number of checkpoints per channel. A checkpoint is a crosslinked hash of all receipts so far, used to verify receipts."""
-HELD_RECEIPTS_MAX = 16_384
-"""Maximum number of verified receipts stored per channel. Above it, those with the highest nonces are evicted and fetched later."""
-
-
-@dataclass(slots=True)
-class _Page:
-    first: int
-    accumulator_before: bytes
-    receipts: tuple[CrossShardReceipt, ...]
-    since_ms: int
-
-    @property
-    def end(self) -> int:
-        return self.first + len(self.receipts)
+PENDING_BUNDLES_MAX = 64
+"""Maximum number of unverified pages buffered per channel. A page cannot be verified until its crosslink arrives."""
+PENDING_BYTES_MAX = 1024 * 1024
+"""Maximum size of a channel's unverified pages. By default, it is what five blocks can send."""
+CHECKPOINTS_MAX = 512
+"""Maximum number of checkpoints per channel. A checkpoint is a known running hash among the receipts that are not held."""
+HELD_BYTES_MAX = 16 * 1024 * 1024
+"""Maximum size of the verified receipts held for one shard. Above it, those with the highest nonces are evicted and fetched later."""
 
 
 @dataclass(slots=True)
 class InboundChannel:
-    """Undelivered receipts from one source chain to one destination, stored in batches verified against the beacon chain."""
+    """Undelivered receipts from one source chain to one destination, verified against the beacon chain."""
 
     source: int
     destination: int
@@ -47,161 +39,176 @@ class InboundChannel:
     missing_since_ms: int | None = None
     """Monotonic time at which this node began to wait for missing receipts. None if no receipts need fetching."""
     forged: int = 0
-    """Number of buffered receipt batches that turned out to be forged when their crosslink arrived."""
+    """Number of buffered pages that turned out to be forged. `Inbound` reads and resets it."""
     newly_proven: list[tuple[int, int]] = field(default_factory=list)
     """Nonce ranges [first, end) of newly verified receipts. `Inbound` reads and clears this list to record latency metrics."""
-    # ordered by nonce, without overlap
-    _pages: list[_Page] = field(default_factory=list)
+    limits_hit: set[str] = field(default_factory=set)
+    """Names of the limits that made the channel drop something. `Inbound` reads and clears this set."""
+    bytes_max: int = HELD_BYTES_MAX
+    """Size limit of `held`."""
+    held: HeldReceipts = field(default_factory=HeldReceipts)
     _checkpoints: dict[int, bytes] = field(default_factory=dict)
     _pending: list[Bundle] = field(default_factory=list)
-    _horizon: tuple[int, bytes] | None = None
-    """Marks where receipts were evicted because the channel's buffer was full. None if the buffer has room.
-
-    It holds the lowest evicted nonce, and the running hash of all receipts before that nonce. While this field is set, only receipts below
-    that nonce are requested.
-    """
 
     def advance_target(self, target: ChannelTotals, now_ms: int) -> None:
-        """Record how many receipts the source has sent, as of its latest crosslink. Then retry buffered batches that were unverifiable."""
+        """Record how many receipts the source has sent, as of its latest crosslink. Then retry the pages that were unverifiable."""
         if target.count > self.target.count:
+            if self.target.count > self.base.count and self.held.hash_at(self.target.count) is None:
+                self._add_checkpoint(self.target.count, self.target.accumulator)
             self.target = target
-            self._checkpoints[target.count] = target.accumulator
-            if len(self._checkpoints) > CHECKPOINTS_MAX:
-                del self._checkpoints[min(self._checkpoints)]
-            if self.missing_since_ms is None:
-                self.missing_since_ms = now_ms
-            pending = self._pending
-            self._pending = []
-            for bundle in pending:
-                try:
-                    self.offer(bundle, now_ms)
-                except InvalidReceipts:
-                    # buffered before it could be checked; the gap that it leaves is fetched
-                    self.forged += 1
-        self._clear_if_complete()
+            self._retry_pending(now_ms)
+        self.update_wait(now_ms)
 
     def advance_base(self, base: ChannelTotals) -> None:
         """Drop the receipts that the destination has processed from memory. `base` holds their total count and their cumulative hash."""
         self.base = base
-        self._pages = [page for page in self._pages if page.end > base.count]
-        self._checkpoints = {count: acc for count, acc in self._checkpoints.items() if count > base.count}
-        self._pending = [b for b in self._pending if b.first_nonce + len(b.receipts) > base.count]
-        if self._horizon is not None and 2 * (self._horizon[0] - base.count) < HELD_RECEIPTS_MAX:
-            self._horizon = None  # resume early, because this node must validate blocks from nodes that store more receipts
+        self.held.drop_below(base.count)
+        self._checkpoints = {count: known for count, known in self._checkpoints.items() if count > base.count}
+        self._pending = [bundle for bundle in self._pending if bundle.end_nonce > base.count]
         # blocks finalized by other nodes carry their receipts, which may close a gap
-        self._clear_if_complete()
+        if not self.is_waiting:
+            self.missing_since_ms = None
 
     def offer(self, bundle: Bundle, now_ms: int) -> bool:
-        """Add a batch of receipts, and return whether new ones were verified. Raise `InvalidReceipts` if it is malformed or forged."""
+        """Add a page of receipts, and return whether new ones were verified. Raise `InvalidReceipts` if it is malformed or forged."""
         self._check_form(bundle)
-        end = bundle.first_nonce + len(bundle.receipts)
-        lacking = self._lacking(max(bundle.first_nonce, self.base.count), end)
-        if not lacking:
-            return False
-        known = self._known(end)
-        if known is None:
+        if bundle.end_nonce > self.base.count and self.hash_at(bundle.end_nonce) is None:
             self._defer(bundle)
             return False
-        if bundle.accumulator_after(self.form) != known:
-            raise InvalidReceipts(
-                ReceiptsReason.DOES_NOT_FOLD,
-                f"the receipts from chain {self.source} to chain {self.destination} before nonce {end} do not match the crosslinked hash",
-            )
-        for part in lacking:
-            bisect.insort(self._pages, self._part(bundle, *part, now_ms), key=lambda page: page.first)
-        self._make_room()
-        self.newly_proven += lacking
-        self._clear_if_complete()
+        if not self._add(bundle, now_ms):
+            return False
+        self._retry_pending(now_ms)
+        self.update_wait(now_ms)
         return True
 
-    def _make_room(self) -> None:
-        """Evict the receipts with the highest nonces until the store is within its limit. They are needed last, and can be refetched."""
-        held = sum([len(page.receipts) for page in self._pages])
-        while held > HELD_RECEIPTS_MAX:
-            page = self._pages.pop()
-            held -= len(page.receipts)
-            if self._horizon is None or page.first < self._horizon[0]:
-                self._horizon = page.first, page.accumulator_before
+    def _add(self, bundle: Bundle, now_ms: int) -> bool:
+        """Verify and store a page that ends at a known hash. Return False if it has nothing new."""
+        lacking = self.held.lacking(max(bundle.first_nonce, self.base.count), bundle.end_nonce)
+        if not lacking:
+            return False
+        hashes = bundle.accumulators(self.form)
+        if hashes[-1] != self.hash_at(bundle.end_nonce):
+            raise InvalidReceipts(
+                ReceiptsReason.DOES_NOT_FOLD,
+                f"the receipts from chain {self.source} to chain {self.destination} before nonce {bundle.end_nonce} "
+                "do not match the crosslinked hash",
+            )
+        for first, end in lacking:
+            places = range(first - bundle.first_nonce, end - bundle.first_nonce)
+            self.held.add([Held(bundle.receipts[place], hashes[place], hashes[place + 1], now_ms) for place in places])
+            for count in range(first, end + 1):
+                self._checkpoints.pop(count, None)
+        self.newly_proven += lacking
+        return True
+
+    def _retry_pending(self, now_ms: int) -> None:
+        """Verify the buffered pages, and enforce the size limit. The newest page goes first, because it proves the one before it."""
+        for place in reversed(range(len(self._pending))):
+            if self.hash_at(self._pending[place].end_nonce) is not None:
+                try:
+                    self._add(self._pending.pop(place), now_ms)
+                except InvalidReceipts:
+                    # buffered before it could be checked; the gap that it leaves is fetched
+                    self.forged += 1
+        self.limit_to(self.bytes_max)
+
+    def _defer(self, bundle: Bundle) -> None:
+        """Buffer a page that cannot be verified yet. If the buffer is full, drop the pages with the highest nonces."""
+        if any(other.first_nonce == bundle.first_nonce for other in self._pending):
+            return
+        bisect.insort(self._pending, bundle, key=lambda other: other.end_nonce)
+        size = sum([counted_bytes(other.receipts) for other in self._pending])
+        while size > PENDING_BYTES_MAX or len(self._pending) > PENDING_BUNDLES_MAX:
+            self.limits_hit.add("pending_bundle_bytes_max" if size > PENDING_BYTES_MAX else "pending_bundles_max")
+            size -= counted_bytes(self._pending.pop().receipts)
+
+    def limit_to(self, bytes_max: int) -> None:
+        """Set the size limit, and evict the newest receipts that exceed it. One hash per page stays, to verify them when they return."""
+        self.bytes_max = bytes_max
+        while self.held.size_bytes > bytes_max:
+            self.limits_hit.add("held_receipt_bytes_max")
+            evicted = self.held.pop_newest()
+            nonce = evicted.receipt.nonce
+            if (nonce + 1) % BUNDLE_RECEIPTS_MAX == 0:
+                self._add_checkpoint(nonce + 1, evicted.after)
+            if self.held.hash_at(nonce) is None:
+                self._add_checkpoint(nonce, evicted.before)
+
+    def _add_checkpoint(self, count: int, accumulator: bytes) -> None:
+        self._checkpoints[count] = accumulator
+        if len(self._checkpoints) > CHECKPOINTS_MAX:
+            self.limits_hit.add("channel_checkpoints_max")
+            del self._checkpoints[max(self._checkpoints)]
+
+    def hash_at(self, count: int) -> bytes | None:
+        """Return the running hash of the first `count` receipts, or None if it is not known."""
+        if count == self.target.count:
+            return self.target.accumulator
+        return self._checkpoints.get(count) or self.held.hash_at(count)
+
+    @property
+    def _wanted_end(self) -> int:
+        """The nonce up to which receipts are fetched. They take about half of the size limit, so that a fetched page is rarely evicted."""
+        receipt_bytes = self.held.size_bytes // len(self.held) if self.held else RECEIPT_FIXED_BYTES
+        return min(self.target.count, self.base.count + self.bytes_max // (2 * receipt_bytes))
+
+    @property
+    def is_waiting(self) -> bool:
+        """True if receipts are missing, and there is room for them."""
+        return self.target.count > self.base.count and bool(self.held.lacking(self.base.count, self._wanted_end))
+
+    def update_wait(self, now_ms: int) -> None:
+        """Set `missing_since_ms` if the channel has started to wait for receipts, and clear it if the wait is over."""
+        if not self.is_waiting:
+            self.missing_since_ms = None
+        elif self.missing_since_ms is None:
+            self.missing_since_ms = now_ms
 
     def gap(self) -> tuple[int, int] | None:
         """Return the next nonce range [first, end) to request, or None if nothing is missing or there is no room for more."""
-        lacking = self._lacking(self.base.count, self.target.count if self._horizon is None else self._horizon[0])
-        if not lacking:
-            return None
-        first, end = lacking[-1]
-        return max(first, end - BUNDLE_RECEIPTS_MAX), end
+        return next(self._gaps(), None)
+
+    def gaps(self, count: int) -> list[tuple[int, int]]:
+        """Return the next `count` pages to request. Each can be verified once those before it in the list have been."""
+        return list(itertools.islice(self._gaps(), count))
+
+    def _gaps(self) -> Iterator[tuple[int, int]]:
+        """Yield the pages that lead to the oldest missing receipt from the nearest known hash. Then continue above that hash."""
+        wanted_end = self._wanted_end
+        for first, end in self.held.lacking(self.base.count, self.target.count):
+            known = sorted([end, *(count for count in self._checkpoints if first < count < end)]) if first < wanted_end else []
+            while first < min(end, wanted_end):
+                # Small crosslinks share a page.
+                top = known[max(bisect.bisect(known, first), bisect.bisect(known, first + BUNDLE_RECEIPTS_MAX) - 1)]
+                for stop in range(top, first, -BUNDLE_RECEIPTS_MAX):
+                    yield max(first, stop - BUNDLE_RECEIPTS_MAX), stop
+                first = top
 
     def missing(self) -> tuple[int, int] | None:
         """Return a nonce range [first, end) that spans the crosslinked receipts still to be fetched, or None if there are none."""
-        lacking = self._lacking(self.base.count, self.target.count)
+        lacking = self.held.lacking(self.base.count, self.target.count)
         return (lacking[0][0], lacking[-1][1]) if lacking else None
-
-    def _lacking(self, first: int, end: int) -> list[tuple[int, int]]:
-        """Return the parts of the nonce range [first, end) for which no receipts are stored."""
-        parts = []
-        for page in self._pages:
-            if page.first >= end:
-                break
-            if page.first > first:
-                parts.append((first, page.first))
-            first = max(first, page.end)
-        return [*parts, (first, end)] if first < end else parts
-
-    def _part(self, bundle: Bundle, first: int, end: int, now_ms: int) -> _Page:
-        """Return the receipts of `bundle` whose nonces are in the range [first, end)."""
-        skipped = first - bundle.first_nonce
-        before = ChannelTotals(bundle.first_nonce, 0, bundle.accumulator_before).add(bundle.receipts[:skipped], self.form)
-        return _Page(first, before.accumulator, bundle.receipts[skipped : end - bundle.first_nonce], now_ms)
-
-    def _defer(self, bundle: Bundle) -> None:
-        """Buffer a batch of receipts that cannot be verified yet. If the buffer is full, drop the batch with the highest nonces."""
-        if all(held.first_nonce != bundle.first_nonce for held in self._pending):
-            self._pending.append(bundle)
-            self._pending.sort(key=lambda held: held.first_nonce)
-            del self._pending[PENDING_BUNDLES_MAX:]
 
     def available(self, cursor: int, end: int) -> tuple[CrossShardReceipt, ...]:
         """Return the contiguous verified receipts from nonce `cursor` up to, but excluding, nonce `end`."""
-        found: list[CrossShardReceipt] = []
-        for page in self._pages:
-            if page.first <= cursor + len(found) < page.end:
-                found.extend(page.receipts[cursor + len(found) - page.first :])
-            if cursor + len(found) >= end:
-                break
-        return tuple(found[: max(0, end - cursor)])
+        return self.held.contiguous(cursor, end)
 
     def proven_prefix(self, before: ChannelTotals, receipts: Sequence[CrossShardReceipt]) -> tuple[CrossShardReceipt, ...]:
         """Return the longest prefix of `receipts` that leads from the totals `before` to a known hash. Store nothing."""
-        count = next((count for count in range(len(receipts), 0, -1) if self._known(before.count + count) is not None), 0)
+        count = next((count for count in range(len(receipts), 0, -1) if self.hash_at(before.count + count) is not None), 0)
         prefix = tuple(receipts[:count])
         is_contiguous = all(receipt.nonce == nonce for nonce, receipt in enumerate(prefix, before.count))
-        return prefix if is_contiguous and before.add(prefix, self.form).accumulator == self._known(before.count + count) else ()
+        return prefix if is_contiguous and before.add(prefix, self.form).accumulator == self.hash_at(before.count + count) else ()
 
     def next(self, cursor: int, end: int) -> CrossShardReceipt | None:
         """Return the verified receipt whose nonce is `cursor`. Return None if there is none yet, or if `cursor >= end`."""
-        if cursor >= end:
-            return None
-        page = self._page(cursor)
-        return None if page is None else page.receipts[cursor - page.first]
+        held = self.held.get(cursor)
+        return None if held is None or cursor >= end else held.receipt
 
     def proven_at_ms(self, nonce: int) -> int | None:
         """Return the monotonic time at which the receipt with this nonce was verified, or None if it has not been."""
-        page = self._page(nonce)
-        return None if page is None else page.since_ms
-
-    def _page(self, nonce: int) -> _Page | None:
-        return next((page for page in self._pages if page.first <= nonce < page.end), None)
-
-    def _known(self, end: int) -> bytes | None:
-        if end in self._checkpoints:
-            return self._checkpoints[end]
-        if self._horizon is not None and end == self._horizon[0]:
-            return self._horizon[1]
-        return next((page.accumulator_before for page in self._pages if page.first == end), None)
-
-    def _clear_if_complete(self) -> None:
-        if self.gap() is None:
-            self.missing_since_ms = None
+        held = self.held.get(nonce)
+        return None if held is None else held.since_ms
 
     def _check_form(self, bundle: Bundle) -> None:
         if not bundle.receipts:

@@ -5,19 +5,18 @@ from __future__ import annotations
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
 
-from consensus.beacon.inbound import choose_pages
-from consensus.beacon.state import BeaconState
 from node.core.context import Context
-from node.core.effects import Peer, ReadOutgoing
-from node.core.receipts.channels import InboundChannel
+from node.core.effects import OutgoingRead, Peer, ReadOutgoing
+from node.core.receipts.channels import HELD_BYTES_MAX, InboundChannel
+from node.core.receipts.downloads import Downloads
 from node.core.receipts.outgoing import Outgoing
 from node.core.receipts.release import Release
+from node.core.sync.fetch import PendingRequest
 from p2p.messages import BundleByNonce
 from primitives.blocks import ShardReference
 from primitives.errors import Fault, InvalidReceipts, ReceiptsReason
-from primitives.operations import Inbound as Page
 from primitives.receipts import Bundle, ChannelTotals, CrossShardReceipt, Summary
-from shard.inbound import is_covered
+from shard.inbound import deliveries_max, is_covered, one_block_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +47,7 @@ class Inbound:
         self._reading: dict[int, tuple[int, int]] = {}
         self._unavailable: dict[int, tuple[int, int]] = {}
         """For each source shard, the range of receipts that the local executor could not supply. A peer is asked for it next."""
+        self._downloads = Downloads(context)
         self.channels = {
             source: InboundChannel(source, shard, context.parameters.receipt_form, taken, taken)
             for source, taken in enumerate(summary.incoming)
@@ -57,77 +57,109 @@ class Inbound:
     def follow(self, recorded: Sequence[ChannelTotals]) -> None:
         """Start fetching newly crosslinked receipts. `recorded` has each source chain's total of receipts sent to this chain."""
         for source, channel in self.channels.items():
-            before = channel.forged
             channel.advance_target(recorded[source], self._context.now.monotonic_ms)
-            for _ in range(channel.forged - before):
-                reason = ReceiptsReason.DOES_NOT_FOLD
-                self._context.observe("penalties", reason=reason.code, fault=Fault.UNKNOWN.value)
-            self._record_timings(channel)
+        self._share_memory()
         self.fetch()
 
     def taken(self, summary: Summary) -> None:
-        """Discard buffered cross-shard receipts that this chain has already delivered in finalized blocks."""
+        """Discard the receipts that this chain has delivered in finalized blocks, and fetch those that now have room."""
         for source, channel in self.channels.items():
             channel.advance_base(summary.incoming[source])
+        self._share_memory()
+        self.fetch()
 
-    def fetch(self) -> None:
-        """Request each channel's next batch of missing receipts, from a local source if possible and otherwise from a peer."""
-        for source, channel in self.channels.items():
-            gap = channel.gap()
-            if gap is None:
-                continue
-            first, end = gap
-            is_made_here = self._from_beacon is not None and source == self._context.parameters.beacon
-            made_here = self._from_beacon.page(self._shard, first, end) if self._from_beacon is not None and is_made_here else None
-            if made_here is not None:
-                self.offer(None, made_here)
-            elif source in self._hosted and self._unavailable.get(source) != gap:
-                if self._reading.get(source) != gap:
-                    self._reading[source] = gap
-                    self._context.emit(ReadOutgoing(source, self._shard, first, end))
-            else:
+    def _share_memory(self) -> None:
+        bytes_max = self._channel_bytes_max()
+        for channel in self.channels.values():
+            channel.limit_to(bytes_max)
+            channel.update_wait(self._context.now.monotonic_ms)
+            self._report(channel)
+
+    def _channel_bytes_max(self) -> int:
+        """Return each channel's size limit. The channels that have a backlog get equal shares."""
+        return HELD_BYTES_MAX // max(1, sum([channel.target.count > channel.base.count for channel in self.channels.values()]))
+
+    def fetch(self) -> bool:
+        """Request missing receipts, from a local source if possible and otherwise from peers. Return whether any were verified at once."""
+        is_new = False
+        for channel in self.channels.values():
+            while (found := self._downloads.pop_provable(channel)) is not None:
+                is_new |= self.offer(*found)
+            while (page := self._derived_page(channel)) is not None and self.offer(None, page):
+                is_new = True
+        gaps = {source: gap for source, channel in self.channels.items() if channel.is_waiting and (gap := channel.gap()) is not None}
+        for source, gap in gaps.items():
+            if source not in self._hosted or self._unavailable.get(source) == gap:
                 # try the local executor again next time: it may only have been restarting
                 self._unavailable.pop(source, None)
-                self._context.request(("bundle", source, self._shard, end), BundleByNonce(source, self._shard, first, end))
+                self._reading.pop(source, None)
+                self._downloads.request(self.channels[source], len(gaps))
+            elif self._reading.get(source) != gap:
+                self._reading[source] = gap
+                self._context.emit(ReadOutgoing(source, self._shard, *gap, is_missing=True))
+        return is_new
 
-    def read(self, source: int, bundle: Bundle | None) -> bool:
+    def _derived_page(self, channel: InboundChannel) -> Bundle | None:
+        """Return the next missing page of the channel from the beacon chain, or None for any other channel."""
+        if self._from_beacon is None or channel.source != self._context.parameters.beacon:
+            return None
+        gap = channel.gap()
+        return None if gap is None else self._from_beacon.page(self._shard, *gap)
+
+    def read(self, event: OutgoingRead) -> bool:
         """Accept cross-shard receipts from a source shard that this node hosts. Return True if any new ones passed verification."""
-        gap = self._reading.pop(source, None)
-        taken = bundle is not None and self.offer(None, bundle)
-        if not taken and gap is not None:
-            self._unavailable[source] = gap
-        return taken
+        gap = self._reading.pop(event.source, None) if event.is_missing else None
+        is_new = event.bundle is not None and self.receive(None, event.bundle)
+        if not is_new and gap is not None:
+            self._unavailable[event.source] = gap
+        return is_new
+
+    def on_response(self, sent: PendingRequest, request: BundleByNonce, page: Bundle | None) -> bool:
+        """Handle a peer's response for one of this chain's channels. Return whether new receipts were verified."""
+        if self._downloads.on_response(sent, request, page):
+            return self.fetch()
+        return page is not None and self.receive(sent.peer, page)
+
+    def receive(self, peer: Peer | None, bundle: Bundle) -> bool:
+        """Add a page like `offer`, and then request the next ones."""
+        is_new = self.offer(peer, bundle)
+        if is_new:
+            self.fetch()
+        return is_new
 
     def offer(self, peer: Peer | None, bundle: Bundle) -> bool:
-        """Add a batch of receipts to its channel, penalizing `peer` if it is invalid. Return whether new receipts were verified."""
+        """Add a page of receipts to its channel, penalizing `peer` if it is invalid. Return whether new receipts were verified."""
         channel = self.channels.get(bundle.source)
         if channel is None:
             self._context.penalize(peer, ReceiptsReason.WRONG_CHANNEL)
             return False
         try:
-            taken = channel.offer(bundle, self._context.now.monotonic_ms)
+            is_new = channel.offer(bundle, self._context.now.monotonic_ms)
         except InvalidReceipts as error:
             self._context.penalize(peer, error.reason)
+            if peer is not None:
+                self._downloads.on_forgery(channel.source, peer)
             return False
-        self._record_timings(channel)
-        if taken:
-            self.fetch()
-        return taken
+        self._report(channel)
+        return is_new
 
-    def _record_timings(self, channel: InboundChannel) -> None:
+    def _report(self, channel: InboundChannel) -> None:
+        """Emit the metrics that a channel has collected since the last call."""
         context = self._context
-        pages = channel.newly_proven
-        channel.newly_proven = []
-        for first, end in pages:
+        for first, end in channel.newly_proven:
             context.effects += context.timings.on_bundle(channel.source, self._shard, first, end, context.now)
+        for limit in sorted(channel.limits_hit):
+            context.observe("limit_hits", limit=limit)
+        for _ in range(channel.forged):
+            context.observe("penalties", reason=ReceiptsReason.DOES_NOT_FOLD.code, fault=Fault.UNKNOWN.value)
+        channel.newly_proven.clear()
+        channel.limits_hit.clear()
+        channel.forged = 0
 
     @property
     def is_waiting(self) -> bool:
         """Whether this node still needs to fetch cross-shard receipts from any source chain."""
-        for channel in self.channels.values():
-            if channel.target.count > channel.base.count and channel.gap() is not None:
-                return True
-        return False
+        return any([channel.is_waiting for channel in self.channels.values()])
 
     def missing(self, now_ms: int) -> Iterator[MissingReceipts]:
         """Yield the receipts that this node lacks from each source chain, and how long it has been waiting for them."""
@@ -146,31 +178,36 @@ class Inbound:
                 return True
         return False
 
-    def available(self, summary: Summary, reference: ShardReference, *, with_held: bool = True) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """Return the verified receipts that the next block may deliver, by source chain. `with_held` includes unreleased ones."""
-        end = self._release.due if with_held else self._release.released
-        found = {
-            source: channel.available(summary.incoming[source].count, end(source, reference.inbound[source].count))
-            for source, channel in self.channels.items()
-        }
-        return {source: receipts for source, receipts in found.items() if receipts}
+    def for_building(
+        self, height: int, summary: Summary, reference: ShardReference, omitted: Container[int] = ()
+    ) -> dict[int, tuple[CrossShardReceipt, ...]]:
+        """Return the receipts that an executor needs to build block `height`, by source chain. Leave out the sources in `omitted`."""
+        parameters = self._context.parameters
+        found = {}
+        for source, channel in self.channels.items():
+            first = summary.incoming[source].count
+            end = self._release.released(source, reference.inbound[source].count)
+            if first < end and source not in omitted:
+                found[source] = channel.available(first, min(end, first + deliveries_max(parameters) + 1))
+        return one_block_of(height, summary.incoming, reference.inbound, found, parameters) if found else {}
 
-    def available_with(
+    def for_checking(
         self, summary: Summary, reference: ShardReference, proposed: Sequence[CrossShardReceipt]
     ) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """Return `available`, extended by the receipts of a proposed block that hash to an earlier crosslink of their source.
+        """Return the verified receipts to compare with a proposed block's, by source chain: as many as it has, and the next one.
 
-        Such a block needs no download. Otherwise receipts that only some validators have, and that nobody serves, would stall the shard:
-        those validators refuse blocks without the receipts, and the others could not check blocks with them.
+        The block's own receipts count as verified if they lead to a known hash. Such a block needs no download.
         """
-        found = self.available(summary, reference)
-        for source in {receipt.source for receipt in proposed} & self.channels.keys():
+        queues: dict[int, list[CrossShardReceipt]] = {}
+        for receipt in proposed:
+            queues.setdefault(receipt.source, []).append(receipt)
+        found = {}
+        for source, channel in self.channels.items():
             taken = summary.incoming[source]
-            due = max(0, self._release.due(source, reference.inbound[source].count) - taken.count)
-            queue = [receipt for receipt in proposed if receipt.source == source][:due]
-            held = len(found.get(source, ()))
-            if len(queue) > held and len(proven := self.channels[source].proven_prefix(taken, queue)) > held:
-                found[source] = proven
+            end = self._release.due(source, reference.inbound[source].count)
+            queue = queues.get(source, [])[: max(0, end - taken.count)]
+            held = channel.available(taken.count, min(end, taken.count + len(queue) + 1))
+            found[source] = max(held, channel.proven_prefix(taken, queue), key=len) if len(queue) > len(held) else held
         return found
 
     def available_for_ms(self, source: int, summary: Summary, at_ms: int) -> int:
@@ -181,36 +218,3 @@ class Inbound:
         channel = self.channels.get(source)
         since_ms = None if channel is None else channel.proven_at_ms(summary.incoming[source].count)
         return 0 if since_ms is None else max(0, at_ms - since_ms)
-
-
-class BeaconInbound(Inbound):
-    """Inbound receipt channels from all shards to the beacon chain (docs/reference/protocol/economy.md#staking-messages)."""
-
-    def __init__(self, context: Context, hosted: Container[int], state: BeaconState) -> None:
-        super().__init__(context, state.beacon, hosted, state.own, Release())
-        self._chosen: tuple[BeaconState, int, tuple[Page, ...]] | None = None
-        self._changes = 0
-        """Incremented whenever a channel changes, so that the `pages` method can tell when its cached result is stale."""
-        self.follow_state(state)
-
-    def follow_state(self, state: BeaconState) -> None:
-        """Handle a newly finalized beacon state: drop the delivered receipts, and fetch the newly sent ones."""
-        self._changes += 1
-        self.taken(state.own)
-        self.follow([state.recorded_out(source, state.beacon) for source in range(state.beacon + 1)])
-
-    def offer(self, peer: Peer | None, bundle: Bundle) -> bool:
-        taken = super().offer(peer, bundle)
-        self._changes += taken
-        return taken
-
-    def pages(self, state: BeaconState) -> tuple[Page, ...]:
-        """Return the batches of staking messages that the next beacon block can include. The result is cached."""
-        if self._chosen is None or self._chosen[0] is not state or self._chosen[1] != self._changes:
-            available = {
-                source: channel.available(state.own.incoming[source].count, state.recorded_out(source, state.beacon).count)
-                for source, channel in self.channels.items()
-            }
-            chosen = choose_pages(state, available, self._context.parameters) if any(available.values()) else ()
-            self._chosen = state, self._changes, chosen
-        return self._chosen[2]

@@ -107,6 +107,11 @@ class Fetcher:
         """True while the first status request to a new peer is in flight."""
         return any((GREETING, peer) in self._needs for peer in self.peers if peer not in self._follows)
 
+    @property
+    def is_half_full(self) -> bool:
+        """True if half of the allowed requests are in flight. The other half is reserved for requests that cannot wait."""
+        return 2 * len(self._in_flight) >= IN_FLIGHT_MAX
+
     def sent_ms(self, need: tuple[object, ...]) -> int | None:
         """Return the send time of the pending request with this key, or None if there is no such request."""
         pending = self._needs.get(need)
@@ -154,7 +159,3 @@ class Fetcher:
         """Return whether a request with this key may be sent: none is pending, and none was sent in the last `interval_ms`."""
         last = self._last_ms.get(need)
         return need not in self._needs and (last is None or now_ms - last >= interval_ms)
-
-    def allow_retry(self, need: tuple[object, ...]) -> None:
-        """Let the next request for this data be sent immediately, without the usual retry delay."""
-        self._last_ms.pop(need, None)

@@ -73,6 +73,7 @@ class Progress:
             for channel in shard.inbound.channels.values():
                 found += [
                     ("pages kept for later", len(channel._pending), channels.PENDING_BUNDLES_MAX),
+                    ("bytes of receipts", channel.held.size_bytes, channel.bytes_max),
                     ("ends of channels", len(channel._checkpoints), channels.CHECKPOINTS_MAX),
                 ]
         for name, size, limit in found:

@@ -7,7 +7,17 @@ from dataclasses import replace
 
 import pytest
 
-from node.core.effects import GossipReceived, Now, Observe, PeerConnected, Penalize, ReadOutgoing, ResponseReceived, SendRequest
+from node.core.effects import (
+    GossipReceived,
+    Now,
+    Observe,
+    OutgoingRead,
+    PeerConnected,
+    Penalize,
+    ReadOutgoing,
+    ResponseReceived,
+    SendRequest,
+)
 from p2p.limits import GOSSIP_LIMITS
 from p2p.messages import GOSSIP_BYTES_MAX, BundleByNonce, decode_gossip, decode_response
 from p2p.topics import Topic, TopicKind
@@ -142,9 +152,9 @@ def test_wrong_local_receipt_page_is_fetched_again_from_a_peer(core):
     inbound = core.shards[1].inbound
     core.context.effects.clear()
     inbound.fetch()
-    assert [effect for effect in core.context.effects if isinstance(effect, ReadOutgoing)] == [ReadOutgoing(0, 1, 0, 3)]
+    assert [effect for effect in core.context.effects if isinstance(effect, ReadOutgoing)] == [ReadOutgoing(0, 1, 0, 3, is_missing=True)]
     core.context.effects.clear()
-    assert not inbound.read(0, FORGED)
+    assert not inbound.read(OutgoingRead(0, 1, FORGED, is_missing=True))
     inbound.fetch()
     assert blamed(core.context.effects) == []
     assert [effect.request for effect in core.context.effects if isinstance(effect, SendRequest)] == [BundleByNonce(0, 1, 0, 3)]

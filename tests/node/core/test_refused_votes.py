@@ -32,13 +32,9 @@ def executed(core, **changes):
     """Return shard 0's chain and a block on its genesis that is marked as executed."""
     chain = core.shards[0]
     genesis = chain.tree.head.outcome
-    header = dataclasses.replace(
-        ShardHeader.decode(genesis.result.header),
-        number=1,
-        parent_hash=chain.tree.head.info.root,
-        extra_data=ExtraData(1, 0, 1, 0, changes.pop("missing", 0)).encode(),
-        **changes,
-    )
+    extra = ExtraData(1, 0, 1, 0, changes.pop("missing", 0))
+    fields = {"number": 1, "parent_hash": chain.tree.head.info.root, "extra_data": extra.encode(), **changes}
+    header = dataclasses.replace(ShardHeader.decode(genesis.result.header), **fields)
     outcome = ShardOutcome(msgspec.structs.replace(genesis.result, header=header.encode()), genesis.summary, 0)
     return chain, BlockEntry(block_info(header), b"", Status.VALID, outcome)
 
@@ -174,3 +170,16 @@ def test_censorship_check_uses_the_age_of_the_oldest_omitted_receipt(core):
     summary = dataclasses.replace(held.outcome.summary, incoming=tuple(incoming))
     with_the_first = dataclasses.replace(held, outcome=dataclasses.replace(held.outcome, summary=summary))
     assert chain.vote_refusal(with_the_first) is None, "what it left out has been here for less"
+
+
+@pytest.mark.parametrize(
+    ("epoch", "view", "parent_missing", "is_refused"),
+    [(0, 2, 0, True), (0, 3, 0, False), (0, 2, 1 << 1, False), (0, 2, 1 << 2, True), (1, 1, 0, True), (1, 2, 0, False)],
+    ids=["next view", "failed view", "missing before", "another missing before", "new committee", "its first view failed"],
+)
+def test_omission_gets_a_vote_only_after_a_failed_view_or_the_same_omission(core, epoch, view, parent_missing, is_refused):
+    chain, parent = executed(core, missing=parent_missing)
+    assert chain.tree.insert(parent)
+    sent_at(chain.inbound.channels[1], [0])
+    _, child = executed(core, number=2, parent_hash=parent.info.root, extra_data=ExtraData(1, epoch, view, 0, 1 << 1).encode())
+    assert chain.vote_refusal(child) is (BlockReason.CENSORS_RECEIPTS if is_refused else None)

@@ -157,7 +157,7 @@ def test_overlapping_receipt_ranges_are_stored_once_and_all_gaps_get_filled(part
         asked += 1
         assert asked <= 120
     assert inbound.available(0, 120) == RECEIPTS[:120]
-    assert sum(len(held.receipts) for held in inbound._pages) == 120
+    assert inbound.held.size_bytes == 120 * 384
 
 
 def test_full_buffer_of_unverified_receipts_still_accepts_the_next_expected_receipts() -> None:
@@ -170,16 +170,16 @@ def test_full_buffer_of_unverified_receipts_still_accepts_the_next_expected_rece
 
 
 @pytest.mark.parametrize("step", [1, 7, 40])
-def test_large_receipt_backlog_is_delivered_in_bounded_memory(step: int, monkeypatch) -> None:
+def test_large_receipt_backlog_is_delivered_in_bounded_memory(step: int) -> None:
     """Only Outbox closes a channel, and a corrupted committee need not run it."""
-    monkeypatch.setattr("node.core.receipts.channels.HELD_RECEIPTS_MAX", 80)
     inbound = channel()
+    inbound.limit_to(80 * 384)
     inbound.advance_target(totals(200), 0)
     for taken in range(0, 200, step):
         inbound.advance_base(totals(taken))
         while (gap := inbound.gap()) is not None:
             assert inbound.offer(page(max(gap[0], gap[1] - 8), gap[1]), 0)
-            assert sum(len(held.receipts) for held in inbound._pages) <= 80
+            assert len(inbound.held) <= 80
         assert inbound.available(taken, min(taken + 40, 200)) == RECEIPTS[taken : taken + 40]
 
 
