@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 import psutil
@@ -103,7 +103,8 @@ def running(setup: Setup, block_seconds: float, delta_ms: int) -> Iterator[Runni
         idle_block_time_ms=max(block_time_ms, Options().idle_block_time_ms),
     )
     with temporary_cluster(options) as cluster:
-        write_network(cluster.folder, cluster.options, delta_ms=delta_ms, has_spare=False)
+        # Throttled nodes need a longer delay than `up --network-delay` accepts.
+        write_network(cluster.folder, replace(cluster.options, network_delay_ms=delta_ms), has_spare=False)
         cluster.up()
         yield RunningNetwork(setup, cluster, _target(cluster))
 

@@ -19,8 +19,8 @@ SAMPLES_MAX = 3
 """Number of proposals remembered per validator. Its clock counts as slower only if all of them were old on arrival."""
 SAMPLE_AGE_MS_MAX = 600_000
 """Time after which a proposal no longer counts, so that a warning ends if its validator stays offline."""
-LAG_MS_MAX = 2_000
-"""Normal age of a timestamp on arrival: one second of rounding, and one for building and gossip."""
+LAG_MS_MAX = 1_750
+"""Normal age of a timestamp on arrival, without the network delay: one second of rounding, and the rest for building and queues."""
 STEP_MS_MAX = 250
 """A larger jump of the local clock makes earlier samples obsolete."""
 
@@ -53,6 +53,7 @@ class ClockOffsets(Collector):
         """Return at most two sentences: one for the validators with faster clocks, and one for those with slower clocks."""
         now = self._now()
         drift_ms = self._core.context.parameters.clock_drift_max_ms
+        lag_ms = LAG_MS_MAX + self._core.context.parameters.delta_ms
         faster = {}
         slower = {}
         for validator, samples in sorted(self._samples.items()):
@@ -60,7 +61,7 @@ class ClockOffsets(Collector):
             # A delay only lowers an offset, so one sample proves a faster clock.
             if offsets and offsets[-1] > drift_ms:
                 faster[validator] = offsets[-1]
-            elif len(offsets) == SAMPLES_MAX and max(offsets) < -drift_ms - LAG_MS_MAX:
+            elif len(offsets) == SAMPLES_MAX and max(offsets) < -drift_ms - lag_ms:
                 slower[validator] = -max(offsets)
         found = []
         if faster:

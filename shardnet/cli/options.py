@@ -85,6 +85,13 @@ network_options = stacked(
     click.option("--shards", type=int, show_default="2", help="Number of shards."),
     click.option("--block-time", type=Float(), metavar="SECONDS", show_default="1", help="Time between blocks when there is work."),
     click.option("--idle-block-time", type=Float(), metavar="SECONDS", show_default="5", help="Time between blocks when there is none."),
+    click.option(
+        "--network-delay",
+        type=Float(),
+        metavar="SECONDS",
+        show_default="0.25",
+        help="Delay between nodes that consensus timeouts assume, 0.1 to 2.",
+    ),
     click.option("--epoch-length", type=int, show_default="60", help="Beacon blocks per epoch."),
     click.option("--gas-limit", type=int, show_default="150000000", help="Gas limit of a block."),
     click.option("--chain-id-base", type=int, show_default="735700", help="Chain id of shard 0; shard s has this + s."),
@@ -122,7 +129,7 @@ on_network = stacked(data_dir, node_choice, rpc, as_json)
 
 def given_options(values: dict[str, Any]) -> dict[str, Any]:
     """Return the network options that the user gave, as fields of `Options`."""
-    for name in ("block_time", "idle_block_time"):
+    for name in ("block_time", "idle_block_time", "network_delay"):
         seconds = values.pop(name)
         values[name + "_ms"] = None if seconds is None else round(seconds * 1000)
     return {name: value for name, value in values.items() if value is not None}

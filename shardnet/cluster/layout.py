@@ -27,12 +27,17 @@ RPC_PORTS_PER_NODE = 100
 SHARDS_MAX = 32
 SEATS_MIN = 4
 """Minimum size of a shard's committee. Copied from `consensus.beacon.seats`, which is slow to import."""
+NETWORK_DELAY_MS_MIN = 100
+"""Lowest `--network-delay`. Timeouts must also cover a node's own work, and the rounding of timestamps to seconds."""
+NETWORK_DELAY_MS_MAX = 2_000
+"""Highest `--network-delay`. A round trip must fit into the fixed timeouts of pings (4 s) and requests (6 s)."""
 GENESIS_OPTIONS = (
     "nodes",
     "validators_per_node",
     "shards",
     "block_time_ms",
     "idle_block_time_ms",
+    "network_delay_ms",
     "epoch_length",
     "gas_limit",
     "chain_id_base",
@@ -43,7 +48,7 @@ ACCESS_OPTIONS = ("allow_origin", "faucet")
 """Fields of `Options` that are also settings of each node. Files hold them only if they differ from their defaults."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that come from the folder's other files, and are not stored in `network.json`."""
-_FLAGS = {"block_time_ms": "--block-time", "idle_block_time_ms": "--idle-block-time", "listen_host": "--host"}
+_FLAGS = {"listen_host": "--host"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +60,8 @@ class Options:
     shards: int = 2
     block_time_ms: int = 1000
     idle_block_time_ms: int = 5000
+    network_delay_ms: int = 250
+    """The genesis parameter `delta_ms`. The default suits processes on one machine, with a margin for load."""
     epoch_length: int = 60
     gas_limit: int = 150_000_000
     chain_id_base: int = 735_700
@@ -154,11 +161,7 @@ class Options:
             ("gas_limit", 1_000_000, 2**40),
             ("chain_id_base", 1, 2**32 - 1),
         ):
-            value = getattr(self, name)
-            if not least <= value <= most:
-                scale, unit = (1000, " seconds") if name.endswith("_ms") else (1, "")
-                given = f"{value / scale:,.15g}" if scale > 1 else f"{value:,}"
-                raise InvalidConfig(flag(name), f"must be {least / scale:,.15g} to {most / scale:,.15g}{unit}, not {given}")
+            _check_range(name, getattr(self, name), least, most)
         if self.chosen_committees not in ("everyone", "sampled", "wide"):
             raise InvalidConfig("--committees", f"must be auto, everyone, sampled or wide, not {self.committees!r}")
         check_fork_options(self.fork_options)
@@ -185,6 +188,14 @@ class Options:
 _DEFAULTS = Options()
 
 
+def _check_range(name: str, value: int, least: int, most: int) -> None:
+    """Raise `InvalidConfig` if the value for a field of `Options` is out of range."""
+    if not least <= value <= most:
+        scale, unit = (1000, " seconds") if name.endswith("_ms") else (1, "")
+        given = f"{value / scale:,.15g}" if scale > 1 else f"{value:,}"
+        raise InvalidConfig(flag(name), f"must be {least / scale:,.15g} to {most / scale:,.15g}{unit}, not {given}")
+
+
 def changed_access(options: Options) -> dict[str, object]:
     """Return those of the `ACCESS_OPTIONS` that differ from their defaults, with their values."""
     return {name: getattr(options, name) for name in ACCESS_OPTIONS if getattr(options, name) != getattr(_DEFAULTS, name)}
@@ -201,7 +212,7 @@ def _bracketed(host: str) -> str:
 
 def flag(name: str) -> str:
     """Return the command-line option that sets the given field of `Options`."""
-    return _FLAGS.get(name, "--" + name.replace("_", "-"))
+    return _FLAGS.get(name, "--" + name.removesuffix("_ms").replace("_", "-"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -307,6 +318,8 @@ def read_options(layout: Layout) -> Options | None:
         # Older releases did not store the fork options and `keep`.
         defaults = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep", *ACCESS_OPTIONS)}
         stored: Any = defaults | json.loads(read_text(layout.network))
+        if "network_delay_ms" not in stored:
+            stored["network_delay_ms"] = _genesis_delay_ms(layout)
         options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _DERIVED_FIELDS})
         _check_types(layout, options)
         return _with_hosts(layout, options)
@@ -315,6 +328,13 @@ def read_options(layout: Layout) -> Options | None:
     except (OSError, ValueError, KeyError, TypeError) as error:
         cause = f"{error} is missing" if isinstance(error, KeyError) else error
         raise StartupRefused(f"{layout.network} cannot be used ({cause}): move it aside to rebuild it from the other files") from error
+
+
+def _genesis_delay_ms(layout: Layout) -> int:
+    """Return the network delay in the genesis file, or the default. Releases before 0.6.0 stored it only there."""
+    with suppress(OSError, ValueError, KeyError, TypeError, OverflowError):  # the node reports a bad genesis
+        return int(json.loads(layout.genesis.read_bytes())["parameters"]["delta_ms"])
+    return _DEFAULTS.network_delay_ms
 
 
 def _check_types(layout: Layout, options: Options) -> None:
@@ -379,7 +399,11 @@ def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
 
     If the user gave no idle block time, it is made at least as long as the block time.
     If the user gave one of the `SCHEDULE_OPTIONS`, the old values of all of them are discarded.
+    Raises `InvalidConfig` if the given network delay is out of range.
     """
+    if "network_delay_ms" in given:
+        # `Options.check` also runs on resuming, and an existing genesis file may have any delay.
+        _check_range("network_delay_ms", given["network_delay_ms"], NETWORK_DELAY_MS_MIN, NETWORK_DELAY_MS_MAX)
     if given.keys() & SCHEDULE_OPTIONS:
         cleared: dict[str, Any] = dict.fromkeys(SCHEDULE_OPTIONS)
         base = replace(base, **cleared)
@@ -450,6 +474,7 @@ def read_copied(layout: Layout) -> Options:
             nodes=count,
             validators_per_node=hosted,
             shards=parameters["shard_count"],
+            network_delay_ms=_genesis_delay_ms(layout),
             listen_host=settings["listen_host"],
             rpc_port=int(settings["rpc_port"]) - defaults.rpc_port_of(node) + defaults.rpc_port,
             p2p_port=int(settings["p2p_port"]) - node,

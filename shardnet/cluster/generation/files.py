@@ -35,18 +35,10 @@ STAKE_COINS = 1_000
 """Initial stake of each genesis validator."""
 SOLO_BUDGET_MS = 1_000
 """Minimum time allowed for executing a block on a single-node network, even if its block time is shorter."""
-DELTA_MS = 250
-"""Assumed message delay between processes on one machine, with a margin for load."""
 
 
 def write_network(
-    out: Path,
-    options: Options,
-    hosts: Sequence[str] | None = None,
-    *,
-    delta_ms: int = DELTA_MS,
-    has_spare: bool = True,
-    accounts: Accounts | None = None,
+    out: Path, options: Options, hosts: Sequence[str] | None = None, *, has_spare: bool = True, accounts: Accounts | None = None
 ) -> Genesis:
     """Write a new network into the folder `out` and return its genesis. Raise `InvalidConfig` for an invalid option.
 
@@ -54,7 +46,6 @@ def write_network(
         out: a folder without a genesis file; created if missing.
         options: the network's options.
         hosts: the host name or address of each node, or None if all run on this machine.
-        delta_ms: assumed message delay between nodes.
         has_spare: if True, node 0 runs every shard, even those whose committee it is not on.
         accounts: the network's own accounts, or None for the public ones.
     """
@@ -64,7 +55,7 @@ def write_network(
     if hosts and len(hosts) != options.nodes:
         raise InvalidConfig("--hosts", f"the list names {len(hosts)} hosts for {options.nodes} nodes: give one per node, or omit --nodes")
     secret_keys = [_draw_secret_key() for _ in range(options.validators)]
-    genesis = _make_genesis(options, secret_keys, delta_ms, accounts or PUBLIC)
+    genesis = _make_genesis(options, secret_keys, accounts or PUBLIC)
     layout = Layout(out)
     with sole_writer(out):
         _require_unused(layout)
@@ -194,7 +185,7 @@ def _make_validator(secret_key: bytes) -> GenesisValidator:
     )
 
 
-def _make_genesis(options: Options, secret_keys: Sequence[bytes], delta_ms: int, accounts: Accounts) -> Genesis:
+def _make_genesis(options: Options, secret_keys: Sequence[bytes], accounts: Accounts) -> Genesis:
     # A single node has no peers that must keep up, so a short block time need not limit the work per block.
     budget_ms = max(options.block_time_ms, SOLO_BUDGET_MS) if options.nodes == 1 else options.block_time_ms
     timestamp = int(time.time())
@@ -205,7 +196,7 @@ def _make_genesis(options: Options, secret_keys: Sequence[bytes], delta_ms: int,
         chain_id_base=options.chain_id_base,
         block_time_ms=options.block_time_ms,
         idle_block_time_ms=options.idle_block_time_ms,
-        delta_ms=delta_ms,
+        delta_ms=options.network_delay_ms,
         execution_budget_ms=budget_ms,
         build_budget_ms=max(1, budget_ms // 4),
         epoch_length=options.epoch_length,

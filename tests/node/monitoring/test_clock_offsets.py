@@ -91,3 +91,14 @@ def test_both_ports_serve_the_warning() -> None:
     metrics = NodeMetrics(make_core())
     metrics.observe("proposal_offset_ms", {"validator": "3"}, 30_000)
     assert [metrics.health_fields(is_public=is_public)["warnings"] for is_public in (True, False)] == [[FAST]] * 2
+
+
+@pytest.mark.parametrize(("delta_ms", "is_reported"), [(250, True), (2_000, False)])
+def test_blocks_that_are_late_by_the_network_delay_are_no_warning(delta_ms, is_reported) -> None:
+    parameters = newest_parameters(1, 600).model_copy(update={"delta_ms": delta_ms})
+    world = World(1, 4, 1, "none", executors="stand-in", parameters=parameters)
+    assert world.run_until_finalized(1)
+    offsets = ClockOffsets(world.nodes[0].core, lambda: Now(0, 0))
+    for validator in (1, 2) * SAMPLES_MAX:
+        offsets.record(validator, -3_200)
+    assert bool(offsets.warnings()) == is_reported
