@@ -130,6 +130,19 @@ groups:
           summary: A message from chain {{ $labels.source }} to chain {{ $labels.destination }} has waited for {{ $value | humanizeDuration }}.
           description: The destination is stalled or full, or its nodes lack the message. Run shardnet status.
 
+      # A node that is behind may have missed the reopening. It is ignored before the alert's delay is over.
+      - alert: ShardnetChannelClosed
+        expr: |
+          max by (job, source, destination) (
+            shardnet_channel_closed unless on (job, instance) instance:shardnet_head_lag:seconds{tag="finalized"} > 15
+          ) > 0
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: The channel from shard {{ $labels.source }} to shard {{ $labels.destination }} is closed.
+          description: Sending on it reverts until its backlog has halved. Run shardnet status, and send less if the destination is healthy.
+
       # Each node finds slow transactions at its own pace, so the highest count applies.
       - alert: ShardnetSlowTransactionFlood
         expr: max by (job, shard) (shardnet_pool_slow_transactions) >= 16

@@ -52,6 +52,14 @@ def economy_families(state: BeaconState) -> Iterator[GaugeMetricFamily]:
     yield GaugeMetricFamily("shardnet_staked_ratio", "Staked part of all coins.", value=staked / coins)
 
 
+def base_fee_family(state: BeaconState) -> Metric:
+    """Return each shard's base fee as the beacon chain knows it, so that a node also reports the shards that it does not host."""
+    fees = GaugeMetricFamily("shardnet_base_fee_wei", "Base fee per gas of a shard's newest finalized block.", labels=("shard",))
+    for shard, record in enumerate(state.shards):
+        fees.add_metric((str(shard),), record.base_fee)
+    return fees
+
+
 def incident_families(core: Core) -> Iterator[GaugeMetricFamily]:
     """Yield the gauges for halted chains and slashed validators."""
     halted = GaugeMetricFamily("shardnet_chain_halted", "1 while a chain is halted at this node, for any reason.", labels=("chain",))

@@ -25,7 +25,15 @@ from node.core.history.bounds import beacon_begins
 from node.core.message_timing import STEPS
 from node.driver.loop import clocks
 from node.monitoring.clock_offsets import ClockOffsets
-from node.monitoring.collectors import UsageCollector, code_gas_family, economy_families, incident_families, pool_families, version_family
+from node.monitoring.collectors import (
+    UsageCollector,
+    base_fee_family,
+    code_gas_family,
+    economy_families,
+    incident_families,
+    pool_families,
+    version_family,
+)
 from node.monitoring.conflicts import conflict_families
 from node.monitoring.disk import DiskMonitor
 from node.monitoring.logs import log_observation
@@ -229,6 +237,9 @@ class NodeMetrics:
         for shard in core.shards:
             self._transactions.labels(str(shard))
             self._execution.labels(str(shard))
+        # A rate misses the first burst unless its counter starts at 0. The node may host any shard later.
+        for shard in range(core.context.parameters.shard_count):
+            self._counters["transactions_deferred"][1].labels(str(shard))
         for chain in core.chains:
             self._finality.labels(str(chain.number))
             self._counters["pruned"][1].labels(str(chain.number))
@@ -355,6 +366,7 @@ class _CoreCollector(Collector):
         yield from conflict_families(core)
         yield from economy_families(state)
         yield from pool_families(core)
+        yield base_fee_family(state)
         yield code_gas_family(core)
         yield version_family(core)
         yield GaugeMetricFamily("shardnet_supply_imbalance_wei", "Existing minus expected supply, in wei.", value=imbalance(state))

@@ -26,6 +26,7 @@ STEP_SECONDS, END_SECONDS = 30, 1200
 NODES = 4
 HEAD, AGE = "shardnet_head_timestamp_seconds", "shardnet_oldest_undelivered_receipt_seconds"
 MISSING, TOLERATED = "shardnet_votes_missing", "shardnet_failures_tolerated"
+CLOSED = "shardnet_channel_closed"
 SLOW = "shardnet_pool_slow_transactions"
 CLOCK, SLASHED = "shardnet_clock_timestamp_seconds", "shardnet_validator_slashed"
 HALTED, HALTS = "shardnet_chain_halted", "shardnet_chains_halted_total"
@@ -121,6 +122,7 @@ def quiet() -> dict[str, Network]:
         "one node hears no votes": Network().set(TOLERATED, lambda _: 0, instance="node-1"),
         "a few slow transactions wait": Network().set(SLOW, lambda _: FLOOD_MIN - 1),
         "a burst of slow transactions is mined": Network().set(SLOW, lambda time: 60 * (time == 300)),
+        "a channel closes for a moment": Network().set(CLOSED, lambda time: int(time == 300)),
         "messages take a minute": Network().set(AGE, lambda _: 60),
         "a disk with a month left": Network().set("shardnet_disk_time_left_seconds", lambda _: 2_600_000),
         "clocks differ a little": Network().set(CLOCK, lambda time: time + 0.4).set(CLOCK, lambda time: time - 0.4, instance="node-1"),
@@ -137,9 +139,9 @@ def firing() -> Firing:
 def progress_alerts() -> Firing:
     """Return the scenarios in which a chain, a node or a message stops making progress, or is about to."""
     one = {"instance": "node-1"}
-    # Only node 1 is behind on the beacon chain, so only its view of the message is out of date.
+    # Only node 1 is behind on the beacon chain, so only its view of messages and channels is out of date.
     lagging = Network().set(HEAD, frozen, tag="finalized", **one).set(HEAD, frozen, chain="2", **one)
-    lagging.set(AGE, lambda time: time - frozen(time), **one)
+    lagging.set(AGE, lambda time: time - frozen(time), **one).set(CLOSED, lambda time: int(time >= 300), **one)
     # A restart resets the age that a node reports.
     waiting = Network().set(AGE, lambda time: time, source="0", destination="1").set(AGE, lambda time: time % 120, **one)
     without_votes = Network().set(HEAD, frozen, chain="1").set(MISSING, lambda _: 1, chain="0", validator="0")
@@ -184,6 +186,12 @@ def progress_alerts() -> Firing:
             "node-1 is 15m 0s behind on chain 2.",
         ),
         "a node stops": (Network().stop(300, math.inf, **one), "ShardnetNodeDown", one, "node-1 does not respond."),
+        "a channel is closed": (
+            Network().set(CLOSED, lambda _: 1, source="0", destination="1"),
+            "ShardnetChannelClosed",
+            {"source": "0", "destination": "1"},
+            "The channel from shard 0 to shard 1 is closed.",
+        ),
         "a message waits": (
             waiting,
             "ShardnetMessageUndelivered",
@@ -318,6 +326,15 @@ def test_slashing_alert_ends_after_an_hour_and_does_not_return_after_an_outage(t
     fired = [{"labels": "{}", "value": 3600 // STEP_SECONDS}]
     evaluations = {"expr": "sum(count_over_time(ALERTS[3h]))", "eval_time": "170m", "exp_samples": fired}
     run_cases([{"interval": "1m", "input_series": [series], "promql_expr_test": [evaluations]}], tmp_path)
+
+
+def test_closure_of_two_minutes_raises_its_alert_until_the_channel_reopens(tmp_path: Path) -> None:
+    network = Network().set(CLOSED, lambda time: int(300 <= time < 420), source="0", destination="1")
+    network.set(CLOSED, lambda _: 0, instance="node-1")  # One node has not seen the closure.
+    count = 'count(ALERTS{alertstate="firing", alertname="ShardnetChannelClosed"}) or vector(0)'
+    expected = {300: 0, 330: 1, 390: 1, 420: 0}
+    checks = [{"expr": count, "eval_time": f"{time}s", "exp_samples": [{"labels": "{}", "value": expected[time]}]} for time in expected]
+    run_cases([case("a jam", network) | {"promql_expr_test": checks}], tmp_path)
 
 
 def test_prometheus_configuration_is_valid() -> None:

@@ -100,7 +100,7 @@ def test_gauges_are_read_from_the_core_at_each_scrape() -> None:
     sent = list(first.summary.outgoing)
     sent[1] = replace(sent[1], count=4)
     summary = replace(first.summary, outgoing=tuple(sent))
-    crowded = replace(first, height=5, supply=first.supply - 7, summary=summary, closed=(0, 1, *first.closed[2:]))
+    crowded = replace(first, height=5, base_fee=8, supply=first.supply - 7, summary=summary, closed=(0, 1, *first.closed[2:]))
     head.outcome = replace(head.outcome, shards=(crowded, *others))
     shard_head = core.shards[0].tree.head
     shard_head.info = replace(shard_head.info, height=6)
@@ -111,6 +111,7 @@ def test_gauges_are_read_from_the_core_at_each_scrape() -> None:
         "channel_closed destination=1 source=0": 1,
         "channel_closed destination=0 source=1": 0,
     }
+    assert (found["base_fee_wei shard=0"], found["base_fee_wei shard=1"]) == (8, 10**9)
     assert found["supply_imbalance_wei"] == -7
     assert (found["peers"], found["rpc_connections"]) == (3, 2)
 
@@ -201,3 +202,9 @@ def test_stopped_executor_has_no_cpu_or_memory_samples() -> None:
 def test_reporting_an_event_that_has_no_metric_raises_assertion_error() -> None:
     with pytest.raises(AssertionError, match="surprise"):
         NodeMetrics(make_core()).observe("surprise", {}, 1)
+
+
+def test_deferred_transactions_count_from_zero_on_every_shard() -> None:
+    metrics = NodeMetrics(make_core(hosted=(0,)))
+    metrics.observe("transactions_deferred", {"shard": "0"}, 7)
+    assert [samples(metrics)[f"transactions_deferred_total shard={shard}"] for shard in (0, 1)] == [7, 0]
