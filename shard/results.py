@@ -221,13 +221,12 @@ class NotedDelivery(msgspec.Struct, frozen=True):
 
 
 class FinalizedBlock(msgspec.Struct, frozen=True):
-    """Describes a newly finalized block, for the node's transaction pool, receipt relay and metrics."""
+    """Describes a newly finalized block, for the node's receipt relay and metrics. It is small, because hundreds may share a frame."""
 
     hash: bytes
     number: int
     timestamp: int
     transaction_hashes: tuple[bytes, ...]
-    senders: dict[bytes, tuple[int, Big]]
     gas_used: int
     next_base_fee: Big
     receipts_delivered: int

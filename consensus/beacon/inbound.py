@@ -15,9 +15,11 @@ from primitives.errors import BlockReason, InvalidBlock
 from primitives.hashing import keccak256
 from primitives.operations import FOLLOWING_MAX, Inbound, deposit_message
 from primitives.parameters import Parameters
-from primitives.receipts import RECEIPT_FIXED_BYTES, ChannelTotals, CrossShardReceipt
+from primitives.receipts import BUNDLE_RECEIPTS_MAX, RECEIPT_FIXED_BYTES, ChannelTotals, CrossShardReceipt
 
 PROOF_CACHE_SIZE = 256
+CHOSEN_BYTES_MAX = 1536 * 1024
+"""Size limit of the receipts that a proposer chooses. The rest of a block holds the crosslinks and `Inbound.following` of 32 shards."""
 
 
 @functools.lru_cache(PROOF_CACHE_SIZE)
@@ -56,12 +58,12 @@ def choose_pages(state: BeaconState, available: Mapping[int, Sequence[CrossShard
     """
     pages = []
     count = parameters.beacon_receipts_max
-    size = parameters.beacon_receipt_bytes_max
+    size = min(parameters.beacon_receipt_bytes_max, CHOSEN_BYTES_MAX)
     for turn in range(state.beacon):
         source = (state.height + turn) % state.beacon
         receipts = available.get(source, ())
         chosen = 0
-        for receipt in receipts[:count]:
+        for receipt in receipts[: min(count, BUNDLE_RECEIPTS_MAX)]:
             if size_of([receipt]) > size:
                 break
             size = size - size_of([receipt])

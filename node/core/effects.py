@@ -153,7 +153,7 @@ class ShardTruncated:
     accounts: Mapping[bytes, tuple[int, int]]
     """(nonce, balance) after the rollback, by address. Lists each account whose nonce rose or balance fell in the removed blocks."""
     transactions: tuple[bytes, ...]
-    """Raw signed user transactions of the removed blocks."""
+    """Raw signed user transactions of the removed blocks, oldest first. The newest may be left out, to bound their size."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
 from typing import Any, Protocol
 
 from node.core.effects import (
@@ -24,6 +24,7 @@ from node.core.effects import (
 from node.executors.gate import EXECUTION_WITHDRAWN
 from node.executors.requests import reads, work
 from node.executors.requests.base import Request, Result
+from node.executors.wire import FRAME_TOO_LARGE
 from node.faults.personas.second_blocks import BuildBoth
 from primitives.blocks import ShardBlock
 from primitives.errors import BlockReason, Interrupted, InvalidBlock, RequestCrashed, Unavailable
@@ -40,6 +41,12 @@ BringStorage = Callable[[int, bytes, float], Awaitable[None]]
 """A function (shard, parent block hash, timeout in seconds) that downloads the storage of contracts that moved to that shard."""
 STORAGE_TIMEOUT_SECONDS = 0.5
 """How long a block waits for the storage of a contract that has just moved to its shard. After a timeout, the block is retried later."""
+UNDONE_BYTES_MAX = 128 * 1024 * 1024
+"""Size limit of the transactions that one rollback returns to the pool: twice a default pool. The newest are dropped."""
+
+
+class FrameTooLarge(Unavailable):
+    """Raised when a request or its response does not fit the executor's pipe. Repeating the same work cannot help."""
 
 
 class ExecutorClient(Protocol):
@@ -85,10 +92,7 @@ class BlockWork:
                     keep(second)
                 return BlockBuilt(honest.shard, honest.parent, honest.context.view, built)
             case Finalize(shard, root):
-                try:
-                    return ShardFinalized(shard, root, await self._executors[shard].request(work.Finalize(root)))
-                except Unavailable:
-                    return ShardFinalized(shard, root, None)
+                return await self._finalize(shard, root)
             case Truncate(shard, root):
                 return await self._truncate(shard, root)
             case ReadOutgoing():
@@ -105,12 +109,22 @@ class BlockWork:
             # The next crosslink repeats this update.
             self._observe("limit_hits", {"limit": "executor_unavailable"}, 1)
 
+    async def _request(self, shard: int, request: Request[Result]) -> Result:
+        """Return the result of an executor request. Count an oversized frame, and raise `FrameTooLarge` for it."""
+        try:
+            return await self._executors[shard].request(request)
+        except Interrupted as error:
+            if error.limit != FRAME_TOO_LARGE:
+                raise
+            self._observe("limit_hits", {"limit": FRAME_TOO_LARGE}, 1)
+            raise FrameTooLarge(str(error)) from error
+
     async def _execute(self, effect: Execute, number: int | None) -> Event:
         shard = effect.shard
         root = effect.root
         request = work.Execute(effect.block, effect.reference.encode(), effect.coinbase, available=None, number=number)
         try:
-            result = await self._executors[shard].request(request)
+            result = await self._request(shard, request)
         except Interrupted as error:
             if error.limit != EXECUTION_WITHDRAWN:
                 raise
@@ -122,6 +136,8 @@ class BlockWork:
                 parent = ShardHeader.decode(ShardBlock.decode(effect.block).header).parent_hash
                 await self._bring_storage(shard, parent, STORAGE_TIMEOUT_SECONDS)
             return ExecutionWithdrawn(shard, root, lacks_storage=True)
+        except FrameTooLarge as error:
+            return BlockExecuted(shard, root, InvalidBlock(BlockReason.NOT_EXECUTABLE, str(error)))
         except Unavailable:
             return BlockExecuted(shard, root, None)
         self._observe("block_execution_seconds", {"shard": str(shard)}, result.execution_ms / 1000)
@@ -136,7 +152,10 @@ class BlockWork:
         request = work.Fill(parent, effect.context, effect.candidates, effect.budget_ms, effect.checked)
         filled: FillProgress | None = None
         try:
-            filled = await self._executors[shard].request(request)
+            filled = await self._request(shard, request)
+        except FrameTooLarge:
+            # After a failed step, the core would send the same frame again at once. A full block gets only the step that seals it.
+            filled = FillProgress(waiting=0, is_full=True, worked_ms=0, rejected=(), too_slow=())
         except (Unavailable, InvalidBlock) as error:
             self._failed(shard, error)
         return BlockFilled(shard, parent, view, filled)
@@ -146,7 +165,7 @@ class BlockWork:
         shard = effect.shard
         request = work.Build(effect.parent, effect.context, effect.candidates, effect.budget_ms, effect.checked)
         try:
-            built = await self._executors[shard].request(request)
+            built = await self._request(shard, request)
         except (Unavailable, InvalidBlock) as error:
             self._failed(shard, error)
             return None
@@ -157,26 +176,50 @@ class BlockWork:
         label = "QuestionFailed" if isinstance(error, RequestCrashed) else type(error).__name__  # the label's released value
         self._observe("builds_failed", {"shard": str(shard), "error": label}, 1)
 
-    async def _truncate(self, shard: int, root: bytes) -> Event:
-        executor = self._executors[shard]
-        accounts = {}
-        transactions = []
+    async def _finalize(self, shard: int, root: bytes) -> Event:
         try:
-            for block in await executor.request(work.Truncate(root)):
-                transactions += [raw for raw, _ in await executor.request(work.UserTransactions(block.hash))]
-                for sender in block.senders:
-                    account = await executor.request(reads.Account(root, sender))
+            return ShardFinalized(shard, root, await self._request(shard, work.Finalize(root)))
+        except FrameTooLarge:
+            # The blocks are on disk, and only their reports are lost. Destinations request the receipts that are not pushed.
+            return ShardFinalized(shard, root, ())
+        except Unavailable:
+            return ShardFinalized(shard, root, None)
+
+    async def _truncate(self, shard: int, root: bytes) -> Event:
+        accounts: dict[bytes, tuple[int, int]] = {}
+        undone: list[bytes] = []
+        try:
+            block_hash = await self._request(shard, work.Truncate(root))
+            while block_hash != root and (block := await self._request(shard, work.ResultOf(block_hash))) is not None:
+                undone.append(block_hash)
+                for sender in [sender for sender in block.senders if sender not in accounts]:
+                    account = await self._request(shard, reads.Account(root, sender))
                     assert account is not None, "the newest block has a state"
                     accounts[sender] = (account.nonce, small(account.balance))
-            result = await executor.request(work.ResultOf(root))
+                block_hash = block.parent
+            transactions = await self._user_transactions(shard, reversed(undone))
+            result = await self._request(shard, work.ResultOf(root))
         except Unavailable:
             return ShardTruncated(shard, root, None, {}, ())
-        return ShardTruncated(shard, root, result, accounts, tuple(transactions))
+        return ShardTruncated(shard, root, result, accounts, transactions)
+
+    async def _user_transactions(self, shard: int, block_hashes: Iterable[bytes]) -> tuple[bytes, ...]:
+        """Return the signed user transactions of the given blocks in order, up to `UNDONE_BYTES_MAX`."""
+        raws: list[bytes] = []
+        size = 0
+        for block_hash in block_hashes:
+            for raw, _ in await self._request(shard, work.UserTransactions(block_hash)):
+                size += len(raw)
+                if size > UNDONE_BYTES_MAX:
+                    self._observe("limit_hits", {"limit": "undone_bytes_max"}, 1)
+                    return tuple(raws)
+                raws.append(raw)
+        return tuple(raws)
 
     async def _read_outgoing(self, effect: ReadOutgoing) -> Event:
         count = effect.end_nonce - effect.first_nonce
         try:
-            data = await self._executors[effect.source].request(work.OutgoingBundle(effect.destination, effect.first_nonce, count))
+            data = await self._request(effect.source, work.OutgoingBundle(effect.destination, effect.first_nonce, count))
         except Unavailable:
             data = None
         bundle = None if data is None else Bundle.decode(data)

@@ -302,9 +302,16 @@ class CoreLoop:
         if trio.current_time() < self._delay_until:
             late_seconds += self._delay_seconds
         if late_seconds:
-            self._do_later(late_seconds, self._network.publish, name, payload)
+            self._do_later(late_seconds, self._publish_now, name, payload)
         else:
+            self._publish_now(name, payload)
+
+    def _publish_now(self, name: str, payload: bytes) -> None:
+        try:
             self._network.publish(name, payload)
+        except net.PayloadTooLarge:
+            # The protocol tolerates lost gossip.
+            self._observe("limit_hits", {"limit": "gossip_bytes_max"}, 1)
 
     def _do_later(self, seconds: float, action: Callable[..., object], *arguments: object) -> None:
         if self._delayed >= DELAYED_MESSAGES_MAX:

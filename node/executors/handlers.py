@@ -77,6 +77,11 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
         meter = None if number is None else gate.execution_meter(number)
         return executor.execute(block, ShardReference.decode(reference), coinbase, proven, meter)
 
+    def truncate(block_hash: bytes) -> bytes:
+        previous = executor.latest.result.hash
+        executor.truncate(block_hash)
+        return previous
+
     def outgoing_bundle(destination: int, first_nonce: int, count: int) -> bytes | None:
         bundle = executor.outgoing(destination, first_nonce, count)
         return None if bundle is None else bundle.encode()
@@ -97,7 +102,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     on(work.Execute)(execute)
     on(work.Edit)(executor.edit)
     on(work.Finalize)(executor.finalize)
-    on(work.Truncate)(executor.truncate)
+    on(work.Truncate)(truncate)
     on(work.SetFinalized)(executor.set_finalized)
     on(work.PruneOutgoing)(executor.prune_outgoing)
     on(work.Prune)(

@@ -30,6 +30,8 @@ from shard.views import Big, big, small
 
 FRAME_BYTES_MAX = 128 * 1024 * 1024
 """Maximum size of a frame sent to or from an executor process. It must fit the largest genesis file, which the first frame carries."""
+FRAME_TOO_LARGE = "frame_bytes_max"
+"""Name of that limit in `Interrupted` and in metrics."""
 LENGTH_BYTES = 4
 
 
@@ -116,7 +118,7 @@ def frame(message: msgspec.Struct) -> bytes:
     """Encode a message as a length-prefixed frame. Raise Interrupted if it exceeds `FRAME_BYTES_MAX`."""
     body = encode(message)
     if len(body) > FRAME_BYTES_MAX:
-        raise Interrupted("frame_bytes_max", f"the executor request or response has {len(body)} bytes; the limit is {FRAME_BYTES_MAX}")
+        raise Interrupted(FRAME_TOO_LARGE, f"the executor request or response has {len(body)} bytes; the limit is {FRAME_BYTES_MAX}")
     return len(body).to_bytes(LENGTH_BYTES, "big") + body
 
 

@@ -15,10 +15,12 @@ import trio
 from node.admission.queue import SOURCE
 from node.core.core import Core
 from node.core.sync.ranges import is_far
+from node.rpc.dispatch import error_response
 from node.rpc.errors import (
     BUSY,
     METHOD_NOT_FOUND,
     PRUNED,
+    RESPONSE_TOO_LARGE,
     SERVER,
     TIMEOUT,
     InnerOutOfGas,
@@ -31,7 +33,7 @@ from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from node.rpc.methods.registry import SLOW
 from node.rpc.nesting import is_deeper
 from node.rpc.transport.app import RpcRouter
-from p2p.messages import RPC_BODY_BYTES_MAX, RpcAnswer, RpcCall, decode_response, encode_request
+from p2p.messages import RPC_BODY_BYTES_MAX, RPC_RESPONSE_BYTES_MAX, RpcAnswer, RpcCall, decode_response, encode_request
 from p2p.network import Observe, PeerId, RequestFailed, RequestFailure
 from primitives.errors import EncodingReason, InvalidEncoding, Reason
 from primitives.hashing import keccak256
@@ -341,4 +343,9 @@ class PeerRpc:
             self._serving[peer] -= 1
             if not self._serving[peer]:
                 del self._serving[peer]
+        if answer is not None and len(answer) > RPC_RESPONSE_BYTES_MAX:
+            # The results fit, but not together with the errors for the calls that found no room.
+            self._observe("limit_hits", {"limit": "response_bytes_max"}, 1)
+            message = f"response too large: over {RPC_RESPONSE_BYTES_MAX} bytes; send fewer calls in one batch"
+            answer = error_response(RpcError(RESPONSE_TOO_LARGE, message))
         return b"" if answer is None else RpcAnswer(answer).encode()

@@ -80,8 +80,11 @@ class Finalize(BlockWork[tuple[FinalizedBlock, ...]], frozen=True):
     block_hash: bytes
 
 
-class Truncate(BlockWork[tuple[FinalizedBlock, ...]], frozen=True):
-    """Request to undo the canonical blocks above a given block."""
+class Truncate(BlockWork[bytes], frozen=True):
+    """Request to undo the canonical blocks above a given block. The result is the hash of the previous head.
+
+    Any number of blocks may be undone. They stay stored, so that the node can read them one by one.
+    """
 
     block_hash: bytes
 

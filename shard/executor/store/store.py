@@ -371,7 +371,6 @@ def finalized_of(block: StoredBlock) -> FinalizedBlock:
         number=result.number,
         timestamp=result.timestamp,
         transaction_hashes=result.transaction_hashes,
-        senders=result.senders,
         gas_used=result.gas_used,
         next_base_fee=result.next_base_fee,
         receipts_delivered=block.received,

@@ -321,11 +321,11 @@ class RollupChain:
         result = await self._executor.request(Execute(block, reference_of(parent).encode(), posted.coinbase, None, None))
         finalized = await self._executor.request(Finalize(result.hash))
         self._latest = result
-        for made in finalized:
-            accounts = {Address(sender): (nonce, small(balance)) for sender, (nonce, balance) in made.senders.items()}
+        if finalized:
+            accounts = {Address(sender): (nonce, small(balance)) for sender, (nonce, balance) in result.senders.items()}
             for sender in accounts:
                 self._suspects.pop(sender, None)
-            self.pool.on_block(accounts, _now_ms(), made.transaction_hashes)
+            self.pool.on_block(accounts, _now_ms(), result.transaction_hashes)
         self._publish(HeadMoved(ROLLUP, result.number, result.hash, result.header))
 
 

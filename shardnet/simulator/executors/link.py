@@ -36,7 +36,8 @@ class Link:
             case work.Finalize(root):
                 return executor.finalize(root)
             case work.Truncate(root):
-                return executor.truncate(root)
+                undone = executor.truncate(root)
+                return undone[0].hash if undone else root
             case work.SetFinalized(height):
                 return executor.set_finalized(height)
             case work.PruneOutgoing(destination, below):

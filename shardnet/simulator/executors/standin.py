@@ -301,7 +301,6 @@ class StandIn:
             number=result.number,
             timestamp=result.timestamp,
             transaction_hashes=result.transaction_hashes,
-            senders=result.senders,
             gas_used=result.gas_used,
             next_base_fee=result.next_base_fee,
             receipts_delivered=block.received,

@@ -119,7 +119,7 @@ class Site:
         executor, core = self.node.executors[0], self.node.core
         executor.chain.finalized_number, root = 0, executor.canonical(self.height - 1)
         (gone,) = executor.truncate(root)
-        accounts = {sender: executor.account(sender, root) for sender in gone.senders}
+        accounts = {sender: executor.account(sender, root) for sender in executor.result(gone.hash).senders}
         raws = tuple(raw for raw, _ in executor.user_transactions(gone.hash))
         effects = core.handle(fx.ShardTruncated(0, root, executor.result(root), accounts, raws), self.node.clock.now())
         self.returned = [raw for effect in effects if isinstance(effect, fx.Admit) for raw in effect.transactions]

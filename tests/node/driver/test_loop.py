@@ -17,6 +17,7 @@ from node.executors.requests import work
 from node.faults.personas.persona import Persona, Send
 from node.faults.personas.second_blocks import BuildBoth
 from p2p.messages import Finality, TransactionBatch
+from p2p.network import PayloadTooLarge
 from p2p.topics import Topic, TopicKind
 from primitives.blocks import ShardReference
 from primitives.errors import BlockReason, ExecutorLost, Interrupted, InvalidBlock, StorageFailed
@@ -376,3 +377,16 @@ async def test_cancelling_one_block_execution_leaves_the_others_running():
     assert core.handled[1] == ExecutionWithdrawn(0, b"slow")
     assert (core.handled[2].root, core.handled[2].result.reason) == (b"final", BlockReason.MALFORMED)
     assert link.withdrawn[0] == 1, "what is not being executed is not withdrawn"
+
+
+@pytest.mark.parametrize("delay_seconds", [0, 1])
+async def test_oversized_gossip_is_dropped_and_counted(delay_seconds, autojump_clock):
+    def refuse(name, payload):
+        raise PayloadTooLarge(len(payload), 1)
+
+    async with running() as (loop, network, observed):
+        network.publish = refuse
+        loop.delay_gossip(delay_seconds, for_seconds=5)
+        loop._inbox.perform_soon(publish(2))
+        await trio.sleep(2)
+    assert observed == [("limit_hits", {"limit": "gossip_bytes_max"}, 1)] * 2

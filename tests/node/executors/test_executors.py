@@ -114,7 +114,7 @@ async def everything(executor):
     await executor.request(work.SetFinalized(1))
     await add_block(executor, [transfer(GENESIS, 0, 1)], 3)
     undone = await executor.request(work.Truncate(built.result.hash))
-    assert [block.number for block in undone] == [2]
+    assert (await executor.request(work.ResultOf(undone))).number == 2
     logged, posted = (keccak256(candidates[i][0]) for i in (1, 2))
     root = built.result.hash
     (outgoing,) = await executor.request(reads.OutgoingOf(posted))

@@ -83,7 +83,7 @@ def test_second_executor_reproduces_the_result_of_a_built_block(executor):
     assert blocks == tuple(msgspec.structs.replace(block, senders_recovered=0) for block in other.finalize(parent))
     assert [block.number for block in blocks] == [1, 2, 3]
     assert len(blocks[0].transaction_hashes) == 3
-    assert blocks[0].senders[address(0)][0] == 2
+    assert executor.result(blocks[0].hash).senders[address(0)][0] == 2
     assert executor.finalize(parent) == ()
     assert executor.head().result.number == other.head().result.number == 3
     assert executor.blocks(2, 5) == (executor.body(blocks[1].hash), executor.body(blocks[2].hash))

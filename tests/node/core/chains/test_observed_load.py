@@ -4,9 +4,9 @@ from node.core.chains.observed_load import observed_load
 from node.core.effects import Observe
 from shard.results import EndedMove, FinalizedBlock
 
-QUIET = FinalizedBlock(b"", 1, 1, (), {}, 0, b"", 0, {})
+QUIET = FinalizedBlock(b"", 1, 1, (), 0, b"", 0, {})
 BUSY = FinalizedBlock(
-    b"", 1, 1, (), {}, 0, b"", 0, {}, gas=(21_000, 0, 50_000), crossing=(5, 2), load_dropped=(3, 1), moves=(EndedMove(2, 1, "opened"),)
+    b"", 1, 1, (), 0, b"", 0, {}, gas=(21_000, 0, 50_000), crossing=(5, 2), load_dropped=(3, 1), moves=(EndedMove(2, 1, "opened"),)
 )
 
 
@@ -27,7 +27,7 @@ def test_busy_block_emits_metrics_for_gas_cross_shard_traffic_and_limits():
 
 
 def test_truncated_pending_states_read_cache_evictions_and_native_reruns_are_counted_as_limit_hits():
-    block = FinalizedBlock(b"", 1, 1, (), {}, 0, b"", 0, {}, pending_cuts=2, read_evictions=7, native_reruns=3)
+    block = FinalizedBlock(b"", 1, 1, (), 0, b"", 0, {}, pending_cuts=2, read_evictions=7, native_reruns=3)
     assert list(observed_load(0, block)) == [
         Observe("limit_hits", {"limit": "pending_ms_max"}, 2),
         Observe("limit_hits", {"limit": "read_cache_entries_max"}, 7),

@@ -46,7 +46,7 @@ def test_reason_for_a_failed_delivery_appears_in_the_receipt_and_the_node_log() 
 def test_control_characters_are_removed_from_a_logged_revert_reason() -> None:
     data = bytes.fromhex("08c379a0" + f"{32:064x}{3:064x}") + b"a\x1bb".ljust(32, b"\0")
     noted = NotedDelivery(bytes(32), 1, ReceiptKind.RESULT, NOBODY, DeliveryNote("execution reverted", data))
-    (seen,) = observed_load(0, FinalizedBlock(b"", 1, 1, (), {}, 0, b"", 1, {}, noted=(noted,)))
+    (seen,) = observed_load(0, FinalizedBlock(b"", 1, 1, (), 0, b"", 1, {}, noted=(noted,)))
     assert (seen.labels["kind"], seen.labels["reason"], seen.labels["data"]) == ("callback", "a b", "0x" + data.hex())
 
 
