@@ -15,6 +15,8 @@ from shard.results import CopyStep, Leaving, MovingStorage, RequiredStorage
 from shard.sync.nodes import Part, split
 from shard.sync.storage import StorageCopy
 
+ARRIVED_LISTED_MAX = 65_536
+"""Maximum number of arrived contracts in one `MovingStorage`. Further ones are listed once earlier ones have been downloaded."""
 COPIES_MAX = 4 * GROUP_MAX
 """Maximum number of contract storage downloads kept in memory. Finished ones are kept so that a later download fetches only changes."""
 
@@ -58,7 +60,7 @@ class StorageCopies:
         # Callers name a block only when its child could not be executed because storage was missing.
         closed = required_storage(read, is_complete=block_hash is not None)
         arrived = tuple(one for one in closed if not is_whole(database, one.storage_root, one.code_hash))
-        return MovingStorage(arrived, leaving(self._executor) if block_hash is None else ())
+        return MovingStorage(arrived[:ARRIVED_LISTED_MAX], leaving(self._executor) if block_hash is None else ())
 
     def step(self, wanted: RequiredStorage, asked: Sequence[Part], nodes: bytes, requests: int, begins: bool) -> CopyStep:
         """Store `nodes`, a peer's response to the request `asked`, in the download of `wanted`. Return up to `requests` new requests.

@@ -10,6 +10,7 @@ from node.executors.inline import InlineExecutor
 from node.executors.requests import work
 from primitives.errors import BlockReason
 from shard.database import MemoryDatabase
+from shard.outbox import Space
 from shard.pool import Pool, PoolLimits
 from shard.results import FillProgress
 from tests.node.executors.support import GENESIS, add_block, build, started
@@ -49,7 +50,7 @@ async def pipe(monkeypatch):
 
 
 async def test_oversized_fill_is_not_repeated_and_the_build_fails(pipe):
-    pending = PendingBlock(0, pipe.genesis, context(available={1: receipts(20)}), Pool(PoolLimits()).draw(1, {}, None))
+    pending = PendingBlock(0, pipe.genesis, context(available={1: receipts(20)}), Pool(PoolLimits()).draw(1, {}, None), Space(500, 200_000))
     pending.filled(FillProgress(waiting=1, is_full=False, worked_ms=0, rejected=(), too_slow=()))
     event = await pipe.event_of(pending.next(0))
     assert event.filled is not None, "the core would restart the block"
