@@ -77,8 +77,8 @@ def find_waiting(entries: Iterable[Entry], limit: Space) -> set[bytes]:
     first: dict[Account, int] = {}
     total = NO_SPACE
     for entry in sorted(executable, key=lambda each: -each.run_price[1]):
-        if (need := entry.outbox_need) is not None and need.fits(limit):
+        if entry.nonce < first.get(entry.account, entry.account.end) and (need := entry.outbox_need) is not None and need.fits(limit):
             total += need
             if entry.nonce in entry.account.deferred or not total.fits(limit):
-                first[entry.account] = min(entry.nonce, first.get(entry.account, entry.nonce))
+                first[entry.account] = entry.nonce
     return {entry.pooled.hash for entry in executable if entry.nonce >= first.get(entry.account, entry.account.end)}

@@ -19,7 +19,7 @@ _ADVICE = {
     "GasLimitOutOfRange(uint64)": "give the message at least 21,000 gas plus 40 per data byte, and by default at most 1,000,000",
     "CallbackGasOutOfRange(uint64)": "give the callback at least 21,000 gas, and by default at most 1,000,000",
     "DataTooLong(uint256)": "{0} bytes are too much for one message: send less data",
-    "OutboxFull()": "this block holds no more messages: try again in the next one",
+    "OutboxFull()": "the messages exceed what one block may send: send fewer or smaller ones in each transaction",
     "ChannelClosed(uint32)": "shard {0} takes no messages now: check its number, or try again when the waiting ones are delivered",
     "DelegationTooSmall(uint256)": "delegate at least {coins} coins",
     "SharesOutOfRange(uint256)": "give up at least one share, and no more than the {0} that the caller has",

@@ -58,7 +58,7 @@ REFUSALS = {
     "Moved": "a contract that this step calls has moved to another shard: cancel the move, and leave that contract out",
     # Mover passes on these errors of Outbox.
     "ChannelClosed": "the channel to the new shard is full: try again later",
-    "OutboxFull": "the block has no room for another message: try again",
+    "OutboxFull": "the move's message exceeds what a block may send: move fewer contracts together",
 }
 """Maps the error names of the Mover system contract to messages that tell the user why a contract cannot move to another shard."""
 
