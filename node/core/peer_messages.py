@@ -175,11 +175,14 @@ class PeerMessages:
                     for certificate in certificates:
                         chain.post(simplex.CertificateReceived(sent.peer, certificate))
             case None:
-                # Whoever needs other data asks again.
-                if isinstance(sent.request, BlocksByRoot) and (chain := self._chain(sent.request.chain)) is not None:
-                    chain.blocks.on_fetch_failed(sent.request.roots[0], sent.peer)
+                self._on_failure(sent)
             case KnownPeers() | RpcAnswer() | Ancestry() | StateNodes() | TransactionBatch() | CheckpointPage() | Bundle():
                 pass  # Checkpoints and bundles are handled above. The core requests none of the others.
+
+    def _on_failure(self, sent: PendingRequest) -> None:
+        """Report a failed request for a block to its chain. Other requests are repeated by whoever needs their data."""
+        if isinstance(sent.request, BlocksByRoot) and (chain := self._chain(sent.request.chain)) is not None:
+            chain.blocks.on_fetch_failed(sent.request.roots[0], sent.peer)
 
     def _on_bundle_response(self, sent: PendingRequest, page: Bundle | None) -> None:
         request = sent.request
