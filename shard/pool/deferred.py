@@ -76,7 +76,7 @@ def find_waiting(entries: Iterable[Entry], limit: Space) -> set[bytes]:
     executable = [entry for entry in entries if entry.nonce < entry.account.end]
     first: dict[Account, int] = {}
     total = NO_SPACE
-    for entry in sorted(executable, key=lambda each: -each.run_price[1]):
+    for entry in sorted(executable, key=lambda each: (-each.run_price[1], each.nonce - each.account.nonce)):
         if entry.nonce < first.get(entry.account, entry.account.end) and (need := entry.outbox_need) is not None and need.fits(limit):
             total += need
             if entry.nonce in entry.account.deferred or not total.fits(limit):

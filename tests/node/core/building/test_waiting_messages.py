@@ -73,6 +73,12 @@ def test_pool_that_builds_no_blocks_knows_which_transactions_wait():
     assert pool.waiting_for_outbox(LIMIT) == waiting
 
 
+def test_first_nonce_does_not_count_as_waiting_because_it_arrived_last():
+    pool = Pool(PoolLimits())
+    hashes = [add(pool, LOCAL, nonce, to=OUTBOX, data=TRANSFER) for nonce in (1, 2, 0)]
+    assert pool.waiting_for_outbox(Space(2, 1024)) == {hashes[1]}
+
+
 def test_deferred_call_of_a_contract_waits_with_its_successors():
     pool = Pool(PoolLimits())
     hashes = [add(pool, LOCAL, nonce) for nonce in range(3)]
