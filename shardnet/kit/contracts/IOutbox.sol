@@ -24,7 +24,7 @@ interface IOutbox {
     error GasLimitOutOfRange(uint64 gasLimit);
     /// The caller is about to move to `shard`, so it cannot wait for callbacks.
     error Moving(uint32 shard);
-    /// The transaction sends more than a block may. One that only lacks room in this block waits for a later one.
+    /// This block holds no more messages. Retry in the next block.
     error OutboxFull();
     /// The destination does not exist, or is this shard.
     error UnknownShard(uint32 shard);
