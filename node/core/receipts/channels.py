@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import bisect
 import itertools
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
@@ -22,7 +23,9 @@ PENDING_BYTES_MAX = 1024 * 1024
 CHECKPOINTS_MAX = 512
 """Maximum number of checkpoints per channel. A checkpoint is a known running hash among the receipts that are not held."""
 HELD_BYTES_MAX = 16 * 1024 * 1024
-"""Maximum size of the verified receipts held for one shard. Above it, those with the highest nonces are evicted and fetched later."""
+"""Size limit that one shard's channels share for verified receipts. Above it, the newest are evicted and fetched later."""
+HELD_BLOCKS_MIN = 5
+"""A channel's share is at least this many times `inbound_bytes_max`. Half of it must cover a proposal and its unfinalized parent."""
 
 
 @dataclass(slots=True)
@@ -148,9 +151,13 @@ class InboundChannel:
 
     @property
     def _wanted_end(self) -> int:
-        """The nonce up to which receipts are fetched. They take about half of the size limit, so that a fetched page is rarely evicted."""
+        """The nonce up to which receipts are fetched.
+
+        Fetching stops once the deliverable receipts take half of the size limit, so that a fetched page is rarely evicted.
+        """
+        ready = self.held.run_at(self.base.count)
         receipt_bytes = self.held.size_bytes // len(self.held) if self.held else RECEIPT_FIXED_BYTES
-        return min(self.target.count, self.base.count + self.bytes_max // (2 * receipt_bytes))
+        return min(self.target.count, ready.end + math.ceil((self.bytes_max // 2 - ready.size_bytes) / receipt_bytes))
 
     @property
     def is_waiting(self) -> bool:

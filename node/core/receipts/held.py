@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from primitives.receipts import RECEIPT_FIXED_BYTES, CrossShardReceipt
@@ -18,6 +19,15 @@ class Held(NamedTuple):
     """Monotonic time at which the receipt was verified."""
 
 
+@dataclass(slots=True)
+class Run:
+    """A range [first, end) of stored nonces."""
+
+    first: int
+    end: int
+    size_bytes: int
+
+
 def counted_bytes(receipts: Sequence[CrossShardReceipt]) -> int:
     """Return the size of receipts, as a block's limits count it."""
     return sum([RECEIPT_FIXED_BYTES + len(receipt.data) for receipt in receipts])
@@ -29,8 +39,8 @@ class HeldReceipts:
     def __init__(self) -> None:
         self.size_bytes = 0
         self._by_nonce: dict[int, Held] = {}
-        self._runs: list[tuple[int, int]] = []
-        """The stored nonce ranges [first, end), in order. Adjacent ranges are merged."""
+        self._runs: list[Run] = []
+        """The stored ranges, in order. Adjacent ranges are merged."""
 
     def __len__(self) -> int:
         return len(self._by_nonce)
@@ -47,44 +57,56 @@ class HeldReceipts:
     def lacking(self, first: int, end: int) -> list[tuple[int, int]]:
         """Return the parts of the nonce range [first, end) for which no receipts are stored."""
         parts = []
-        for start, stop in self._runs:
-            if start >= end:
+        for run in self._runs:
+            if run.first >= end:
                 break
-            if start > first:
-                parts.append((first, start))
-            first = max(first, stop)
+            if run.first > first:
+                parts.append((first, run.first))
+            first = max(first, run.end)
         return [*parts, (first, end)] if first < end else parts
+
+    def run_at(self, nonce: int) -> Run:
+        """Return the stored range that contains `nonce`, or an empty one that starts there."""
+        return next((run for run in self._runs if run.first <= nonce < run.end), None) or Run(nonce, nonce, 0)
 
     def contiguous(self, first: int, end: int) -> tuple[CrossShardReceipt, ...]:
         """Return the receipts in [first, end), up to the first gap."""
-        stop = next((stop for start, stop in self._runs if start <= first < stop), first)
-        return tuple([self._by_nonce[nonce].receipt for nonce in range(first, min(stop, end))])
+        return tuple([self._by_nonce[nonce].receipt for nonce in range(first, min(self.run_at(first).end, end))])
 
-    def add(self, run: Sequence[Held]) -> None:
+    def add(self, receipts: Sequence[Held]) -> None:
         """Store consecutive receipts, none of which is stored yet."""
-        first = run[0].receipt.nonce
-        end = first + len(run)
-        self._by_nonce.update(enumerate(run, first))
-        self.size_bytes += counted_bytes([held.receipt for held in run])
-        first = next((start for start, stop in self._runs if stop == first), first)
-        end = next((stop for start, stop in self._runs if start == end), end)
-        self._runs = sorted([(first, end), *(other for other in self._runs if not first <= other[0] < end)])
+        first = receipts[0].receipt.nonce
+        new = Run(first, first + len(receipts), counted_bytes([held.receipt for held in receipts]))
+        self._by_nonce.update(enumerate(receipts, first))
+        self.size_bytes += new.size_bytes
+        merged: list[Run] = []
+        for run in sorted([*self._runs, new], key=lambda each: each.first):
+            if merged and merged[-1].end == run.first:
+                merged[-1].end = run.end
+                merged[-1].size_bytes += run.size_bytes
+            else:
+                merged.append(run)
+        self._runs = merged
 
     def drop_below(self, count: int) -> None:
         """Remove the receipts whose nonces are below `count`."""
-        for start, stop in self._runs:
-            for nonce in range(start, min(stop, count)):
-                self._remove(nonce)
-        self._runs = [(max(start, count), stop) for start, stop in self._runs if stop > count]
+        for run in self._runs:
+            while run.first < min(run.end, count):
+                self._remove(run, run.first)
+                run.first += 1
+        self._runs = [run for run in self._runs if run.first < run.end]
 
     def pop_newest(self) -> Held:
         """Remove and return the receipt with the highest nonce."""
-        start, stop = self._runs.pop()
-        if stop - 1 > start:
-            self._runs.append((start, stop - 1))
-        return self._remove(stop - 1)
+        run = self._runs[-1]
+        run.end -= 1
+        if run.first == run.end:
+            self._runs.pop()
+        return self._remove(run, run.end)
 
-    def _remove(self, nonce: int) -> Held:
+    def _remove(self, run: Run, nonce: int) -> Held:
         held = self._by_nonce.pop(nonce)
-        self.size_bytes -= RECEIPT_FIXED_BYTES + len(held.receipt.data)
+        size = RECEIPT_FIXED_BYTES + len(held.receipt.data)
+        run.size_bytes -= size
+        self.size_bytes -= size
         return held

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from node.core.context import Context
 from node.core.effects import OutgoingRead, Peer, ReadOutgoing
-from node.core.receipts.channels import HELD_BYTES_MAX, InboundChannel
+from node.core.receipts.channels import HELD_BLOCKS_MIN, HELD_BYTES_MAX, InboundChannel
 from node.core.receipts.downloads import Downloads
 from node.core.receipts.outgoing import Outgoing
 from node.core.receipts.release import Release
@@ -77,7 +77,8 @@ class Inbound:
 
     def _channel_bytes_max(self) -> int:
         """Return each channel's size limit. The channels that have a backlog get equal shares."""
-        return HELD_BYTES_MAX // max(1, sum([channel.target.count > channel.base.count for channel in self.channels.values()]))
+        backlogs = sum([channel.target.count > channel.base.count for channel in self.channels.values()])
+        return max(HELD_BYTES_MAX // max(1, backlogs), HELD_BLOCKS_MIN * self._context.parameters.inbound_bytes_max)
 
     def fetch(self) -> bool:
         """Request missing receipts, from a local source if possible and otherwise from peers. Return whether any were verified at once."""

@@ -26,7 +26,11 @@ def sent(source, count, data_bytes):
     """Return a channel's receipts, and its totals after each count."""
     data = bytes(data_bytes)
     receipts = tuple(CrossShardReceipt(source, 0, nonce, 0, bytes(20), bytes(20), 1, 0, 0, bytes(20), data) for nonce in range(count))
-    return receipts, list(itertools.accumulate(receipts, lambda totals, each: totals.add([each], FORM), initial=EMPTY_CHANNEL))
+    return receipts, running_totals(receipts)
+
+
+def running_totals(receipts):
+    return list(itertools.accumulate(receipts, lambda totals, each: totals.add([each], FORM), initial=EMPTY_CHANNEL))
 
 
 class Destination:
@@ -164,6 +168,21 @@ def test_backlog_of_the_largest_messages_drains_within_the_memory_limit():
         assert [each[:128] for each in held[:3]] == [receipts[taken : taken + 128] for receipts, _ in node.sent.values()]
         assert list(node.inbound.missing(10**9)) == [], "evicted receipts are not reported as missing"
     assert node.served < 1.5 * len(SOURCES) * count // 64, "an evicted page is downloaded once more"
+
+
+def test_small_share_of_memory_still_fetches_a_full_block_and_its_parent(monkeypatch):
+    """The receipts that follow are large, so their mean size says little about the next ones."""
+    monkeypatch.setattr("node.core.receipts.inbound.HELD_BYTES_MAX", channels.HELD_BYTES_MAX // 32)
+    node = Destination(4096)
+    needed = 2 * (GENESIS.parameters.inbound_bytes_max // 384) + 1
+    receipts = tuple(replace(each, data=bytes(4096)) if each.nonce > needed else each for each in node.sent[1][0])
+    node.sent[1] = receipts, running_totals(receipts)
+    for count in range(256, 4097, 256):
+        node.crosslink(count)
+    for end in range(4096, 3000, -64):
+        node.gossip(node.page(end - 64, end))
+    node.download()
+    assert node.inbound.channels[1].available(0, needed) == receipts[:needed]
 
 
 def test_unverified_gossip_is_bounded_in_bytes():
