@@ -209,6 +209,7 @@ LONG_IN_GATE = (
     "tests/primitives/",
     "tests/shard/",
     "tests/shardnet/",
+    "tests/simulation/test_congested_seeds.py",
     "tests/simulation/test_forks.py",
     "tests/simulation/test_lost_votes.py",
     "tests/simulation/test_overload.py",

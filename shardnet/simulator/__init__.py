@@ -7,7 +7,7 @@ configuration from a seed, and `seeds` simulates many such networks.
 and `executors`, and accesses the world only through the `environment` interface. `workload`, `stakers` and `abusers` simulate users.
 The real state sync, shard rotation and pruning code runs on the scheduler in `runtime`.
 `accidents` injects failures such as data loss. `overload` freezes or slows nodes, which can make a request (`exchange`) time out.
-`upgrades` plays operators who adopt a new version.
+`upgrades` plays operators who adopt a new version. `congestion` sends more messages than blocks can hold.
 After every batch of events, `checks` tests the invariants on all honest nodes.
 
 All randomness comes from the seed, and nothing reads a real clock. So the same arguments always give the same final blocks.

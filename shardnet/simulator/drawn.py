@@ -95,6 +95,18 @@ class DrawnNetwork:
             return "reference"
         return "both" if self.upgrades is not None and self.upgrades.has_real_engines and not self.is_flooded else "stand-in"
 
+    def parameters(self, shards: int) -> Parameters:
+        """Return the network's parameters, before any plan of upgrades changes them."""
+        if self.is_sampled:
+            return newest_parameters(shards, self.epoch_length, economy=QUICK_ECONOMY)
+        if self.has_staking:
+            return newest_parameters(shards, self.epoch_length, Committees.EVERYONE)
+        return Parameters(shard_count=shards, epoch_length=self.epoch_length)
+
+    def has_observer(self, validators: int) -> bool:
+        """Return whether the faulty peer is an additional node without a validator."""
+        return self.peer_fault is not None and self.peer_fault[0] == validators
+
     def __str__(self) -> str:
         parts = [f"{name}@{node}" for node, name in self.personas.items()]
         parts.append(f"epochs of {self.epoch_length}" + (f" with {sorted(self.second_epoch)} in epoch 1" if self.second_epoch else ""))
@@ -183,7 +195,7 @@ def _draw_faulty_first(rng: random.Random, accidents: tuple[str, ...], faulty: i
     return tuple(dict.fromkeys(("absence", *accidents, *stall, FAULTY_FIRST))), (faulty, fault)
 
 
-def _plan_recovery(world: World, drawn: DrawnNetwork) -> None:
+def plan_recovery(world: World, drawn: DrawnNetwork) -> None:
     """Set up faults that make recovery harder: a faulty peer, crashes during pruning, overloads, and accidents such as data loss."""
     rng = random.Random(f"pruning {world.seed}")
     validators = len(world.genesis.validators)
@@ -217,12 +229,8 @@ def run_drawn(
     A test whose seed reproduces a certain order of events can leave out the seed's upgrades with `may_upgrade`.
     """
     drawn = draw(seed, nodes) if may_upgrade else replace(draw(seed, nodes), upgrades=None)
-    parameters = Parameters(shard_count=shards, epoch_length=drawn.epoch_length)
-    if drawn.is_sampled:
-        parameters = newest_parameters(shards, drawn.epoch_length, economy=QUICK_ECONOMY)
-    elif drawn.has_staking:
-        parameters = newest_parameters(shards, drawn.epoch_length, Committees.EVERYONE)
-    has_observer = drawn.peer_fault is not None and drawn.peer_fault[0] == nodes
+    parameters = drawn.parameters(shards)
+    has_observer = drawn.has_observer(nodes)
     world = World(
         seed,
         nodes,
@@ -243,7 +251,7 @@ def run_drawn(
     if drawn.upgrades is not None:
         Upgrading(world, drawn.upgrades)
     world.plan(views)
-    _plan_recovery(world, drawn)
+    plan_recovery(world, drawn)
     if drawn.is_flooded:
         flood(world, 0, (JUST_UNDER_MS, JUST_OVER_MS, ENDLESS_MS))
         for index in drawn.personas:

@@ -8,6 +8,7 @@ from random import Random
 from typing import Any
 
 from p2p.messages import Blocks, BlocksByRange, BlocksByRoot, Request, StateOf, Status
+from primitives.receipts import Bundle
 
 HEALED_DELAY_MS = (2, 40)
 """Minimum and maximum delay of a message, in ms, once fault injection has ended."""
@@ -76,9 +77,19 @@ class NetworkModel:
         """For each node that has just started and reaches a single peer so far, that peer."""
         self.late_votes_ms: dict[int, int] = {}
         """The additional delay of votes, by chain. Proposals still arrive in time."""
+        self.stalled: set[int] = set()
+        """Chains whose consensus messages are all lost."""
+        self.distance_ms = 0
+        """The additional delay of every message. It outlasts `heal`."""
+        self.withheld: set[tuple[int, int, int]] = set()
+        """Each (node, source, destination) whose node gets no bundles of that channel, even from its own executor. It outlasts `heal`."""
 
     def are_connected(self, one: int, other: int) -> bool:
         return self.only_peer.get(one, other) == other and self.only_peer.get(other, one) == one
+
+    def withholds(self, node: int, message: object) -> bool:
+        """Return whether a message is a bundle that must not reach a node's core."""
+        return isinstance(message, Bundle) and (node, message.source, message.destination) in self.withheld
 
     def delays(self, source: int, target: int) -> list[int]:
         """Return the arrival delays of one gossip message, in ms. The list is empty if it is lost, and has two entries if duplicated."""
@@ -93,12 +104,12 @@ class NetworkModel:
         if self.only_peer and not self.are_connected(source, target):
             return None
         if self.is_healed:
-            return self._draw(*HEALED_DELAY_MS)
+            return self.distance_ms + self._draw(*HEALED_DELAY_MS)
         if (source in self.island) != (target in self.island) or (source, target) in self.cut or self._rng.random() < self.faults.loss:
             return None
         delay = self._draw(*self.faults.delay_ms)
         is_slow = (source, target) in self.slowed or self._rng.random() < self.faults.slow
-        return delay * SLOW_FACTOR if is_slow else delay
+        return self.distance_ms + (delay * SLOW_FACTOR if is_slow else delay)
 
     def is_reachable(self, source: int, target: int) -> bool:
         """Simulate message loss for one request and its response. Return True if both arrive."""
@@ -119,6 +130,7 @@ class NetworkModel:
         self.island = frozenset()
         self.cut.clear()
         self.slowed.clear()
+        self.stalled.clear()
 
 
 def overstated(message: Any) -> Any:

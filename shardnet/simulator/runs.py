@@ -83,18 +83,20 @@ def run(
     return play(world, views, replay)
 
 
-def play(world: World, views: int, replay: str, afterwards: Callable[[], str] = lambda: "") -> SimulationReport:
+def play(
+    world: World, views: int, replay: str, afterwards: Callable[[], str] = lambda: "", on_recovered: Callable[[], str] = lambda: ""
+) -> SimulationReport:
     """Run a prepared simulation until all cross-shard messages are delivered. Return the report.
 
     The run lasts at least `views` beacon views. Faults are injected during the first two thirds of them. `afterwards` then
-    continues the run, and returns why it got stuck, or "".
+    continues the run, and returns why it got stuck, or "". `on_recovered` does so earlier, once the network has recovered.
 
     Raises:
         AssertionError: a node hit a bug. A note on the error gives `replay`, the command that reproduces the run.
     """
     violations = world.checks.violations
     try:
-        if (stuck := _play(world, views) or afterwards()) and not violations:
+        if (stuck := _play(world, views, on_recovered) or afterwards()) and not violations:
             violations.append(stuck)
         found = digest(world.honest)
     except AssertionError as error:
@@ -145,17 +147,17 @@ def finish_upgrades(world: World) -> str:
     return max([lag_of(node, version) for node in world.honest])
 
 
-def _play(world: World, views: int) -> str:
+def _play(world: World, views: int, on_recovered: Callable[[], str]) -> str:
     """Inject faults, let the network recover, and wait for pending deliveries. Return why the run timed out, or ""."""
 
     def past(view: int) -> Callable[[SimulatedNode], bool]:
         # Views restart with each committee, and accidents take long enough. So those runs count blocks as well.
-        return lambda node: node.is_alive and max(node.core.beacon.engine.view, has_accidents * node.core.beacon.final_state.height) >= view
+        return lambda node: node.is_alive and max(node.core.beacon.engine.view, counts_blocks * node.core.beacon.final_state.height) >= view
 
     limit_ms = views * VIEW_TIMEOUT_MS
     faulty_views = max(1, views * 2 // 3)
-    has_accidents = world.has_accidents
-    if has_accidents:
+    counts_blocks = world.counts_blocks or world.has_accidents
+    if world.has_accidents:
         if not world.run_until(lambda: not world.has_accidents, ACCIDENTS_TIMEOUT_MS):
             return "the accidents did not end"
         world.run_until(lambda: any(map(past(faulty_views), world.honest)), RECOVERY_MS_MAX)
@@ -165,6 +167,8 @@ def _play(world: World, views: int) -> str:
     world.heal()
     if not recover(world):
         return "the network did not recover"
+    if stuck := on_recovered():
+        return stuck
     if not world.run_until_each(past(views), limit_ms):
         return f"the beacon chain did not pass {views} views after the faults had ended"
     if stuck := finish_upgrades(world):

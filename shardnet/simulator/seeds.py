@@ -14,11 +14,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 import click
+from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.hashing import sha256
 from primitives.support.python_release import check_python_release
 from primitives.support.texts import read_text
+from shardnet.simulator.congestion.script import run_congested
 from shardnet.simulator.drawn import draw, draw_nodes, run_drawn
 from shardnet.simulator.faults import FAULTS
 
@@ -39,11 +41,11 @@ class Result(NamedTuple):
     events: tuple[str, ...] = ()
 
 
-def one(seed: int, nodes: int | None, shards: int, views: int, faults: str) -> Result:
+def one(seed: int, nodes: int | None, shards: int, views: int, faults: str, congested: bool = False) -> Result:
     """Simulate one seed, and return its result. An exception counts as a violation."""
     started = time.process_time()
     try:
-        report = run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults)
+        report = run_congested(seed, faults) if congested else run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults)
     except Exception as error:
         notes = [str(note) for note in getattr(error, "__notes__", ())]
         return Result(seed, "", [f"{type(error).__name__}: {error}", *notes], time.process_time() - started)
@@ -115,20 +117,36 @@ def _results(seeds: list[int], jobs: int, work: partial[Result]) -> Iterator[Res
 @click.option("--views", type=click.IntRange(1, 1_000_000), default=60, show_default=True)
 @click.option("--faults", type=click.Choice(list(FAULTS)), default="standard", show_default=True)
 @click.option("--jobs", type=click.IntRange(1, 256), default=None, help="Processes; by default one per core.")
-@click.option("--record", type=click.Path(path_type=Path), default=Path("build/seeds.txt"), show_default=True, help="Keeps progress.")
+@click.option("--record", type=click.Path(path_type=Path), help="Keeps progress; by default build/seeds.txt, or build/congested.txt.")
 @click.option("--pruning", is_flag=True, help="Only the seeds whose networks prune.")
-def main(seeds: int, nodes: int | None, shards: int, views: int, faults: str, jobs: int | None, record: Path, pruning: bool) -> None:
+@click.option("--congested", is_flag=True, help="Send more messages than blocks can hold. Each seed draws its nodes and shards.")
+def main(
+    seeds: int,
+    nodes: int | None,
+    shards: int,
+    views: int,
+    faults: str,
+    jobs: int | None,
+    record: Path | None,
+    pruning: bool,
+    congested: bool,
+) -> None:
     """Simulate a random network for each seed from 1 to SEEDS, and print one hash of all results."""
+    for name in ("nodes", "shards", "views") if congested else ():
+        if click.get_current_context().get_parameter_source(name) is not ParameterSource.DEFAULT:
+            raise click.UsageError(f"--{name} conflicts with --congested, which draws the network from the seed: leave one out")
+    networks = "congested" if congested else f"{nodes or 'drawn'} validators, {shards} shards, {views} views"
+    record = record or Path("build/congested.txt" if congested else "build/seeds.txt")
     try:
         check_python_release()
-        passed = Record(record, f"{nodes or 'drawn'} validators, {shards} shards, {views} views, faults {faults}, commit {commit()}")
+        passed = Record(record, f"{networks}, faults {faults}, commit {commit()}")
     except UserError as error:
         raise click.ClickException(str(error)) from error
     left = [seed for seed in range(1, seeds + 1) if seed not in passed.digests]
     left = [seed for seed in left if not pruning or draw(seed, nodes or draw_nodes(seed)).prunes]
     click.echo(f"{len(left)} of {seeds} seeds to go", err=True)
     failed = 0
-    work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults)
+    work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults, congested=congested)
     for seed, digest, violations, seconds, events in _results(left, jobs or os.cpu_count() or 1, work):
         if violations:
             failed += 1
@@ -137,8 +155,9 @@ def main(seeds: int, nodes: int | None, shards: int, views: int, faults: str, jo
         passed.add(seed, digest, seconds, events)
         if len(passed.digests) % 100 == 0:
             click.echo(f"{len(passed.digests)} of {seeds} seeds passed, {passed.seconds / 3600:.2f} processor hours", err=True)
-    click.echo(passed.upgrades())
-    click.echo(f"{passed.restored} seeds restored a backup")
+    if not congested:
+        click.echo(passed.upgrades())
+        click.echo(f"{passed.restored} seeds restored a backup")
     click.echo(
         f"{len(passed.digests)} seeds passed, {failed} failed, {passed.seconds / 3600:.2f} processor hours, digest {passed.digest()}"
     )

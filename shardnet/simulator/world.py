@@ -90,6 +90,8 @@ class World:
     """True while a script of `shardnet.simulator.upgrades` runs."""
     final_version: int | None = None
     """The block version that every chain must reach, or None if no such script was planned."""
+    counts_blocks: bool = False
+    """True if a run may end after its number of beacon blocks, although views restart with each committee."""
 
     def __init__(
         self,
@@ -124,7 +126,7 @@ class World:
             personas: misbehaviours from `PERSONA_NAMES` by node, for less than a third of the validators.
             newcomers: number of additional nodes whose validators register during the run.
             abusers: number of additional funded accounts for `shardnet.simulator.abusers.flood`.
-            wallets: number of additional funded accounts for `shardnet.simulator.upgrades`.
+            wallets: number of additional funded accounts for `shardnet.simulator.upgrades` or `shardnet.simulator.congestion`.
 
         Raises:
             InvalidConfig: a persona or node is unknown, or there are too many personas.
@@ -273,18 +275,27 @@ class World:
         """Deliver a gossip message to all other nodes, or to `targets`. Each copy is delayed or lost independently."""
         if isinstance(event.message, ConsensusBatch):
             self.checks.conduct.on_sent(source, event.message)
+            if event.topic.chain in self.network.stalled:
+                return
             extra_ms += 0 if event.message.proposals else self.network.late_votes_ms.get(event.topic.chain, 0)
         for node in self.nodes:
             if self.greetings is not None and not self.greetings.passes(self.nodes[source], node, event.message):
                 continue
-            if node.index != source and (targets is None or node.index in targets):
+            if (
+                node.index != source
+                and (targets is None or node.index in targets)
+                and not self.network.withholds(node.index, event.message)
+            ):
                 lag_ms = extra_ms if node.persona is None else extra_ms + node.persona.lag_ms()
                 for delay in self.network.delays(source, node.index):
                     self.at(self.now_ms + delay + lag_ms, functools.partial(node.hear, event))
 
     def send_request(self, source: int, target: int, request_id: int, request: Request) -> None:
         """Deliver a node's request to a peer, and queue the response as an event."""
-        self.exchange(source, target, request, lambda response: self.nodes[source].enqueue(fx.ResponseReceived(request_id, response)))
+        self.exchange(source, target, request, functools.partial(self._queue_response, source, request_id))
+
+    def _queue_response(self, node: int, request_id: int, response: Any) -> None:
+        self.nodes[node].enqueue(fx.ResponseReceived(request_id, None if self.network.withholds(node, response) else response))
 
     def exchange(self, source: int, target: int, request: Request, on_response: Callable[[Any], None]) -> None:
         """Deliver a request to a peer and pass its response to `on_response`, or None after a timeout."""

@@ -6,6 +6,9 @@ from node.faults.personas.names import PERSONA_NAMES
 from node.faults.personas.persona import LEAKED_SHARE
 from node.faults.personas.proposers import BOTH_TO_ALL_SHARE
 from shardnet.simulator.checks.progress import VIEWS_WITHOUT_FINALITY_MAX
+from shardnet.simulator.congestion.checks import PAGES_PER_ROUND_TRIP, ROUND_TRIPS_BASE
+from shardnet.simulator.congestion.loads import Load
+from shardnet.simulator.congestion.script import DEADLINE_MS
 from shardnet.simulator.drawn import EPOCHS, REAL_EVERY_SEEDS
 from shardnet.simulator.faults import FAULTS
 
@@ -48,3 +51,9 @@ def test_documented_simulation_constants_match_the_code() -> None:
     assert f"epochs of {', '.join(map(str, sorted(set(EPOCHS), reverse=True))).replace(', 8', ' or 8')} blocks" in TEXT
     assert REAL_EVERY_SEEDS == 250
     assert "One in 250 runs on real" in TEXT
+
+
+def test_documented_congestion_matches_the_code() -> None:
+    assert set(Load) <= set(rows("Many seeds"))
+    assert f"than {ROUND_TRIPS_BASE}, plus one for every {PAGES_PER_ROUND_TRIP} pages" in TEXT
+    assert f"over {DEADLINE_MS // 1000} s to mine the loads" in TEXT

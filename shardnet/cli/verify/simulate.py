@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import click
+from click.core import ParameterSource
 
 from node.faults.personas.names import parse_personas
 from primitives.errors import InvalidConfig
@@ -37,6 +38,7 @@ from shardnet.cli.options import as_json, print_json
     help="sampled: shards have committees that change, and nodes run the shards that they serve. wide: the same, with larger ones.",
 )
 @click.option("--drawn", is_flag=True, help="Choose personas, committees, epochs and stand-ins by the seed, as make seeds does.")
+@click.option("--congested", is_flag=True, help="Send more messages than blocks can hold, in a network that the seed chooses.")
 @click.option("--persona", "personas", multiple=True, metavar="NAME@NODE", help="Make a validator break the rules. May be repeated.")
 @as_json
 def simulate(
@@ -49,11 +51,14 @@ def simulate(
     executors: str,
     committees: str,
     drawn: bool,
+    congested: bool,
     personas: tuple[str, ...],
     as_json: bool,
 ) -> int:
     """Run simulated nodes on simulated time. The same seed always gives the same run, which the printed digest confirms."""
     from shardnet.simulator import run
+    from shardnet.simulator.congestion.plan import draw_congestion
+    from shardnet.simulator.congestion.script import run_congested
     from shardnet.simulator.drawn import run_drawn
 
     if drawn and personas:
@@ -61,7 +66,11 @@ def simulate(
     if drawn and committees != "everyone":
         raise InvalidConfig("--drawn", "--committees conflicts with --drawn, which picks the committees at random: leave one out")
     chosen = parse_personas(personas, nodes)
-    if drawn:
+    if congested:
+        _reject_network_options(click.get_current_context())
+        shards = draw_congestion(seed).shards
+        report = run_congested(seed, faults)
+    elif drawn:
         report = run_drawn(seed, nodes, shards, views, faults)
     else:
         report = run(
@@ -87,3 +96,11 @@ def simulate(
         if violations:
             click.echo(f"replay with: {report.replay}", err=True)
     return 1 if violations else 0
+
+
+def _reject_network_options(context: click.Context) -> None:
+    """Raise `InvalidConfig` if the command line has an option that `--congested` would ignore."""
+    for name in ("nodes", "shards", "views", "signatures", "executors", "committees", "drawn", "personas"):
+        if context.get_parameter_source(name) is not ParameterSource.DEFAULT:
+            option = next(parameter.opts[0] for parameter in context.command.params if parameter.name == name)
+            raise InvalidConfig("--congested", f"{option} conflicts with --congested, which draws the network from the seed: leave one out")

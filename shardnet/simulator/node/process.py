@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 from typing import Any, assert_never, cast
 
@@ -70,6 +70,7 @@ class NodeProcess:
         self._clock = clock
         self._callbacks = callbacks
         self._decode = world.transaction
+        self._is_withheld = functools.partial(world.network.withholds, index)
         self.shards = OpenShards(folder.disks)
         heads = {shard: executor.head() for shard, executor in self.shards.followed.items()}
         block, state = world.beacon_genesis
@@ -101,7 +102,7 @@ class NodeProcess:
         self._port = Port(world, index)
         links = cast(Any, self.shards.links)
         self._block_work = BlockWork(links, ignore)
-        self._jobs = Jobs(self._block_work, world.machines[index], clock, load, world.rng, self.receive)
+        self._jobs = Jobs(self._block_work, world.machines[index], clock, load, world.rng, self._on_job_done)
         runtime = SimulatedRuntime(lambda: clock.now_ms, clock.later)
         self._server = Server(self.core, cast(Any, folder.store), links, runtime=runtime)
         peers = PeerClient(self.core.context.fetcher.followers, self._port.request, ignore, self._port.penalize, runtime)
@@ -147,6 +148,11 @@ class NodeProcess:
         payload = encode_request(request)
         honest = complete(self._server.answer(peer, payload))
         return decode_response(request, honest if self.persona is None else self.persona.answer(payload, honest))
+
+    def _on_job_done(self, event: fx.Event) -> None:
+        if isinstance(event, fx.OutgoingRead) and self._is_withheld(event.bundle):
+            event = replace(event, bundle=None)
+        self.receive(event)
 
     def _handle_all(self, events: list[fx.Event]) -> list[fx.Effect]:
         """Pass events to the node's core and return the effects. Gossiped transactions bypass the core and go to admission."""
