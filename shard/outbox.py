@@ -57,6 +57,15 @@ class Space(msgspec.Struct, frozen=True, gc=False, array_like=True):
         return Space(min(self.messages, other.messages), min(self.size_bytes, other.size_bytes))
 
 
+class UserRoom(msgspec.Struct, frozen=True, gc=False, array_like=True):
+    """The most that a block could have given to one transaction."""
+
+    outbox: Space
+    """The space that mandatory deliveries have left."""
+    gas: int
+    """The gas that all deliveries have left."""
+
+
 NO_SPACE = Space()
 ONE_TRANSFER = Space(1, RECEIPT_FIXED_BYTES)
 

@@ -11,7 +11,7 @@ import msgspec
 from primitives.blocks import ShardReference
 from primitives.forks import GENESIS_VERSION
 from primitives.receipts import CrossShardReceipt
-from shard.outbox import NO_SPACE, Space
+from shard.outbox import NO_SPACE, Space, UserRoom
 from shard.views import Big, DeliveryNote
 
 NO_ROOM = "no_room"
@@ -176,6 +176,12 @@ class BuiltBlock(msgspec.Struct, frozen=True):
     """CPU time that these took."""
     deferred: tuple[tuple[bytes, Space], ...] = ()
     """The hash and the need of each transaction that found no room in Outbox since the last `FillProgress`."""
+    user_room: UserRoom | None = None
+    """The room that deliveries have left, or None if it is unknown."""
+    evicted_needs: int = 0
+    """Number of cached Outbox needs that this block has evicted."""
+    refusal_timeouts: int = 0
+    """Number of timeouts that the runs refused by Outbox have counted as."""
 
 
 class EditStatus(StrEnum):

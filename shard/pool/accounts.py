@@ -6,6 +6,7 @@ A sender's *run* is its executable transactions: those from its next nonce up to
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from primitives.types import Address
 from shard.outbox import Space, direct_need
@@ -17,6 +18,15 @@ Price = tuple[int, int]
 
 MOVED_MAX = 4096
 """Maximum number of deferred updates to the eviction heap, one per sender. At this number, all of them are applied."""
+
+
+class Measured(NamedTuple):
+    """The need of a deferred transaction. Its sender's other calls of that function likely need the same."""
+
+    function: tuple[bytes | None, bytes]
+    need: Space
+    is_large: bool
+    """True if the need exceeds the users' share of Outbox. Such a transaction may never fit, and so never pay."""
 
 
 class Entry:
@@ -51,7 +61,13 @@ class Entry:
         transaction = self.pooled.transaction
         need = direct_need(transaction.to, transaction.data)
         measured = self.account.measured
-        return measured[1] if need is None and measured is not None and measured[0] == self.function else need
+        return measured.need if need is None and measured is not None and measured.function == self.function else need
+
+    @property
+    def has_large_need(self) -> bool:
+        """True if the transaction is expected to need more than the users' share of Outbox."""
+        measured = self.account.measured
+        return measured is not None and measured.is_large and measured.need == self.outbox_need
 
 
 class Account:
@@ -74,8 +90,8 @@ class Account:
         self.tail: Entry | None = None
         self.deferred = range(0)
         """The nonces that had to wait when a block last had no room in Outbox for this sender."""
-        self.measured: tuple[tuple[bytes | None, bytes], Space] | None = None
-        """The function and the need of the sender's last deferred transaction. Its other calls of that function likely need the same."""
+        self.measured: Measured | None = None
+        """The need of the sender's last deferred transaction."""
 
     def run(self) -> Iterator[Entry]:
         """Yield the sender's executable transactions in nonce order."""
@@ -89,7 +105,18 @@ class Account:
 class Ranks:
     """Heaps that order all senders' transactions for selection, eviction and expiry."""
 
-    __slots__ = ("_moved", "_protected", "_tails", "expiry", "head_fees", "heads", "queued", "sending_head_fees", "slow_head_fees")
+    __slots__ = (
+        "_moved",
+        "_protected",
+        "_tails",
+        "expiry",
+        "head_fees",
+        "heads",
+        "large_head_fees",
+        "queued",
+        "sending_head_fees",
+        "slow_head_fees",
+    )
 
     def __init__(self, protected: int) -> None:
         """Create empty heaps. A full pool prefers to evict from senders that have more than `protected` executable transactions."""
@@ -97,9 +124,11 @@ class Ranks:
         self.heads: dict[Entry, None] = {}
         """Each sender's first executable transaction, in the order in which they became first."""
         self.head_fees: KeyedHeap[Entry] = KeyedHeap()
-        """Those of `heads` that are in neither of the next two heaps, highest max fee first."""
+        """Those of `heads` that are in none of the next three heaps, highest max fee first."""
         self.sending_head_fees: KeyedHeap[Entry] = KeyedHeap()
         """Those that are known to send a message. A block whose Outbox is full skips them all at once."""
+        self.large_head_fees: KeyedHeap[Entry] = KeyedHeap()
+        """Those with a large need. They are kept apart, because they could hide all other senders of messages for free."""
         self.slow_head_fees: KeyedHeap[Entry] = KeyedHeap()
         """Those that have timed out. They are kept apart, because every ordinary block would have to skip them all."""
         self._tails: KeyedHeap[Entry] = KeyedHeap()
@@ -130,9 +159,9 @@ class Ranks:
         entry.postponed_ms = now_ms
         self._rank_again(entry.account)
 
-    def set_need(self, entry: Entry, need: Space) -> None:
+    def set_need(self, entry: Entry, need: Space, *, is_large: bool) -> None:
         """Record the space that `entry` waits for in Outbox."""
-        entry.account.measured = (entry.function, need) if need else None
+        entry.account.measured = Measured(entry.function, need, is_large) if need else None
         self._rank_again(entry.account)
 
     def _rank_again(self, account: Account) -> None:
@@ -143,10 +172,17 @@ class Ranks:
     def _fees_of(self, head: Entry) -> KeyedHeap[Entry]:
         if head.postponed_ms is not None:
             return self.slow_head_fees
+        if head.has_large_need:
+            return self.large_head_fees
         return self.head_fees if head.outbox_need is None else self.sending_head_fees
 
+    @property
+    def all_head_fees(self) -> tuple[KeyedHeap[Entry], ...]:
+        """The heaps that together hold `heads`."""
+        return self.head_fees, self.sending_head_fees, self.large_head_fees, self.slow_head_fees
+
     def _unrank_head(self, head: Entry) -> None:
-        for fees in (self.head_fees, self.sending_head_fees, self.slow_head_fees):
+        for fees in self.all_head_fees:
             fees.discard(head)
 
     def _rank_head(self, head: Entry) -> None:

@@ -19,19 +19,30 @@ TAKEN_BYTES_MAX = 2 * 1024 * 1024
 COMPARED_MIN = 1024
 """Senders are ranked by tip in batches, because ranking a large pool at once is slow. This is the minimum batch per `Draw.take` call."""
 SKIPPED_MAX = 1024
-"""Once Outbox is half full, a block skips at most this many senders in search of a message that still fits."""
+"""A block skips at most this many senders in search of a message that still fits. Those with large needs do not count."""
+LARGE_MAX = 64
+"""Number of transactions with large needs that a block considers by tip. The others rely on their turns."""
 DEMAND_EXTRA_MAX = 1024
 """Number of transactions that `Draw.outbox_demand` may read, beyond one for each message of the share."""
 
 
 class _Lane:
-    """The candidates of one kind: those that are known to send a message, or the others."""
+    """The candidates of one kind: those with a large need, those that are known to send less, or the others."""
 
-    def __init__(self, heads: list[tuple[Key, Entry]]) -> None:
+    def __init__(self, heads: list[tuple[Key, Entry]], budget: float = math.inf) -> None:
+        self.budget = budget
+        """The remainder of `SKIPPED_MAX` or `LARGE_MAX`."""
         self.heads = heads
         """Heap of each sender's first executable transaction, highest max fee first. It may have stale entries, and is consumed."""
         self.ready: list[tuple[int, int, Entry]] = []
         """Heap of each sender's next transaction, ordered by (-tip, arrival)."""
+        self.is_closed = False
+
+    def close(self) -> None:
+        """Drop all candidates, and accept no more."""
+        self.is_closed = True
+        self.heads.clear()
+        self.ready.clear()
 
 
 class Draw:
@@ -67,13 +78,13 @@ class Draw:
         self._base_fee = base_fee
         self._next = dict(nonces)
         self._local = _Lane(ranks.head_fees.copy() if only is None else [])
-        self._sending = _Lane(ranks.sending_head_fees.copy() if only is None else [])
+        self._sending = _Lane(ranks.sending_head_fees.copy() if only is None else [], SKIPPED_MAX)
+        self._large = _Lane(ranks.large_head_fees.copy() if only is None else [], LARGE_MAX)
         self._ready_senders: set[Address] = set()
         """Senders whose next transaction is already in a heap of candidates."""
         self._skipped: set[Address] = set()
         self._outbox_left = NO_SPACE
         self._outbox_limit = NO_SPACE
-        self._is_outbox_closed = False
         self.first: Entry | None = None
         """A sender's next transaction, to select before all others."""
         self.is_held_back = False
@@ -86,7 +97,7 @@ class Draw:
 
     def __bool__(self) -> bool:
         """Return whether there may be another transaction to take for the block."""
-        return bool(self._local.ready or self._sending.ready)
+        return bool(self._local.ready or self._sending.ready or self._large.ready)
 
     def has_passed(self, sender: Address, nonce: int) -> bool:
         """Return whether the sender's `nonce` is already used by a transaction selected for this block or for an unfinalized ancestor."""
@@ -94,7 +105,7 @@ class Draw:
 
     def _compare(self, count: int) -> None:
         """Move each lane's next `count` senders, by max fee, into the set whose tips are compared. Move more if that set is still empty."""
-        for lane in (self._local, self._sending):
+        for lane in (self._local, self._sending, self._large):
             heads = lane.heads
             left = count
             while heads and (left > 0 or not lane.ready):
@@ -116,37 +127,36 @@ class Draw:
     def _push(self, entry: Entry) -> None:
         pooled = entry.pooled
         tip = pooled.transaction.effective_tip(self._base_fee)
-        is_local = entry.outbox_need is None
-        if tip >= 0 and entry.postponed_ms is None and (is_local or not self._is_outbox_closed):
-            heapq.heappush((self._local if is_local else self._sending).ready, (-tip, pooled.arrival, entry))
+        lane = self._local if entry.outbox_need is None else self._large if entry.has_large_need else self._sending
+        if tip >= 0 and entry.postponed_ms is None and not lane.is_closed:
+            heapq.heappush(lane.ready, (-tip, pooled.arrival, entry))
             self._ready_senders.add(entry.account.address)
 
     def take(self, count_max: int, sending_max: float = math.inf) -> list[PoolTransaction]:
         """Select and return up to `count_max` more transactions.
 
         Stop early once their total size reaches `TAKEN_BYTES_MAX`, or before more than `sending_max` of them are known to send messages.
+        Those with large needs count against `LARGE_MAX` instead.
         """
         self._compare(max(count_max, COMPARED_MIN))
-        local = self._local.ready
-        sending = self._sending.ready
         chosen: list[PoolTransaction] = []
         size = 0
         self.is_held_back = False
         if self.first is not None and self._is_next(self.first):
             chosen.append(self.first.pooled)
             self._next[self.first.account.address] = self.first.nonce + 1
-        while (local or sending) and len(chosen) < count_max and size < TAKEN_BYTES_MAX:
-            is_sending = not local or (bool(sending) and sending[0][:2] < local[0][:2])
+        while (lane := self._best_lane()).ready and len(chosen) < count_max and size < TAKEN_BYTES_MAX:
+            is_sending = lane is self._sending
             if is_sending and sending_max <= 0:
                 self.is_held_back = True
                 break
-            entry = heapq.heappop(sending if is_sending else local)[2]
+            entry = heapq.heappop(lane.ready)[2]
             account = entry.account
             self._ready_senders.discard(account.address)
             if account.address in self._skipped:
                 continue
             if self._is_next(entry):
-                if is_sending and self._defer_if_too_large(entry):
+                if lane is not self._local and not self._admit(entry, lane):
                     continue
                 chosen.append(entry.pooled)
                 size += len(entry.pooled.transaction.raw)
@@ -157,6 +167,13 @@ class Draw:
         self._compare(0)
         return chosen
 
+    def _best_lane(self) -> _Lane:
+        best = self._local
+        for lane in (self._sending, self._large):
+            if lane.ready and (not best.ready or lane.ready[0][:2] < best.ready[0][:2]):
+                best = lane
+        return best
+
     def _is_next(self, entry: Entry) -> bool:
         account = entry.account
         return account.entries.get(entry.nonce) is entry and self._next.get(account.address, 0) <= entry.nonce < account.end
@@ -164,18 +181,24 @@ class Draw:
     # Outbox
 
     def outbox_demand(self, share: Space) -> Space:
-        """Return how much of `share` the transactions that are known to send messages could use. Call this before `take`."""
+        """Return how much of `share` the transactions that are known to send messages could use. Call this before `take`.
+
+        If there are too many to read, return all of `share`, so that transactions that cannot run hide no others.
+        """
         self._compare(max(share.messages, COMPARED_MIN) if self._sending.heads else 0)
         demand = NO_SPACE
         reads_left = share.messages + DEMAND_EXTRA_MAX
         for _, _, head in self._sending.ready:
             run = (head.account.entries[nonce] for nonce in range(head.nonce, head.account.end))
-            for entry in islice(takewhile(lambda each: each.price[0] >= self._base_fee, run), reads_left):
+            for entry in islice(takewhile(lambda each: self._deferred.can_run(each, self._base_fee), run), reads_left):
                 reads_left -= 1
                 more = demand + (entry.outbox_need or NO_SPACE)
                 if not more.fits(share):
                     break
                 demand = more
+        if (self._sending.heads or not reads_left) and (demand + ONE_TRANSFER).fits(share):
+            self._deferred.limit_hits["outbox_demand_reads_max"] += 1
+            return share
         return demand
 
     def set_outbox_left(self, left: Space, limit: Space) -> None:
@@ -189,16 +212,18 @@ class Draw:
 
     def close_outbox(self) -> None:
         """Select no more transactions that are known to send messages."""
-        self._is_outbox_closed = True
-        self._sending.heads.clear()
-        self._sending.ready.clear()
+        self._sending.close()
+        self._large.close()
 
-    def _defer_if_too_large(self, entry: Entry) -> bool:
+    def _admit(self, entry: Entry, lane: _Lane) -> bool:
+        """Return whether Outbox may have room for a transaction, and defer it otherwise. Close its lane if that has reached its limit."""
         need = entry.outbox_need
-        if need is None or need.fits(self._outbox_left) or not need.fits(self._outbox_limit):
-            return False
-        self._deferred.add(entry)
-        self.skip(entry.account.address)
-        if len(self._skipped) >= SKIPPED_MAX and not self._outbox_limit.half.at_least(ONE_TRANSFER).fits(self._outbox_left):
-            self.close_outbox()
-        return True
+        fits = need is None or need.fits(self._outbox_left) or not need.fits(self._outbox_limit)
+        if not fits:
+            self._deferred.add(entry)
+            self.skip(entry.account.address)
+        lane.budget -= lane is self._large or not fits
+        if not lane.budget:
+            lane.close()
+            self._deferred.limit_hits["outbox_large_max" if lane is self._large else "outbox_skipped_max"] += 1
+        return fits

@@ -106,7 +106,7 @@ class Pool:
 
     def has_executable(self, base_fee: int) -> bool:
         """Return whether any executable transaction pays this base fee."""
-        tops = self._ranks.head_fees.peek(), self._ranks.sending_head_fees.peek(), self._ranks.slow_head_fees.peek()
+        tops = (fees.peek() for fees in self._ranks.all_head_fees)
         return any(top is not None and -top[0][0] >= base_fee for top in tops)
 
     def content(self, sender: Address | None = None) -> PoolContent:
@@ -126,7 +126,7 @@ class Pool:
 
     def preview(self, base_fee: int, count_max: int, only: Address | None = None) -> list[PoolTransaction]:
         """Return the first `count_max` transactions that `draw` would select, without disturbing the selection for a real block."""
-        return Draw(self._accounts, self._ranks, self.deferred, base_fee, {}, only).take(count_max)
+        return Draw(self._accounts, self._ranks, DeferredQueue(), base_fee, {}, only).take(count_max)
 
     def end_draw(self) -> None:
         """Detach the current transaction selection (`Draw`) from the pool, so that it receives no more new transactions."""
@@ -134,10 +134,10 @@ class Pool:
 
     # transactions that send messages
 
-    def defer(self, transaction_hash: bytes, need: Space) -> None:
-        """Record that a transaction waits for a block with `need` free in Outbox. If it is slow, this uses up none of its attempts."""
+    def defer(self, transaction_hash: bytes, need: Space, limit: Space) -> None:
+        """Record that a transaction waits for `need` of Outbox's `limit`. If it is slow, this uses up none of its attempts."""
         if (entry := self._entries.get(transaction_hash)) is not None:
-            self._ranks.set_need(entry, need)
+            self._ranks.set_need(entry, need, is_large=not need.fits(limit.half))
             self.deferred.add(entry)
             self.slow.pass_turn(transaction_hash)
             if self._draw is not None and self._draw.has_passed(entry.account.address, entry.nonce):

@@ -31,7 +31,7 @@ from shard.executor.building.code_gas import CodeGas
 from shard.executor.building.ordinary_pass import OrdinaryPass
 from shard.executor.building.outbox_room import OutboxRoom
 from shard.executor.building.slow_pass import SlowPass
-from shard.outbox import NO_SPACE
+from shard.outbox import NO_SPACE, UserRoom
 from shard.results import BlockResult, BuiltBlock, FillProgress, RejectedTransaction, SlowWork
 from shard.transactions import Transaction
 
@@ -78,6 +78,7 @@ class OpenBlock:
         self._left_out = LeftOut()
         self._body = Body(execution, self._capacity, self._code_gas, self._left_out, decode, crashes or CrashRecord(), outbox)
         self._outbox = outbox
+        self._user_room = None if outbox is None else UserRoom(outbox.at_start, gas_end - execution.gas_used)
         if outbox is not None:
             outbox.reserve(turn=NO_SPACE if slow_work is None else slow_work.reserved_outbox)
         self._ordinary = OrdinaryPass(self._body, self._capacity, self._left_out, clocks, transaction_timeout_ms)
@@ -127,4 +128,15 @@ class OpenBlock:
     def built(self, body: bytes, result: BlockResult, received_more: int = 0) -> BuiltBlock:
         """Return the report on the sealed block. `received_more` is its number of optional cross-shard receipts."""
         deferred = self._left_out.take_deferred()
-        return BuiltBlock(body, result, *self.take_rejected(), received_more, self._code_gas.used, self._capacity.worked_ms, deferred)
+        return BuiltBlock(
+            body,
+            result,
+            *self.take_rejected(),
+            received_more,
+            self._code_gas.used,
+            self._capacity.worked_ms,
+            deferred,
+            user_room=self._user_room,
+            evicted_needs=0 if self._outbox is None else self._outbox.evicted_needs,
+            refusal_timeouts=self._ordinary.refusal_timeouts,
+        )

@@ -7,6 +7,7 @@ A transaction that times out pays no fee, but endless loops must not crowd out o
 - After `OVERRUNS_MAX` timeouts, heavy transactions are skipped. After another timeout, only plain transfers are accepted.
 
 A transaction that Outbox refuses pays no fee either. Such runs are added up, and count as a timeout whenever they have lasted as long.
+An honest burst must not stop other calls that way. So after two timeouts, the functions that keep finding Outbox nearly full are skipped.
 """
 
 from __future__ import annotations
@@ -39,6 +40,10 @@ A timed-out transaction pays no fee, so without this limit anybody could waste t
 """
 REFUSED_MS_MIN = 1
 """Least time that a run counts for if Outbox refuses it. So the number of such runs in a block is bounded on any machine."""
+BURST_OVERRUNS = 2
+"""Number of timeouts from refused runs after which a block skips bursts. The runs until then measure about half an Outbox of calls."""
+BURST_REFUSALS = 4
+"""Number of refusals by a nearly full Outbox that make the calls of one function a burst."""
 
 
 class _Overruns:
@@ -48,6 +53,10 @@ class _Overruns:
         self.count = 0
         self.refused_ms = 0.0
         """CPU time of the runs that Outbox has refused, since they last counted as a timeout."""
+        self.from_refusals = 0
+        """The part of `count` that refused runs have caused."""
+        self.refusals: Counter[tuple[bytes | None, bytes]] = Counter()
+        """Number of runs that a nearly full Outbox has refused, by address and selector."""
         self.by_target: Counter[bytes | None] = Counter()
         self.gas_max: int | None = None
         """Highest gas limit that a transaction may have to run right away. None (no limit) until a transaction in this block times out."""
@@ -60,6 +69,10 @@ class _Overruns:
         self.gas_max = LIGHT_GAS if self.count <= OVERRUNS_MAX else TRANSACTION_GAS
         if self.count >= OVERRUNS_MAX:
             self.heavy.clear()
+
+    def is_in_burst(self, transaction: Transaction) -> bool:
+        """Return whether to skip a transaction, because Outbox would likely refuse it too."""
+        return self.from_refusals >= BURST_OVERRUNS and self.refusals[transaction.to, transaction.data[:4]] >= BURST_REFUSALS
 
     def take_heavy(self) -> Candidates:
         """Return the heavy transactions in the order in which they should run. Lift the limit on gas until the next timeout."""
@@ -96,6 +109,11 @@ class OrdinaryPass:
     def waiting(self) -> int:
         """Number of queued transactions that the block has not tried to execute yet."""
         return len(self._queue) + len(self._overruns.heavy)
+
+    @property
+    def refusal_timeouts(self) -> int:
+        """Number of timeouts that the runs refused by Outbox have counted as."""
+        return self._overruns.from_refusals
 
     def offer(self, candidates: Candidates) -> None:
         self._queue.extend(candidates)
@@ -135,6 +153,9 @@ class OrdinaryPass:
         transaction = self._body.admit(raw, sender)
         if transaction is None:
             return
+        if self._overruns.is_in_burst(transaction):
+            self._left_out.senders.add(sender)
+            return
         gas_max = self._overruns.gas_max
         # Under Amsterdam, a transfer to a new account needs more than `LIGHT_GAS`.
         if gas_max is not None and transaction.gas_limit > gas_max and not self._body.execution.is_plain_transfer(transaction):
@@ -152,8 +173,7 @@ class OrdinaryPass:
         try:
             reason = self._body.apply(transaction, raw, sender, self._check_time)
         except Deferred as deferred:
-            if deferred.has_run:
-                self._note_refused(transaction)
+            self._note_deferred(transaction, deferred)
         except Interrupted as error:
             self._left_out.senders.add(sender)
             self._timed_out_senders.add(sender)
@@ -168,16 +188,20 @@ class OrdinaryPass:
                 # Its work so far is discarded unpaid, as after a timeout.
                 self._note_overrun(raw, had_full_timeout=False)
 
-    def _note_refused(self, transaction: Transaction) -> None:
+    def _note_deferred(self, transaction: Transaction, deferred: Deferred) -> None:
+        if not deferred.has_run:
+            return
         now = self._cpu_time()
         worked_ms = 1000 * (now - self._cpu_before)
         self._cpu_before = now
         self._capacity.worked_ms -= worked_ms
         overruns = self._overruns
         overruns.by_target[transaction.to] += 1
+        overruns.refusals[transaction.to, transaction.data[:4]] += deferred.is_small
         overruns.refused_ms += max(worked_ms, REFUSED_MS_MIN)
         if overruns.refused_ms >= self._transaction_timeout_ms:
             overruns.refused_ms %= self._transaction_timeout_ms
+            overruns.from_refusals += 1
             overruns.add()
 
     def _note_overrun(self, raw: bytes, *, had_full_timeout: bool) -> None:

@@ -33,7 +33,7 @@ async def test_pool_list_says_that_a_transaction_waits_for_outbox_even_beside_an
     core = make_core(hosted=(0,))
     send(core.pools[0], 1, hash=HASH)
     send(core.pools[0], 2)
-    core.pools[0].defer(HASH, ONE_TRANSFER)
+    core.pools[0].defer(HASH, ONE_TRANSFER, ONE_TRANSFER)
     operator = OperatorMethods("secret", core, trio.lowlevel.checkpoint, 4)
     listed = await operator.adapt({})["operator_listTransactions"].handler(None, ["secret", {}])
     older = listed | {"transactions": [{name: each[name] for name in each.keys() - {"deferred"}} for each in listed["transactions"]]}

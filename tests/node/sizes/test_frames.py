@@ -111,7 +111,7 @@ ACCOUNTS_READ = max(BATCH_COST_MAX, ACCOUNTS_PER_READ_MAX)
 
 BOUNDS = {
     work.Fill: (STEP, sized(results.FillProgress, **LEFT_OUT)),
-    work.Build: (STEP, sized(results.BuiltBlock, block=BLOCK_BYTES_MAX, result=RESULT, **LEFT_OUT)),
+    work.Build: (STEP, sized(results.BuiltBlock, block=BLOCK_BYTES_MAX, result=RESULT, user_room=2 * WORD, **LEFT_OUT)),
     work.Execute: ({"block": BLOCK_BYTES_MAX, "reference": ssz(ShardReference), "available": RECEIPTS}, RESULT),
     work.Finalize: ({}, BLOCKS_HELD_MAX * FINALIZED),
     work.Truncate: ({}, WORD),

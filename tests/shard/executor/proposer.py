@@ -16,7 +16,7 @@ from shard.transactions import read_transaction
 from tests.shard.executor import support
 from tests.shard.executor.support import COINBASE, GWEI, RICH, address, make_executor, reference, without_time
 
-PASSES, WRAPS, CATCHES, GROWS, FAKES = (bytes([0xA0 + number]) * 20 for number in range(5))
+PASSES, WRAPS, CATCHES, GROWS, SHRINKS, FAKES = (bytes([0xA0 + number]) * 20 for number in range(6))
 TRANSFER = OUTBOX_CONTRACT.encode_call("transfer", 1, b"\x88" * 20)
 
 
@@ -32,7 +32,8 @@ CODES = {
     PASSES: repeater("3d5f5f3e3d5ffd"),
     WRAPS: repeater("5f5ffd"),
     CATCHES: repeater(""),
-    GROWS: repeater("5f5ffd", count="43"),  # as many messages as the block's number
+    GROWS: repeater("5f5ffd", count="60014311600601"),  # 6 messages in block 1, then 7
+    SHRINKS: repeater("", count="43600c03"),  # 11 messages in block 1, then one fewer in each
     FAKES: bytes.fromhex(f"63{OUTBOX_FULL.hex()}5f526004601cfd"),
 }
 
@@ -97,6 +98,10 @@ class Proposer:
         self.refusals = execution.outbox_refusals
         block = ShardBlock.decode(built.block)
         return len(block.inbound), len(block.transactions), Summary.decode(self.head.summary).outgoing[1].count - before.outgoing[1].count
+
+    @property
+    def limits_hit(self):
+        return {each.labels["limit"] for each in self.observed if each.name == "limit_hits"}
 
     @property
     def failed(self):

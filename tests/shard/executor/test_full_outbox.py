@@ -8,7 +8,7 @@ from shard.engine.reference.block import ReferenceBlock
 from shard.executor.building import ordinary_pass
 from shard.outbox import Space, direct_need
 from tests.shard.executor import support
-from tests.shard.executor.proposer import CATCHES, FAKES, GROWS, PASSES, WRAPS, Proposer, repeated
+from tests.shard.executor.proposer import CATCHES, FAKES, PASSES, WRAPS, Proposer, repeated
 from tests.shard.executor.support import GWEI
 
 NOBODY = b"\x99" * 20
@@ -70,9 +70,8 @@ def test_transaction_over_the_limit_fails_at_once_in_an_empty_outbox():
 def test_transaction_over_the_limit_fails_although_outbox_is_never_empty():
     chain = Proposer()
     excessive = chain.send(0, PASSES, repeated(11))
-    for _ in range(2):
-        chain.receive(1)
-        chain.mine()
+    chain.receive(1)
+    chain.mine()
     assert chain.failed == [excessive]
 
 
@@ -123,16 +122,17 @@ def test_interrupted_measurement_does_not_make_a_transaction_slow(monkeypatch):
     assert (chain.mine(), chain.failed) == ((0, 1, 6), [])
 
 
-def test_transaction_whose_need_keeps_growing_is_refused_only_a_few_times(monkeypatch):
+def test_estimate_of_an_unmeasurable_need_grows_quickly_but_stays_within_reach(monkeypatch):
+    monkeypatch.setattr(ReferenceBlock, "measure_outbox_need", lambda *_: Space())
     chain = Proposer()
-    monkeypatch.setattr(chain.pool.deferred, "turn", lambda *_: None)
-    chain.send(0, GROWS, repeated(0))
-    refused = []
-    for number in range(1, 9):
-        chain.send(1, PASSES, repeated(11 - number), tip=HIGH)  # It leaves just the room that the last block lacked.
+    waiting = chain.send(0, PASSES, repeated(8))
+    estimates = []
+    for left in (2, 3, 6):
+        chain.send(1, PASSES, repeated(10 - left), tip=HIGH)
+        monkeypatch.setattr(chain.pool.deferred, "turn", lambda *_: None)
         chain.mine()
-        refused += [number] * chain.refusals
-    assert refused == [1, 2, 3, 5]
+        estimates.append(chain.executor.builder._outbox_needs[waiting].messages)
+    assert estimates == [3, 6, 8]
 
 
 def test_refused_runs_are_bounded_in_a_block_and_fail_nobody(monkeypatch):
@@ -140,6 +140,7 @@ def test_refused_runs_are_bounded_in_a_block_and_fail_nobody(monkeypatch):
     chain = Proposer(senders=31)
     for sender in range(30):
         chain.send(sender, PASSES, repeated(1))
+    monkeypatch.setattr(ordinary_pass, "BURST_REFUSALS", 30)  # as if each called another function
     local = chain.send(30, support.LOGGER, gas=2_000_000)
     chain.mine()
     assert (chain.refusals, chain.outcomes[local]) == (2 * ordinary_pass.OVERRUNS_MAX, 1)

@@ -59,11 +59,17 @@ def test_overdue_block_takes_local_transactions_without_a_report():
 def test_many_large_transactions_do_not_keep_a_small_one_from_a_nearly_empty_outbox():
     pool = Pool(PoolLimits())
     for sender in range(2000):
-        pool.defer(add(pool, address(sender), 0), LIMIT)
+        pool.defer(add(pool, address(sender), 0), LIMIT, LIMIT)
     small = add(pool, LOCAL, 0, to=OUTBOX, data=TRANSFER)
     draw = pool.draw(0)
     draw.set_outbox_left(LIMIT - ONE_TRANSFER, LIMIT)
     assert [pooled.hash for pooled in draw.take(4096)] == [small]
+
+
+def test_search_for_a_message_that_fits_counts_its_limit():
+    pool = jammed(2000, 1)
+    work_of_block(pool)
+    assert pool.deferred.limit_hits == {"outbox_skipped_max": 1}
 
 
 def test_pool_that_builds_no_blocks_knows_which_transactions_wait():
@@ -82,5 +88,5 @@ def test_first_nonce_does_not_count_as_waiting_because_it_arrived_last():
 def test_deferred_call_of_a_contract_waits_with_its_successors():
     pool = Pool(PoolLimits())
     hashes = [add(pool, LOCAL, nonce) for nonce in range(3)]
-    pool.defer(hashes[1], ONE_TRANSFER)
+    pool.defer(hashes[1], ONE_TRANSFER, LIMIT)
     assert (pool.waiting_for_outbox(LIMIT), pool.has_executable(0)) == (set(hashes[1:]), True)
