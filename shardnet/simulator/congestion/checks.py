@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable
 
+from p2p.messages import BundleByNonce
 from primitives.parameters import Parameters
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, RECEIPT_FIXED_BYTES
 from shard.contracts import OUTBOX
 from shard.executor.store.schema import StoredTransaction
 from shard.results import BuildContext, FinalizedBlock
-from shardnet.simulator.congestion.loads import RECIPIENT, REPEATER
+from shardnet.simulator.congestion.loads import DESTINATION, RECIPIENT, REPEATER, SOURCE
 
 ROUND_TRIPS_BASE = 4
 PAGES_PER_ROUND_TRIP = 4
@@ -42,12 +43,17 @@ class BlockChecks:
 class RoundTrips:
     """Checks that a node fetches the pages of a backlog in parallel. A request follows each response that arrived before it was sent."""
 
-    def __init__(self, report: Callable[[str], None], backlog: int) -> None:
-        """Start counting for a channel with `backlog` undelivered receipts, which gets no more load."""
+    def __init__(self, report: Callable[[str], None], backlog: range) -> None:
+        """Start counting for the congested channel, whose undelivered receipts have the nonces in `backlog`."""
         self._report = report
-        self._pages = -(-backlog // BUNDLE_RECEIPTS_MAX)
+        self._end_nonce = backlog.stop
+        self._pages = -(-len(backlog) // BUNDLE_RECEIPTS_MAX)
         self._completed = Counter[Hashable]()
         """The length of each client's longest sequence of successful requests."""
+
+    def counts(self, request: BundleByNonce) -> bool:
+        """Return whether a request is for the backlog. Later receipts rightly need their own round trips."""
+        return (request.source, request.destination) == (SOURCE, DESTINATION) and request.first_nonce < self._end_nonce
 
     def on_request(self, client: Hashable) -> int:
         """Return the number of the round trip that a request starts."""

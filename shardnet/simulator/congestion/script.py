@@ -65,13 +65,13 @@ class _Script:
             if not self._mine_local_transfer():
                 return f"a local transfer was not mined {deadline} while nodes {sorted(self._plan.lacking)} lacked receipts"
             state = self._state()
-            backlog = state.recorded_out(SOURCE, DESTINATION).count - state.recorded_in(SOURCE, DESTINATION).count
+            backlog = range(state.recorded_in(SOURCE, DESTINATION).count, state.recorded_out(SOURCE, DESTINATION).count)
             world.round_trips = RoundTrips(world.checks.report, backlog)
             world.network.withheld.clear()
         if Load.REPLIES in self._plan.loads:
             self._senders.send(competing_payments(world.genesis.parameters))
         world.sent += self._senders.arrivals()
-        if not self._wait(lambda: self._is_drained() and world.has_delivered_all()):
+        if not self._wait(lambda: self._is_drained() and self._senders.have_arrived()):
             return f"the backlog did not drain {deadline}"
         return ""
 

@@ -39,8 +39,14 @@ class Senders:
             if hosts := self._hosts(shard):
                 self._submit(self._rng.choice(hosts), shard, user, before.get((shard, user), 0))
 
+    def have_arrived(self) -> bool:
+        """Return whether `RECIPIENT` has exactly the wei of all payments so far, on some honest node of each shard."""
+        return all(
+            any(node.executors[shard].account(RECIPIENT)[1] == wei for node in self._hosts(shard)) for shard, wei in self._paid_wei.items()
+        )
+
     def arrivals(self) -> list[Arrival]:
-        """Return the balances of `RECIPIENT` once all payments so far have arrived."""
+        """Return the balances that all nodes must show at the end of the run."""
         return [Arrival(shard, RECIPIENT, wei, wei) for shard, wei in self._paid_wei.items()]
 
     def are_mined(self) -> bool:

@@ -12,7 +12,7 @@ from shard.engines import DEFAULT_ENGINE
 from shard.executor.building.body import Candidates, Checked
 from shard.results import BuildContext, BuiltBlock, FillProgress, FinalizedBlock
 from shardnet.simulator.congestion.checks import BlockChecks, RoundTrips
-from shardnet.simulator.congestion.loads import DESTINATION, REPEATER, REPEATER_CODE, SOURCE
+from shardnet.simulator.congestion.loads import DESTINATION, REPEATER, REPEATER_CODE
 from shardnet.simulator.congestion.plan import CongestionPlan
 from shardnet.simulator.congestion.senders import SENDERS
 from shardnet.simulator.executors import Disk
@@ -56,7 +56,7 @@ class CongestedWorld(World):
 
     def send_request(self, source: int, target: int, request_id: int, request: Request) -> None:
         trips = self.round_trips
-        if trips is None or not isinstance(request, BundleByNonce) or (request.source, request.destination) != (SOURCE, DESTINATION):
+        if trips is None or not isinstance(request, BundleByNonce) or not trips.counts(request):
             super().send_request(source, target, request_id, request)
             return
         # A node that opens the shard again has a new chain, and fetches the backlog again.
