@@ -17,6 +17,7 @@ import psutil
 import pytest
 
 from benchmarks.load.memory import PeakMemory
+from primitives.economy import STAKING
 from primitives.hashing import keccak256
 from shardnet.cluster.layout import Options
 from tests.e2e.faults.burst import RECEIVER, Burst, offer, prepare
@@ -54,7 +55,8 @@ class Ledger:
                 receipts = self._cluster.client(0, shard).call("eth_getBlockReceipts", hex(height))
                 failed = [each["transactionHash"] for each in receipts if each["status"] != "0x1"]
                 assert not failed, f"{len(failed)} of {len(receipts)} transactions failed in block {height} of shard {shard}"
-                self.receipts += receipts
+                # After each epoch, the beacon chain sends every shard a settlement.
+                self.receipts += [each for each in receipts if each["to"] != "0x" + STAKING.hex()]
                 self.heights[shard] = height
         return len(self.receipts) > before
 
