@@ -186,10 +186,10 @@ def take_in_unfolded(self: Any, bundle: Any, now_ms: int) -> bool:
         return [*plain(page, form)[:-1], self.hash_at(page.end_nonce)]
 
     with mock.patch.object(type(bundle), "accumulators", trusted):
-        return bool(plain_offer(self, bundle, now_ms))
+        return bool(plain_add(self, bundle, now_ms))
 
 
-plain_offer = channels.InboundChannel.offer
+plain_add = channels.InboundChannel._add
 
 
 def no_burn(self: Any) -> Any:
@@ -285,8 +285,9 @@ MUTATIONS: dict[str, Mutation] = {
     ),
     "receipts not folded": Mutation(
         "receipts fold to what their source's chain committed to",
-        replaced(channels.InboundChannel, "offer", take_in_unfolded),
+        replaced(channels.InboundChannel, "_add", take_in_unfolded),
         Scenario(shards=2, faults="light", persona="bundle-withholder"),
+        seed=3,
     ),
     "refund forgotten": Mutation("a failed call is paid back", replaced(ledger.Ledger, "refund", lambda *_, **__: None), CROSSING),
     "escrow kept": Mutation("what is paid for a callback is spent once", replaced(ledger.Ledger, "settle", settles_and_keeps), CROSSING),
