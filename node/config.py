@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ipaddress
 import json
 import tomllib
 from collections.abc import Mapping
@@ -83,6 +84,8 @@ class NodeConfig(BaseModel):
     """Host names accepted in a request's `Host` header, besides `localhost` and IP addresses. `*` accepts any."""
     allow_origin: Annotated[str, Field(max_length=512)] = ANY_ORIGIN
     """Origin of web pages that may call JSON-RPC. `*` allows any, and an empty text none. The node's own explorer is always allowed."""
+    unlimited_clients: Annotated[tuple[str, ...], Field(max_length=256)] = ()
+    """IP addresses and networks, such as `172.16.0.0/12`, whose requests have no rate limit. All other limits still apply to them."""
     faucet: bool = True
     """Whether `dev_faucet` sends coins to anybody who requests them."""
     faucet_key: Path | None = None
@@ -134,6 +137,11 @@ class NodeConfig(BaseModel):
     @classmethod
     def _as_browsers_send(cls, value: str) -> str:
         return parse_origin(value)
+
+    @field_validator("unlimited_clients")
+    @classmethod
+    def _as_networks(cls, value: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(_network(text) for text in value)
 
     @field_validator("keep", mode="before")
     @classmethod
@@ -197,6 +205,17 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
     return config.model_copy(update={name: value.absolute() for name in _PATHS if (value := getattr(config, name)) is not None})
 
 
+def _network(text: str) -> str:
+    """Return an address or a network in CIDR notation. An IPv4-mapped one becomes IPv4, as the addresses of clients do."""
+    try:
+        network = ipaddress.ip_network(text.strip(), strict=False)
+    except ValueError as error:
+        raise ValueError(f"{text!r} is not an IP address or network: write it like 192.168.1.5 or 172.16.0.0/12") from error
+    if isinstance(network, ipaddress.IPv6Network) and (mapped := network.network_address.ipv4_mapped):
+        return f"{mapped}/{network.prefixlen - (ipaddress.IPV6LENGTH - ipaddress.IPV4LENGTH)}"
+    return str(network)
+
+
 def _read(path: Path) -> dict[str, object]:
     try:
         with path.open("rb") as file:
@@ -228,7 +247,7 @@ def _from_environment(environment: Mapping[str, str]) -> dict[str, object]:
 
 
 def _parse_variable(name: str, variable: str, text: str) -> object:
-    if name in ("allowed_hosts", "shards"):
+    if name in ("allowed_hosts", "shards", "unlimited_clients"):
         return tuple(part.strip() for part in text.split(",") if part.strip())
     if name not in ("abi", "peers"):
         return text

@@ -161,11 +161,11 @@ async def start_http_servers(
     genesis = base.identity.genesis
     ports = {shard: config.rpc_port + shard for shard in range(genesis.parameters.shard_count)}
     listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]
-    await nursery.start(serve_router, router, listeners, base.metrics)
+    await nursery.start(functools.partial(serve_router, unlimited_clients=config.unlimited_clients), router, listeners, base.metrics)
     nursery.start_soon(log_problems, backend.health)
     nursery.start_soon(base.metrics.disk.run, config.data_dir)
     site = Site(genesis, ports, version("shardnet"), config.allowed_hosts, abis=abis)
     serve = functools.partial(
-        serve_metrics, backend, base.metrics, site, host=config.listen_host, port=config.metrics_port, more=more_health
+        serve_metrics, host=config.listen_host, port=config.metrics_port, more=more_health, unlimited_clients=config.unlimited_clients
     )
-    await nursery.start(serve)
+    await nursery.start(serve, backend, base.metrics, site)

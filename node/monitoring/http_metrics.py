@@ -6,7 +6,7 @@ import errno
 import functools
 import json
 import math
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any
@@ -18,7 +18,7 @@ from node.backend.interface import NetworkBackend
 from node.backend.probes import probe_health, probe_ready
 from node.explorer.site import ABIS_PATH, REFUSED, HttpResponse, Site
 from node.monitoring.metrics import NodeMetrics
-from node.rpc.rate_limits import ConnectionQuota, Rates
+from node.rpc.rate_limits import UNLIMITED_HINT, ConnectionQuota, Rates
 from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
 from p2p.limits import Rate
 from primitives.errors import StartupRefused
@@ -73,11 +73,13 @@ async def serve_metrics(
     port: int,
     more: Callable[[], dict[str, Any]],
     *,
+    unlimited_clients: Sequence[str] | None = None,
     task_status: Any = trio.TASK_STATUS_IGNORED,
 ) -> None:
     """Run the monitoring HTTP server until cancelled, and report its port to `task_status`. Raise `StartupRefused` if binding fails.
 
-    The callback `more` returns extra fields for the /health response.
+    The callback `more` returns extra fields for the /health response. `unlimited_clients` is the node's setting, or None for a server
+    that has no such setting.
     """
     try:
         listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG_MAX)
@@ -86,10 +88,11 @@ async def serve_metrics(
         port_problem = "is in use by another program" if in_use else f"cannot be opened ({error.strerror})"
         raise StartupRefused(f"metrics port {port} on {host} {port_problem}: choose another with the metrics_port setting") from error
     respond = functools.partial(_respond, backend, metrics, site, more)
-    rates = Rates(CALLS_RATE, CALLS_RATE, REFUSALS_RATE, REFUSALS_RATE)
+    rates = Rates(CALLS_RATE, CALLS_RATE, REFUSALS_RATE, REFUSALS_RATE, "" if unlimited_clients is None else UNLIMITED_HINT)
     labels = ("metrics_connections_max", "metrics_client_connections_max", "metrics_refusals_rate")
     limits = ConnectionLimits(CONNECTIONS_MAX, CLIENT_CONNECTIONS_MAX, LOCAL_CONNECTIONS, rates, labels, charges_when_full=False)
-    handler = functools.partial(ConnectionLimiter(limits, metrics.limit_hit).serve, functools.partial(_connection, respond, metrics))
+    limiter = ConnectionLimiter(limits, metrics.limit_hit, unlimited_clients or ())
+    handler = functools.partial(limiter.serve, functools.partial(_connection, respond, metrics))
     async with trio.open_nursery() as nursery:
         await nursery.start(trio.serve_listeners, handler, listeners)
         task_status.started(listeners[0].socket.getsockname()[1])
@@ -189,4 +192,4 @@ def _over_rate(quota: ConnectionQuota | None, metrics: NodeMetrics) -> HttpRespo
     if quota.flood_limit is not None:
         metrics.limit_hit("metrics_refusals_rate")
     seconds = math.ceil(overrun.seconds)
-    return HttpResponse(429, _PLAIN, f"too many requests: retry in {seconds} s\n".encode(), (("retry-after", str(seconds)),))
+    return HttpResponse(429, _PLAIN, f"too many requests: retry in {seconds} s{overrun.hint}\n".encode(), (("retry-after", str(seconds)),))

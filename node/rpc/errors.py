@@ -89,7 +89,7 @@ class RateLimitError(RpcError):
         super().__init__(
             BUSY,
             f"limit exceeded: one {overrun.scope} may make {rate.per_second:g} calls a second, {rate.burst:g} in a burst; "
-            f"the request was not processed, send it again in {self.seconds} s",
+            f"the request was not processed, send it again in {self.seconds} s{overrun.hint}",
         )
 
 

@@ -23,6 +23,9 @@ from node.rpc.limits import (
 )
 from p2p.limits import Rate
 
+UNLIMITED_HINT = ", or add your address to the node's unlimited_clients setting"
+"""The end of a rate limit's error message, on a server that has this setting."""
+
 
 class TokenBucket:
     """A token bucket that starts full and may be overdrawn."""
@@ -68,6 +71,7 @@ class Overrun:
     rate: Rate
     seconds: float
     """Seconds until the next call is allowed."""
+    hint: str = ""
 
 
 @dataclass(slots=True, eq=False, weakref_slot=True)
@@ -96,11 +100,13 @@ class Rates:
     client_calls: Rate
     connection_refusals: Rate
     client_refusals: Rate
+    hint: str = ""
+    """Text to append to a rejection's message, which says how to lift the limits."""
 
 
-def rpc_rates() -> Rates:
+def rpc_rates(hint: str = "") -> Rates:
     """Return the rate limits of the JSON-RPC server."""
-    return Rates(CONNECTION_CALLS_RATE, CLIENT_CALLS_RATE, CONNECTION_REFUSALS_RATE, CLIENT_REFUSALS_RATE)
+    return Rates(CONNECTION_CALLS_RATE, CLIENT_CALLS_RATE, CONNECTION_REFUSALS_RATE, CLIENT_REFUSALS_RATE, hint)
 
 
 class Client:
@@ -126,6 +132,7 @@ class ConnectionQuota:
     def __init__(self, client: Client, now_seconds: float) -> None:
         self.usage = client.usage
         """Resources in use by all connections of this client."""
+        self._hint = client.rates.hint
         own = TokenBucket(client.rates.connection_calls, now_seconds)
         self._calls = (("connection_calls_rate", "connection", own), ("client_calls_rate", "address", client.calls))
         refusals = TokenBucket(client.rates.connection_refusals, now_seconds)
@@ -143,7 +150,7 @@ class ConnectionQuota:
         extra = min(max(0.0, paid - 1), burst)
         for limit, scope, bucket in self._calls:
             if bucket.left(now_seconds) + extra < 1:
-                return Overrun(limit, scope, bucket.rate, bucket.seconds_until(1, now_seconds))
+                return Overrun(limit, scope, bucket.rate, bucket.seconds_until(1, now_seconds), self._hint)
         cost = min(cost, burst - extra)
         for _, _, bucket in self._calls:
             bucket.spend(cost, now_seconds)
@@ -167,6 +174,19 @@ class ConnectionQuota:
             bucket.spend(count, now_seconds)
 
 
+class UnlimitedQuota(ConnectionQuota):
+    """The quota of a client in `unlimited_clients`. It spends no tokens, but its usage counts like that of any remote client."""
+
+    def take(self, cost: float, now_seconds: float, paid: float = 0) -> Overrun | None:
+        return None
+
+    def spend(self, cost: float, now_seconds: float) -> bool:
+        return True
+
+    def count_refusal(self, now_seconds: float, count: float = 1) -> None:
+        pass
+
+
 class Clients:
     """Holds each client's rate limit state. A client that disconnects is remembered until its token buckets are full again."""
 
@@ -180,11 +200,13 @@ class Clients:
     def __len__(self) -> int:
         return len(self._connected) + len(self._disconnected)
 
-    def enter(self, name: str, now_seconds: float) -> ConnectionQuota | None:
+    def enter(self, name: str, now_seconds: float, *, is_unlimited: bool = False) -> ConnectionQuota | None:
         """Register a new connection and return its quota, or None if the client is flooding. Connecting counts as one call."""
         client = self._connected.get(name) or self._restore(name) or Client(name, self._rates, now_seconds)
         self._connected[name] = client
         client.connections += 1
+        if is_unlimited:
+            return UnlimitedQuota(client, now_seconds)
         client.calls.spend(1, now_seconds)
         if client.refusals.left(now_seconds) < 1 or client.calls.is_exhausted(now_seconds):
             return None

@@ -23,6 +23,7 @@ SHARED = frozenset(
         "replay_blocks_max",
         "keep",
         "trusted_root",
+        "unlimited_clients",
         "upgrade_to",
     }
 )

@@ -108,3 +108,14 @@ def test_missing_or_invalid_toml_file_is_a_config_error(write: Write, tmp_path: 
         load_config(tmp_path / "none.toml", {})
     with pytest.raises(InvalidConfig, match="not TOML"):
         load_config(write("genesis = "), {})
+
+
+def test_unlimited_clients_are_addresses_or_networks(write: Write) -> None:
+    def parse(text: str) -> tuple[str, ...]:
+        return load_config(write(LEAST), {"SHARDNET_UNLIMITED_CLIENTS": text}).unlimited_clients
+
+    assert load_config(write(LEAST), {}).unlimited_clients == parse("") == ()
+    assert parse("192.0.2.1, 172.18.0.1/16,fd00::/8,::ffff:192.0.2.0/120") == ("192.0.2.1/32", "172.18.0.0/16", "fd00::/8", "192.0.2.0/24")
+    for text in ("localhost", "*", "192.0.2.0/33", "192.0.2.1:8545"):
+        with pytest.raises(InvalidConfig, match="is not an IP address or network"):
+            parse(text)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 
@@ -57,8 +57,10 @@ class ConnectionLimits:
 class ConnectionLimiter:
     """Admits new connections or closes them at once. Queueing the excess ones would use up file descriptors that the node needs."""
 
-    def __init__(self, limits: ConnectionLimits, limit_hit: Callable[[str], None]) -> None:
+    def __init__(self, limits: ConnectionLimits, limit_hit: Callable[[str], None], unlimited_clients: Iterable[str] = ()) -> None:
+        """`unlimited_clients` lists the networks, in CIDR notation, whose clients have no rate limits."""
         self._limits = limits
+        self._unlimited = [ipaddress.ip_network(network) for network in unlimited_clients]
         self._limit_hit = limit_hit
         self._counter = ConnectionCounter()
         self._clients = Clients(limits.rates)
@@ -78,7 +80,7 @@ class ConnectionLimiter:
             if not stack.enter_context(self._counter.hold(client, limits.per_client)):
                 return self._limit_hit(client_label)
             if client is not None and (limits.charges_when_full or not is_full):
-                quota = self._clients.enter(client, trio.current_time())
+                quota = self._clients.enter(client, trio.current_time(), is_unlimited=self._is_unlimited(stream))
                 stack.callback(self._leave, client)
                 if quota is None:
                     return self._limit_hit(rate_label)
@@ -90,6 +92,10 @@ class ConnectionLimiter:
             finally:
                 self._open -= 1
 
+    def _is_unlimited(self, stream: trio.SocketStream) -> bool:
+        address = _address_of(stream) if self._unlimited else None
+        return address is not None and any(address in network for network in self._unlimited)
+
     def _leave(self, client: str) -> None:
         if not self._clients.leave(client, trio.current_time()):
             self._limit_hit("clients_remembered_max")
@@ -97,15 +103,20 @@ class ConnectionLimiter:
 
 def client_of(stream: trio.SocketStream) -> str | None:
     """Return the client that a connection belongs to: its IPv4 address or IPv6 /64. Return None for a loopback address."""
-    host = _host_of(stream)
-    try:
-        address = ipaddress.ip_address(host.partition("%")[0])
-    except ValueError:
-        return host  # already disconnected, but it may have sent a request: all such count as one non-local client
-    address = getattr(address, "ipv4_mapped", None) or address
+    address = _address_of(stream)
+    if address is None:
+        return ""  # already disconnected, but it may have sent a request: all such count as one non-local client
     if address.is_loopback:
         return None
     return str(ipaddress.ip_network((address, _IPV6_SITE_BITS), strict=False)) if address.version == 6 else str(address)
+
+
+def _address_of(stream: trio.SocketStream) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
+    try:
+        address = ipaddress.ip_address(_host_of(stream).partition("%")[0])
+    except ValueError:
+        return None
+    return getattr(address, "ipv4_mapped", None) or address
 
 
 def _host_of(stream: trio.SocketStream) -> str:

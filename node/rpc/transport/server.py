@@ -23,7 +23,7 @@ from node.rpc.limits import (
     LOCAL_CONNECTIONS,
     SHUTDOWN_TIMEOUT_SECONDS,
 )
-from node.rpc.rate_limits import ConnectionQuota, rpc_rates
+from node.rpc.rate_limits import UNLIMITED_HINT, ConnectionQuota, rpc_rates
 from node.rpc.transport.app import RpcRouter
 from node.rpc.transport.connection import ClientConnection
 from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
@@ -53,7 +53,9 @@ async def _abort_disconnected(connections: Collection[ClientConnection], observe
 
 
 class _Server:
-    def __init__(self, app: RpcRouter, observe: RpcObserver, connection_type: type[ClientConnection]) -> None:
+    def __init__(
+        self, app: RpcRouter, observe: RpcObserver, connection_type: type[ClientConnection], unlimited_clients: Sequence[str] | None
+    ) -> None:
         self._app = app
         self._observe = observe
         self._connection_type = connection_type
@@ -63,8 +65,9 @@ class _Server:
         self._open: set[ClientConnection] = set()
         labels = ("connections_max", "client_connections_max", "client_refusals_rate")
         total, per_client, reserved = map(scale_connections, (CONNECTIONS_MAX, CLIENT_CONNECTIONS_MAX, LOCAL_CONNECTIONS))
-        limits = ConnectionLimits(total, per_client, reserved, rpc_rates(), labels, charges_when_full=True)
-        self._limiter = ConnectionLimiter(limits, observe.limit_hit)
+        rates = rpc_rates("" if unlimited_clients is None else UNLIMITED_HINT)
+        limits = ConnectionLimits(total, per_client, reserved, rates, labels, charges_when_full=True)
+        self._limiter = ConnectionLimiter(limits, observe.limit_hit, unlimited_clients or ())
 
     async def run(self, listeners: Sequence[tuple[trio.SocketListener, str]], task_status: Any) -> None:
         async with trio.open_nursery() as connections:
@@ -153,19 +156,21 @@ async def serve_router(
     *,
     port_option: str = "--rpc-port",
     connection_type: type[ClientConnection] = ClientConnection,
+    unlimited_clients: Sequence[str] | None = None,
     task_status: Any = trio.TASK_STATUS_IGNORED,
 ) -> None:
     """Serve JSON-RPC on every listener until cancelled. Running requests then have `SHUTDOWN_TIMEOUT_SECONDS` to finish.
 
     Once all ports are open, pass their numbers to `task_status`, in the order of `listeners`.
     Raise `StartupRefused` if a port cannot be opened. The error message suggests the CLI flag named in `port_option`.
+    `unlimited_clients` is the node's setting, or None for a server that has no such setting.
     """
     bound: list[tuple[trio.SocketListener, str]] = []
     try:
         for host, port, default_path in listeners:
             sock = trio.socket.from_stdlib_socket(_bind(host, port, port_option))
             bound.append((trio.SocketListener(sock), default_path))
-        await _Server(app, observe, connection_type).run(bound, task_status)
+        await _Server(app, observe, connection_type, unlimited_clients).run(bound, task_status)
     finally:
         for listener, _ in bound:
             listener.socket.close()
