@@ -1,6 +1,6 @@
 """Alias of `shardnet.apps.scenarios`, so that scenario scripts that users copied from releases before 0.2.0 still import.
 
-This is the only module in `node` that may import from the higher-level `shardnet` package. The daemon never imports it.
+In `node`, only this module and `node.cli` may import from the higher-level `shardnet` package. The daemon imports neither.
 """
 
 from __future__ import annotations

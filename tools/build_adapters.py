@@ -51,7 +51,15 @@ def _artifact(name: str, output: dict[str, Any]) -> dict[str, Any]:
     return {"contractName": name, **codes, "abi": output["abi"]}
 
 
-def artifact_json(artifact: dict[str, Any]) -> str:
+def artifact_files(artifact: dict[str, Any]) -> dict[Path, str]:
+    """Return an artifact's JSON file, and a module with the same value. No way of loading JSON works in every Node.js and bundler."""
+    name = artifact["contractName"]
+    text = _artifact_json(artifact)
+    module = f"// Generated together with compiled/{name}.json. Do not edit.\nexport default {text.rstrip()};\n"
+    return {KIT / "compiled" / f"{name}.json": text, KIT / "src" / "compiled" / f"{name}.js": module}
+
+
+def _artifact_json(artifact: dict[str, Any]) -> str:
     """Return an artifact as JSON with one line for each ABI entry."""
     fields = "".join(f"  {json.dumps(name)}: {json.dumps(value)},\n" for name, value in artifact.items() if name != "abi")
     entries = ",\n".join(f"    {json.dumps(entry)}" for entry in artifact["abi"])
@@ -81,7 +89,9 @@ def generate() -> dict[Path, str]:
     artifacts |= compile_contracts(list(ADAPTERS), sources)
     for_forge = _HEADER + "".join(code_constant(constant, artifacts[name]) for name, constant in ADAPTERS.items())
     files = {KIT / _DIRECTORY_CODE: sources[_DIRECTORY_CODE], KIT / "contracts" / "adapters" / "AdapterCode.sol": for_forge}
-    return files | {KIT / "compiled" / f"{name}.json": artifact_json(artifact) for name, artifact in artifacts.items()}
+    for artifact in artifacts.values():
+        files |= artifact_files(artifact)
+    return files
 
 
 def main() -> int:

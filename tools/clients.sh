@@ -15,8 +15,8 @@ read -ra install < <(grep -m 1 '^npm install --no-save ' docs/guide/wallets.md)
 install+=("$(printf '%s\n' "${install[@]}" | sed -n 's|^@foundry-rs/cast|@foundry-rs/anvil|p')")
 # snarkjs (GPL) checks a proof of the zk rollup. One test runs it as a program, and the product never uses it.
 install+=(snarkjs@0.7.6)
-# The kit's type declarations are checked with TypeScript.
-install+=(typescript@7.0.2)
+# The kit's type declarations are checked with TypeScript, and esbuild bundles it.
+install+=(typescript@7.0.2 esbuild@0.25.12)
 # ethereumjs is the reference for Amsterdam. Its packages accept each other's later versions, so each is pinned.
 install+=(@ethereumjs/{binarytree,block,common,evm,mpt,rlp,statemanager,tx,util,vm}@10.1.3)
 # One call installs everything, because npm removes what earlier calls with --no-save have installed. The peer dependencies of Safe

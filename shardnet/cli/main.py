@@ -25,6 +25,7 @@ from typing import NoReturn
 
 import click
 
+from node.emulation import emulated_release
 from node.open_files import raise_open_files_limit
 from primitives.errors import StartupRefused, UserError
 from primitives.support.disks import describe_full_disk, is_disk_full
@@ -164,6 +165,7 @@ def run_and_exit(command: click.Command, name: str, arguments: Sequence[str]) ->
 
 def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
     try:
+        emulated_release()  # A wrong value is refused before the command changes anything.
         # A command that returns an integer has printed its own output, and the integer is its exit code.
         code = _with_whole_summaries(command).main(args=list(arguments), prog_name=name, standalone_mode=False)
     except click.exceptions.NoArgsIsHelpError as error:

@@ -88,7 +88,7 @@ def sent_in(receipt: dict[str, Any]) -> list[Sent]:
     return found
 
 
-def held_messages(shards: Sequence[Shard]) -> list[HeldMessage]:
+def held_messages(shards: Sequence[Shard], *, keeps_encoding: bool = False) -> list[HeldMessage]:
     """Return the cross-shard messages that are being held back, sorted by source, then destination, then age (oldest first)."""
     return [
         HeldMessage(
@@ -99,7 +99,7 @@ def held_messages(shards: Sequence[Shard]) -> list[HeldMessage]:
             sender=with_checksum(each["sender"]),
             to=with_checksum(each["to"]),
             amount=int(each["amount"], 16),
-            data=_call_data(each),
+            data=bytes.fromhex(each["data"][2:]) if keeps_encoding else _call_data(each),
         )
         for each in shards[0].rpc("dev_heldMessages")
     ]

@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 from eth_utils import to_checksum_address
 
+from node.emulation import Earlier, emulates
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from primitives.support.python_release import check_python_release
@@ -229,7 +230,7 @@ class Network:
 
     def held_messages(self) -> list[HeldMessage]:
         """Return the cross-shard messages that are being held back, sorted by source, then destination, then age (oldest first)."""
-        return held_messages(self.shards)
+        return held_messages(self.shards, keeps_encoding=emulates(Earlier.ENCODED_HELD_DATA))
 
     def deliver_message(self, source: int, destination: int) -> Message:
         """Deliver and return the oldest held message from one shard to another. Any messages that its delivery sends are held too."""

@@ -11,6 +11,7 @@ from typing import Any
 from eth_account import Account
 from eth_account.signers.local import LocalAccount
 
+from node.emulation import emulated_artefact
 from primitives.errors import InvalidConfig
 from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
@@ -181,7 +182,7 @@ class Stage:
 
     def deploy(self, payer: Actor, name: str, *arguments: object) -> Contract:
         """Deploy a bundled contract, such as "kit/market", at the same address on every shard that the scenario uses."""
-        found = artefact(name)
+        found = artefact(emulated_artefact(name))
         salt = keccak256(self._salt + b"contract %d" % len(self.contracts))
         creation = found.creation(plain(arguments))
         contract = Contract(name.rpartition("/")[2], created_address(salt, creation), found, self)

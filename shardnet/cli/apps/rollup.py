@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from primitives.dev_accounts import COIN
-from primitives.errors import InvalidConfig
+from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.apps.rollup_options import (
     HOST,
     KEY,
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from shardnet.apps.stored import StoredRollup
     from shardnet.cli.apps.resuming import Options
 
+SEQUENCER_PORT = 8600
 SEQUENCER_HINT = "check that `rollup start` is running, and give the URL that it prints as --sequencer"
 _TO = click.option("--to", type=ADDRESS, help="Receiver.  [default: the sender]")
 
@@ -85,7 +86,7 @@ def rollup() -> None:
 @rollup.command(epilog="Example: shardnet rollup start --on 0 --from 1")
 @KEY
 @HOST
-@click.option("--port", type=click.IntRange(0, 65_535), default=8600, show_default=True, help="JSON-RPC port; 0: any.")
+@click.option("--port", type=click.IntRange(0, 65_535), default=SEQUENCER_PORT, show_default=True, help="JSON-RPC port; 0: any.")
 @click.option("--allowed-hosts", multiple=True, metavar="NAME", help="Host name that clients may use; *: any. May be repeated.")
 @click.option("--window", type=click.IntRange(1, 10**8), default=120, show_default=True, help="Seconds in which a batch can be challenged.")
 @click.option("--window-blocks", type=click.IntRange(1, 10**8), default=60, show_default=True, help="Minimum blocks in that window.")
@@ -195,7 +196,7 @@ def _last(settlement: Settlement) -> tuple[int, int] | None:
     "--sequencer",
     metavar="URL",
     callback=url_or_file,
-    help="JSON-RPC address of the rollup (or @FILE).  [default: the sequencer that runs from --data-dir]",
+    help=f"JSON-RPC address of the rollup (or @FILE).  [default: the sequencer that runs from --data-dir, or else port {SEQUENCER_PORT}]",
 )
 @on_shard
 def withdraw(
@@ -211,21 +212,32 @@ def withdraw(
     as_json: bool,
 ) -> None:
     """Move coins from the rollup to the shard, and wait until its contract pays them."""
-    from shard.rollup.rules import ROLLUP
     from shardnet.apps.rollup import transfers
 
     settlement = _settlement(contract, shard, data_dir, node, rpc)
     url = sequencer or find_service(data_dir, contract)
-    if url is None:
-        raise InvalidConfig("--sequencer", f"no sequencer of rollup {contract} was found in {data_dir}: {SEQUENCER_HINT}")
-    chain = Client(url, place=settlement.client.place, option="--sequencer", hint=lambda: SEQUENCER_HINT)
-    click.get_current_context().call_on_close(chain.close)
-    if int(chain.batch([("eth_chainId", ())], f"/shard/{ROLLUP}")[0], 16) != settlement.terms.chain_id:
-        raise InvalidConfig("--sequencer", f"{chain.url} does not serve rollup {contract}: see the output of `rollup start`")
+    try:
+        chain = _open_sequencer(settlement, url or f"http://127.0.0.1:{SEQUENCER_PORT}")
+    except UserError:
+        if url:
+            raise
+        problem = f"no sequencer of rollup {contract} was found in {data_dir} or on port {SEQUENCER_PORT}"
+        raise InvalidConfig("--sequencer", f"{problem}: {SEQUENCER_HINT}") from None
     warn_unless_genuine(settlement.require_genuine)
     print_steps(
         transfers.withdraw(settlement, chain, key, to or load_account(key).address.lower(), amount), settlement.client.place, as_json
     )
+
+
+def _open_sequencer(settlement: Settlement, url: str) -> Client:
+    """Return a client that lasts as long as the command. Raise UserError unless `url` serves the rollup of `settlement`."""
+    from shard.rollup.rules import ROLLUP
+
+    chain = Client(url, place=settlement.client.place, option="--sequencer", hint=lambda: SEQUENCER_HINT)
+    click.get_current_context().call_on_close(chain.close)
+    if chain.batch([("eth_chainId", ())], f"/shard/{ROLLUP}")[0] != hex(settlement.terms.chain_id):
+        raise InvalidConfig("--sequencer", f"{chain.url} does not serve rollup {settlement.address}: see the output of `rollup start`")
+    return chain
 
 
 @rollup.command(epilog="Example: shardnet rollup status 0x…address…")

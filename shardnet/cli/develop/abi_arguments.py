@@ -1,21 +1,24 @@
 """Parses the arguments of a constructor or function from the command line, in the notation of cast and forge.
 
-A text that cast accepts encodes to the same bytes, or is refused. `node/explorer/static/contract/arguments.js` takes the same notations.
-`tests/shardnet/cli/develop/test_arguments.py` compares the three.
+Where cast's result is probably not the intended one, or there is none, the notation of `plain_arguments` applies.
+`node/explorer/static/contract/arguments.js` refuses those texts. `tests/shardnet/cli/develop/test_arguments.py` compares the three.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from fractions import Fraction
 
 import click
 from eth_abi import encode, is_encodable, is_encodable_type
 
+from node.emulation import Earlier, emulates
 from primitives.support.texts import printable
 from shard.contracts.artefacts import abi_type
 from shardnet.cli.develop.abi_lists import QUOTED, SPACES, Parameter, Texts, is_list, member_of, split_list
+from shardnet.cli.develop.plain_arguments import plain_texts
 from shardnet.cli.options import ADDRESS
 from shardnet.client.abis.lookup import NotDeployable
 from shardnet.client.abis.values import shortened
@@ -36,10 +39,23 @@ def encode_arguments(parameters: Sequence[Parameter], texts: Sequence[str]) -> b
         try:
             if not _is_known(kind):
                 raise ValueError("its type in the ABI is unknown: compile the contract again")
-            values.append(_value(parameter, _texts(parameter, text)))
+            values.append(_read(parameter, text))
         except (ValueError, click.BadParameter) as error:
             raise NotDeployable(printable(f"{which}: {error}")) from None
     return encode(types, values)
+
+
+def _read(parameter: Parameter, text: str) -> object:
+    """Return an argument's value in the first notation that accepts it. Errors explain cast's notation."""
+    if emulates(Earlier.QUOTED_STRINGS):
+        with suppress(ValueError, click.BadParameter):
+            return _value(parameter, plain_texts(parameter, text, allows_doubt=True))
+    try:
+        return _value(parameter, _texts(parameter, text))
+    except (ValueError, click.BadParameter):
+        with suppress(ValueError, click.BadParameter):
+            return _value(parameter, plain_texts(parameter, text, allows_doubt=False))
+        raise
 
 
 def _is_known(kind: str) -> bool:

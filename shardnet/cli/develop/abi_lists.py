@@ -1,8 +1,8 @@
 """Splits the text of an array or struct argument into the texts of its scalars.
 
 Strings in a list have two readings. In cast's, a backslash is an ordinary character, and an unquoted string ends at the next comma. In the
-other, double quotes enclose JSON, an unquoted string may have commas in brackets, and a line break counts as a space. A text is refused if
-both readings fit and differ, so it never encodes to other values than in cast.
+other, double quotes enclose JSON, an unquoted string may have commas in brackets, and a line break counts as a space. This module refuses a
+text if both readings fit and differ, so its result never differs from cast's.
 
 `node/explorer/static/contract/lists.js` is the explorer's copy.
 """

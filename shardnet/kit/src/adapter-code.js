@@ -1,6 +1,9 @@
 // The code, addresses and ABIs of the adapters for LayerZero, Hyperlane and ERC-7786.
-import { directory, erc7786, hyperlane, layerzero } from "#compiled";
 import { getContractAddress, zeroHash } from "viem";
+import directory from "./compiled/AdapterDirectory.js";
+import erc7786 from "./compiled/Erc7786Gateway.js";
+import hyperlane from "./compiled/HyperlaneMailbox.js";
+import layerzero from "./compiled/LayerZeroEndpoint.js";
 import { DEPLOYER } from "./system.js";
 
 /** The artifact of each standard's adapter. */

@@ -1,6 +1,7 @@
 // Decodes revert data, and describes it in one line.
-import { nft, token } from "#compiled";
 import { RpcRequestError, decodeErrorResult, size } from "viem";
+import nft from "./compiled/ShardNft.js";
+import token from "./compiled/ShardToken.js";
 import { adapterErrors } from "./adapter-code.js";
 import { inboxAbi, outboxAbi } from "./system.js";
 

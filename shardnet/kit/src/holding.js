@@ -17,7 +17,13 @@ export async function releaseMessages([client]) {
   await client.request({ method: "dev_settle" });
 }
 
-export async function heldMessages([client]) {
+/** Return the held messages for a user. The kit of 0.3.0, which EMULATE_SHARDNET may select, left `data` in the protocol's encoding. */
+export async function heldMessages(clients) {
+  if (!/^\s*0\.[123]\./.test(globalThis.process?.env?.EMULATE_SHARDNET ?? "")) return decodedHeldMessages(clients);
+  return (await clients[0].request({ method: "dev_heldMessages" })).map((held) => ({ ...parse(held), data: held.data }));
+}
+
+export async function decodedHeldMessages([client]) {
   return (await client.request({ method: "dev_heldMessages" })).map(parse);
 }
 

@@ -12,7 +12,7 @@ import { adapterAbi } from "./adapter-code.js";
 import { findAdapters, ifNoAdapter, standardOf } from "./adapter-directory.js";
 import { carriedId, escrowOf, isPart } from "./carriers.js";
 import { printable } from "./errors.js";
-import { heldMessages } from "./holding.js";
+import { decodedHeldMessages } from "./holding.js";
 import { jobFailure } from "./job-outcomes.js";
 import { failureIn, pendingJobs, runGas } from "./job-records.js";
 import { holdJobs, jobs as listJobs } from "./jobs.js";
@@ -46,7 +46,7 @@ export class Scheduler {
       return origins.get(key);
     }
 
-    let held = await heldMessages(this.clients);
+    let held = await decodedHeldMessages(this.clients);
     const adapters = await this.#withNewAdapters(before.adapters, held);
     const reached = new Set();
     for (;;) {
@@ -56,7 +56,7 @@ export class Scheduler {
         else if (carriedId(message) && note(`${message.to} ${carriedId(message)}`).line === move.line) reached.add(message.destination);
       }
       if (!await this.#deliverLeading(held, internal)) break;
-      held = await heldMessages(this.clients);
+      held = await decodedHeldMessages(this.clients);
     }
     const jobs = new Map();
     for (const job of await this.#pending(adapters)) {

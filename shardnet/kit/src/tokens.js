@@ -1,6 +1,7 @@
 // Deploys the standard tokens.
-import { nft, token } from "#compiled";
 import { getChainId } from "viem/actions";
+import nft from "./compiled/ShardNft.js";
+import token from "./compiled/ShardToken.js";
 import { deployEverywhere } from "./deploy.js";
 
 export const tokenAbi = token.abi;

@@ -19,11 +19,8 @@ def run_setup(folder: Path, source: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(["bash", "-ec", script], cwd=folder, env=variables, capture_output=True, text=True, check=False)
 
 
-def test_a_missing_source_fails_with_one_line_before_anything_is_installed(tmp_path: Path) -> None:
-    done = run_setup(tmp_path, "")
-    (line,) = done.stdout.splitlines()
-    assert done.returncode == 1
-    assert line.startswith("::error::SHARDNET_SOURCE is not set")
+def test_every_job_is_skipped_without_a_source_as_in_a_pull_request_from_a_fork() -> None:
+    assert {job.get("if") for job in WORKFLOW["jobs"].values()} == {"vars.SHARDNET_SOURCE != ''"}
 
 
 def test_the_source_reaches_uv_as_one_argument_and_never_as_a_name_in_a_registry(tmp_path: Path) -> None:

@@ -19,6 +19,7 @@ def output_of(*command: object, text: str = "") -> str:
 def test_interfaces_of_all_bundled_contracts_compile() -> None:
     require_installed("cast", PACKAGES / ".bin/cast", PACKAGES / "solc")
     paths = [*ROOT.glob("shard/contracts/**/*.json"), *ROOT.glob("shardnet/kit/compiled/*.json")]
+    paths = [path for path in paths if not path.stem.endswith("-0.4.0")]  # These keep the names that Solidity rejects.
     sources = {str(path.relative_to(ROOT)): {"content": output_of(PACKAGES / ".bin/cast", "interface", path)} for path in paths}
     request = {"language": "Solidity", "sources": sources, "settings": {"outputSelection": {"*": {"*": ["abi"]}}}}
     compiled = json.loads(output_of("node", "shardnet/kit/solc.cjs", "--standard-json", text=json.dumps(request)))

@@ -53,10 +53,8 @@ async def set_timestamp_interval(context: Context, arguments: list[object]) -> o
 
 @dev_method("hardhat_setBlockTimestampInterval(interval) -> boolean")
 async def set_timestamp_interval_ms(context: Context, arguments: list[object]) -> object:
-    """Like `anvil_setBlockTimestampInterval`, but takes the interval in milliseconds. It must be a multiple of 1000."""
-    seconds, rest_ms = divmod(parse_number(arguments[0], "argument 0"), 1000)
-    if rest_ms:
-        raise invalid_params("invalid argument 0: block timestamps count whole seconds, so give a multiple of 1000 milliseconds")
+    """Like `anvil_setBlockTimestampInterval`, but takes the interval in milliseconds, and rounds it down to whole seconds."""
+    seconds = parse_number(arguments[0], "argument 0") // 1000
     await controls_of(context).set_timestamp_interval(seconds)
     return True
 

@@ -224,7 +224,7 @@ async def _gas_for(context: Context, fields: dict[str, object]) -> int:
     try:
         return await estimate_for_filling(context, fields, checks_fees=DIALECT.get() is Dialect.GETH)
     except RpcError as error:
-        mines_failures = DIALECT.get() is Dialect.ANVIL or hardhat.is_hardhat_before(hardhat.HARDHAT_3)
+        mines_failures = DIALECT.get() is Dialect.ANVIL or hardhat.fails_like_hardhat_2()
         if not (mines_failures and (error.code == REVERTED or isinstance(error, Halted))):
             raise
     block = await read_block(context, "pending")

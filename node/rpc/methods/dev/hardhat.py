@@ -6,6 +6,7 @@ import re
 
 import msgspec
 
+from node.emulation import Earlier, emulates
 from node.executors.requests.calls import TraceTransaction
 from node.rpc.context import USER_AGENT, Context
 from node.rpc.declarations import dev_method
@@ -49,6 +50,11 @@ def is_hardhat_before(version: tuple[int, int, int]) -> bool:
     return DIALECT.get() is Dialect.HARDHAT and found is not None and tuple(map(int, found.groups())) < version
 
 
+def fails_like_hardhat_2() -> bool:
+    """Return whether a failing send is mined even without `gas`, and its error names the transaction."""
+    return is_hardhat_before(HARDHAT_3) and not emulates(Earlier.HARDHAT_2_FAILURES)
+
+
 def client_version(context: Context) -> str:
     """Return the node's name and version. If the client is Hardhat, use the prefix that Hardhat expects."""
     return VERSION_PREFIX + context.version.removeprefix(VERSION_PREFIX) if is_hardhat(context) else context.version
@@ -64,7 +70,7 @@ async def hash_or_failure(context: Context, transaction_hash: bytes) -> str:
         trace = await context.execute(TraceTransaction(transaction_hash, TraceConfig(tracer="callTracer", only_top_call=True)))
         frame = msgspec.json.decode(trace or b"{}", type=_Frame)
         failure = outcome_error(CallOutcome(False, bytes.fromhex(frame.output[2:]), receipt.gas_used, frame.error))
-        raise _FailedSend(failure, transaction_hash) if is_hardhat_before(HARDHAT_3) else failure
+        raise _FailedSend(failure, transaction_hash) if fails_like_hardhat_2() else failure
     return data(transaction_hash)
 
 

@@ -12,16 +12,11 @@ env:
 
 jobs:
   test:
+    # Skipped until the variable is set, and in pull requests from forks, which get no variables.
+    if: vars.SHARDNET_SOURCE != ''
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - name: Check SHARDNET_SOURCE
-        run: |
-          if [ -z "$SHARDNET_SOURCE" ]; then
-            echo "::error::SHARDNET_SOURCE is not set: under Settings, Secrets and variables, Actions, add it as a" \
-              "repository variable with shardnet's git+URL, or the path of its wheel or sources."
-            exit 1
-          fi
       - uses: actions/checkout@v7
         with:
           persist-credentials: false

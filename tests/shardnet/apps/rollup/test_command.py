@@ -3,6 +3,7 @@
 import socket
 from contextlib import nullcontext
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from click.testing import CliRunner
@@ -10,6 +11,7 @@ from click.testing import CliRunner
 from node.rpc.transport.server import require_free
 from shardnet.cli.apps import rollup as command
 from shardnet.client.hints import CommandTarget
+from shardnet.client.rpc import Unreachable
 from shardnet.dev.discovery import announced
 
 
@@ -33,14 +35,22 @@ def test_rollup_start_refuses_a_busy_port_before_contacting_the_network(monkeypa
 
 
 @pytest.mark.parametrize("is_running", [False, True])
-def test_withdraw_command_contacts_the_local_sequencer_only_if_it_is_running(monkeypatch, tmp_path, is_running):
-    contract, url, called = "0x" + "11" * 20, "http://127.0.0.1:1", []
-    monkeypatch.setattr(command, "_settlement", lambda *_: SimpleNamespace(client=SimpleNamespace(place=CommandTarget())))
-    monkeypatch.setattr(command, "Client", lambda url, **_: called.append(url))
+@pytest.mark.parametrize("response", ["0x7", "0x8", None, Unreachable("refused")])
+def test_withdraw_uses_the_folders_sequencer_or_else_port_8600_if_it_serves_the_rollup(monkeypatch, tmp_path, is_running, response):
+    contract = "0x" + "11" * 20
+    url = "http://127.0.0.1:1"
+    client = Mock()
+    client.return_value.batch.side_effect = [response if isinstance(response, Exception) else [response]]
+    withdraw = Mock(return_value=[])
+    monkeypatch.setattr(command, "_settlement", lambda *_: Mock(terms=Mock(chain_id=7)))
+    monkeypatch.setattr(command, "Client", client)
+    monkeypatch.setattr("shardnet.apps.rollup.transfers.withdraw", withdraw)
     path = tmp_path / "rollups" / f"{contract}.url"
     with announced(url, path):
         pass  # a sequencer that has stopped
     with announced(url, path) if is_running else nullcontext():
         done = CliRunner().invoke(command.rollup, ["withdraw", contract, "--amount", "1", "--data-dir", str(tmp_path)])
-    assert called == [url] * is_running
-    assert ("no sequencer of rollup" in str(done.exception)) != is_running
+    assert [call.args for call in client.call_args_list] == [(url if is_running else "http://127.0.0.1:8600",)]
+    assert withdraw.called == (done.exception is None) == (response == "0x7")
+    if not withdraw.called and not is_running:
+        assert (done.exception.exit_code, "no sequencer of rollup" in str(done.exception)) == (2, True)

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 from pathlib import Path
 from random import Random
+from unittest.mock import Mock
 
 import pytest
 from eth_abi import encode
@@ -76,6 +77,12 @@ LISTED_IN_THE_MANUAL = {
 """Marks of the notations that only we accept. Another one is a square bracket around a struct."""
 REFUSED_UNLIKE_CAST = r"ambiguous|ends with white space|wrong case|'[+-]?0[xXob]\w*[.eE].*' is not a whole number"
 """The last is a hexadecimal, octal or binary number with a fraction or an exponent."""
+
+
+@pytest.fixture(autouse=True)
+def without_plain_notation(monkeypatch):
+    """Leave out the notation that commands try after a refusal. test_plain_arguments.py tests both together."""
+    monkeypatch.setattr("shardnet.cli.develop.abi_arguments.plain_texts", Mock(side_effect=ValueError))
 
 
 def parameter(kind: str) -> dict:

@@ -287,10 +287,10 @@ def test_time_increase(dev: Dev, method: str) -> None:
 def test_timestamp_interval(dev: Dev, method: str) -> None:
     unit = 1000 if method.startswith("hardhat") else 1
     for seconds in (0, TIMESTAMP_INTERVAL_SECONDS_MAX):
-        dev(method, seconds * unit)
+        dev(method, (seconds + 1) * unit - 1)  # Milliseconds are rounded down.
         assert field(dev, "timestamp") + seconds == mined(dev, "timestamp")
     refuses(dev, method, (TIMESTAMP_INTERVAL_SECONDS_MAX + 1) * unit, match="too long")
-    refuses(dev, method, 1.5 if unit == 1 else 1500)
+    refuses(dev, method, 1.5)
     refuses(dev, "dev_mine", 300, match="after the year 9999")
     refuses(dev, "anvil_setTime", TIMESTAMP_MAX, match="after the year 9999")
     assert dev("anvil_removeBlockTimestampInterval")
