@@ -7,7 +7,7 @@ from setuptools import setup
 from setuptools.command.build_py import build_py
 
 BUNDLED = ("benchmarks/**/*.py", "benchmarks/**/*.json", "docs/examples/*/*.json")
-"""The benchmarks and the contracts that they deploy. MANIFEST.in lists the same files."""
+"""The benchmarks and the contracts that they deploy, or that the explorer decodes. MANIFEST.in lists the same files."""
 
 
 class BuildWithBenchmarks(build_py):

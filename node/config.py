@@ -91,7 +91,7 @@ class NodeConfig(BaseModel):
     faucet_key: Path | None = None
     """Path of a file with the secret key from which the faucet pays. Without it, the faucet uses its public key."""
     abi: Annotated[tuple[Path, ...], Field(max_length=256)] = ()
-    """Files and folders with the ABIs that the explorer decodes with. Everybody who reaches the metrics port can read the ABIs."""
+    """Files and folders with the ABIs that the explorer decodes with. Clients of the JSON-RPC and metrics ports can read the ABIs."""
     persona: str | None = None
     """Name of a faulty behaviour for this node's validators, such as `double-voter`. Development networks only."""
     executor: Literal["process", "inline"] = "process"

@@ -23,6 +23,7 @@ from node.controls.snapshots import Snapshots
 from node.core.records import CLOCK_KEY
 from node.driver.loop import CoreLoop
 from node.driver.state_sync import StateSync
+from node.explorer.mount import explorer_response
 from node.explorer.site import AbiSource, Site
 from node.faults.bundle_gate import BundleGate
 from node.monitoring.health import log_problems, public_health_fields
@@ -156,15 +157,16 @@ async def start_http_servers(
     more_health: Callable[[], dict[str, Any]],
     abis: AbiSource | None,
 ) -> None:
-    """Start JSON-RPC on one port per shard, then the server for metrics, health and the explorer."""
+    """Start JSON-RPC on one port per shard, then the server for metrics and health. All ports serve the explorer."""
     config = base.config
     genesis = base.identity.genesis
     ports = {shard: config.rpc_port + shard for shard in range(genesis.parameters.shard_count)}
+    site = Site(genesis, ports, version("shardnet"), config.allowed_hosts, abis=abis)
+    router.explorer = functools.partial(explorer_response, site)
     listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]
     await nursery.start(functools.partial(serve_router, unlimited_clients=config.unlimited_clients), router, listeners, base.metrics)
     nursery.start_soon(log_problems, backend.health)
     nursery.start_soon(base.metrics.disk.run, config.data_dir)
-    site = Site(genesis, ports, version("shardnet"), config.allowed_hosts, abis=abis)
     serve = functools.partial(
         serve_metrics, host=config.listen_host, port=config.metrics_port, more=more_health, unlimited_clients=config.unlimited_clients
     )

@@ -7,7 +7,7 @@ import { watchHeads } from "./lib/heads.js";
 import { CURSOR } from "./lib/history.js";
 import { Network } from "./lib/network.js";
 import { failure, notFound } from "./lib/parts.js";
-import { CallRefused, Rpc } from "./lib/rpc.js";
+import { CallRefused, Rpc, rpcBase } from "./lib/rpc.js";
 import { watchSearch } from "./lib/search.js";
 import { addressView } from "./views/address.js";
 import { beaconBlockView, beaconView } from "./views/beacon.js";
@@ -25,6 +25,7 @@ import { supplyView } from "./views/supply.js";
 import { transactionView } from "./views/transaction.js";
 import { transactionsView } from "./views/transactions.js";
 import { validatorsView } from "./views/validators.js";
+import { waitingView } from "./views/waiting.js";
 
 const HASH = "(0x[0-9a-f]{64})", ADDRESS = "(0x[0-9a-f]{40})", NUMBER = "(0|[1-9][0-9]{0,15})";
 const ROUTES = [
@@ -100,15 +101,14 @@ async function show() {
 }
 
 function showWaiting() {
-  main.replaceChildren(h("div", { class: "nothing" }, h("h1", null, app.network.failures ? "The node does not answer" : "Asking the node…"),
-    app.network.failures > 0 && h("p", null, "Its JSON-RPC port does not respond. The page keeps trying."),
-    app.network.failures > 0 && app.config.minesOnDemand && h("p", null, `If dev runs with --allow-origin or --no-cors, the browser blocks this page unless that origin is ${location.origin}.`)));
+  const element = waitingView(app);
+  if (element.textContent !== main.textContent) main.replaceChildren(element);
   current = { title: "shardnet", waiting: true };
 }
 
 async function refresh() {
   const { network } = app;
-  document.body.classList.toggle("offline", network.failures > 0);
+  document.body.classList.toggle("offline", network.failures > 0 && Boolean(network.status));
   banner.set(stateOf(network).join("|"), () => bannerOf(stateOf(network)));
   for (const time of document.querySelectorAll("time[data-at]")) time.textContent = ago(Number(time.dataset.at));
   if (network.failures) {
@@ -129,9 +129,9 @@ async function refresh() {
 }
 
 function stateOf(network) {
+  if (!network.status) return ["none"];
   if (network.error instanceof CallRefused) return ["bad", "The node refuses to answer.", visible(network.error.message)];
   if (network.failures) return ["bad", "The node does not answer.", `${app.rpc.base} is asked again until it does; what is shown is the last that was heard.`];
-  if (!network.status) return ["none"];
   if (!network.status.ready && !int(network.status.peers)) return ["bad", "This node is cut off.", "It has no peers, so it cannot tell whether newer blocks exist; its log says why."];
   if (!network.status.ready) return ["wait", "This node is catching up.", "Newer blocks may exist."];
   if (current?.failed) return ["wait", "This view is not up to date.", visible(current.failed.message)];
@@ -144,7 +144,7 @@ const bannerOf = ([tone, title, sentence]) => (tone === "none" ? [] : h("div", {
 
 function navigation() {
   const entries = [["/", "Overview"], ["/shard/0", "Blocks"], ["/transactions", "Transactions"], ["/messages", "Messages"], ["/placement", "Placement"], ["/validators", "Validators"], ["/supply", "Supply"], ["/economy", "Economy"], ["/revenue", "Revenue"],
-    app.config.devnet ? ["/faucet", "Faucet"] : ["/faucet", "Wallet"]];
+    ["/faucet", app.network.hasFaucet ? "Faucet" : "Wallet"]];
   document.getElementById("nav").replaceChildren(...entries.map(([route, name]) => link(route, null, name)));
   document.getElementById("kind").textContent = app.config.devnet ? "devnet" : "";
   document.getElementById("foot").replaceChildren(
@@ -171,7 +171,10 @@ async function start() {
     main.replaceChildren(notFound("The node does not answer", "Start it, then load this page again."));
     return;
   }
-  const rpc = new Rpc(config.rpcPort);
+  const rpc = new Rpc(rpcBase(config));
+  // Wallets get the address that works for this page. It includes the shard's path, because MetaMask refuses a URL that it knows under
+  // another chain id, such as http://localhost:8545.
+  for (const entry of config.shards) entry.url = rpc.base + entry.path;
   app = { config, rpc, network: new Network(rpc, config), width: () => Math.max(300, Math.min(1180, main.clientWidth) - 40) };
   navigation();
   showWaiting();
@@ -179,8 +182,14 @@ async function start() {
     show().then(() => window.scrollTo(0, 0));
     main.focus({ preventScroll: true });
   });
+  // Open no WebSocket before JSON-RPC has responded: on an HTTPS page, an insecure one throws.
+  const unwatch = app.network.watch(() => {
+    if (!app.network.status) return;
+    unwatch();
+    navigation();
+    watchHeads(rpc, config.shards.map((entry) => entry.shard), () => !app.network.failures, () => app.network.pollSoon());
+  });
   app.network.watch(refresh);
-  watchHeads(rpc, config.shards.map((entry) => entry.shard), () => !app.network.failures, () => app.network.pollSoon());
   await app.network.start();
 }
 

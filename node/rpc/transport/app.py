@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
 from contextlib import asynccontextmanager, contextmanager
-from dataclasses import dataclass, replace
-from typing import Protocol
+from dataclasses import replace
 
 import msgspec
 import trio
@@ -25,6 +24,7 @@ from node.rpc.limits import (
     BODIES_BYTES_MAX,
     BODY_BYTES_MAX,
     BODY_DRAINED_BYTES_MAX,
+    BYTES_PER_CALL,
     CLIENT_ANSWERS_BYTES_MAX,
     CLIENT_BODIES_BYTES_MAX,
     CLIENT_HELD_BYTES_MAX,
@@ -42,11 +42,10 @@ from node.rpc.methods.registry import EVERYWHERE, SHARD, existing
 from node.rpc.rate_limits import ClientUsage, ConnectionQuota
 from node.rpc.remote_shards import RemoteShards
 from node.rpc.subscriptions.hub import SubscriptionHub
+from node.rpc.transport.exchange import EXPLORER_PATH, Connection, DisconnectedError, Header, HttpError, Request, Response
 from node.rpc.transport.hosts import HostGuard
 from node.rpc.transport.origins import OriginGuard
 from p2p.messages import RPC_RESPONSE_BYTES_MAX
-
-Header = tuple[bytes, bytes]
 
 _CORS: list[Header] = [(b"vary", b"Origin"), (b"access-control-expose-headers", b"Retry-After")]
 _PREFLIGHT: list[Header] = [
@@ -63,54 +62,9 @@ _SHARD_PATH = re.compile(r"/shard/[0-9]+/?", re.ASCII)
 _INVALID_ORIGIN = "invalid origin: to let this web page connect, start the server with --allow-origin set to its origin"
 _STATUS_PATHS = ("/health", "/ready")
 NO_CONTENT = 204
+NOT_MODIFIED = 304
 BRACKETS_BYTES = 2
 """Size of the two square brackets that enclose the response to a JSON-RPC batch."""
-
-
-@dataclass(frozen=True, slots=True)
-class Request:
-    """An HTTP request without its body."""
-
-    method: str
-    path: str
-    headers: dict[bytes, bytes]
-    """Header values by lower-case name."""
-
-
-class Connection(Protocol):
-    """The interface through which the router reads a request's body and sends the response."""
-
-    @property
-    def default_path(self) -> str:
-        """The endpoint, such as `/shard/0`, that serves requests for the path `/` on this connection's port."""
-        ...
-
-    @property
-    def quota(self) -> ConnectionQuota | None:
-        """The connection's rate limits. None for a client on a loopback address, which is not rate-limited."""
-        ...
-
-    async def receive_body(self) -> bytes:
-        """Return the next chunk of the request body, or empty bytes at its end."""
-        ...
-
-    async def send_response(self, status: int, headers: list[Header], body: bytes, *, is_last: bool) -> None:
-        """Send the response. If `is_last`, close the connection afterwards."""
-        ...
-
-
-class HttpError(Exception):
-    """Raised to reject a request with a plain HTTP error: a status, a message and extra headers."""
-
-    def __init__(self, status: int, message: str, *headers: Header) -> None:
-        super().__init__(message)
-        self.status = status
-        self.message = message
-        self.headers = headers
-
-
-class DisconnectedError(Exception):
-    """Raised when the client has disconnected, or the connection is no longer usable."""
 
 
 class RpcRouter:
@@ -145,6 +99,8 @@ class RpcRouter:
         self._hosts = HostGuard(allowed_hosts)
         self._origins = origins or OriginGuard("*")
         self._is_dev = is_dev
+        self.explorer: Callable[[Request], Awaitable[Response]] | None = None
+        """Serves the files below `EXPLORER_PATH`, on a server that has an explorer."""
         self._usage = ClientUsage()
         parameters = backend.genesis.parameters
         self._shard_count = parameters.shard_count
@@ -186,13 +142,18 @@ class RpcRouter:
         body = _Body(request.headers, connection, self._observe)
         with self._in_flight(connection.quota) as has_room:
             status, headers, response = await self._respond(request, connection, body, has_room)
-            cors = headers.index(_CORS[0])
-            headers[cors:cors] = self._origins.response_headers(request.headers)
-            with self._sending(response, connection.quota) as response:
-                if status != NO_CONTENT:  # a 204 has no length (RFC 9110, 8.6), and some proxies and clients reject one
-                    headers.append((b"content-length", b"%d" % len(response)))
+            is_file = _CORS[0] not in headers  # Other web pages must not read the explorer's files, which include the user's ABIs.
+            if not is_file:
+                cors = headers.index(_CORS[0])
+                headers[cors:cors] = self._origins.response_headers(request.headers)
+            with self._sending(response, connection.quota) as sent:
+                if is_file and sent is not response:  # The browser would cache the error as the file.
+                    status = 503
+                    headers = [_JSON]
+                if status not in (NO_CONTENT, NOT_MODIFIED):  # some proxies and clients reject a length there (RFC 9110, 8.6)
+                    headers.append((b"content-length", b"%d" % len(sent)))
                 # Check for flooding only here. Later, the next request may already have caused it, and that request needs its response.
-                await connection.send_response(status, headers, response, is_last=not body.complete or _has_flooded(connection))
+                await connection.send_response(status, headers, sent, is_last=not body.complete or _has_flooded(connection))
         if not body.complete:
             await body.discard()
 
@@ -213,7 +174,7 @@ class RpcRouter:
     def _usages(self, quota: ConnectionQuota | None) -> tuple[ClientUsage, ...]:
         return (self._usage,) if quota is None else (self._usage, quota.usage)
 
-    async def _respond(self, request: Request, connection: Connection, body: _Body, has_room: bool) -> tuple[int, list[Header], bytes]:
+    async def _respond(self, request: Request, connection: Connection, body: _Body, has_room: bool) -> Response:
         method = request.method
         path = request.path
         headers = request.headers
@@ -239,7 +200,9 @@ class RpcRouter:
                 with self._holding(message, connection.quota):
                     return 200, [_JSON, *_CORS], await dispatcher.dispatch(message, charge)
             await body.drain()
-            return self._without_body(method, path, connection)
+            if self.explorer is not None and method in ("GET", "HEAD") and f"{path}/".startswith(f"{EXPLORER_PATH}/"):
+                return await self._file(self.explorer, request, connection.quota, has_room)
+            return self._without_body(request, connection)
         except HttpError as refused:
             await body.drain()
             return refused.status, [_TEXT, *_CORS, *refused.headers], refused.message.encode() + b"\n"
@@ -249,6 +212,18 @@ class RpcRouter:
         except RpcError as error:
             await body.drain()
             return 200, [_JSON, *_CORS], error_response(error)
+
+    async def _file(
+        self, read: Callable[[Request], Awaitable[Response]], request: Request, quota: ConnectionQuota | None, has_room: bool
+    ) -> Response:
+        """Return one of the explorer's files, and charge its size to the client's rate limit. Raise `HttpError` if the server is busy."""
+        try:
+            self._check_in_flight(has_room, quota is None)
+        except RpcError as error:
+            raise HttpError(503, error.message) from error
+        status, headers, content = await read(request)
+        charge_quota(quota, self._observe, len(content) // BYTES_PER_CALL)
+        return status, headers, content
 
     def admit(self, quota: ConnectionQuota | None) -> Charge | None:
         """Count one call against the client's rate limit. Return a callback that charges any additional cost of the request.
@@ -373,14 +348,18 @@ class RpcRouter:
             self._observe.limit_hit("requests_in_flight_max")
             raise RpcError(BUSY, f"busy: {most} requests are in flight, try again")
 
-    def _without_body(self, method: str, path: str, connection: Connection) -> tuple[int, list[Header], bytes]:
+    def _without_body(self, request: Request, connection: Connection) -> Response:
+        method = request.method
+        path = request.path
         if method == "OPTIONS":
             return NO_CONTENT, list(_PREFLIGHT), b""
         if path in _STATUS_PATHS:
             return self._status(method, path)
         self._dispatcher(path, connection)
+        is_browser = self.explorer is not None and b"text/html" in request.headers.get(b"accept", b"")
+        hint = f", or open the explorer at {EXPLORER_PATH}/" if is_browser else ""
         raise HttpError(
-            405, "this address does not accept the HTTP method: POST JSON-RPC as application/json", (b"allow", b"POST, OPTIONS")
+            405, f"this address does not accept the HTTP method: POST JSON-RPC as application/json{hint}", (b"allow", b"POST, OPTIONS")
         )
 
     def _dispatcher(self, path: str, connection: Connection) -> Dispatcher:
@@ -391,7 +370,7 @@ class RpcRouter:
             raise HttpError(404, f"no such shard: this network has shards 0 to {self._shard_count - 1}")
         raise HttpError(404, "no such path: use /, /shard/N, /beacon, /health or /ready")
 
-    def _status(self, method: str, path: str) -> tuple[int, list[Header], bytes]:
+    def _status(self, method: str, path: str) -> Response:
         if method not in ("GET", "HEAD"):
             raise HttpError(405, f"method not allowed: use GET for {path}", (b"allow", b"GET, HEAD, OPTIONS"))
         status, fields = probe_ready(self._backend) if path == "/ready" else probe_health(self._backend, self._more_health)

@@ -27,7 +27,8 @@ from node.rpc.limits import (
     WRITE_TIMEOUT_SECONDS,
 )
 from node.rpc.rate_limits import ConnectionQuota
-from node.rpc.transport.app import DisconnectedError, Header, Request, RpcRouter, charge_quota
+from node.rpc.transport.app import RpcRouter, charge_quota
+from node.rpc.transport.exchange import DisconnectedError, Header, Request
 from node.rpc.transport.websocket import WebSockets
 from primitives.support.log_events import LogEvent
 

@@ -42,7 +42,8 @@ from node.rpc.limits import (
 from node.rpc.rate_limits import ConnectionQuota
 from node.rpc.subscriptions.frames import close_frame, ping_frame, pong_frame
 from node.rpc.subscriptions.session import CLOSE_TOO_SLOW, Notifier, Session, Totals, frame_of
-from node.rpc.transport.app import Connection, HttpError, RpcRouter
+from node.rpc.transport.app import RpcRouter
+from node.rpc.transport.exchange import Connection, HttpError
 
 CLOSE_NORMAL = 1000
 CLOSE_STOPPING = 1001

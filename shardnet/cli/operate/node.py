@@ -65,10 +65,12 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
         with long_lived():
             from node.daemon import run
             from shardnet.client.abis import Abis
+            from shardnet.client.abis.examples import with_example
             from shardnet.client.abis.publishing import publisher
             from shardnet.client.abis.watching import WatchedAbis
         abis = Abis()  # A node never publishes the working folder's ABIs by default.
-        run(settings, publisher(WatchedAbis(settings.abi).current if settings.abi else lambda: abis), launcher)
+        current = WatchedAbis(settings.abi).current if settings.abi else lambda: abis
+        run(settings, publisher(lambda: with_example(current())), launcher)
     finally:
         if launcher is not None:
             launcher.close()

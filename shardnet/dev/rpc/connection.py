@@ -12,8 +12,8 @@ import h11
 import trio
 
 from node.rpc.limits import BODY_BYTES_MAX, BODY_TIMEOUT_SECONDS, HEAD_BYTES_MAX, HTTP_READ_BYTES
-from node.rpc.transport.app import DisconnectedError, Request
 from node.rpc.transport.connection import ClientConnection
+from node.rpc.transport.exchange import DisconnectedError, Request
 from node.rpc.transport.websocket import WebSockets
 from shardnet.dev.rpc.arrivals import arrival_order, record_receive_times
 

@@ -14,7 +14,7 @@ from tests.shardnet.dev.output.support import TICKETS
 @pytest.fixture(scope="package")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
     artifact = tmp_path_factory.mktemp("abis") / "Tickets.json"
-    artifact.write_text(json.dumps(TICKETS))
+    artifact.write_text(json.dumps(TICKETS | {"abi": [*TICKETS["abi"], {"type": "error", "name": "OwnBuild", "inputs": []}]}))
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("SHARDNET_ABI", json.dumps([str(artifact)]))  # as `up --abi` does
         with running(tmp_path_factory.mktemp("explorer") / "network", make_options(nodes=2)) as cluster:

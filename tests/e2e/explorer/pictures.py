@@ -102,6 +102,7 @@ def draw(page: Page, home: str, refunded: str, credited: str) -> None:
         page.wait_text(word)
         page.wait("Boolean(document.querySelector('.weave-block.final, .life-way.done, .places-line, .ribbon'))")
         page.wait("!document.querySelector('main').innerText.includes('reading the trace')")
+        page.wait("!document.querySelector('main').innerText.includes('Reading transactions')")
         page.picture(IMAGES / f"explorer-{name}.jpg", quality=80)
 
 

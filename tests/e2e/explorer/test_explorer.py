@@ -183,11 +183,11 @@ def test_add_to_wallet_button_handles_no_wallet_and_several_wallets(page: Page, 
     page.click("button", "Add shard 1 to wallet")
     page.wait("document.querySelector('dialog[open]')?.innerText.includes('No wallet was found in this browser')")
     told = page.evaluate("document.querySelector('dialog').innerText")
-    assert cluster.options.url(0, 1) + "/shard/1" in told
+    assert cluster.options.url(0, 0) + "/shard/1" in told
     assert str(CHAIN_IDS[1]) in told
-    remedy = "import('/lib/wallet.js').then(({ remedy }) => remedy({ port: 8546, path: '/shard/1' }, '%s'))"
-    assert page.evaluate(remedy % "127.0.0.1") == ""
-    assert "http://127.0.0.1:8546/shard/1" in page.evaluate(remedy % "10.0.0.7")
+    remedy = "import('/lib/wallet.js').then(({ remedy }) => remedy({ port: 8546, url: '%s/shard/1' }))"
+    assert page.evaluate(remedy % "http://127.0.0.1:8545") == page.evaluate(remedy % "https://node.example") == ""
+    assert "http://127.0.0.1:18545/shard/1" in page.evaluate(remedy % "http://10.0.0.7:18545")
     page.open(home + "#/supply")
     page.wait("!document.querySelector('dialog')")
     page.open(home + "#/shard/1")
@@ -204,7 +204,7 @@ def test_add_to_wallet_button_handles_no_wallet_and_several_wallets(page: Page, 
                 {
                     "chainId": hex(CHAIN_IDS[1]),
                     "chainName": "shardnet shard 1",
-                    "rpcUrls": [cluster.options.url(0, 1) + "/shard/1"],
+                    "rpcUrls": [cluster.options.url(0, 0) + "/shard/1"],
                     "nativeCurrency": {"name": "Coin", "symbol": "COIN", "decimals": 18},
                 }
             ],
@@ -270,6 +270,12 @@ def test_pages_fit_the_viewport_without_clipping(page: Page, cluster: NodeCluste
     page.open(f"{home}#/address/{receiver}")
     page.wait_text("Call with a callback from shard 0")
     assert page.evaluate(CUT_PARTS) == []
+
+
+def test_node_publishes_the_abi_of_its_setting(page: Page, home: str) -> None:
+    page.open(home)
+    page.wait_text("Shard 0")
+    assert "OwnBuild" in page.evaluate("fetch('abis.json').then((response) => response.text())")
 
 
 def test_banner_shows_while_the_node_is_unreachable_and_then_clears(page: Page, home: str) -> None:

@@ -36,7 +36,8 @@ from node.executors.requests.reads import (
     Storage,
     TransactionAt,
 )
-from node.rpc.transport.app import Request, RpcRouter
+from node.rpc.transport.app import RpcRouter
+from node.rpc.transport.exchange import Request
 from primitives.errors import BlockReason, InvalidBlock, InvalidQuery, QueryReason
 from primitives.forks import UPGRADES
 from primitives.genesis import Genesis, GenesisValidator

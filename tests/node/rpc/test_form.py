@@ -8,7 +8,7 @@ import trio
 import trio.testing
 
 from node.rpc import limits
-from node.rpc.transport.app import Request
+from node.rpc.transport.exchange import Request
 from tests.node.rpc.fake import Client
 from tests.node.rpc.fake_connection import FakeConnection
 

@@ -2,6 +2,7 @@
 
 import { h, slot } from "../lib/dom.js";
 import { count, short, sizeOf, visible } from "../lib/format.js";
+import { gapBefore } from "../lib/gaps.js";
 import { outcomeOf, outcomePills } from "../lib/outcome.js";
 import { addressLink, pill, transactionLink } from "../lib/parts.js";
 import { reasonOf } from "../lib/reason.js";
@@ -90,6 +91,8 @@ async function pillsOf(app, shard, hash) {
   const receipt = await orNull(app.rpc.shard(shard, "eth_getTransactionReceipt", hash));
   if (receipt) return outcomePills(await outcomeOf(app, shard, receipt));
   const [pooled, dropped] = await Promise.all(["eth_getTransactionByHash", "shard_getDroppedTransaction"].map((method) => orNull(app.rpc.shard(shard, method, hash))));
+  const gap = pooled && !dropped && await gapBefore(app.rpc, shard, pooled);
+  if (gap) return [["wait", "Behind a nonce gap", "Open the transaction to see the remedy"]];
   return [dropped ? ["bad", "Dropped"] : pooled ? ["wait", "In the pool"] : ["plain", "Unknown"]];
 }
 

@@ -4,7 +4,7 @@ import { withChecksum } from "../lib/checksum.js";
 import { h } from "../lib/dom.js";
 import { short, visible } from "../lib/format.js";
 import { orNull, Unreachable } from "../lib/rpc.js";
-import { chainOf, remedy, rpcUrl, wallets } from "../lib/wallet.js";
+import { chainOf, remedy, wallets } from "../lib/wallet.js";
 import { withDraft } from "./drafts.js";
 
 const ACCOUNTS_MAX = 100;
@@ -58,7 +58,10 @@ function walletSender({ rpc, config }, { name, provider }) {
       await switchTo(shard).catch((error) => add(shard, error));
       const isSameNetwork = (await request("eth_getBlockByHash", hash, false))?.hash === hash;
       if (!await isOn(shard)) throw new NotSent(`Nothing was sent, because the wallet is on another chain: switch it to chain ${entry.chainId}.`);
-      if (!isSameNetwork) throw new NotSent(`Nothing was sent, because the wallet's chain ${entry.chainId} is another network: set its RPC URL to ${rpcUrl(entry)}.`);
+      if (!isSameNetwork) {
+        throw new NotSent(`Nothing was sent, because the wallet's chain ${entry.chainId} is another network: `
+          + `set its RPC URL to ${entry.url}.`);
+      }
       // With `chainId`, the wallet rejects the transaction if its user has switched chains since the check.
       const sent = await request("eth_sendTransaction", { ...call, chainId: chainOf(entry).chainId });
       if (!/^0x[0-9a-f]{64}$/i.test(sent)) throw new NotSent("The wallet returned no transaction hash, so check its activity before you send again.");

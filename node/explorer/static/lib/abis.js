@@ -16,7 +16,7 @@ export async function refreshAbis(isUrgent = false) {
   nextRefresh = Date.now() + REFRESH_MS;
   try {
     const response = await fetch("abis.json", { signal: AbortSignal.timeout(TIMEOUT_MS) });
-    const tag = response.headers.get("etag"), text = await response.text();
+    const text = await response.text(), tag = response.headers.get("etag") ?? text; // A proxy may remove the header.
     if (!response.ok || tag === version) return false;
     [abis, version] = [JSON.parse(text), tag];
     return true;

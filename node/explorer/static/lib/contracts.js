@@ -5,7 +5,7 @@ import { codeAt, kitContractOf } from "./adapters.js";
 import { cached } from "./cache.js";
 import { withChecksum } from "./checksum.js";
 import { h, link } from "./dom.js";
-import { int } from "./format.js";
+import { int, sizeOf } from "./format.js";
 import { addressLink, chainName, nameOf, pill } from "./parts.js";
 import { orNull } from "./rpc.js";
 
@@ -15,7 +15,7 @@ const PROXIES_CACHED_MAX = 200;
 const PRECOMPILE_RANGES = [[0x1n, 0x11n], [0x100n, 0x100n]];
 const DEVELOPER = "0x0000000000000000000000000000000000005a03";
 const implementations = cached(PROXIES_CACHED_MAX);
-const PROXY_DEPTH_MAX = 4, EMITTERS_MAX = 40;
+const PROXY_DEPTH_MAX = 4, EMITTERS_MAX = 40, SELECTOR_BYTES = 4;
 /** The slots of ERC-1967 for a proxy's implementation and for its beacon, and the beacon's function `implementation()`. */
 const PROXY_SLOTS = ["0x360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbc", "0xa3f0ad74e5423aebfd80d3ef4346578335a9a72aeaee59ff6cb3582b35133d50"];
 const IMPLEMENTATION_CALL = "0x5c60da1b";
@@ -70,6 +70,10 @@ export const isDeliveredCall = (transaction) => Boolean(transaction.receiptId) &
 
 /** Whether a transaction is meant to run code, unlike a plain transfer. */
 export const expectsCode = (transaction) => Boolean(transaction.to) && (transaction.input !== "0x" || isDeliveredCall(transaction));
+
+/** Whether an ABI could decode `input` to a result of `accountAt`. If the account's state is unknown, assume that it has code. */
+export const needsAbi = (input, { address, lacksCode }) => Boolean(address) && sizeOf(input) >= SELECTOR_BYTES && !lacksCode
+  && ![DEPLOYER, DEVELOPER, CONSOLE].includes(address) && !isPrecompile(address) && !nameOf(address);
 
 export const noCodePill = () => pill("wait", "no code", "The called address has no code on this shard, so nothing ran");
 

@@ -1,7 +1,7 @@
 // Renders the calls, events and results of one transaction or delivery in a call tree.
 
 import { CONSOLE, decodeCall, decodeConsole, decodeError, decodeLog, decodeResult } from "./abis.js";
-import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCall, noCodePill } from "./contracts.js";
+import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCall, needsAbi, noCodePill } from "./contracts.js";
 import { kindName, OUTBOX, sentOf } from "./decode.js";
 import { h } from "./dom.js";
 import { isCoinTransfer } from "./events.js";
@@ -84,8 +84,11 @@ export async function frameRows(rpc, leg, hidden) {
 const isCreation = (frame) => frame.type.startsWith("CREATE");
 const callOf = (frame, account) => (isCreation(frame) ? null : frame.to === CONSOLE ? decodeConsole(frame.input) : decodeCall(frame.input, account.owners));
 
+/** Render call data that no ABI decodes. It has the class `undecoded` if an ABI could help. */
+const rawInput = ({ input }, account) => h("span", { class: needsAbi(input, account) ? "mono undecoded" : "mono" }, short(input, 10, 8));
+
 function callRow(frame, call, account, alias, needsCode, isLeaf) {
-  const data = isCreation(frame) || frame.input === "0x" ? null : [".", call ? signature(call) : h("span", { class: "mono" }, short(frame.input, 10, 8))];
+  const data = isCreation(frame) || frame.input === "0x" ? null : [".", call ? signature(call) : rawInput(frame, account)];
   const hasValue = frame.type !== "DELEGATECALL" && BigInt(frame.value ?? 0) > 0n;
   const notes = [frame.type !== "CALL" && frame.to !== CONSOLE && frame.type.toLowerCase(), hasValue && `${coins(frame.value, 6)} coins`, int(frame.gasUsed) > 0 && `${count(int(frame.gasUsed))} gas`];
   const result = !frame.error && isLeaf && resultOf(frame, account);

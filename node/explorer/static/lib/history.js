@@ -37,11 +37,11 @@ export const blockSource = ({ network }) => async (shard, height) => {
 };
 
 /** Read a page's worth of one shard's rows. If a limit on blocks ends the search early, unread rows may be as new as `horizon`. */
-async function readShard(network, source, shard, position) {
+async function readShard(network, source, shard, position, { rowsMax, blocksMax }) {
   const read = { shard, rows: [], next: position ? Math.min(position[0], network.head(shard)) : -1, horizon: 0 };
-  const lowest = read.next - (network.shard(shard).latest ? BLOCKS_PER_PAGE_MAX : FORWARDED_BLOCKS_PER_PAGE_MAX);
+  const lowest = read.next - (network.shard(shard).latest ? blocksMax : FORWARDED_BLOCKS_PER_PAGE_MAX);
   try {
-    while (read.next >= 0 && read.rows.length < PAGE_ROWS && !read.horizon) {
+    while (read.next >= 0 && read.rows.length < rowsMax && !read.horizon) {
       const { rows, next, oldestTime } = await source(shard, read.next);
       read.rows = read.rows.concat(rows.filter((row) => row.height < position[0] || row.index <= position[1]));
       read.next = next;
@@ -55,8 +55,8 @@ async function readShard(network, source, shard, position) {
 }
 
 /** Set `beaconHeight` in rows that share their second with another shard's. A delivery refers to a later beacon block than its send does. */
-async function breakTies(network, reads) {
-  const candidates = reads.flatMap((read) => read.rows.slice(0, PAGE_ROWS));
+async function breakTies(network, reads, rowsMax) {
+  const candidates = reads.flatMap((read) => read.rows.slice(0, rowsMax));
   const tied = candidates.filter((row) => network.shard(row.shard).latest && candidates.some((other) => other.time === row.time && other.shard !== row.shard));
   await Promise.all(tied.map(async (row) => {
     const root = (await orNull(network.block(row.shard, row.height)))?.parentBeaconBlockRoot;
@@ -67,16 +67,17 @@ async function breakTies(network, reads) {
 const isNewer = (row, other) => (row.time - other.time || int(row.beaconHeight ?? 0) - int(other.beaconHeight ?? 0)) > 0;
 
 /** Return a page's `rows`, the cursor of the next page as `older` (or null), and the shards that could not be read as `refused`. */
-export async function readPage(network, source, cursorText) {
+export async function readPage(network, source, cursorText, size = { rowsMax: PAGE_ROWS, blocksMax: BLOCKS_PER_PAGE_MAX }) {
   const shards = [...Array(network.shardCount).keys()], reads = [];
   const cursor = cursorText ? parseCursor(cursorText) : shards.map((shard) => [network.head(shard), LAST_INDEX]);
   // A client may have only a few expensive calls running.
   for (let first = 0; first < shards.length; first += SHARDS_AT_ONCE) {
-    reads.push(...await Promise.all(shards.slice(first, first + SHARDS_AT_ONCE).map((shard) => readShard(network, source, shard, cursor[shard]))));
+    const group = shards.slice(first, first + SHARDS_AT_ONCE);
+    reads.push(...await Promise.all(group.map((shard) => readShard(network, source, shard, cursor[shard], size))));
   }
-  await breakTies(network, reads);
+  await breakTies(network, reads, size.rowsMax);
   const horizon = Math.max(...reads.map((read) => read.horizon)), rows = [];
-  while (rows.length < PAGE_ROWS) {
+  while (rows.length < size.rowsMax) {
     const newest = reads.filter((read) => read.rows.length).reduce((best, read) => (best && !isNewer(read.rows[0], best.rows[0]) ? best : read), null);
     if (!newest || newest.rows[0].time < horizon) break;
     rows.push(newest.rows.shift());

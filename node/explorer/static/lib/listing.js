@@ -43,8 +43,11 @@ async function rowOf(rpc, row) {
   return [first, [chainName(shard), h("span", { class: "quiet" }, " #"), blockLink(shard, height)], timeAgo(time), ...rest];
 }
 
-/** Return a paged list of the transactions of `source`, whose first page is at the route `base`. `update` resolves to the rows, if it read any. */
-export function transactionList({ network, rpc }, source, base, cursor, nothing) {
+/**
+ * Return a paged list of the transactions of `source`, whose first page is at the route `base`. `update` resolves to the rows, if it read
+ * any. With `excerpt`, the list has no pages: it shows up to `rowsMax` rows from each shard's last `blocksMax` blocks.
+ */
+export function transactionList({ network, rpc }, source, base, cursor, nothing, excerpt) {
   const body = slot(h("div", { class: "transactions" }, empty("Reading transactions…")));
   let shown = null, isUpdating = false;
   const update = async () => {
@@ -52,12 +55,15 @@ export function transactionList({ network, rpc }, source, base, cursor, nothing)
     if (isUpdating || version === shown) return null;
     isUpdating = true;
     try {
-      const { rows, older, refused } = await readPage(network, source, cursor);
+      const { rows, older, refused } = await readPage(network, source, cursor, excerpt);
       const cells = await Promise.all(rows.map((row) => rowOf(rpc, row)));
       body.set(JSON.stringify([rows.map((row) => row.hash), older, refused.length]), () => [
-        table(["Transaction", "Block", "Age", "Kind", "From", "To", "Value"], cells, older ? "These blocks have no transactions. Older blocks may have some." : refused.length ? "The blocks that could be read have none." : nothing),
+        table(["Transaction", "Block", "Age", "Kind", "From", "To", "Value"], cells,
+          older && !excerpt ? "These blocks have no transactions. Older blocks may have some."
+            : refused.length ? "The blocks that could be read have none." : nothing),
         ...refused.map(({ shard, refusal }) => empty(`Transactions of shard ${shard} are missing: ${visible(refusal)}`)),
-        (cursor || older) && h("nav", { class: "pager", "aria-label": "Pages" }, cursor && link(base, null, "← Newest"), older && link(`${base}/from/${older}`, { rel: "next" }, "Older →"))]);
+        !excerpt && (cursor || older) && h("nav", { class: "pager", "aria-label": "Pages" },
+          cursor && link(base, null, "← Newest"), older && link(`${base}/from/${older}`, { rel: "next" }, "Older →"))]);
       if (!refused.some(({ refusal }) => refusal.startsWith("busy"))) shown = version;
       return rows;
     } finally {

@@ -20,6 +20,9 @@ const olderBlocks = cached(BLOCKS_CACHED_MAX);
 
 const headOf = (entry) => int((entry.latest ?? entry.finalized).number);
 
+/** The JSON-RPC address belongs to another network than the page, as when a second network runs on remapped ports. */
+export class OtherNetwork extends Error {}
+
 export class Network {
   constructor(rpc, config) {
     this.rpc = rpc;
@@ -68,6 +71,7 @@ export class Network {
   async poll() {
     try {
       const [status, supply] = await Promise.all([this.rpc.beacon("shard_getNetwork"), this.rpc.beacon("shard_getSupply")]);
+      if (!this.status && status.genesisRoot !== this.config.genesisRoot) throw new OtherNetwork();
       if (this.config.devnet && await this.wasReverted(status)) this.reset();
       const channels = this.channels(supply).map(([source, destination]) => this.rpc.beacon("shard_getPendingReceipts", source, destination, NONCE_MAX).catch(() => null));
       await Promise.all([...status.shards.map((entry) => this.fetchBlocks(entry)), this.fetchBeacon(int(status.beacon.head.number))]);
@@ -169,6 +173,11 @@ export class Network {
     const now = Date.now() / 1000;
     const recent = blocks.filter((block) => Math.abs(now - int(block.timestamp)) <= RATE_SECONDS);
     return recent.reduce((sum, block) => sum + block.transactions.length, 0) / RATE_SECONDS;
+  }
+
+  /** Whether the node's faucet is on. Before the first poll, assume so on a development network. */
+  get hasFaucet() {
+    return this.config.devnet && this.status?.faucet !== null;
   }
 
   /** Return a shard's entry in shard_getNetwork, or null before the first poll. */

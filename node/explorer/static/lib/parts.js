@@ -13,7 +13,8 @@ const KNOWN = new Map([
   ["0x000f3df6d732807ef1319fb7b8bb8522d0beac02", "Beacon roots"],
   ["0x0000f90827f1c53a10cb7a02335b175320002935", "Block hashes"],
 ]);
-const HUES = [205, 28, 150, 330, 85, 260, 0, 180];
+/** OKLCH hues of the shards. Red and its neighbours, from 330 to 70, are reserved for failures. */
+const HUES = [205, 85, 150, 312, 245, 118, 178, 262];
 export const BEACON_HUE = 285;
 
 let beaconNumber = null;
@@ -25,7 +26,7 @@ export const chainOf = (chain) => (chain === beaconNumber ? "beacon" : chain);
 export const chainWords = (chain) => (chainOf(chain) === "beacon" ? "the beacon chain" : `shard ${chain}`);
 
 /** Return the hue that represents a shard throughout the page. */
-export const hueOf = (shard) => HUES[shard % HUES.length] + 13 * Math.floor(shard / HUES.length);
+export const hueOf = (shard) => HUES[shard % HUES.length] + 4 * Math.floor(shard / HUES.length);
 
 export const chainMark = (shard) => h("i", { class: "mark", vars: { hue: chainOf(shard) === "beacon" ? BEACON_HUE : hueOf(shard) }, "aria-hidden": "true" });
 
@@ -96,6 +97,10 @@ export const tight = (columns, rows, nothing) => table(columns, rows, nothing, "
 export const hop = (source, destination) => h("span", { class: "hop", title: `${chainWords(source)} to ${chainWords(destination)}` }, chainMark(source), source, h("span", { class: "quiet" }, "→"), chainMark(destination), chainOf(destination) === "beacon" ? "Beacon" : destination);
 
 export const empty = (sentence) => h("p", { class: "empty" }, sentence);
+
+/** Render the ways to give the explorer a contract's ABI, as the end of a sentence. */
+export const abiAdvice = () => ["pass its artifact to ", h("code", null, "shardnet dev"), " or ", h("code", null, "up"), " with ",
+  h("code", null, "--abi PATH"), ". With Compose, put it in ", h("code", null, "docker/contracts"), "."];
 
 /** Render an error with the node's message. */
 export function failure(error) {

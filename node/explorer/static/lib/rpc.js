@@ -2,6 +2,7 @@
 
 const CALLS_PER_BATCH_MAX = 200;
 const TIMEOUT_SECONDS = 10;
+const FORBIDDEN = 403, REFUSAL_CHARACTERS_MAX = 300;
 
 /** The node responded with an error. */
 export class CallRefused extends Error {
@@ -44,9 +45,13 @@ export async function storedLogs(rpc, shard, filter) {
   }
 }
 
+/** Return the URL below which the browser reaches the endpoints. A page from the metrics port must assume an unchanged port number. */
+export const rpcBase = ({ rpcPath, rpcPort }) =>
+  (rpcPath ? new URL(rpcPath, location.origin + location.pathname).href.slice(0, -1) : `http://${location.hostname}:${rpcPort}`);
+
 export class Rpc {
-  constructor(port) {
-    this.base = `http://${location.hostname}:${port}`;
+  constructor(base) {
+    this.base = base;
     this.queues = new Map();
   }
 
@@ -85,6 +90,9 @@ export class Rpc {
         body: JSON.stringify(body),
         signal: AbortSignal.timeout(TIMEOUT_SECONDS * 1000),
       });
+      if (response.status === FORBIDDEN) {
+        throw new CallRefused(entries[0].method, { message: (await response.text()).trim().slice(0, REFUSAL_CHARACTERS_MAX) });
+      }
       const replies = await response.json();
       if (!Array.isArray(replies)) throw new CallRefused(entries[0].method, replies.error ?? {});
       const byId = new Map(replies.map((reply) => [reply.id, reply]));

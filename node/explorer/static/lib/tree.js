@@ -8,7 +8,7 @@ import { frameRows, RESULT, topSteps } from "./frames.js";
 import { jobRows, jobsKey } from "./job_parts.js";
 import { isSettled } from "./jobs.js";
 import { relatedTransactions, LEGS_MAX } from "./related.js";
-import { addressLink, blockLink, chainName, empty, hueOf, messageLink, panel, pill, transactionLink } from "./parts.js";
+import { abiAdvice, addressLink, blockLink, chainName, empty, hueOf, messageLink, panel, pill, transactionLink } from "./parts.js";
 
 const HOPS_INDENT_MAX = 3;
 /** Whether trees are shown without folding. The choice lasts until the page is reloaded. */
@@ -26,7 +26,9 @@ export function callTree(app) {
     try {
       const { legs, isCut } = await relatedTransactions(app, shard, hash, isFull), items = await legItems(app, legs, hash, isFull);
       body.set(isFull + legs.map((leg) => `${leg.hash} ${Boolean(leg.receipt)} ${Boolean(leg.trace)} ${jobsKey(leg.jobs)}`).join(), () =>
-        [h("ol", { class: "tree" }, items), isCut && empty(`The first ${LEGS_MAX} transactions are shown. Open a message to follow it further.`)]);
+        [h("ol", { class: "tree" }, items),
+          items.some((item) => item.querySelector(".undecoded")) && empty(["To decode the calls of a contract, ", abiAdvice()]),
+          isCut && empty(`The first ${LEGS_MAX} transactions are shown. Open a message to follow it further.`)]);
       const isFinal = (leg) => (leg.trace && leg.jobs.every(isSettled)) || leg.shard >= app.network.shardCount || (leg.isTransport && !isFull && leg.hash !== hash);
       completeAs = legs.every(isFinal) ? isFull : null;
     } catch (error) {

@@ -22,17 +22,18 @@ export function chainOf(entry) {
     chainId: `0x${entry.chainId.toString(16)}`,
     chainName: `shardnet shard ${entry.shard}`,
     nativeCurrency: { name: "Coin", symbol: "COIN", decimals: 18 },
-    rpcUrls: [rpcUrl(entry)],
+    rpcUrls: [entry.url],
   };
 }
 
-/** The URL includes the shard's path, because MetaMask refuses a URL that it knows under another chain id, such as http://localhost:8545. */
-export const rpcUrl = (entry) => `http://${location.hostname}:${entry.port}${entry.path}`;
-
-/** Return advice for a host whose URL MetaMask refuses, or "" for a host that it accepts. */
-export const remedy = (entry, host = location.hostname) => (["localhost", "127.0.0.1"].includes(host) ? ""
-  : `MetaMask accepts http addresses only of this computer. Run “ssh -L ${entry.port}:127.0.0.1:${entry.port} ${host}”, `
-    + `and add http://127.0.0.1:${entry.port}${entry.path} by hand.`);
+/** Return advice for a shard whose URL MetaMask refuses, or "" if it accepts the URL. */
+export function remedy(entry) {
+  const { protocol, hostname, port, pathname } = new URL(entry.url);
+  if (protocol === "https:" || ["localhost", "127.0.0.1"].includes(hostname)) return "";
+  const local = port || entry.port;
+  return `MetaMask accepts http addresses only of this computer. Run “ssh -L ${local}:127.0.0.1:${port || 80} ${hostname}”, `
+    + `and add http://127.0.0.1:${local}${pathname} by hand.`;
+}
 
 const KNOWN = "If the wallet knows this address under another chain id, delete that network there first.";
 

@@ -5,6 +5,7 @@ import { withChecksum } from "../lib/checksum.js";
 import { aliasOf, isDeliveredCall, withOwners } from "../lib/contracts.js";
 import { h, link, slot } from "../lib/dom.js";
 import { count, int, sizeOf } from "../lib/format.js";
+import { gapNotice, gapOf } from "../lib/gaps.js";
 import { addressSource } from "../lib/history.js";
 import { transactionList } from "../lib/listing.js";
 import { messageStatuses } from "../lib/progress.js";
@@ -16,19 +17,21 @@ import { storedLogs } from "../lib/rpc.js";
 
 const NAME_CALL = "0x06fdde03", SYMBOL_CALL = "0x95d89b41";
 const LOG_BLOCKS = 200, LOGS_SHOWN = 20;
+const COLUMNS = ["Shard", "Balance", "Nonce", "Waiting", "Code"];
 
 export async function addressView(app, address, cursor) {
   const { network, rpc } = app;
   const shards = [...Array(network.shardCount).keys()];
   const written = withChecksum(address);
   const total = slot(h("div")), rows = slot(h("div")), alias = slot(h("div", { class: "stack" })), eventPanels = slot(h("div", { class: "stack" })), tokens = tokensOf(app, address);
+  const notices = slot(h("div", { class: "stack" }));
   const history = transactionList(app, addressSource(app, address), `/address/${address}`, cursor, "It has no transactions.");
   const details = await Promise.all(shards.map((shard) => describe(rpc, network, shard, address)));
   const names = [...new Set(details.map((one) => one.contract).filter(Boolean))].join(", ");
   const functions = details.some((one) => one.code && one.code !== "0x") && link(`/contract/${address}`, { class: "button" }, "Read and write");
   const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), "On all shards", total.element, functions),
-    h("p", { class: "whole mono" }, written, copyButton(written, "the address")), alias.element, panel(null, rows.element),
-    panel("Transactions", history.element), tokens.element, eventPanels.element);
+    h("p", { class: "whole mono" }, written, copyButton(written, "the address")), alias.element, notices.element,
+    panel(null, rows.element), panel("Transactions", history.element), tokens.element, eventPanels.element);
   const showAlias = async (listed) => {
     const delivery = listed?.find(({ transaction }) => transaction.from === address && isDeliveredCall(transaction));
     const [progress] = delivery ? await messageStatuses(rpc, [{ id: delivery.hash }]) : [];
@@ -41,10 +44,12 @@ export async function addressView(app, address, cursor) {
     await showAlias(await history.update());
     const [held, ...pending] = await Promise.all([rpc.beacon("shard_getBalances", address, "latest"),
       ...shards.map((shard) => rpc.shard(shard, "eth_getTransactionCount", address, "pending").catch(() => null))]);
+    const gaps = await Promise.all(shards.map((shard) => gapOf(app, shard, address)));
+    notices.set(JSON.stringify(gaps), () => gaps.filter(Boolean).map(gapNotice));
     total.set(held.total, () => h("p", { class: "total" }, h("span", { class: "quiet" }, "together "), amount(held.total)));
-    rows.set(JSON.stringify([held, pending]), () => table(["Shard", "Balance", "Nonce", "Waiting", "Code"], held.shards.map((entry, i) => {
+    rows.set(JSON.stringify([held, pending, gaps]), () => table(COLUMNS, held.shards.map((entry, i) => {
       if (entry.balance === null) return [chainName(i), h("span", { class: "quiet" }, "not known here"), "–", "–", "–"];
-      const waiting = pending[i] === null ? 0 : int(pending[i]) - int(entry.nonce);
+      const waiting = (pending[i] === null ? 0 : int(pending[i]) - int(entry.nonce)) + (gaps[i]?.queued ?? 0);
       return [chainName(i), amount(entry.balance), h("span", { class: "num" }, count(int(entry.nonce))),
         waiting > 0 ? pill("wait", `${count(waiting)} in the pool`) : h("span", { class: "quiet" }, "none"), code(details[i])];
     }), "There are no shards."));

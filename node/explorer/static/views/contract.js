@@ -7,7 +7,7 @@ import { abiNames, functionsOf, refreshAbis } from "../lib/abis.js";
 import { withChecksum } from "../lib/checksum.js";
 import { latestAccount } from "../lib/contracts.js";
 import { h, link, slot } from "../lib/dom.js";
-import { chainMark, copyButton, empty, heading, nameOf, notFound, panel } from "../lib/parts.js";
+import { abiAdvice, chainMark, copyButton, empty, heading, nameOf, notFound, panel } from "../lib/parts.js";
 
 const AUTOMATIC_READS_MAX = 30;
 
@@ -24,7 +24,7 @@ function abiChoice(address, onChange) {
     const names = abiNames();
     notice.set(names.join(), () => {
       field = withDraft(h("select", { id: "abi", on: { change: onChange } }, h("option", { value: "" }, "none"), names.map((name) => h("option", { value: name }, name))), `${address} abi`);
-      return [h("p", null, "No known ABI matches this contract's code: pass its artifact to ", h("code", null, "shardnet dev"), " or ", h("code", null, "up"), " with ", h("code", null, "--abi PATH"), "."),
+      return [h("p", null, "No known ABI matches this contract's code: ", abiAdvice()),
         names.length > 0 && h("label", { class: "sender" }, "Or use the ABI of", field)];
     });
     return field.value;

@@ -10,14 +10,15 @@ const GRANTS_SHOWN = 10;
 
 export async function faucetView(app) {
   const { config } = app;
-  const grants = [];
+  const { hasFaucet } = app.network, title = hasFaucet ? "Faucet" : "Wallet", grants = [];
   const element = h("div", { class: "view" },
-    heading(config.devnet ? "A network for development" : null, config.devnet ? "Faucet" : "Wallet"),
-    config.devnet && faucet(app, grants),
+    heading(config.devnet ? "A network for development" : null, title),
+    hasFaucet ? faucet(app, grants)
+      : config.devnet && h("p", { class: "lead" }, "This node's faucet is turned off. Request coins from the network's operator."),
     h("h2", { class: "section" }, "Add the shards to a wallet"),
     h("p", { class: "lead" }, "Wallets use each shard as a separate network, with the same account but another chain id and balance."),
     h("div", { class: "cards wide" }, config.shards.map((entry) => h("article", { class: "card" }, h("header", null, h("h3", null, chainName(entry.shard, false))), walletFacts(entry), addButton(entry)))));
-  return { title: config.devnet ? "Faucet" : "Wallet", element, update: () => follow(app, grants) };
+  return { title, element, update: () => follow(app, grants) };
 }
 
 function faucet(app, grants) {

@@ -5,25 +5,48 @@ import { coins, count, int, waiting } from "../lib/format.js";
 import { messageStatuses, stateOf, statePill } from "../lib/progress.js";
 import { blockLink, chainMark, chainName, gasPrice, hop, hueOf, BEACON_HUE, messageLink, panel, pill, tight, timeAgo } from "../lib/parts.js";
 import { activityChart } from "../lib/activity.js";
+import { poolGapNotice, shardsWithGaps } from "../lib/gaps.js";
+import { blockSource } from "../lib/history.js";
+import { transactionList } from "../lib/listing.js";
+import { CallRefused, Unreachable } from "../lib/rpc.js";
+import { addButton } from "../lib/wallet.js";
 
-const BLOCKS_SHOWN = 8, MESSAGES_SHOWN = 6;
+const BLOCKS_SHOWN = 8, MESSAGES_SHOWN = 6, TRANSACTIONS_SHOWN = 6, WALLET_BUTTONS_MAX = 4;
+/** Blocks of all shards together that are searched for recent transactions. */
+const BLOCKS_SEARCHED_MAX = 600;
 
 export async function overview(app) {
   const { network } = app;
+  const excerpt = { rowsMax: TRANSACTIONS_SHOWN, blocksMax: Math.ceil(BLOCKS_SEARCHED_MAX / network.shardCount) };
   const parts = { figures: slot(h("div", { class: "figures" })), picture: slot(h("div", { class: "weave-frame" })), cards: slot(h("div", { class: "cards" })),
-    blocks: slot(h("div")), messages: slot(h("div")) };
+    blocks: slot(h("div")), messages: slot(h("div")), gaps: slot(h("div", { class: "stack" })),
+    transactions: transactionList(app, blockSource(app), "/transactions", undefined, "The recent blocks have no transactions.", excerpt) };
   const element = h("div", { class: "view" },
     h("h1", { class: "hidden" }, "Overview"),
+    walletRow(app),
     parts.figures.element,
     panel("Blocks and crosslinks, live", parts.picture.element, h("p", { class: "legend" }, h("i", { class: "dot final" }), "crosslinked ", h("i", { class: "dot" }), "confirmed by its shard")),
+    panel("Recent transactions", [parts.transactions.element, parts.gaps.element], link("/transactions", null, "All")),
     parts.cards.element,
     h("div", { class: "columns uneven" }, panel("Newest blocks", parts.blocks.element), panel("Messages between shards", parts.messages.element, link("/messages", null, "All"))));
   return { title: "Overview", element, update: () => update(app, parts) };
 }
 
+function walletRow({ config, network }) {
+  const more = network.shardCount > WALLET_BUTTONS_MAX ? "All shards" : network.hasFaucet ? "Get coins" : "Wallet settings";
+  return h("div", { class: "heading-extra" }, config.shards.slice(0, WALLET_BUTTONS_MAX).map(addButton),
+    link("/faucet", { class: "button plain" }, more));
+}
+
 async function update(app, parts) {
   const { network, rpc } = app;
   const { status, supply } = network;
+  // The search may take many requests, so the other parts do not wait for it. If the node fails, the next poll repeats it.
+  parts.transactions.update().catch((error) => {
+    if (!(error instanceof CallRefused || error instanceof Unreachable)) throw error;
+  });
+  const stuck = shardsWithGaps(status);
+  parts.gaps.set(stuck.join(), () => poolGapNotice(stuck));
   const rate = network.rate().toFixed(1);
   const inFlight = supply.inFlight.reduce((sum, flow) => sum + BigInt(flow.value), 0n);
   const balanced = BigInt(supply.imbalance) === 0n;

@@ -14,7 +14,8 @@ export async function shardView(app, shardText, fromText) {
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   const summary = slot(h("div")), list = slot(h("div"));
   const element = h("div", { class: "view" }, chainTabs(network.shardCount, shard),
-    heading(`Chain id ${config.shards[shard].chainId}`, [chainMark(shard), `Shard ${shard}`], addButton(config.shards[shard]), config.devnet && link("/faucet", { class: "button plain" }, "Get coins")),
+    heading(`Chain id ${config.shards[shard].chainId}`, [chainMark(shard), `Shard ${shard}`], addButton(config.shards[shard]),
+      network.hasFaucet && link("/faucet", { class: "button plain" }, "Get coins")),
     panel(null, summary.element), panel("Blocks", list.element));
   const update = async () => {
     const entry = network.shard(shard);

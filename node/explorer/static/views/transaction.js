@@ -1,18 +1,21 @@
 // One transaction: its input, its result, and the messages that it sent to other shards.
 
 import { decodeCall } from "../lib/abis.js";
-import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCall, noCodePill, withOwners } from "../lib/contracts.js";
+import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCall, latestAccount, needsAbi, noCodePill,
+  withOwners } from "../lib/contracts.js";
 import { h, slot } from "../lib/dom.js";
 import { clock, coins, count, int, sizeOf } from "../lib/format.js";
 import { kindName, sentOf } from "../lib/decode.js";
 import { failuresOf, messageStatuses, noCodeNotice, stateOf, statePill } from "../lib/progress.js";
+import { gapBefore, gapNotice } from "../lib/gaps.js";
 import { jobNotices, jobsKey } from "../lib/job_parts.js";
 import { logs } from "../lib/logs.js";
 import { outcomeOf, outcomePills } from "../lib/outcome.js";
 import { failureNotice } from "../lib/reason.js";
 import { abiName, ambiguityMark, namedValues } from "../lib/signatures.js";
 import { callTree } from "../lib/tree.js";
-import { addressLink, amount, blockLink, bytes, chainName, chainOf, copyButton, facts, finalityPill, gasPrice, heading, messageLink, meter, nameOf, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
+import { abiAdvice, addressLink, amount, blockLink, bytes, chainName, chainOf, copyButton, facts, finalityPill, gasPrice, heading,
+  messageLink, meter, nameOf, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
 
 const MESSAGES_SHOWN = 50, FAILURES_SHOWN = 5;
 const TYPES = { "0x0": "Legacy", "0x1": "With access list (EIP-2930)", "0x2": "Dynamic fee (EIP-1559)", "0x4": "Sets code (EIP-7702)" };
@@ -41,8 +44,10 @@ export async function transactionView(app, shardText, hash) {
       return body.set("none", () => h("p", { class: "notice" }, `Shard ${shard} has no such transaction. If it was sent just now, it will appear here.`));
     }
     if (!receipt) {
-      state.set("pool", () => pill("wait", "In the pool"));
-      return body.set("pool", () => panel("What it asks for", requestFacts(transaction, null, { address: transaction.to })));
+      const gap = await gapBefore(rpc, shard, transaction), key = `pool ${gap?.missing}`;
+      state.set(key, () => pill("wait", gap ? "Behind a nonce gap" : "In the pool"));
+      const callee = await latestAccount(app, shard, transaction.to);
+      return body.set(key, () => [gap && gapNotice(gap), panel("What it asks for", requestFacts(transaction, null, callee))]);
     }
     const [account, [progress], emitted] = await Promise.all([accountAt(rpc, shard, transaction.to ?? receipt.contractAddress, receipt.blockNumber),
       messageStatuses(rpc, transaction.receiptId ? [{ id: hash }] : []), withOwners(rpc, shard, receipt.logs)]);
@@ -93,7 +98,8 @@ function requestFacts(one, receipt, account, progress) {
     ["Message", isDelivery ? [chainOf(int(one.sourceShard)) !== "beacon" && [messageLink(one.receiptId), " · "], `${kindName(int(one.kind))} from `, chainName(int(one.sourceShard))] : null],
     ["From", [addressLink(one.from, true), isDeliveredCall(one) && [" ", progress ? aliasOf(progress) : aliasPill()]]],
     ["To", one.to ? [named(account), account.lacksCode && expectsCode(one) && [" ", noCodePill()]] : addressLink(null)], ["Value", amount(one.value)],
-    ["Call", call && h("p", { class: "event" }, abiName(call.name), namedValues(call.values), ambiguityMark(call))],
+    ["Call", call ? h("p", { class: "event" }, abiName(call.name), namedValues(call.values), ambiguityMark(call))
+      : one.to && needsAbi(one.input, account) ? h("span", { class: "quiet" }, "No known ABI fits this contract: ", abiAdvice()) : null],
     ["Refund", one.refundTo && [amount(one.refund), " to ", addressLink(one.refundTo, true)]],
     isDelivery ? ["Position in its channel", count(int(one.channelPosition ?? one.nonce))] : ["Nonce", count(int(one.nonce))],
     ["Most per gas", !receipt && one.maxFeePerGas ? gasPrice(one.maxFeePerGas) : null],

@@ -2,7 +2,8 @@
 
 import pytest
 
-from node.rpc.transport.app import HttpError, RpcRouter
+from node.rpc.transport.app import RpcRouter
+from node.rpc.transport.exchange import HttpError
 from node.rpc.transport.origins import OriginGuard
 from tests.node.rpc.fake import Client
 
