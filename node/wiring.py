@@ -68,7 +68,7 @@ def load_identity(config: NodeConfig) -> Identity:
         InvalidConfig: the key file is unreadable, the keys or shards do not fit the genesis file, or the `keep` setting is invalid.
     """
     genesis = load_genesis(config.genesis)
-    keys = {} if config.validator_keys is None else _load_keys(config.validator_keys, genesis)
+    keys = {} if config.validator_keys is None else load_validator_keys(config.validator_keys, genesis)
     if genesis.parameters.developer_controls and keys and len(keys) < len(genesis.validators):
         held = len(keys)
         total = len(genesis.validators)
@@ -81,7 +81,8 @@ def load_identity(config: NodeConfig) -> Identity:
     return Identity(genesis, BlsScheme(keys), tuple(ValidatorIndex(index) for index in sorted(keys)), shards, retention)
 
 
-def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
+def load_validator_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
+    """Return the keys in a file, by validator index. Raise InvalidConfig if the file is unusable, or does not fit the genesis."""
     try:
         with path.open("rb") as file:
             content = file.read(KEYS_FILE_BYTES_MAX + 1)

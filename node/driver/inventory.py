@@ -28,8 +28,8 @@ class Inventory:
 
     folder: Path
     has_store: bool = False
-    is_unreadable: bool = False
-    """True if a database cannot be read for another reason than damage, such as a lock. The node reports that itself."""
+    refusal: str | None = None
+    """The error of a database that cannot be read for another reason than damage, such as a lock."""
     damaged: dict[str, str] = field(default_factory=dict)
     behind: dict[str, str] = field(default_factory=dict)
     """Databases that are missing or older. A node with peers starts with these."""
@@ -65,7 +65,7 @@ def _noting_errors(found: Inventory, name: str) -> Iterator[None]:
         yield
     except (StartupRefused, StorageFailed) as error:
         if (reason := damage_in(error)) is None:
-            found.is_unreadable = True
+            found.refusal = str(error)
         else:
             found.damaged[name] = reason
 
@@ -76,7 +76,7 @@ def _read_store(found: Inventory, genesis: Genesis) -> None:
             found.behind[STORE] = problem
         if database.get(GENESIS_KEY) is None:
             return
-        store = NodeStore(database, genesis.root, STORE)
+        store = NodeStore(database, genesis.root, str(found.folder / STORE))
         state = final_state(store, genesis.parameters)
         found.has_store = True
         for shard in range(genesis.parameters.shard_count):

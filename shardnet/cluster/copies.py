@@ -34,18 +34,31 @@ def require_intact_copies(layout: Layout, options: Options) -> list[str]:
     except UserError:
         return []  # every node reports this before it opens a database
     nodes = [take_inventory(layout.node(node), genesis) for node in options.here]
-    if options.only is None and not any(node.is_unreadable for node in nodes):
-        lost = _lost_everywhere(nodes, options.shards)
-        if lost:
-            problems = "; ".join(_describe_loss(nodes, name) for name in lost)
-            raise NetworkFailed(f"{problems}, and no peer has a copy: {restore_advice(f'each {layout.folder}/node-N')}")
-    damaged = [f"{node.folder / name} is damaged ({reason})" for node in nodes for name, reason in node.damaged.items()]
-    if damaged:
+    if options.only is None and (lost := lost_databases(nodes, options.shards)):
+        raise NetworkFailed(f"{'; '.join(lost)}, and no peer has a copy: {restore_advice(f'each {layout.folder}/node-N')}")
+    if damaged := damaged_databases(nodes):
         advice = f"move {'this folder' if len(damaged) == 1 else 'these folders'} aside and restart to sync from peers"
         condition = "" if options.only is None else "if a peer has an intact copy, "
         raise NetworkFailed(f"{'; '.join(damaged)}: {condition}{advice}")
-    behind = [f"{node.folder / name} {problem}" for node in nodes for name, problem in node.behind.items()]
+    behind = older_databases(nodes)
     return [f"{'; '.join(behind)}: catching up from peers"] if behind else []
+
+
+def lost_databases(nodes: list[Inventory], shards: int) -> list[str]:
+    """Describe each database that is intact on none of a network's nodes, of which there may be only one."""
+    if any(node.refusal for node in nodes):
+        return []  # that node may have the intact copy
+    return [_describe_loss(nodes, name) for name in _lost_everywhere(nodes, shards)]
+
+
+def damaged_databases(nodes: list[Inventory]) -> list[str]:
+    """Describe each database with which its node refuses to start."""
+    return [f"{node.folder / name} is damaged ({reason})" for node in nodes for name, reason in node.damaged.items()]
+
+
+def older_databases(nodes: list[Inventory]) -> list[str]:
+    """Describe each missing or older database, which its node must sync from peers."""
+    return [f"{node.folder / name} {problem}" for node in nodes for name, problem in node.behind.items()]
 
 
 def _lost_everywhere(nodes: list[Inventory], shards: int) -> list[str]:
@@ -65,5 +78,7 @@ def _lost_everywhere(nodes: list[Inventory], shards: int) -> list[str]:
 
 
 def _describe_loss(nodes: list[Inventory], name: str) -> str:
+    if len(nodes) == 1:
+        return f"{nodes[0].folder / name} {nodes[0].problem(name) or 'is missing'}"
     present = [f"{node.folder / name} {node.problem(name)}" for node in nodes if node.problem(name) and (node.folder / name).exists()]
     return f"{name}/ is damaged, older or missing on every node ({present[0]})" if present else f"{name}/ is missing on every node"

@@ -71,7 +71,7 @@ def lock_folder(layout: Layout, is_prune: bool = False) -> Iterator[None]:
     """Lock a network's folder for a supervisor or for `shardnet prune`. Raise `StartupRefused` if the folder is already locked."""
     is_new = not layout.folder.exists()
     layout.folder.mkdir(parents=True, exist_ok=True)
-    with layout.lock.open("a+") as lock, _remove_on_failure(layout, is_new):
+    with open(layout.lock, "a+", opener=_open_lock) as lock, _remove_on_failure(layout, is_new):
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
@@ -85,6 +85,20 @@ def lock_folder(layout: Layout, is_prune: bool = False) -> Iterator[None]:
         lock.write(f"{_PRUNE_MARK if is_prune else ''}{os.getpid()}")
         lock.flush()
         yield
+
+
+def _open_lock(path: str, flags: int) -> int:
+    """Open a folder's lock file. In another user's folder, root follows no link, and gives a new file to that user, who needs it too."""
+    owner = os.stat(os.path.dirname(path) or ".")
+    if os.geteuid() != 0 or owner.st_uid == 0:
+        return os.open(path, flags, 0o666)
+    try:
+        descriptor = os.open(path, flags | os.O_EXCL, 0o666)
+    except FileExistsError:
+        return os.open(path, flags | os.O_NOFOLLOW, 0o666)
+    with suppress(OSError):  # some file systems have no owners
+        os.fchown(descriptor, owner.st_uid, owner.st_gid)
+    return descriptor
 
 
 @contextmanager

@@ -180,10 +180,10 @@ def files():
         path = Path(folder) / "file"
         with path.open("wb") as file:
             file.truncate(1024 * MIB)
-        for load in (config._read, load_genesis, functools.partial(wiring._load_keys, genesis=None)):
+        for load in (config._read, load_genesis, functools.partial(wiring.load_validator_keys, genesis=None)):
             raised(UserError, load, path).match("over")
         path.write_bytes(b"[" * 1_000_000)
-        raised(UserError, wiring._load_keys, path, None).match("levels")
+        raised(UserError, wiring.load_validator_keys, path, None).match("levels")
         compressor, state_file.STATE_BYTES_MAX, state_file.EXPANSION_MAX = zlib.compressobj(1), 8 * MIB, 4
         start, more = (compressor.compress(bytes(MIB)) + compressor.flush(zlib.Z_FULL_FLUSH) for _ in range(2))
         path.write_bytes(state_file.SIGNATURE + start + more * 500)

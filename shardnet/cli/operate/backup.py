@@ -35,7 +35,7 @@ def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
 
     target = target or Path(f"backup-{actions.time_stamp()}")
     with _explained("no backup was written"):
-        nodes = actions.back_up(data_dir.resolve(), target.resolve())
+        nodes = actions.back_up(data_dir.resolve(), target.resolve(), _warn)
         size = copying.size_bytes(target)
         given_id = "" if actions.is_whole_network(target) else " --id ID"
     if as_json:
@@ -55,7 +55,7 @@ def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts:
     """Take a stopped network back to BACKUP, which undoes all later blocks.
 
     BACKUP may be any copy of a stopped network, or the network's own folder. It stays as it is, and the present folder is renamed.
-    The restored nodes refuse peers that still have the undone blocks.
+    A copy that could not start is refused. The restored nodes refuse peers that still have the undone blocks.
     """
     from shardnet.cluster.backups import actions
 
@@ -65,11 +65,10 @@ def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts:
     if given_id is not None and is_default and not data_dir.exists():
         raise InvalidConfig("--data-dir", f"there is no {data_dir} here: name the folder of this machine's nodes")
     with _explained("nothing was deleted"):
-        done = actions.restore(source.resolve(), data_dir.resolve(), given_id, clears_conflicts=clear_conflicts)
+        done = actions.restore(source.resolve(), data_dir.resolve(), given_id, _warn, clears_conflicts=clear_conflicts)
     if done.changed_settings:
         names = ", ".join(done.changed_settings)
-        warning = f"the settings in {names} went back too, such as the faucet and origins: repeat any later change before you start"
-        click.echo(printable(f"warning: {warning}"), err=True)
+        _warn(f"the settings in {names} went back too, such as the faucet and origins: repeat any later change before you start")
     if as_json:
         replaced = None if done.replaced is None else str(done.replaced)
         print_json({"data_dir": str(data_dir.resolve()), "restore_id": done.restore_id, "nodes": done.nodes, "replaced": replaced})
@@ -80,6 +79,10 @@ def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts:
     if not done.is_whole_network and given_id == actions.NEW:
         click.echo(f"restore the other machines with --id {done.restore_id}")
     click.echo("nodes that kept later data are refused until they start with an empty folder")
+
+
+def _warn(warning: str) -> None:
+    click.echo(printable(f"warning: {warning}"), err=True)
 
 
 @contextmanager

@@ -17,7 +17,7 @@ from primitives.settings.restore_ids import make_restore_id
 from shard.database import LevelDatabase
 from shard.database.interface import prefix_end
 from shardnet.client.files import replace_file
-from shardnet.cluster.backups import copying, folders, replacing
+from shardnet.cluster.backups import checksums, copying, folders, replacing, trial
 from shardnet.cluster.layout import Layout, read_options
 
 NEW = "new"
@@ -50,7 +50,7 @@ def is_whole_network(folder: Path) -> bool:
     return options is not None and len(folders.data_folders(folder)) >= options.nodes
 
 
-def back_up(folder: Path, target: Path) -> int:
+def back_up(folder: Path, target: Path, warn: copying.Warn) -> int:
     """Copy a stopped network, machine or observer to the new folder `target`. Return the number of nodes in it."""
     nodes = folders.data_folders(folder)
     if not nodes:
@@ -59,13 +59,17 @@ def back_up(folder: Path, target: Path) -> int:
         raise StartupRefused(f"{target} exists, and a backup replaces nothing: choose a new name")
     with folders.kept_stopped(folder):
         folders.require_whole(folder, folder)
-        with copying.draft_of(folder, target) as draft:
+        with copying.draft_of(folder, target, warn) as draft:
             folders.require_stopped(folder)
-            copying.publish(draft, target)
+            for warning in trial.require_startable(draft.path, folder, folder, "repair that first, or save the folder as it is with cp -a"):
+                warn(warning)
+            checksums.write_list(draft.path)
+            draft.keep_owners(warn)
+            copying.publish(draft.path, target)
     return len(nodes)
 
 
-def restore(backup: Path, folder: Path, given_id: str | None, *, clears_conflicts: bool) -> Restored:
+def restore(backup: Path, folder: Path, given_id: str | None, warn: copying.Warn, *, clears_conflicts: bool) -> Restored:
     """Make `folder` a copy of `backup` whose nodes refuse peers that missed this restore. `given_id` is an id, `NEW` or None."""
     if copying.is_draft(backup):
         raise StartupRefused(f"{backup} was left by an interrupted command: delete it, and name a complete backup")
@@ -93,14 +97,21 @@ def restore(backup: Path, folder: Path, given_id: str | None, *, clears_conflict
     with folders.kept_stopped(folder) if is_occupied else nullcontext():
         folders.require_stopped(backup)
         folders.require_whole(backup, folder)
-        with copying.draft_of(backup, folder) as draft:
-            for data in folders.data_folders(draft):
+        with copying.draft_of(backup, folder, warn) as draft:
+            for warning in checksums.find_differences(backup, draft.path):
+                warn(warning)
+            for warning in trial.require_startable(draft.path, backup, folder, f"repair that, or {_REMEDY}"):
+                warn(warning)
+            for data in folders.data_folders(draft.path):
                 _mark(data / STORE, backup, restore_id, has_lost_votes=has_lost_votes, clears_conflicts=clears_conflicts)
-            replace_file(draft / replacing.ID_FILE, restore_id + "\n")
+            replace_file(draft.path / replacing.ID_FILE, restore_id + "\n")
+            draft.keep_owners(warn)
+            if folder.exists() and (owner := folder.stat().st_uid) not in (0, draft.path.stat().st_uid):
+                warn(f"{folder} gets another owner: if user {owner} runs the nodes, give it back with chown -R")
             if replaced is not None:
                 folders.require_stopped(folder)
                 folder.rename(replaced)
-            copying.publish(draft, folder)
+            copying.publish(draft.path, folder)
     return Restored(restore_id, nodes, is_whole, replaced, settings)
 
 

@@ -34,9 +34,14 @@ def require_same_nodes(folder: Path, backup: Path) -> None:
         raise StartupRefused(f"{folder} has {missing[0]}, which the backup lacks: {_ASIDE}")
 
 
+def last_restore(folder: Path) -> str:
+    """Return the id of the folder's last restore, or an empty text."""
+    return (_read(folder / ID_FILE) or b"").decode(errors="replace").strip()
+
+
 def require_unused(folder: Path, restore_id: str) -> None:
     """Raise `StartupRefused` if the folder has had this restore or a later one. Nodes that ran under that id would not be refused."""
-    last = (_read(folder / ID_FILE) or b"").decode(errors="replace").strip()
+    last = last_restore(folder)
     if last >= restore_id:
         raise StartupRefused(f"{folder} has had restore {last}: every restore needs a later id, so begin with --id new on one machine")
 

@@ -12,19 +12,13 @@ import pytest
 from node.core.records import RESTORE_KEY, conflict_key
 from node.core.sync.vote_recovery import EMPTY_START_KEY
 from shard.database import LevelDatabase
-from shardnet.cli.main import main
-from shardnet.cluster.backups import copying
+from shardnet.cluster.backups import checksums, copying
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.supervisor import lock_folder
+from tests.shardnet.backups.support import files, run, write
 
 GIVEN = "20990101-000000-abcd"
-
-
-def write(folder, key, value):
-    for store in (folder / "node-0/node", folder / "node-1/node"):
-        with closing(LevelDatabase(store)) as database:
-            database.write_batch([(key, value)], sync=True)
 
 
 def read(folder, key):
@@ -32,37 +26,11 @@ def read(folder, key):
         return database.get(key)
 
 
-def files(folder):
-    return {path.relative_to(folder): path.read_bytes() for path in folder.rglob("*") if path.is_file() and path.name != "supervisor.lock"}
-
-
-@pytest.fixture
-def network(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    write_network(tmp_path / ".shardnet", Options(nodes=2, shards=1), None)
-    write(tmp_path / ".shardnet", b"!mark", b"backed up")
-    return tmp_path / ".shardnet"
-
-
-@pytest.fixture
-def run(capsys):
-    """Return a function that runs a command, checks its exit code, and returns its output."""
-
-    def run(*arguments, code=0):
-        with pytest.raises(SystemExit) as caught:
-            main([str(argument) for argument in arguments])
-        output = "".join(capsys.readouterr())
-        assert (caught.value.code or 0) == code, output
-        return output
-
-    return run
-
-
-def test_restore_keeps_the_backup_and_the_replaced_folder_and_draws_a_new_id(network, tmp_path, run):
+def test_restore_keeps_the_backup_and_the_replaced_folder_and_draws_a_new_id(network, tmp_path):
     assert "backed up 2 nodes to backup-2" in run("backup")
     [backup] = tmp_path.glob("backup-*")
     saved = files(backup)
-    assert saved == files(network)
+    assert {path: data for path, data in saved.items() if path.name != checksums.LIST_FILE} == files(network)
     assert (backup / "node-0/validator-keys.json").stat().st_mode & 0o777 == 0o600
     write(network, b"!mark", b"later")
     later = files(network)
@@ -73,7 +41,7 @@ def test_restore_keeps_the_backup_and_the_replaced_folder_and_draws_a_new_id(net
     assert json.loads(run("restore", backup, "--json"))["restore_id"] != first["restore_id"]
 
 
-def test_part_of_a_network_needs_an_id_and_a_given_one_counts_as_lost_votes(network, tmp_path, run):
+def test_part_of_a_network_needs_an_id_and_a_given_one_counts_as_lost_votes(network, tmp_path):
     shutil.rmtree(network / "node-0")
     run("backup", "part")
     assert "add --id new on the first machine" in run("restore", "part", code=2)
@@ -85,7 +53,7 @@ def test_part_of_a_network_needs_an_id_and_a_given_one_counts_as_lost_votes(netw
     assert "which is later than" in run("restore", network, "--id", "20200101-000000-abcd", "--data-dir", "new", code=2)
 
 
-def test_backup_of_another_network_or_machine_is_refused(network, tmp_path, run):
+def test_backup_of_another_network_or_machine_is_refused(network, tmp_path):
     run("backup", "saved")
     write_network(tmp_path / "second", Options(nodes=2, shards=1), None)
     assert "holds another network" in run("restore", "saved", "--data-dir", "second", code=2)
@@ -96,7 +64,7 @@ def test_backup_of_another_network_or_machine_is_refused(network, tmp_path, run)
     assert "name the folder of this machine's nodes" in run("restore", "saved", "--id", "new", code=2)
 
 
-def test_restore_names_the_settings_that_go_back(network, run):
+def test_restore_names_the_settings_that_go_back(network):
     run("backup", "saved")
     assert "warning" not in run("restore", "saved")
     with (network / "node-1/node.toml").open("a") as config:
@@ -104,7 +72,7 @@ def test_restore_names_the_settings_that_go_back(network, run):
     assert "the settings in node-1/node.toml went back" in run("restore", "saved")
 
 
-def test_conflict_is_cleared_only_on_request(network, run):
+def test_conflict_is_cleared_only_on_request(network):
     write(network, conflict_key(1), b"conflict")
     assert "add --clear-conflicts" in run("restore", network, code=2)
     assert read(network, conflict_key(1)) == b"conflict"
@@ -123,7 +91,7 @@ def test_conflict_is_cleared_only_on_request(network, run):
         (("restore", ".shardnet/node-0", "--id", "new"), "is not the folder of a node"),
     ],
 )
-def test_wrong_folder_is_refused_and_nothing_changes(network, tmp_path, run, arguments, advice):
+def test_wrong_folder_is_refused_and_nothing_changes(network, tmp_path, arguments, advice):
     (tmp_path / "other").mkdir()
     (tmp_path / "other/notes").write_text("mine")
     before = files(tmp_path)
@@ -131,7 +99,7 @@ def test_wrong_folder_is_refused_and_nothing_changes(network, tmp_path, run, arg
     assert files(tmp_path) == before
 
 
-def test_running_network_is_refused(network, run):
+def test_running_network_is_refused(network):
     run("backup", "saved")
     with lock_folder(Layout(network)):
         assert "already running" in run("backup", "second", code=2)
@@ -142,7 +110,7 @@ def test_running_network_is_refused(network, run):
             assert "is in use: stop all nodes" in run(*arguments, code=2)
 
 
-def test_data_folder_may_be_named_in_full_but_not_be_elsewhere(network, tmp_path, run):
+def test_data_folder_may_be_named_in_full_but_not_be_elsewhere(network, tmp_path):
     config = network / "node-0/node.toml"
     settings = re.sub(r"(?m)^data_dir.*\n", "", config.read_text())
     config.write_text(f'data_dir = "{config.parent}"\n{settings}')
@@ -153,14 +121,14 @@ def test_data_folder_may_be_named_in_full_but_not_be_elsewhere(network, tmp_path
     assert "keeps the node's data in" in run("backup", "second", code=2)
 
 
-def test_incomplete_backup_is_refused(network, tmp_path, run):
+def test_incomplete_backup_is_refused(network, tmp_path):
     run("backup", "saved")
     next(tmp_path.glob("saved/node-1/node/MANIFEST-*")).unlink()
     assert "is damaged" in run("restore", "saved", code=2)
 
 
 @pytest.mark.parametrize("command", [("backup", "second"), ("restore", "saved")])
-def test_interrupted_command_leaves_nothing_that_looks_complete(network, tmp_path, run, monkeypatch, command):
+def test_interrupted_command_leaves_nothing_that_looks_complete(network, tmp_path, monkeypatch, command):
     run("backup", "saved")
     before = files(network)
 
@@ -179,7 +147,7 @@ def test_interrupted_command_leaves_nothing_that_looks_complete(network, tmp_pat
     assert files(network) == before
 
 
-def test_file_that_changes_during_the_copy_fails_the_backup(network, tmp_path, run, monkeypatch):
+def test_file_that_changes_during_the_copy_fails_the_backup(network, tmp_path, monkeypatch):
     monkeypatch.setattr(copying, "sync", lambda path: (network / "payments.json").write_text("busy"))
     assert "payments.json changed during the copy" in run("backup", "saved", code=1)
     assert not (tmp_path / "saved").exists()
