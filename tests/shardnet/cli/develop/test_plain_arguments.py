@@ -1,6 +1,5 @@
 """Arguments in the notation of 0.4.0. The earlier values were checked against that release."""
 
-import pytest
 from eth_abi import encode
 
 from node.emulation import VARIABLE
