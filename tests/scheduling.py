@@ -18,6 +18,7 @@ SHARED_NETWORKS = ("tests/e2e/controls", "tests/e2e/serving", "tests/e2e/explore
 SLOWEST = (
     "tests/e2e/serving",
     "tests/e2e/controls",
+    "tests/released/programs/test_last.py",
     "tests/simulation/test_recovery.py",
     "tests/node/rpc/fuzzing/test_methods.py",
     "tests/shardnet/apps/scenarios/test_playing.py",

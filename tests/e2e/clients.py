@@ -25,3 +25,9 @@ def require_installed(client: str, *files: Path) -> None:
     if os.environ.get("CI") == "true":
         pytest.fail(f"{client} is not installed: run make clients first")
     pytest.skip(f"{client} is not installed: run make clients")
+
+
+def require_hardhat_3() -> None:
+    """Skip the test if Hardhat 3 is missing, which needs Node 22."""
+    if not (ROOT / "docs/wallets/hardhat3/node_modules/hardhat").exists():
+        pytest.skip("Hardhat 3 is not installed: run make clients with Node 22 or micromamba")

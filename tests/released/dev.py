@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from tests.released import addresses, dialects
 from tests.released.shapes import shape_of
 from tests.released.story import BOB
-from tests.shardnet.dev.support import SENDER, Dev, running
+from tests.shardnet.dev.support import SENDER, Dev, running, running_anvil
 
 TRANSFER = {"from": SENDER, "to": BOB, "value": "0x1"}
 CONTROLS: dict[str, tuple[Any, ...]] = {
@@ -32,13 +33,18 @@ CONTROLS: dict[str, tuple[Any, ...]] = {
 
 
 def describe() -> dict[str, Any]:
-    """Start `dev`. Return the fields of its first line of output, the names of its methods, and the fields of their results."""
-    with running() as dev:
-        methods = sorted(method["name"] for method in dev("rpc.discover")["methods"])
-        results = dict(_hold_message(dev))
-        results |= {method: dev(method, *params) for method, params in CONTROLS.items()}
-        shapes = {method: shape_of([result], method) for method, result in results.items()}
-        return {"first line": shape_of([dev.info]), "methods": methods, "results": shapes}
+    """Start `dev` and `shardnet-anvil`. Return everything that is recorded from them, keyed by file name."""
+    with running() as dev, running_anvil() as anvil_url:
+        return {"addresses": addresses.describe(dev.url), "dialects": dialects.describe(dev.url, anvil_url), "dev": _controls(dev)}
+
+
+def _controls(dev: Dev) -> dict[str, Any]:
+    """Return the fields of the first line of output, the names of the methods, and the fields of their results."""
+    methods = sorted(method["name"] for method in dev("rpc.discover")["methods"])
+    results = dict(_hold_message(dev))
+    results |= {method: dev(method, *params) for method, params in CONTROLS.items()}
+    shapes = {method: shape_of([result], method) for method, result in results.items()}
+    return {"first line": shape_of([dev.info]), "methods": methods, "results": shapes}
 
 
 def _hold_message(dev: Dev) -> Iterator[tuple[str, Any]]:

@@ -7,6 +7,12 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from tests.released import changes
+
+ROOT = changes.ROOT
+VERSIONS = {"a1b72c4": "0.1.0", "253bf59": "0.1.1", "7c36d0c": "0.2.0", "c632a9e": "0.3.0", "9f190d7": "0.4.0", "c7957ad": "0.5.0"}
+"""The number of each release by its commit, oldest first."""
+LAST = list(VERSIONS)[-1]
 RECORDS = Path(__file__).parent / "record"
 """Holds one folder per release, named after its commit."""
 RELEASES = sorted(folder.name for folder in RECORDS.iterdir())
@@ -17,7 +23,7 @@ SINCE_0_5 = [release for release in SINCE_0_4 if release != "9f190d7"]
 DATA = Path(__file__).parent / "data"
 """Holds archives of the data that releases stored."""
 CHANGES = "changes.txt"
-"""The intended changes since a release, in its folder: one line each, the place as a failure names it, a colon and the reason."""
+"""The accepted differences from a release, in its folder. See `tests.released.changes`."""
 LOWER_LIMITS = frozenset({"minimum", "exclusiveMinimum", "minLength", "minItems"})
 UPPER_LIMITS = frozenset({"maximum", "exclusiveMaximum", "maxLength", "maxItems"})
 RESTRICTIONS = LOWER_LIMITS | UPPER_LIMITS | {"required", "pattern"}
@@ -80,17 +86,12 @@ def _restriction(name: str, old: Any, new: Any, place: str) -> Iterator[Break]:
         yield Break(f"{place} > {name}", f"was {json.dumps(old)} and is {json.dumps(new)}")
 
 
-def intended(release: str) -> dict[str, str]:
-    """Return the reasons for the intended changes, by place."""
-    lines = [line for line in (RECORDS / release / CHANGES).read_text().splitlines() if line and not line.startswith("#")]
-    return {place: reason for place, _, reason in (line.partition(": ") for line in lines)}
-
-
 def require_kept(release: str, kind: str, breaks: Iterable[Break]) -> None:
-    """Fail for each unintended break, and for each listed change that did not happen."""
-    found, wanted = list(breaks), intended(release)
-    problems = [str(one) for one in found if one.place not in wanted]
-    places = {one.place for one in found}
-    stale = [place for place in wanted if place.partition(" > ")[0] == kind and place not in places]
-    problems += [f"{place}: {CHANGES} names it as changed, and it holds" for place in stale]
+    """Fail for each break that `CHANGES` does not list, and for each correction that did not happen."""
+    found = list(breaks)
+    text = (RECORDS / release / CHANGES).read_text()
+    listed = changes.frozen_places(text) | changes.corrections(text)
+    problems = [str(one) for one in found if not listed & {one.place, str(one)}]
+    unused = changes.corrections(text) - set(map(str, found))
+    problems += [f"{line}: {CHANGES} lists this, but it did not happen" for line in sorted(unused) if line.startswith(f"{kind} > ")]
     assert not problems, "\n".join([f"programs written for release {release} rely on this:", *problems])

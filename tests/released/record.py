@@ -3,12 +3,13 @@
     git worktree add ../release COMMIT
     .venv/bin/python -m tests.released.record ../release
 
-Without a folder it records the tree that it is part of. It writes `record/COMMIT` and `data/COMMIT-fork.tar.xz`, which the tests
-beside it read. The release must be 0.3.0 or later.
+It writes `record/COMMIT` and archives in `data`, and adds their hashes to `frozen.txt`. It never replaces a file. Names after the folder
+select parts, such as `programs exports`. Recording all parts needs release 0.5.0 or later.
 """
 
 from __future__ import annotations
 
+import argparse
 import json
 import logging
 import os
@@ -19,9 +20,10 @@ from pathlib import Path
 from typing import Any
 
 import tests
+from tests.released import abis, frozen, solidity
+from tests.released.changes import CORRECTIONS
 from tests.released.kept import CHANGES, DATA, RECORDS
-
-CHANGES_HEADER = "# Intended changes since this release, one line each: the place as the failed test names it, a colon, the reason.\n"
+from tests.released.programs import archive
 
 
 def use_tree(folder: Path) -> None:
@@ -43,10 +45,11 @@ def require_all_from(folder: Path) -> None:
 
 
 def write(folder: Path, kind: str, value: Any) -> None:
-    """Write one file of the record, sorted, with one line per item that can change independently."""
+    """Write one file of the record unless it exists: sorted, with one line per item that can change independently."""
     text = _text(value, 0)
     assert json.loads(text) == json.loads(json.dumps(value))
-    folder.joinpath(f"{kind}.json").write_text(text + "\n")
+    if not (path := folder / f"{kind}.json").exists():
+        path.write_text(text + "\n")
 
 
 def _text(value: Any, depth: int) -> str:
@@ -61,19 +64,32 @@ def _text(value: Any, depth: int) -> str:
     return "{\n" + ",\n".join(members) + "\n" + " " * depth + "}"
 
 
-def main() -> None:
-    """Record every kind."""
-    tree = Path(sys.argv[1] if len(sys.argv) > 1 else Path(__file__).parents[2]).resolve()
-    use_tree(tree)
-    from tests.released import dev, fork, network, slashing, zk
+def _record_programs(tree: Path, folder: Path) -> None:
+    if not archive.path_of(folder.name).exists():
+        archive.record(tree, folder.name)
+
+
+def _record_exports(tree: Path, folder: Path) -> None:
+    write(folder, "exports", solidity.exports(tree))
+
+
+def _record_abis(tree: Path, folder: Path) -> None:
+    write(folder, "artifacts", abis.artifacts(tree))
+    write(folder, "javascript", abis.javascript(tree))
+    write(folder, "solidity", solidity.declarations(tree))
+
+
+def _record_dev(tree: Path, folder: Path) -> None:
+    from tests.released import dev
+
+    for kind, value in dev.describe().items():
+        write(folder, kind, value)
+
+
+def _record_nodes(tree: Path, folder: Path) -> None:
+    from tests.released import fork, network, slashing, zk
     from tests.released.kinds import KINDS
 
-    logging.disable()
-    commit = subprocess.run(["git", "rev-parse", "--short=7", "HEAD"], check=True, capture_output=True, text=True).stdout.strip()
-    folder = RECORDS / commit
-    folder.mkdir(exist_ok=True)
-    if not (folder / CHANGES).exists():
-        (folder / CHANGES).write_text(CHANGES_HEADER)
     for kind, describe in KINDS.items():
         write(folder, kind, describe())
     with tempfile.TemporaryDirectory() as empty:
@@ -83,10 +99,36 @@ def main() -> None:
         for kind, value in found.items():
             write(folder, kind, value)
         write(folder, "slashing", slashing.record(Path(empty)))
-        write(folder, "dev", dev.describe())
         write(folder, "zk", zk.describe(Path(empty)))
-        fork.record(Path(empty) / "fork", DATA / f"{commit}-fork.tar.xz")
+        if not (path := DATA / f"{folder.name}-fork.tar.xz").exists():
+            fork.record(Path(empty) / "fork", path)
+
+
+PARTS = {"programs": _record_programs, "exports": _record_exports, "abis": _record_abis, "dev": _record_dev, "nodes": _record_nodes}
+
+
+def main() -> None:
+    """Record the chosen parts, and freeze the new files."""
+    parser = argparse.ArgumentParser(description="Record a release.")
+    parser.add_argument("tree", type=Path, help="an unchanged checkout of the release")
+    parser.add_argument("parts", nargs="*", help=f"any of {', '.join(PARTS)}; by default all")
+    arguments = parser.parse_args()
+    if unknown := set(arguments.parts) - PARTS.keys():
+        parser.error(f"there is no part {min(unknown)}: choose from {', '.join(PARTS)}")
+    tree = arguments.tree.resolve()
+    use_tree(tree)
+    if subprocess.run(["git", "diff", "--quiet", "HEAD"], check=False).returncode:
+        parser.error(f"{tree} differs from its commit: record a new checkout")
+    logging.disable()
+    commit = subprocess.run(["git", "rev-parse", "HEAD"], check=True, capture_output=True, text=True).stdout[:7]
+    folder = RECORDS / commit
+    folder.mkdir(exist_ok=True)
+    if not (folder / CHANGES).exists():
+        (folder / CHANGES).write_text(CORRECTIONS)
+    for part in arguments.parts or PARTS:
+        PARTS[part](tree, folder)
     require_all_from(tree)
+    frozen.add_new_files()
 
 
 if __name__ == "__main__":

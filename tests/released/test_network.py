@@ -8,7 +8,7 @@ import pytest
 from consensus.beacon.receipt_proof import verify_receipt_proof
 from primitives.genesis import parse_genesis
 from tests.released import dev, network
-from tests.released.kept import RELEASES, SINCE_0_3, compare, differs, released, require_kept
+from tests.released.kept import RELEASES, SINCE_0_3, SINCE_0_5, compare, differs, released, require_kept
 from tests.released.shapes import strange
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -27,9 +27,24 @@ def test_network_responses_stay_compatible_with_each_release(today: dict[str, An
     require_kept(release, kind, compare(released(release, kind), today[kind], kind, judge))
 
 
+@pytest.fixture(scope="module")
+def dev_today() -> dict[str, Any]:
+    return dev.describe()
+
+
 @pytest.mark.parametrize("release", SINCE_0_3)
-def test_dev_responses_stay_compatible_with_each_release(release: str) -> None:
-    require_kept(release, "dev", compare(released(release, "dev"), dev.describe(), "dev", strange))
+def test_dev_responses_stay_compatible_with_each_release(dev_today: dict[str, Any], release: str) -> None:
+    require_kept(release, "dev", compare(released(release, "dev"), dev_today["dev"], "dev", strange))
+
+
+@pytest.mark.parametrize("release", SINCE_0_5)
+def test_dev_errors_keep_their_code_and_data_in_each_dialect(dev_today: dict[str, Any], release: str) -> None:
+    require_kept(release, "dialects", compare(released(release, "dialects"), dev_today["dialects"], "dialects"))
+
+
+@pytest.mark.parametrize("release", SINCE_0_5)
+def test_dev_deploys_tokens_and_adapters_at_their_released_addresses(dev_today: dict[str, Any], release: str) -> None:
+    require_kept(release, "addresses", compare(released(release, "addresses"), dev_today["addresses"], "addresses"))
 
 
 @pytest.mark.parametrize("release", RELEASES)

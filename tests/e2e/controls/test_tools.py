@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.e2e.clients import PACKAGES, require_installed
+from tests.e2e.clients import PACKAGES, require_hardhat_3, require_installed
 from tests.e2e.harness import ROOT, make_options, running
 from tests.e2e.real_protocols import require_real_protocols_work
 from tests.e2e.serving.test_wallet_pages import SECONDS_MAX, forge_environment, transcript
@@ -59,8 +59,7 @@ def test_hardhat_2_example_tests_pass(dev_url):
 
 def test_hardhat_3_example_tests_pass(dev_url):
     folder = WALLETS / "hardhat3"
-    if not (folder / "node_modules" / "hardhat").exists():
-        pytest.skip("hardhat 3 is not installed: run make clients with Node 22 or micromamba")
+    require_hardhat_3()
     require_hardhat_passes(folder, dev_url, f"{ROOT / '.venv' / 'node22' / 'bin'}{os.pathsep}{os.environ['PATH']}")
 
 

@@ -1,0 +1,75 @@
+"""The folder, environment and network in which one release's programs run against this tree."""
+
+import os
+import subprocess
+import sys
+from contextlib import ExitStack
+from functools import cached_property
+from pathlib import Path
+from unittest.mock import patch
+
+from tests.e2e import harness
+from tests.e2e.clients import PACKAGES
+from tests.released.kept import LAST, ROOT, SINCE_0_2, SINCE_0_3, VERSIONS
+from tests.released.programs import archive
+from tests.shardnet.dev.support import running
+from tests.waiting import HANG_TIMEOUT_SECONDS
+
+EMULATE = "EMULATE_SHARDNET"
+_LINKS = ("node_modules", "docs/wallets/hardhat/node_modules", "docs/wallets/hardhat3/node_modules", "shard", "shardnet")
+"""Folders of this tree that programs reach by relative paths."""
+
+
+class Stage(ExitStack):
+    """A release's unpacked archive. Earlier releases are emulated by default, and the last one never is."""
+
+    def __init__(self, release: str, folder: Path, builds: Path, *, may_emulate: bool = True) -> None:
+        super().__init__()
+        self.release = release
+        self.folder = folder
+        self.builds = builds
+        """Forge's output, which stages share."""
+        self.files = archive.read(release)
+        archive.unpack(self.files, folder)
+        for name in _LINKS:
+            if (folder / name).parent.exists():
+                (folder / name).symlink_to(ROOT / name)
+        # npm's wrappers of forge and cast always exit with 0, so the path has the executables themselves.
+        path = [*PACKAGES.glob("@foundry-rs/*-*/bin"), Path(sys.executable).parent, os.environ["PATH"]]
+        self._environment = {name: value for name, value in os.environ.items() if name != EMULATE} | {
+            "PATH": os.pathsep.join(map(str, path)),
+            "CI": "1",
+            "NO_COLOR": "1",
+            "FOUNDRY_OFFLINE": "true",
+            "FOUNDRY_LINT_LINT_ON_BUILD": "false",
+            "PYTHONSAFEPATH": "1",
+            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+        }
+        if may_emulate and release != LAST:
+            self._environment[EMULATE] = VERSIONS[release]
+
+    @cached_property
+    def dev_url(self) -> str:
+        """The address of `dev`, which starts at the first use. Releases that had no `dev` get a node."""
+        return self.enter_context(running(env=self._environment)).url if self.release in SINCE_0_2 else self.url
+
+    @cached_property
+    def url(self) -> str:
+        """The address of the scripts' network. Before 0.3.0 they were written for nodes: `dev` mines too fast for ethers' cache."""
+        if self.release in SINCE_0_3:
+            return self.dev_url
+        with patch.dict(os.environ, self._environment, clear=True):
+            cluster = self.enter_context(harness.running(self.folder / "network", harness.make_options(nodes=1)))
+        return f"http://127.0.0.1:{cluster.options.rpc_port}"
+
+    def run(self, *command: str | Path, folder: str | Path = ".", exit_code: int = 0, **variables: str) -> str:
+        """Run a command, check its exit code, and return its output."""
+        environment = self._environment | variables
+        done = subprocess.run(
+            command, cwd=self.folder / folder, env=environment, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False
+        )
+        assert done.returncode == exit_code, done.stdout + done.stderr
+        return done.stdout
+
+    def shardnet(self, *arguments: str | Path) -> str:
+        return self.run(sys.executable, "-m", "shardnet", *arguments)

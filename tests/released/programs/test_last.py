@@ -1,0 +1,14 @@
+"""The programs of the last release run unedited, without emulation. The gate runs this file."""
+
+import pytest
+
+from tests.released.kept import LAST
+from tests.released.programs import archive, catalog
+
+pytestmark = [pytest.mark.e2e, pytest.mark.long]
+
+
+@pytest.mark.parametrize("run", [run for run in catalog.runs(archive.read(LAST)) if not run.is_repeat], ids=lambda run: run.name)
+@pytest.mark.parametrize("stage", [LAST], indirect=True)
+def test_program_of_the_last_release_runs_unedited(stage, run):
+    run.execute(stage)

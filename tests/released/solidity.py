@@ -1,0 +1,77 @@
+"""The kit's Solidity as the compiler sees it: the names that each file exports, and its declarations.
+
+`import "File.sol"` brings in every name of a file, including those that the file imports. A new name can collide with one of the user's.
+"""
+
+import hashlib
+import json
+import subprocess
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from tests.released.abis import signatures
+from tests.released.kept import ROOT
+
+BASES = ("ShardApp", "ShardTest", "AdapterTest")
+"""Users inherit from these contracts, so their internal functions are part of the interface."""
+
+
+def compile_sources(sources: dict[str, str], *outputs: str) -> dict[str, Any]:
+    """Return solc's syntax trees, ABIs and further `outputs`."""
+    request = {
+        "language": "Solidity",
+        "sources": {name: {"content": text} for name, text in sources.items()},
+        "settings": {"outputSelection": {"*": {"": ["ast"], "*": ["abi", *outputs]}}},
+    }
+    command = ["node", "shardnet/kit/solc.cjs", "--standard-json"]
+    result = json.loads(subprocess.run(command, cwd=ROOT, input=json.dumps(request), stdout=subprocess.PIPE, text=True, check=True).stdout)
+    errors = [error["formattedMessage"] for error in result.get("errors", ()) if error["severity"] == "error"]
+    assert not errors, "\n".join(errors)
+    return result
+
+
+@cache
+def _compiled_kit(tree: Path) -> dict[str, Any]:
+    folder = tree / "shardnet/kit/contracts"
+    return compile_sources({path.relative_to(folder).as_posix(): path.read_text() for path in folder.rglob("*.sol")})
+
+
+def exports(tree: Path) -> dict[str, list[str]]:
+    """Return the exported names by file."""
+    return {file: sorted(source["ast"]["exportedSymbols"]) for file, source in _compiled_kit(tree)["sources"].items()}
+
+
+def declarations(tree: Path) -> dict[str, dict[str, Any]]:
+    """Return each file's ABIs, structs, enums, functions for heirs, and hashes of embedded creation code."""
+    compiled = _compiled_kit(tree)
+    found = {file: dict(_declared(source["ast"])) for file, source in compiled["sources"].items()}
+    for file, contracts in compiled["contracts"].items():
+        found[file] |= {f"ABI of {name}": signatures(contract["abi"]) for name, contract in contracts.items() if contract["abi"]}
+    return found
+
+
+def _declared(parent: dict[str, Any]) -> Iterator[tuple[str, Any]]:
+    for node in parent["nodes"]:
+        match node:
+            case {"nodeType": "ContractDefinition", "name": name}:
+                yield from _declared(node)
+                if name in BASES:
+                    inherited = [each for each in node["nodes"] if "parameters" in each and each.get("visibility") == "internal"]
+                    yield f"functions of {name}", sorted(map(_function, inherited))
+            case {"nodeType": "StructDefinition", "canonicalName": name}:
+                yield f"struct {name}", _variables(node["members"])
+            case {"nodeType": "EnumDefinition", "canonicalName": name}:
+                yield f"enum {name}", {member["name"]: value for value, member in enumerate(node["members"])}
+            case {"name": name, "value": {"kind": "hexString", "hexValue": code}} if parent["nodeType"] == "SourceUnit":
+                yield name, hashlib.sha256(bytes.fromhex(code)).hexdigest()
+
+
+def _function(node: dict[str, Any]) -> str:
+    results = node.get("returnParameters", {}).get("parameters")
+    return f"{node['name']}({_variables(node['parameters']['parameters'])})" + (f" returns ({_variables(results)})" if results else "")
+
+
+def _variables(nodes: list[dict[str, Any]]) -> str:
+    return ", ".join(f"{node['typeDescriptions']['typeString']} {node['name']}".strip() for node in nodes)
