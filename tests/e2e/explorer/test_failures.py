@@ -94,4 +94,4 @@ def test_a_dropped_transaction_is_found_and_shows_its_reason(page: Page, cluster
     page.open(f"{home}#/search/{replaced}")
     page.wait_text("Dropped", "This transaction was dropped because it was replaced", "follow that one instead")
     page.click("main .facts a[href*='/tx/']", replacement[:8])
-    page.wait_text("In the pool")
+    page.wait_text("Behind a nonce gap")
