@@ -11,12 +11,14 @@ from consensus.beacon.committees import seated_shards
 from consensus.beacon.epochs import first_seats
 from consensus.beacon.genesis import build_genesis_state
 from consensus.beacon.staked import StakedState
+from consensus.beacon.state import BeaconState
 from consensus.signatures import BlsScheme
 from node.config import NodeConfig
 from node.controls.snapshots import Snapshots
 from node.core.core import Core
 from node.core.effects import Now
 from node.core.history.checkpoints import final_state
+from node.core.local_validators import runs_all_validators
 from node.core.records import beacon_state_key, head_key
 from node.driver.loop import clocks
 from node.driver.losses import Losses
@@ -69,9 +71,9 @@ def load_identity(config: NodeConfig) -> Identity:
     """
     genesis = load_genesis(config.genesis)
     keys = {} if config.validator_keys is None else load_validator_keys(config.validator_keys, genesis)
-    if genesis.parameters.developer_controls and keys and len(keys) < len(genesis.validators):
-        held = len(keys)
-        total = len(genesis.validators)
+    total = len(genesis.validators)
+    held = sum(index < total for index in keys)
+    if genesis.parameters.developer_controls and held and not runs_all_validators(keys, genesis):
         raise InvalidConfig(
             "validator_keys",
             f"this node runs only {held} of {total} validators, but developer_controls in the genesis file needs all keys on one node",
@@ -107,8 +109,10 @@ def load_validator_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey
 def make_losses(config: NodeConfig, identity: Identity) -> Losses:
     """Create the checks for lost data. A node with all validators is alone if it has no peers, or if it never syncs from them."""
     genesis = identity.genesis
-    has_all_validators = len(identity.local) >= len(genesis.validators)
-    is_alone = has_all_validators and (not config.peers or genesis.parameters.developer_controls)
+
+    def is_alone(state: BeaconState | None) -> bool:
+        return runs_all_validators(identity.local, genesis, state) and (not config.peers or genesis.parameters.developer_controls)
+
     return Losses(config.data_dir, genesis, identity.shards, is_alone=is_alone)
 
 

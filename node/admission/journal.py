@@ -224,7 +224,7 @@ class Journal:
         core = self._core
         batcher = TransactionBatcher()
         left = {}
-        if len(core.context.local) >= len(core.context.genesis.validators):
+        if core.context.runs_all_validators:
             return {}
         room = {shard: GOSSIP_BYTES_MAX for shard in core.shards if core.context.fetcher.followers(shard)}
         for name, (shard, raw) in journaled.items():

@@ -100,8 +100,7 @@ class Admission:
         self._waiting[shard] = AdmissionQueue()
         self._clients[shard] = set()
         self._accounts[shard] = SenderAccounts(partial(self._chain, shard), link)
-        if len(self._core.context.local) < len(self._core.context.genesis.validators):
-            self._known_senders[shard] = KnownSenders(link, self._observe)
+        self._known_senders[shard] = KnownSenders(link, self._observe)
         if self._nursery is not None:
             self._nursery.start_soon(self._run_shard, shard, self._nursery)
 
@@ -373,7 +372,8 @@ class Admission:
         results, effects = self._core.submit(shard, root, submissions, self._now())
         self._perform(effects)
         outcomes: list[Outcome] = []
-        known = self._known_senders.get(shard)
+        # The executor needs the senders only for the blocks of other nodes.
+        known = None if self._core.context.runs_all_validators else self._known_senders.get(shard)
         for submission, result in zip(submissions, results, strict=True):
             if isinstance(result, InvalidTransaction):
                 outcomes.append(result)

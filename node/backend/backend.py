@@ -287,7 +287,7 @@ class NodeBackend:
 
 
 def require_dev_mode(core: Core) -> None:
-    """Check that development controls are enabled and that this node runs all validators. Raise `InvalidControl` otherwise."""
+    """Check that development controls are enabled and that this node runs the genesis validators. Raise `InvalidControl` otherwise."""
     context = core.context
     if not context.parameters.developer_controls:
         raise InvalidControl(
@@ -296,4 +296,6 @@ def require_dev_mode(core: Core) -> None:
             "node with shardnet up --nodes 1 --data-dir .shardnet-solo",
         )
     if not isinstance(core.production, DeveloperProduction):
+        if context.local:
+            raise InvalidControl(ControlReason.NOT_ALONE, "this node's validators joined later: use the network's first node")
         raise InvalidControl(ControlReason.NOT_ALONE, "this node is an observer: use the node that runs the validators")

@@ -107,7 +107,7 @@ class Hosting:
     """The parts that start and stop hosting shards."""
 
     host: ProcessHost
-    rotation: ShardRotation | None
+    rotation: ShardRotation
 
 
 def create_hosting(
@@ -135,8 +135,6 @@ def create_hosting(
         prunes=base.identity.retention is not None,
         subscribe=subscribe,
     )
-    if core.production.is_sole_producer:
-        return Hosting(host, None)
     return Hosting(host, ShardRotation(core, host, state_sync, nursery.start_soon, frozenset(base.identity.shards)))
 
 

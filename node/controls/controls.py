@@ -1,4 +1,4 @@
-"""Commands for a development chain whose validators all run on this node (docs/decisions/0015-developer-controls.md)."""
+"""Commands for a development chain whose genesis validators all run on this node (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
@@ -148,8 +148,15 @@ class Controls:
         """Skip some of the `remaining` blocks of a mining request, but never the last. Return how many. Only `shardnet dev` skips any."""
         return 0
 
+    def _require_alone(self, action: str) -> None:
+        if not self._core.production.is_sole_producer:
+            remedy = "remove them with shardnet stake leave, or use another network"
+            raise InvalidControl(ControlReason.NOT_ALONE, f"cannot {action} while validators on other nodes vote: {remedy}")
+
     async def set_mining(self, mining: Mining) -> None:
         async with self.runner.command():
+            if mining is Mining.HELD:
+                self._require_alone("stop mining")
             await self._tell(SetMining(mining is Mining.AT_ONCE, Rhythm.ON_REQUEST if mining is Mining.HELD else Rhythm.BLOCK_TIME))
             # A block that was started before would otherwise appear after the client has seen mining stop.
             try:
@@ -164,6 +171,7 @@ class Controls:
     async def set_interval(self, interval_ms: int, *, automine: bool = False) -> None:
         async with self.runner.command():
             if interval_ms:
+                self._require_alone("mine at an interval")
                 await self._tell(SetMining(automine, Interval(interval_ms)))
             elif self.interval_ms is not None:
                 await self._tell(SetMining(automine, Rhythm.BLOCK_TIME if automine else Rhythm.ON_REQUEST))
@@ -238,6 +246,8 @@ class Controls:
 
     async def snapshot(self) -> int:
         async with self.runner.command():
+            # After a revert, the chains would need the votes of nodes that never follow one.
+            self._require_alone("take a snapshot")
             id = await self._snapshots.take()
         return id
 

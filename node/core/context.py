@@ -12,6 +12,7 @@ from consensus.beacon.transition import process_block
 from consensus.beacon.verifier import Verifier
 from consensus.signatures import SignatureScheme, VerifiedCache
 from node.core.effects import Effect, Now, Observe, Peer, Penalize, Persist
+from node.core.local_validators import runs_all_validators
 from node.core.message_timing import MessageTimings
 from node.core.records import INCARNATION_VIEW_BITS
 from node.core.sync.fetch import Fetcher
@@ -85,7 +86,7 @@ class Context:
     has_peers: bool = True
     """False if no peer will ever connect. The node then gossips nothing and polls nobody."""
     incarnation: int = 0
-    """Number of times that the store was reverted to a snapshot. Only a node that runs all validators can revert."""
+    """Number of times that the store was reverted to a snapshot. Only the node with the genesis validators can revert."""
     replay_blocks_max: int | None = None
     """Maximum number of blocks to replay from genesis when the node starts hosting a shard. None means no limit.
 
@@ -113,6 +114,15 @@ class Context:
 
     def __post_init__(self) -> None:
         self.vote_recovery = VoteRecovery(self.genesis, self.local, self.read, self.persist, self.fetcher.peers)
+        self.runs_all_validators = runs_all_validators(self.local, self.genesis)
+        """True while no other node's vote counts, as of the final beacon block."""
+        self._final_incarnation = 0
+
+    def follow_beacon(self, state: BeaconState, view: int) -> None:
+        """Note the state and the view of the newest final beacon block."""
+        if self.has_peers:
+            self.runs_all_validators = runs_all_validators(self.local, self.genesis, state)
+            self._final_incarnation = view >> INCARNATION_VIEW_BITS
 
     @property
     def parameters(self) -> Parameters:
@@ -138,6 +148,11 @@ class Context:
     def first_view(self) -> int:
         """The number of the first consensus view. It rises with each snapshot revert, so that validators never vote twice in one view."""
         return (self.incarnation << INCARNATION_VIEW_BITS) + 1
+
+    @property
+    def first_voting_view(self) -> int:
+        """The view in which a committee's members start. A validator that joins after a revert learns it from the beacon chain."""
+        return max(self.first_view, (self._final_incarnation << INCARNATION_VIEW_BITS) + 1)
 
     def is_recent(self, timestamp: int) -> bool:
         """Return whether a block with this timestamp is recent enough to be the head of a chain that is making progress."""

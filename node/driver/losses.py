@@ -6,7 +6,7 @@ A node with peers starts and catches up. The only node of a network refuses, bec
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from consensus.beacon.state import BeaconState
@@ -26,6 +26,7 @@ from shard.results import HeadInfo
 _LOG = logging.getLogger("shardnet.node")
 _BEHIND = "{folder} {problem}: catching up from peers"
 MISSING = "is missing"
+EMPTY = "is empty"
 OLDER = "is older than what this node once wrote to it"
 _SYNC_ADVICE = "if a peer has an intact copy, move this folder aside and restart to sync it; otherwise restore the network from a backup"
 
@@ -36,7 +37,7 @@ def store_problem(database: CountingDatabase, genesis: Genesis) -> str | None:
         return None
     # A start that fails after it has replaced a missing store leaves an empty one.
     is_empty = database.get(WRITE_COUNT_KEY) is None and database.get(beacon_state_key(genesis.parameters.beacon)) is None
-    return "is empty" if is_empty else OLDER
+    return EMPTY if is_empty else OLDER
 
 
 def shard_problem(height: int, reached: int) -> str | None:
@@ -59,13 +60,16 @@ def final_height(store: NodeStore, state: BeaconState | None, shard: int) -> int
 class Losses:
     """Opens a node's store, and compares its databases with what the node once wrote to them."""
 
-    def __init__(self, folder: Path, genesis: Genesis, shards: tuple[int, ...], *, is_alone: bool) -> None:
-        """`shards` are those that the node always hosts. `is_alone` means that it has no peer to sync from."""
+    def __init__(self, folder: Path, genesis: Genesis, shards: tuple[int, ...], *, is_alone: Callable[[BeaconState | None], bool]) -> None:
+        """`shards` are those that the node always hosts. `is_alone` says whether it has no peer to sync from, given its beacon state."""
         self._folder = folder
         self._genesis = genesis
         self._shards = shards
-        self._is_alone = is_alone
-        self.remedy = f"the only node of a network has no peer to sync from, so {restore_advice(folder)}" if is_alone else _SYNC_ADVICE
+        self._is_alone_in = is_alone
+        self._is_alone = is_alone(None)
+        """Follows the genesis until the store is open. Only the store shows that validators have joined."""
+        restore = f"the only node of a network has no peer to sync from, so {restore_advice(folder)}"
+        self.remedy = restore if self._is_alone else _SYNC_ADVICE
         """Advice for an operator whose database is damaged."""
         self.has_lost_votes = False
         """True if `open_store` found that the store has lost synced writes."""
@@ -80,9 +84,13 @@ class Losses:
         database = CountingDatabase(path, self.remedy, self._genesis.root)
         try:
             self.has_lost_votes = database.is_behind
-            if not is_missing and (problem := store_problem(database, self._genesis)):
+            problem = None if is_missing else store_problem(database, self._genesis)
+            if problem == EMPTY:  # before `NodeStore` writes its first records
                 self._report(STORE, problem)
             store = NodeStore(database, self._genesis.root, str(path))
+            self._is_alone = self._is_alone and self._is_alone_in(final_state(store, self._genesis.parameters))
+            if problem == OLDER:
+                self._report(STORE, problem)
             # An executor would create the missing folder, where the operator may want to put the real one back.
             for shard in absent if self._is_alone else ():
                 if final_height(store, final_state(store, self._genesis.parameters), shard):

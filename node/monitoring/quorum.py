@@ -54,7 +54,7 @@ def _is_stalled(core: Core, chain: Chain[Any]) -> bool:
     """Return whether `chain` has halted or finalizes no blocks. That can happen although every validator votes."""
     final = chain.certificate
     final_view = final.view if final is not None and final.instance == chain.instance else 0
-    views_failed = chain.engine.view - max(final_view + 1, core.context.first_view)
+    views_failed = chain.engine.view - max(final_view + 1, core.context.first_voting_view)
     return bool(chain.halted) or views_failed >= STALL_VIEWS
 
 

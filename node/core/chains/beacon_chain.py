@@ -78,6 +78,7 @@ class BeaconChain(Chain[BeaconState]):
         """True if blocks are left to validate or build. Such work is spread over several batches of events to keep the node responsive."""
         self._validated = 0
         self._references = References(context)
+        context.follow_beacon(state, block.view)
         context.report_imbalance(state_imbalance(state))
         self.outgoing = Outgoing(context, policy.on_sent)
         context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
@@ -164,10 +165,11 @@ class BeaconChain(Chain[BeaconState]):
         unchanged = self.upgrades.active if parent is None else encoded_version(parent.data)
         if encoded_version(entry.data) not in (unchanged, self.upgrades.accepted):
             return BlockReason.UPGRADE_NOT_ACCEPTED
+        if not self._pacing.follows_clocks:
+            return None
         before = None if parent is None or parent.outcome is None else parent.outcome.timestamp
         timestamp = decode_block(entry.data)[0].timestamp
-        if self._policy.follows_clocks:
-            observe_proposal_offset(self.context, entry, timestamp, before)
+        observe_proposal_offset(self.context, entry, timestamp, before)
         return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, timestamp, before) else None
 
     def build_block(self, parent: BlockEntry[BeaconState], build: simplex.Build) -> None:
@@ -210,6 +212,7 @@ class BeaconChain(Chain[BeaconState]):
             openings += self._openings(entry)
             self.outgoing.follow(entry.executed)
         state = path[-1].executed
+        self.context.follow_beacon(state, path[-1].info.view)
         self._announce_successor(state, path[-1].info.root)
         self.evidence.prune(state)
         for entry in path:
@@ -230,6 +233,7 @@ class BeaconChain(Chain[BeaconState]):
         head = BlockEntry(self.decode(data), data, Status.VALID, state)
         self.blocks.finalize(head, certificate.view)
         self._persist_final(head)
+        self.context.follow_beacon(state, head.info.view)
         self.outgoing.replace(undelivered)
         self.context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
         self.context.report_imbalance(state_imbalance(state))

@@ -42,7 +42,11 @@ class Pacing(Protocol):
 
     @property
     def is_sole_producer(self) -> bool:
-        """True if no other node ever builds a block. This node is then never behind, and has nothing to sync or to wait for."""
+        """True while no other node can build a block. This node is then never behind, and has nothing to sync or to wait for."""
+
+    @property
+    def follows_clocks(self) -> bool:
+        """True if other proposers' timestamps come from their machines' clocks, so that this node can compare them with its own."""
 
     def create_engine(self, chain: PacedChain, records: Mapping[bytes, bytes], *, is_silent: bool) -> Engine:
         """Return the engine for the chain's current committee. `records` has its persisted votes. A silent engine signs nothing."""
@@ -79,10 +83,6 @@ class BeaconPolicy(Protocol):
     @property
     def reapplies_own_blocks(self) -> bool:
         """True if a block that this node has built is applied a second time, as its peers will, instead of reusing the builder's state."""
-
-    @property
-    def follows_clocks(self) -> bool:
-        """True if other proposers' timestamps come from their machines' clocks, so that they reveal a wrong clock."""
 
     @property
     def pacing(self) -> Pacing: ...

@@ -4,6 +4,6 @@
 it is. There are three kinds (docs/decisions/0047-production-policies.md):
 
 - `network`: validators on several nodes, and every observer. Blocks follow the clock and the speed of the other validators.
-- `developer`: one node that runs all validators and obeys the developer controls, as `shardnet up --nodes 1` starts it.
+- `developer`: the node that runs all genesis validators and obeys the developer controls, as `shardnet up --nodes 1` starts it.
 - `shardnet.dev.production`: the developer's policy without peers, which builds blocks only on demand.
 """

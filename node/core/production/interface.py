@@ -17,7 +17,7 @@ class Production(Protocol):
 
     @property
     def is_sole_producer(self) -> bool:
-        """True if no other node ever builds a block. This node is then never behind, and has nothing to sync or to wait for."""
+        """True while no other node can build a block. This node is then never behind, and has nothing to sync or to wait for."""
 
     @property
     def is_on_demand(self) -> bool:

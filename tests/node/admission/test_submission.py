@@ -47,6 +47,7 @@ class Site:
         self.core = make_core(genesis=genesis, hosted=tuple(range(parameters.shard_count)))
         if is_follower:
             self.core.context.local = ()
+            self.core.context.runs_all_validators = False
         self.known = []
         self.link = InlineExecutor(self.core.context.genesis, 0, MemoryDatabase())
         self.counts, self.blamed, self.effects = Counter(), [], []
@@ -143,6 +144,13 @@ async def test_recovered_senders_are_passed_to_the_executor_only_if_other_nodes_
     await trio.testing.wait_all_tasks_blocked()
     taken = [outcome for outcome in outcomes if isinstance(outcome, bytes)]
     assert site.known == [*zip(taken, [USERS[0].address] * 3 + [USERS[1].address] * 2, strict=True)] * others
+
+
+async def test_senders_are_passed_on_once_a_validator_has_joined(site):
+    site.core.context.runs_all_validators = False
+    [sent] = await site.admission.submit(0, transfers(USERS[0], 1))
+    await trio.testing.wait_all_tasks_blocked()
+    assert site.known == [(sent, USERS[0].address)]
 
 
 async def test_duplicate_transaction_has_its_sender_recovered_once(site):

@@ -80,6 +80,22 @@ def test_node_without_validators_has_no_controls():
     assert reason_of(caught) is ControlReason.NOT_ALONE
 
 
+def test_validator_that_joined_has_no_controls():
+    with pytest.raises(InvalidControl, match="use the network's first node"):
+        require_dev_mode(make_core(genesis=solo_genesis(), local=(1,)))
+
+
+async def test_controls_that_would_stall_other_validators_are_refused():
+    controls, core, loop, _ = make_controls()
+    core.context.runs_all_validators = False
+    for control in (controls.snapshot, lambda: controls.set_mining(Mining.HELD), lambda: controls.set_interval(5000)):
+        with pytest.raises(InvalidControl, match="while validators on other nodes vote") as caught:
+            await control()
+        assert reason_of(caught) is ControlReason.NOT_ALONE
+    await controls.set_mining(Mining.AT_ONCE)
+    assert loop.told == [SetMining(automine=True)]
+
+
 def test_genesis_with_controls_must_be_a_devnet():
     text = solo_genesis().to_json().replace('"devnet": true', '"devnet": false')
     with pytest.raises(Exception, match="developer_controls is set, but devnet is not"):
@@ -99,6 +115,8 @@ def test_node_with_controls_needs_all_validator_keys(tmp_path):
     keys.write_text(keys.read_text().rpartition(",\n  {")[0] + "]")
     with pytest.raises(InvalidConfig, match="runs only 1 of 2 validators"):
         load_identity(config)
+    keys.write_text(keys.read_text().replace('"index": 0', '"index": 2'))
+    assert load_identity(config).local == (2,)
     several = write_network(tmp_path / "four", Options())
     assert not several.parameters.developer_controls
 

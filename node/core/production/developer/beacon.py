@@ -15,7 +15,6 @@ class DeveloperBeacon(BeaconPolicy):
     """Builds beacon blocks as a network does, and without a pause while the developer waits for them."""
 
     reapplies_own_blocks = True
-    follows_clocks = False
 
     def __init__(self, settings: MiningSettings, pacing: DeveloperPacing) -> None:
         self._settings = settings

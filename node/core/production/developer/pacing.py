@@ -13,8 +13,6 @@ from primitives.types import Root
 class DeveloperPacing(NetworkPacing):
     """Keeps the network's pace until the developer mines blocks or chooses a mining mode."""
 
-    is_sole_producer = True
-
     def __init__(self, context: Context, settings: MiningSettings, *, is_beacon: bool) -> None:
         super().__init__(context)
         self._settings = settings
@@ -27,6 +25,10 @@ class DeveloperPacing(NetworkPacing):
         This keeps an empty block from using up a setting that the developer made for the next block, such as its timestamp.
         """
 
+    @property
+    def is_sole_producer(self) -> bool:
+        return self._context.runs_all_validators
+
     def mine(self, until: int) -> None:
         """Build blocks back to back up to height `until`."""
         self.mine_until = max(self.mine_until, until)
@@ -38,8 +40,11 @@ class DeveloperPacing(NetworkPacing):
         return super().wants_now(chain, parent)
 
     def pace(self, chain: PacedChain, parent: Root) -> Pace:
-        """Return the developer's pace for a shard. The beacon chain keeps the block time, so that messages still travel."""
-        if self._is_beacon:
+        """Return the developer's pace for a shard. The beacon chain keeps the block time, so that messages still travel.
+
+        So does a shard once validators have joined, because they would skip a leader that waits.
+        """
+        if self._is_beacon or not self.is_sole_producer:
             return Rhythm.BLOCK_TIME
         block = chain.block(parent)
         if block is not None and block.height == self.idle_on and not chain.sees_work(parent):

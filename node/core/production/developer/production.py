@@ -23,9 +23,8 @@ from shard.pool import DropReason
 
 
 class DeveloperProduction(Production):
-    """The production of a node that runs every validator of a network with developer controls."""
+    """The production of the node that runs the genesis validators of a network with developer controls."""
 
-    is_sole_producer = True
     is_on_demand = False
 
     def __init__(
@@ -40,8 +39,12 @@ class DeveloperProduction(Production):
         """The policy of each hosted shard."""
 
     @property
+    def is_sole_producer(self) -> bool:
+        return self._context.runs_all_validators
+
+    @property
     def keeps_block_time(self) -> bool:
-        return not self.is_on_demand and self.settings.mining.pace is Rhythm.BLOCK_TIME
+        return not self.is_on_demand and (self.settings.mining.pace is Rhythm.BLOCK_TIME or not self.is_sole_producer)
 
     @property
     def holds_messages(self) -> bool:

@@ -25,13 +25,7 @@ class NetworkBeacon(BeaconPolicy):
     reapplies_own_blocks = True
 
     def __init__(self, context: Context) -> None:
-        self._context = context
         self._pacing = NetworkPacing(context)
-
-    @property
-    def follows_clocks(self) -> bool:
-        # This node may observe a development node, whose clock the developer sets.
-        return not self._context.parameters.developer_controls
 
     @property
     def pacing(self) -> NetworkPacing:

@@ -16,28 +16,36 @@ from primitives.types import Root
 class NetworkPacing(Pacing):
     """Runs Simplex at the network's block time."""
 
-    is_sole_producer = False
-
     def __init__(self, context: Context) -> None:
         self._context = context
+
+    @property
+    def is_sole_producer(self) -> bool:
+        return False
+
+    @property
+    def follows_clocks(self) -> bool:
+        # The developer sets the clock of a development network's first node.
+        return not self._context.parameters.developer_controls
 
     def create_engine(self, chain: PacedChain, records: Mapping[bytes, bytes], *, is_silent: bool) -> Engine:
         context = self._context
         instances = chain.instances
         committee = instances.committee
+        members = tuple(index for index in context.local if committee.position(index) is not None)
         return Simplex(
             instance=instances.instance,
             committee=committee,
             seed=instances.seed,
             base=instances.base,
-            local=() if is_silent else tuple(index for index in context.local if committee.position(index) is not None),
+            local=() if is_silent else members,
             scheme=context.scheme,
             genesis_root=context.genesis.root,
             parameters=context.parameters,
             chain=chain,
             records=records,
             verified=context.verified,
-            first_view=context.first_view,
+            first_view=context.first_voting_view if members else context.first_view,
             careful_below=context.vote_recovery.careful_below(instances.instance),
         )
 

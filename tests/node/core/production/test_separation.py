@@ -26,7 +26,13 @@ def test_core_mentions_development_only_in_the_policies():
 
 @pytest.mark.parametrize(
     ("genesis", "local", "expected"),
-    [(make_genesis, (0,), NetworkProduction), (solo_genesis, (0,), DeveloperProduction), (solo_genesis, (), NetworkProduction)],
+    [
+        (make_genesis, (0,), NetworkProduction),
+        (solo_genesis, (0,), DeveloperProduction),
+        (solo_genesis, (), NetworkProduction),
+        (solo_genesis, (1,), NetworkProduction),
+        (solo_genesis, (0, 1), DeveloperProduction),
+    ],
 )
 def test_only_the_node_with_all_validators_of_a_development_network_gets_the_developers_policy(genesis, local, expected):
     assert type(make_core(genesis=genesis(), local=local).production) is expected
