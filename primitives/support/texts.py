@@ -21,6 +21,14 @@ def decode_text(content: bytes) -> str:
         raise ValueError(f"line {line} has a character that is not valid {name}: save the file in the encoding UTF-8") from error
 
 
+def decode_leniently(content: bytes) -> str:
+    """Decode as `decode_text` does, or else in the Western code page of Windows. The caller must validate all text that it uses."""
+    try:
+        return decode_text(content)
+    except ValueError:
+        return content.decode("cp1252", errors="replace")
+
+
 def read_text(path: Path) -> str:
     """Read a text file with `decode_text`, ignoring the locale and keeping line endings. Raise OSError or ValueError on failure."""
     return decode_text(path.read_bytes())

@@ -28,6 +28,7 @@ import click
 from node.emulation import emulated_release
 from node.open_files import raise_open_files_limit
 from primitives.errors import StartupRefused, UserError
+from primitives.settings.phrases import resembles_phrase
 from primitives.support.disks import describe_full_disk, is_disk_full
 from primitives.support.python_release import check_python_release
 from primitives.support.texts import printable
@@ -191,6 +192,8 @@ def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
 def _usage_message(error: click.ClickException) -> str:
     """Format a click error as one line that points to the relevant --help."""
     text = " ".join(error.format_message().split()).rstrip(".")
+    if text.startswith("Got unexpected extra argument") and resembles_phrase(text.partition("(")[2]):
+        text = "got unexpected extra arguments, which may be a secret: put a phrase in quotes, after --mnemonic"
     context = error.ctx if isinstance(error, click.UsageError) else None
     words = "" if context is None else " ".join([*context.command_path.split()[1:], "--help"])
     command = f"{_ANVIL_NAME} --help" if context is not None and context.command_path == _ANVIL_NAME else own_command(words)
@@ -199,8 +202,17 @@ def _usage_message(error: click.ClickException) -> str:
     return text + (f" (see {command})" if words else "")
 
 
+def _without_phrases(message: str, arguments: Sequence[str]) -> str:
+    """Return `message` without the arguments that may be a secret phrase in the wrong place."""
+    for value in filter(resembles_phrase, (argument.rpartition("=")[2] for argument in arguments)):
+        for form in (value, repr(value)[1:-1]):
+            message = message.replace(form, "...").replace(" ".join(form.split()), "...")
+    return message
+
+
 def _report_error(arguments: Sequence[str], message: str, code: int, *, has_lines: bool = False) -> int:
     """Print an error message, also as JSON if --json was given, and return the exit code `code`."""
+    message = _without_phrases(message, arguments)
     lines = message.split("\n") if has_lines else [message]
     click.echo("error: " + "\n".join(map(printable, lines)), err=True)
     if "--json" in arguments:

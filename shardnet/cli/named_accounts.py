@@ -10,6 +10,8 @@ import click
 from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig, UserError
+from primitives.settings.phrases import is_phrase
+from primitives.support.texts import decode_leniently
 from shardnet.client.hints import DEFAULT_FOLDER
 from shardnet.client.rpc import Client
 from shardnet.cluster.accounts.choosing import accounts_of
@@ -19,7 +21,9 @@ from shardnet.cluster.ownership import fetch_genesis_root, is_genesis_of
 from shardnet.dev.discovery import find_dev
 
 MNEMONIC_VARIABLE = "SHARDNET_MNEMONIC"
-MNEMONIC_CHARACTERS_MAX = 1024
+MNEMONIC_BYTES_MAX = 16 * 1024
+PADDED_PHRASE_CHARACTERS = 1024
+"""If a phrase and white space fill this many characters, the rest of the file is ignored."""
 _CACHE_KEY = "shardnet.accounts"
 
 
@@ -28,11 +32,17 @@ def read_mnemonic(text: str) -> str:
     if not text.startswith("@"):
         return text
     try:
-        with open(text[1:], encoding="utf-8-sig", errors="replace") as file:
-            return file.read(MNEMONIC_CHARACTERS_MAX)
+        with open(text[1:], "rb") as file:
+            content = file.read(MNEMONIC_BYTES_MAX + 1)
     except OSError as error:
         # The name is not quoted, because it may be the phrase itself.
         raise InvalidConfig("", f"the mnemonic's file cannot be read ({error.strerror}): write @ and the path of a file") from None
+    start = content.decode("utf-8-sig", errors="replace").replace("\r\n", "\n")
+    if len(start) > PADDED_PHRASE_CHARACTERS and is_phrase(start[:PADDED_PHRASE_CHARACTERS]):
+        return start[:PADDED_PHRASE_CHARACTERS]
+    if len(content) > MNEMONIC_BYTES_MAX:
+        raise InvalidConfig("", f"the mnemonic's file has over {MNEMONIC_BYTES_MAX:,} bytes: name a text file with only the phrase")
+    return decode_leniently(content)
 
 
 def running_dev(folder: Path) -> str | None:

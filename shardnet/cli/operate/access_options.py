@@ -10,6 +10,10 @@ import click
 from primitives.settings.origins import NO_ORIGIN, parse_origin
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, read_mnemonic
 from shardnet.cli.options import stacked
+from shardnet.cluster.accounts.choosing import choose_accounts
+from shardnet.cluster.accounts.public import public_warning
+from shardnet.cluster.accounts.stored import Accounts
+from shardnet.cluster.layout import Layout
 
 
 def _mnemonic(context: click.Context, option: click.Parameter, text: str | None) -> str | None:
@@ -46,6 +50,14 @@ access_options = stacked(
     click.option("--no-cors", "has_no_cors", is_flag=True, help="Let no web page call JSON-RPC, except the node's explorer. Saved too."),
 )
 """Adds the options to a command. Omitted options arrive as None, and `apply_no_cors` handles the flag."""
+
+
+def new_accounts(layout: Layout | None, mnemonic: str | None, funding: Path | None) -> Accounts | None:
+    """Return the result of `choose_accounts`, and print a warning if strangers know one of its keys."""
+    accounts = choose_accounts(layout, mnemonic, funding)
+    if accounts is not None and (warning := public_warning(accounts)):
+        click.echo(f"warning: {warning}", err=True)
+    return accounts
 
 
 def apply_no_cors(values: dict[str, Any]) -> None:

@@ -11,11 +11,10 @@ import click
 from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig
-from shardnet.cli.operate.access_options import access_options, apply_no_cors
+from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts
 from shardnet.cli.options import as_json, given_options, network_options, print_json
 from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, warn_of_open_access
 from shardnet.client.hints import node_command
-from shardnet.cluster.accounts.choosing import choose_accounts
 from shardnet.cluster.accounts.stored import Accounts
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery, forgery_fields
 from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
@@ -63,9 +62,9 @@ def genesis(
     if kubernetes is not None:
         if out is not None or hosts is not None or values["listen_host"] is not None:
             raise click.UsageError("--kubernetes conflicts with --out, --hosts and --listen-host: leave those three out")
-        _write_manifests(kubernetes, options, image, choose_accounts(None, mnemonic, funding), as_json)
+        _write_manifests(kubernetes, options, image, new_accounts(None, mnemonic, funding), as_json)
     elif out is not None:
-        _write_files(out, options, names, choose_accounts(Layout(out), mnemonic, funding), as_json)
+        _write_files(out, options, names, new_accounts(Layout(out), mnemonic, funding), as_json)
     else:
         raise click.UsageError("the output folder is missing: give --out or --kubernetes")
     warn_of_low_gas_limit(options)

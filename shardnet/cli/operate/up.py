@@ -17,13 +17,13 @@ from node.faults.personas.names import PERSONA_NAMES, check_personas, parse_pers
 from primitives.errors import StartupRefused
 from primitives.support.collector import long_lived
 from primitives.support.texts import printable
-from shardnet.cli.operate.access_options import access_options, apply_no_cors
+from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, print_addresses, ready_after
 from shardnet.cli.options import as_json, data_dir, given_options, network_options, print_json, require_node
 from shardnet.cli.warnings import check_abis, warn_of_ignored_variables, warn_of_low_gas_limit, warn_of_open_access
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
-from shardnet.cluster.accounts.choosing import choose_accounts, resume_accounts
+from shardnet.cluster.accounts.choosing import resume_accounts
 from shardnet.cluster.accounts.stored import PUBLIC, Accounts, is_funded
 from shardnet.cluster.copies import require_intact_copies
 from shardnet.cluster.environment import PREFIX
@@ -179,7 +179,7 @@ def _check_accounts(
     """Return the network's own accounts, or None if it has the public ones. Raise `UserError` if an option is invalid."""
     if stored is not None:
         return resume_accounts(layout, mnemonic, funding)
-    accounts = choose_accounts(layout, mnemonic, funding)
+    accounts = new_accounts(layout, mnemonic, funding)
     if accounts is not None:
         with long_lived():
             from shardnet.cluster.generation.files import check_supply

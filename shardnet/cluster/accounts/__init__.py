@@ -1,4 +1,5 @@
 """The accounts of a network that has its own mnemonic (docs/guide/configuration.md#own-accounts).
 
-`stored` reads and writes them, `funding` parses the file of further funded accounts, and `choosing` applies the command-line options.
+`stored` reads and writes them, `choosing` applies the command-line options, and `public` lists the phrases that are no secret.
+`funding` checks the file of further funded accounts, whose `entries` come from a `table` or from geth's `alloc`.
 """

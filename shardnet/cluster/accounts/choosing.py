@@ -3,27 +3,27 @@
 from __future__ import annotations
 
 import json
-import unicodedata
 from dataclasses import replace
 from pathlib import Path
 
 from primitives.dev_accounts import DERIVATION_PATH, TEST_ACCOUNTS, TEST_MNEMONIC, derive_accounts
 from primitives.errors import InvalidConfig, StartupRefused
+from primitives.settings.phrases import parse_phrase
 from primitives.support.texts import read_text
+from shardnet.cluster.accounts.public import REFUSED_PHRASES, TOOL_PHRASES
 from shardnet.cluster.accounts.stored import Accounts, is_funded, own_accounts, read_accounts, write_accounts
 from shardnet.cluster.layout import Layout
 
-_PUBLIC_PHRASES = (TEST_MNEMONIC, "abandon " * 11 + "about")
+_PUBLIC_PHRASES = (*REFUSED_PHRASES, *TOOL_PHRASES)
 
 
 def accounts_of(mnemonic: str, source: str = "--mnemonic") -> Accounts:
     """Return the accounts of a phrase. The faucet is the eleventh. Raise `InvalidConfig`, which names `source`, for a bad phrase."""
-    phrase = " ".join(mnemonic.split())
     try:
-        *numbered, faucet = derive_accounts(phrase, DERIVATION_PATH, len(TEST_ACCOUNTS) + 1)
-    except StartupRefused:
-        advice = "check its words and their order, and give only the phrase, in quotes or as @FILE"
-        raise InvalidConfig("", f"{source} is not a BIP-39 phrase: {advice}") from None
+        phrase = parse_phrase(mnemonic)
+    except ValueError as error:
+        raise InvalidConfig("", f"{source} is not a BIP-39 phrase: {error}") from None
+    *numbered, faucet = derive_accounts(phrase, DERIVATION_PATH, len(TEST_ACCOUNTS) + 1)
     return Accounts(phrase, tuple(numbered), faucet)
 
 
@@ -41,7 +41,7 @@ def choose_accounts(layout: Layout | None, mnemonic: str | None, funding: Path |
         funded = read_funding(funding)
     if mnemonic is not None:
         accounts = accounts_of(mnemonic)
-        if unicodedata.normalize("NFKD", accounts.mnemonic) in _PUBLIC_PHRASES:  # Keys are derived from this form.
+        if accounts.mnemonic in REFUSED_PHRASES:
             raise InvalidConfig("--mnemonic", "everybody knows this phrase: give a secret one, or leave the option out")
     elif previous is not None and previous.mnemonic:
         accounts = previous

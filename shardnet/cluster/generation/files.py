@@ -75,7 +75,7 @@ def check_supply(options: Options, accounts: Accounts) -> None:
     stakes = options.validators * STAKE_COINS * COIN
     if options.shards * sum(accounts.balances.values()) + stakes >= SUPPLY_LIMIT:
         problem = f"with the faucet's, the coins on all shards add up to {SUPPLY_LIMIT // COIN:,} or more"
-        raise InvalidConfig("--funded-accounts", f"{problem}: lower the amounts")
+        raise InvalidConfig("--funded-accounts", f"{problem}: lower the amounts, or add their unit if they are in wei")
 
 
 def _require_unused(layout: Layout) -> None:

@@ -1,0 +1,67 @@
+"""Reads a BIP-39 phrase as people save or paste it. A phrase is a secret, so errors name only positions and counts."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+
+WORD_COUNTS = (12, 15, 18, 21, 24)
+_COMMENT = re.compile(r"#(?![0-9])[^\r\n]*")
+_LABEL = re.compile(r"""\A[^:=\r\n]{0,40}(?:mnemonic|phrase|seed|words)["']? *[:=]""")
+_TOKEN = re.compile(r"""[0-9]{1,3}|[^0-9\s,;.:#*|()\[\]"'`\-\u2013\u2018-\u201f\u2022\u3001\u3002]+""")
+
+
+def parse_phrase(text: str) -> str:
+    """Return the phrase in the one spelling from which keys are derived. Raise ValueError with the cause and the remedy.
+
+    Capitals, punctuation, invisible characters, comments and a label are ignored. Numbered words are sorted, as wallets show columns.
+    """
+    visible = "".join(each for each in unicodedata.normalize("NFKD", text).lower() if unicodedata.category(each) != "Cf")
+    content = _COMMENT.sub("", visible).strip()
+    if re.search("[0-9a-f]{40}", content):
+        raise ValueError("it has a key or an address, so give the wallet's recovery words instead")
+    words = _in_order(_TOKEN.findall(_LABEL.sub("", content)))
+    if len(words) not in WORD_COUNTS:
+        raise ValueError(f"it needs 12, 15, 18, 21 or 24 words and has {len(words)}, so give only the phrase, in quotes")
+    phrase = " ".join(words)
+    if not is_phrase(phrase):
+        raise ValueError(_diagnose(words))
+    return phrase
+
+
+def is_phrase(text: str) -> bool:
+    """Return whether `text` has only the words of a valid phrase, and white space."""
+    # These imports take half a second.
+    from eth_account.hdaccount import seed_from_mnemonic
+    from eth_utils import ValidationError
+
+    try:
+        seed_from_mnemonic(" ".join(text.split()), "")
+    except (ValidationError, ValueError):  # its message quotes the phrase
+        return False
+    return True
+
+
+def resembles_phrase(text: str) -> bool:
+    """Return whether a misplaced argument may be most of a phrase, so that an error must not quote it."""
+    return "/" not in text and len(re.findall(r"(?<![^\s,;.])[^\W0-9][^\s,;.0-9]*(?![^\s,;.])", text)) >= WORD_COUNTS[0] - 2
+
+
+def _in_order(tokens: list[str]) -> list[str]:
+    """Return the words among `tokens`, sorted by the number before each if they have any."""
+    if not any(token.isdecimal() for token in tokens):
+        return tokens
+    numbered = {int(number): word for number, word in zip(tokens[::2], tokens[1::2], strict=False) if number.isdecimal()}
+    if len(tokens) % 2 or sorted(numbered) != list(range(1, len(tokens) // 2 + 1)):
+        raise ValueError("its numbering is incomplete, so number every word once from 1, or none")
+    return [word for _, word in sorted(numbered.items())]
+
+
+def _diagnose(words: list[str]) -> str:
+    from eth_account.hdaccount.mnemonic import Mnemonic, get_wordlist
+
+    nearest = max((set(get_wordlist(name)) for name in Mnemonic.list_languages()), key=lambda known: len(known.intersection(words)))
+    for position, word in enumerate(words, 1):
+        if word not in nearest:
+            return f"word {position} is not in the word list, so check its spelling"
+    return "its checksum does not match, so check its words and their order"
