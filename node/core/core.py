@@ -120,7 +120,7 @@ class Core:
         gaps = Gaps(self.context)
         self.checkpoints = CheckpointSync(self.context, self.beacon, gaps)
         self._backfill = Backfill(self.context, self.beacon, self.shards, gaps)
-        self._lost_votes = LostVotes(self.context, self.beacon, self.shards, self.production)
+        self._lost_votes = LostVotes(self.context, self.beacon, self.shards, is_sole_producer=lambda: self.production.is_sole_producer)
         self.joiners = Joiners(self.context)
         if self.context.imbalance:
             self._abstain()

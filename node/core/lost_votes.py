@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.chain import Chain
 from node.core.chains.shard_chain import ShardChain
 from node.core.context import Context, KeyUse
-from node.core.production.interface import Production
 from node.core.records import CAREFUL_PREFIX
 from node.core.sync.older_store import is_store_older
 from node.core.sync.vote_recovery import ChainProgress
@@ -23,8 +22,10 @@ WITNESSES_MIN = 2
 class LostVotes:
     """Stops and resumes the voting on all chains after a loss (docs/reference/protocol/beacon.md#sync-and-restart)."""
 
-    def __init__(self, context: Context, beacon: BeaconChain, shards: Mapping[int, ShardChain], production: Production) -> None:
-        self._production = production
+    def __init__(
+        self, context: Context, beacon: BeaconChain, shards: Mapping[int, ShardChain], *, is_sole_producer: Callable[[], bool]
+    ) -> None:
+        self._is_sole_producer = is_sole_producer
         self._context = context
         self._beacon = beacon
         self._shards = shards
@@ -37,14 +38,14 @@ class LostVotes:
 
     def check_shard(self, shard: int, head: HeadInfo) -> None:
         """Stop voting if the newest block in a shard's database proves that the node's store is older."""
-        if self._production.is_sole_producer or head.result.header == head.genesis_header:
+        if self._is_sole_producer() or head.result.header == head.genesis_header:
             return
         if is_store_older(self._context.read, self._beacon.final_state, shard, ShardHeader.decode(head.result.header)):
             self.on_loss()
 
     def on_loss(self) -> None:
         """Stop voting until peers have shown that it is safe. The sole producer has nothing to wait for."""
-        if self._production.is_sole_producer:
+        if self._is_sole_producer():
             return
         self._since_wall_ms = self._context.now.wall_ms
         self._context.vote_recovery.on_loss(self._context.scan(CAREFUL_PREFIX))

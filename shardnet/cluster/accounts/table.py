@@ -65,6 +65,8 @@ def _plain_rows(lines: list[str]) -> Iterator[_Row]:
             raise UnreadableEntry(place, "has a spreadsheet's error in place of its amount: write coins, like 1.5")
         if "," in gap and ((gap[-1] not in _QUOTES and "," in amount) or (amount and ";" in gap)):
             raise _split_amount(place)
+        if gap == " " and re.search(r"[0-9][ \t]+[0-9]", line.partition("#")[0].partition(address)[2]):
+            raise UnreadableEntry(place, "is ambiguous, because a space may end its amount or be part of it: write it like 1500")
         yield _Row(place, address, amount, COIN, ";" in gap)
 
 

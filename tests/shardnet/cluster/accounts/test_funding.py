@@ -78,6 +78,7 @@ def test_encodings(read, encoding):
         ('@,"1,500"', "thousands or decimals"),
         ("@;1.500", "thousands or decimals"),
         (f"@\t1.500\n{OTHER}\t2,5", "line 1 .* thousands or decimals"),
+        ("@\t5\t100", "a space may end"),
         ("@,2,5", "a comma may end"),
         ("address,coins,note\n@,1,000", "a comma may end"),
         ("address,coins\n@,1,000", "more cells"),
