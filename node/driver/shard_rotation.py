@@ -94,8 +94,6 @@ class ShardRotation:
     def after_turn(self) -> None:
         """Start adding, dropping or replacing this node's shards as needed. Call this after each batch of consensus events."""
         core = self._core
-        if core.production.is_sole_producer:
-            return
         state = self._core.beacon.final_state
         self._replacement.after_turn()
         is_stranded = any(chain.forks.is_outdated or chain.is_lost or chain.sync.must_skip for chain in core.shards.values())
