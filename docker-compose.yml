@@ -1,10 +1,7 @@
-# `docker compose up` builds the image and starts a network of four nodes and two shards, with Prometheus and Grafana beside it.
+# `docker compose up --build` builds the image and starts a network of four nodes and two shards, with Prometheus and Grafana beside it.
 # Node i answers JSON-RPC for its shard s on port 8545 + 100 i + s and metrics on 9100 + i, inside and outside alike.
 # Prometheus is on port 9090 with alert rules, Grafana on 3000 with a dashboard for everybody; all ports are open to this machine only.
-# A port that something else holds (3000 and 9090 are popular; `shardnet up` uses the nodes' own): change the middle number here.
-# The nodes keep all history, unless SHARDNET_KEEP is set in the shell or in .env: `SHARDNET_KEEP=24h docker compose up`.
-# SHARDNET_MNEMONIC and FUNDED_ACCOUNTS give a new network its own accounts (docs/guide/compose.md#settings).
-# COMMITTEES chooses a new network's committees, such as wide (docs/guide/sizing.md).
+# Put settings in .env, and other changes, such as ports, in docker-compose.override.yml (docs/guide/compose.md#settings).
 # `docker compose down --volumes` forgets the chain.
 x-bounded: &bounded
   driver: json-file
@@ -23,15 +20,37 @@ x-node: &node
   depends_on:
     genesis:
       condition: service_completed_successfully
+  volumes:
+    - network:/opt/shardnet/data
+    - ${CONTRACTS_DIR:-./docker/contracts}:/opt/shardnet/workspace/out:ro
   environment:
-    SHARDNET_KEEP:
-    SHARDNET_FAUCET:
+    COMPOSE_WORKSPACE: /opt/shardnet/workspace
+    PRIVATE_NETWORK:
+    # The settings that all nodes can share.
+    SHARDNET_ABI:
     SHARDNET_ALLOW_ORIGIN:
+    SHARDNET_ALLOWED_HOSTS:
+    SHARDNET_ENGINE:
+    SHARDNET_EXECUTOR:
+    SHARDNET_FAUCET:
+    SHARDNET_KEEP:
+    SHARDNET_LOG_FILE_BYTES_MAX:
+    SHARDNET_LOG_FILES_MAX:
+    SHARDNET_LOG_FORMAT:
+    SHARDNET_LOG_LEVEL:
+    SHARDNET_MEMPOOL_BYTES_MAX:
+    SHARDNET_MEMPOOL_TRANSACTIONS_MAX:
+    SHARDNET_MEMPOOL_TRANSACTIONS_PER_SENDER_MAX:
+    SHARDNET_REPLAY_BLOCKS_MAX:
+    SHARDNET_TRUSTED_ROOT:
+    SHARDNET_UNLIMITED_CLIENTS:
+    SHARDNET_UPGRADE_TO:
   stop_grace_period: 15s
   restart: unless-stopped
 
 services:
-  # Writes genesis and keys once; the mark keeps a half-written folder from being taken for a whole one.
+  # Creates the network once, and afterwards compares it with the variables. Its command takes the options of `shardnet genesis`.
+  # An image from before shardnet.cli.compose would ignore variables, so it may only resume a network.
   # It alone builds the image: recent versions of Compose would build it for all services at the same time, and fail.
   genesis:
     <<: *shardnet
@@ -42,14 +61,19 @@ services:
       SHARDNET_MNEMONIC:
       FUNDED_ACCOUNTS:
       COMMITTEES:
+      SHARDS:
+      BLOCK_TIME:
+      IDLE_BLOCK_TIME:
+      CHAIN_ID_BASE:
+      PRIVATE_NETWORK:
     entrypoint: ["/bin/sh", "-euc"]
     command:
       - |
-        [ ! -e .complete ] || exit 0
-        rm -rf network
-        printenv FUNDED_ACCOUNTS | shardnet genesis --out network --nodes 4 --shards 2 --hosts node-0,node-1,node-2,node-3 \
-          --listen-host 0.0.0.0 --committees "$${COMMITTEES:-auto}" $${FUNDED_ACCOUNTS:+--funded-accounts /dev/stdin}
-        touch .complete
+        if python -Pc 'import shardnet.cli.compose' 2>/dev/null; then
+          exec python -Pm shardnet.cli.compose --nodes 4 --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0
+        fi
+        echo 'the image is older than this clone: run `docker compose up --build`' >&2
+        [ -e .complete ] && [ -z "$${PRIVATE_NETWORK:-}" ]
     healthcheck:
       disable: true
 
@@ -96,7 +120,7 @@ services:
 
   prometheus:
     logging: *bounded
-    image: prom/prometheus:v2.53.2
+    image: prom/prometheus:v3.13.5
     depends_on:
       genesis:
         condition: service_completed_successfully
@@ -109,7 +133,7 @@ services:
 
   grafana:
     logging: *bounded
-    image: grafana/grafana:11.1.4
+    image: grafana/grafana:12.4.16
     depends_on:
       - prometheus
     restart: unless-stopped
@@ -117,6 +141,8 @@ services:
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer
       GF_AUTH_DISABLE_LOGIN_FORM: "true"
+      # Without the form, the API would still accept admin:admin.
+      GF_AUTH_BASIC_ENABLED: "false"
       GF_ANALYTICS_REPORTING_ENABLED: "false"
       GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/provisioning/dashboards/shardnet.json

@@ -17,7 +17,7 @@ RUN docker/build.sh /opt/shardnet build
 
 FROM python:3.11-slim-bookworm
 COPY --from=build /opt/shardnet /opt/shardnet
-COPY docker/build.sh docker/build.sh
+COPY docker/build.sh docker/workspace.sh docker/
 RUN docker/build.sh /opt/shardnet runtime
 ENV PATH=/opt/shardnet/bin:$PATH PYTHONUNBUFFERED=1
 WORKDIR /opt/shardnet/data

@@ -2,7 +2,7 @@
 # Installs the daemon into PREFIX, a folder that holds all it needs except Python. It needs no compiler, on amd64 or arm64.
 #
 #   docker/build.sh PREFIX build     install the locked wheels and the project
-#   docker/build.sh PREFIX runtime   create the data folder, check that the native libraries load, and compile the native interpreter
+#   docker/build.sh PREFIX runtime   create the data folder and the workspace, check the native libraries, and compile the native interpreter
 #
 # Run it in the repository's root. The image runs the two in separate stages, so that it contains neither sources nor build tools.
 set -euo pipefail
@@ -29,7 +29,16 @@ build() {
     "${pip[@]}" --python "$prefix/bin/python" install --no-index --no-deps "$work"/wheels/*.whl
 }
 
+# The workspace looks like a clone with a running network, so commands need no --data-dir. Compose mounts the user's contracts at `out`.
+workspace() {
+    mkdir -p "$prefix/workspace/out"
+    ln -sfn ../data/network "$prefix/workspace/.shardnet"
+    ln -sfn "$prefix"/lib/python3*/site-packages/shardnet/bundled/docs "$prefix/workspace/docs"
+    install -m 755 docker/workspace.sh "$prefix/bin/workspace"
+}
+
 runtime() {
+    workspace
     mkdir -p "$prefix/data"
     [ "$(id -u)" != 0 ] || chown "$uid:$uid" "$prefix/data"
     "$prefix/bin/python" -I -c 'import p2p.adapter.transport, shard.database.level, eth'

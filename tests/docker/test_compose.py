@@ -11,6 +11,8 @@ from urllib.parse import urlsplit
 import pytest
 import yaml
 
+from shardnet.cli.compose.variables import VARIABLES
+from shardnet.cluster.environment import SHARED
 from tests.docker.dockerfile import ROOT, last, stages
 from tests.needs import need_program
 from tests.readme import ADDRESSES
@@ -43,7 +45,7 @@ def written(compose: dict[str, Any], tmp_path_factory: pytest.TempPathFactory) -
     return folder
 
 
-def _run_genesis(compose: dict[str, Any], folder: Path, **variables: str) -> None:
+def _run_genesis(compose: dict[str, Any], folder: Path, code: int = 0, **variables: str) -> str:
     genesis = compose["services"]["genesis"]
     done = subprocess.run(
         [*genesis["entrypoint"], *(word.replace("$$", "$") for word in genesis["command"])],
@@ -52,7 +54,8 @@ def _run_genesis(compose: dict[str, Any], folder: Path, **variables: str) -> Non
         capture_output=True,
         text=True,
     )
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stderr
 
 
 def published(service: dict[str, Any]) -> dict[int, int]:
@@ -85,7 +88,7 @@ def test_nodes_and_genesis_share_one_volume_at_the_working_directory(compose: di
     place = last(stages()[-1], "WORKDIR").rest
     assert set(compose["volumes"]) == {"network"}
     for service in (*nodes.values(), compose["services"]["genesis"]):
-        assert service["volumes"] == [f"network:{place}:rw"]
+        assert service["volumes"][0] == f"network:{place}:rw"
 
 
 def test_prometheus_scrapes_every_node(compose: dict[str, Any], nodes: dict[str, Any]) -> None:
@@ -148,7 +151,6 @@ def test_addresses_in_the_readme_lead_to_the_right_services(compose: dict[str, A
 
 def test_variables_give_the_network_its_own_accounts_and_committees(compose: dict[str, Any], tmp_path: Path) -> None:
     variables = {"SHARDNET_MNEMONIC": "zoo " * 11 + "wrong", "FUNDED_ACCOUNTS": f"0x{'c4' * 20} 5\n0x{'c5' * 20}", "COMMITTEES": "wide"}
-    assert variables.keys() == compose["services"]["genesis"]["environment"].keys()
     _run_genesis(compose, tmp_path, **variables)
     genesis = json.loads((tmp_path / "network" / "genesis.json").read_text())
     assert genesis["parameters"]["committees"] == "wide"
@@ -164,10 +166,32 @@ def test_second_genesis_run_keeps_the_existing_file(compose: dict[str, Any], wri
     assert genesis.read_bytes() == before
 
 
-def test_manual_lists_every_variable_and_when_it_is_read(compose: dict[str, Any]) -> None:
+def test_manual_says_when_each_variable_is_read(compose: dict[str, Any]) -> None:
     listed = dict(re.findall(r"(?m)^\| `([A-Z_]+)` \|.*\| (.+) \|$", MANUAL.read_text()))
-    moments = {"node-0": "at every start", "genesis": "for a new volume"}
-    assert listed == {name: moment for service, moment in moments.items() for name in compose["services"][service]["environment"]}
+    assert {name for name, moment in listed.items() if moment == "for a new volume"} == set(VARIABLES.values())
+    others = listed.keys() - set(VARIABLES.values())
+    assert others - compose["services"]["node-0"]["environment"].keys() == {"CONTRACTS_DIR"}
+
+
+def test_services_get_every_variable_that_they_read_and_no_per_node_setting(compose: dict[str, Any], nodes: dict[str, Any]) -> None:
+    assert compose["services"]["genesis"]["environment"].keys() == {"PRIVATE_NETWORK", *VARIABLES.values()}
+    for service in nodes.values():
+        assert service["environment"].keys() == {"PRIVATE_NETWORK", "COMPOSE_WORKSPACE", *(f"SHARDNET_{name.upper()}" for name in SHARED)}
+        assert service["volumes"][1].endswith(f":{service['environment']['COMPOSE_WORKSPACE']}/out:ro")
+
+
+def test_no_node_setting_has_a_value_in_the_file() -> None:
+    """A value would override the volume's `node.toml`, and one for the unlimited clients would apply to strangers."""
+    variables = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["x-node"]["environment"]
+    assert [name for name, value in variables.items() if value is not None] == ["COMPOSE_WORKSPACE"]
+
+
+def test_older_image_only_resumes_a_network_that_may_be_public(compose: dict[str, Any], tmp_path: Path) -> None:
+    older = {"PATH": str(tmp_path)}
+    assert "--build" in _run_genesis(compose, tmp_path, code=1, **older)
+    (tmp_path / ".complete").touch()
+    assert "--build" in _run_genesis(compose, tmp_path, **older)
+    assert "--build" in _run_genesis(compose, tmp_path, code=1, PRIVATE_NETWORK="true", **older)
 
 
 def test_manual_gives_the_addresses_of_the_first_node_and_of_monitoring(compose: dict[str, Any], written: Path) -> None:

@@ -75,6 +75,7 @@ def test_grafana_allows_anonymous_read_only_access() -> None:
     environment = grafana["environment"]
     assert (environment["GF_AUTH_ANONYMOUS_ENABLED"], environment["GF_AUTH_ANONYMOUS_ORG_ROLE"]) == ("true", "Viewer")
     assert environment["GF_AUTH_DISABLE_LOGIN_FORM"] == "true"
+    assert environment["GF_AUTH_BASIC_ENABLED"] == "false", "the API would accept the default password"
     assert dashboard()["editable"] is False
 
 

@@ -57,6 +57,10 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
         flags["log_format"] = "json"
     settings = load_config(config, os.environ, flags)
     check_abis(settings.abi)
+    if config is not None and (workspace := os.environ.get("COMPOSE_WORKSPACE")):
+        from shardnet.cli.compose.nodes import adapt_to_compose
+
+        settings = adapt_to_compose(settings, config, Path(workspace))
     if settings.log_file is not None and sys.stderr.isatty():
         click.echo(f"the log is in {settings.log_file}; Ctrl-C stops the node", err=True)
     # The launcher imports the EVM while this process imports the rest.

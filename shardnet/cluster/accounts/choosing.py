@@ -10,11 +10,9 @@ from primitives.dev_accounts import DERIVATION_PATH, TEST_ACCOUNTS, TEST_MNEMONI
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.settings.phrases import parse_phrase
 from primitives.support.texts import read_text
-from shardnet.cluster.accounts.public import REFUSED_PHRASES, TOOL_PHRASES
+from shardnet.cluster.accounts.public import REFUSED_PHRASES
 from shardnet.cluster.accounts.stored import Accounts, is_funded, own_accounts, read_accounts, write_accounts
 from shardnet.cluster.layout import Layout
-
-_PUBLIC_PHRASES = (*REFUSED_PHRASES, *TOOL_PHRASES)
 
 
 def accounts_of(mnemonic: str, source: str = "--mnemonic") -> Accounts:
@@ -71,7 +69,7 @@ def resume_accounts(layout: Layout, mnemonic: str | None, funding: Path | None) 
         if accounts is not None:
             accounts = replace(given, funded=accounts.funded)
         elif given.mnemonic != TEST_MNEMONIC:
-            accounts = replace(given, funded=dict(sorted(_genesis_balances(layout).items() - given.balances.items())))
+            accounts = replace(given, funded=dict(sorted(genesis_balances(layout).items() - given.balances.items())))
             write_accounts(layout.accounts, accounts)
     if funding is not None:
         from shardnet.cluster.accounts.funding import read_funding  # slow to import
@@ -82,7 +80,8 @@ def resume_accounts(layout: Layout, mnemonic: str | None, funding: Path | None) 
     return accounts
 
 
-def _genesis_balances(layout: Layout) -> dict[str, int]:
+def genesis_balances(layout: Layout) -> dict[str, int]:
+    """Return the genesis balances of the accounts without code, by lower-case address. Raise `StartupRefused` for a bad file."""
     try:
         accounts = json.loads(read_text(layout.genesis))["accounts"]
         return {each["address"].lower(): int(each.get("balance", 0)) for each in accounts if each.get("code", "0x") == "0x"}

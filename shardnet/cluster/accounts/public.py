@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from functools import cache
+
 from primitives.dev_accounts import DERIVATION_PATH, TEST_MNEMONIC, derive_accounts
-from shardnet.cluster.accounts.stored import Accounts
+from shardnet.cluster.accounts.stored import PUBLIC, Accounts
 
 REFUSED_PHRASES = (TEST_MNEMONIC, "abandon " * 11 + "about")
 TOOL_PHRASES = (
@@ -21,6 +23,12 @@ PUBLIC_ACCOUNTS = 20
 def public_addresses(*phrases: str) -> set[str]:
     """Return the first addresses of each phrase, in lower case."""
     return {account.address.lower() for phrase in phrases for account in derive_accounts(phrase, DERIVATION_PATH, PUBLIC_ACCOUNTS)}
+
+
+@cache
+def known_addresses() -> frozenset[str]:
+    """Return the addresses of all public phrases and of the public faucet, in lower case."""
+    return frozenset(public_addresses(*REFUSED_PHRASES, *TOOL_PHRASES, *_example_phrases()).union(PUBLIC.balances))
 
 
 def public_warning(accounts: Accounts) -> str | None:

@@ -15,19 +15,26 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import psutil
+import pytest
 
+from tests.docker.dockerfile import ROOT
 from tests.docker.engine.images import run
 from tests.network.namespaces import Namespace
 
 START_SECONDS_MAX = 60
 STOP_SECONDS_MAX = 60
 ONLY_BUILDS = ("--bridge=none", "--iptables=false", "--ip-forward=false")
+NEEDS_ENGINE = [
+    pytest.mark.skipif(os.geteuid() != 0, reason="a Docker engine needs root: run make test-docker as root"),
+    pytest.mark.timeout(1200),
+]
 
 
 class Engine:
-    """Runs one `dockerd` at a time."""
+    """Runs one `dockerd` at a time. The image and the compose file come from the folder `clone`."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, clone: Path = ROOT) -> None:
+        self.clone = clone
         self._folder = folder
         self._socket = f"unix://{folder}/socket"
 
@@ -78,7 +85,11 @@ class Engine:
 
     def compose(self, *words: str) -> str:
         """Run a docker-compose command on the project's compose file and return its output."""
-        return run("docker-compose", "--project-name", "shardnet", *words, DOCKER_HOST=self._socket)
+        return self.in_clone("docker-compose", *words)
+
+    def in_clone(self, *command: str) -> str:
+        """Run a command in the clone, with this engine as Docker's host, and return its output."""
+        return run(*command, folder=self.clone, DOCKER_HOST=self._socket, DOCKER_CONTEXT="", COMPOSE_PROJECT_NAME="shardnet")
 
     @contextmanager
     def in_namespace(self) -> Iterator[Namespace]:
@@ -89,8 +100,3 @@ class Engine:
                 yield namespace
         finally:
             namespace.close()
-
-
-def may_run() -> bool:
-    """Return whether this user can run an engine."""
-    return os.geteuid() == 0

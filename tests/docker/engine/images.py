@@ -74,8 +74,10 @@ def build_prometheus(docker: Callable[..., str], folder: Path) -> None:
     docker("build", "--network", "host", "--tag", services["prometheus"]["image"], str(context))
 
 
-def run(*command: str, **environment: str) -> str:
+def run(*command: str, folder: Path = ROOT, **environment: str) -> str:
     """Run a command and return its output. On failure, show the end of the output."""
-    done = subprocess.run(command, cwd=ROOT, env={**os.environ, **environment}, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    done = subprocess.run(
+        command, cwd=folder, env={**os.environ, **environment}, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+    )
     assert done.returncode == 0, f"{' '.join(command[:4])}: {done.stdout[-3000:]}"
     return done.stdout

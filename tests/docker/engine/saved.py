@@ -42,7 +42,7 @@ def current_archive() -> Path:
 
 def build_and_save(engine: Engine, archive: Path) -> None:
     """Build `shardnet:latest` on an engine that has the base image, and replace the saved archive. The caller holds the lock."""
-    engine.docker("build", "--network", "host", "--file", "docker/Dockerfile", "--tag", "shardnet:latest", "--tag", IMAGE, ".")
+    engine.in_clone("docker", "build", "--network", "host", "--file", "docker/Dockerfile", "--tag", "shardnet:latest", "--tag", IMAGE, ".")
     with tempfile.TemporaryDirectory() as context:
         Path(context, "Dockerfile").write_text(f'FROM {IMAGE}\nENTRYPOINT ["sleep", "infinity"]\n')
         engine.docker("build", "--tag", PAUSE_IMAGE, context)

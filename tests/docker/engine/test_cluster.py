@@ -5,110 +5,20 @@ from __future__ import annotations
 import json
 import os
 import re
-import shutil
 import signal
-import sys
-import tempfile
-import urllib.parse
-import urllib.request
-from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from pathlib import Path
-from typing import Any
 
-import pytest
-
-from shardnet.cluster.status import NodeStatus, fetch_status_at
 from tests.docker.dashboard import targets
-from tests.docker.engine import images, saved
-from tests.docker.engine.engine import ONLY_BUILDS, Engine, may_run
+from tests.docker.engine.containers import RPC, Containers
+from tests.docker.engine.engine import NEEDS_ENGINE
 from tests.e2e.harness import wait_for
-from tests.network.namespaces import Namespace
-from tests.readme import ADDRESSES, COMPOSE_ARGUMENTS
+from tests.readme import ADDRESSES
 
-SERVICES = ("genesis", "node-0", "node-1", "node-2", "node-3", "prometheus")
-"""All but Grafana, which Debian does not package. The tests send its queries to Prometheus."""
-RPC = "http://127.0.0.1:8545"
 PREFIX = "/opt/shardnet"
 NETWORK = "shardnet_default"
-READY_SECONDS_MAX = 240.0
 CHAIN_ID_REQUEST = b'{"jsonrpc": "2.0", "id": 1, "method": "eth_chainId"}'
 
-pytestmark = [
-    pytest.mark.skipif(not may_run(), reason="a Docker engine needs root: run make test-docker as root"),
-    pytest.mark.timeout(1200),
-]
-
-
-class Containers:
-    """The compose services, reached from the network in which they publish their ports."""
-
-    def __init__(self, engine: Engine, namespace: Namespace) -> None:
-        self.engine, self._namespace = engine, namespace
-
-    def status(self, node: int = 0) -> NodeStatus | None:
-        with self._namespace.inside():
-            return fetch_status_at(f"http://127.0.0.1:{8545 + 100 * node}", "--rpc")
-
-    def heights(self, node: int = 0) -> list[int]:
-        """Final heights of the shards and the beacon chain."""
-        status = wait_for(f"answer of node {node}", lambda: self.status(node))
-        return [chain.finalized.number for chain in status.chains]
-
-    def shardnet(self, *words: str) -> str:
-        with self._namespace.inside():
-            return images.run(sys.executable, "-m", "shardnet", *words)
-
-    def fetch(self, address: str, body: bytes | None = None) -> bytes:
-        request = urllib.request.Request(address, body, {"Content-Type": "application/json"})
-        with self._namespace.inside(), urllib.request.urlopen(request, timeout=10) as response:
-            return bytes(response.read())
-
-    def ask_too_much(self) -> None:
-        """Send a failing call and one that hits a limit, so that the dashboard has data for both."""
-        unknown = {"jsonrpc": "2.0", "id": 1, "method": "eth_unknown"}
-        for body in (unknown, [unknown] * 10_000):
-            assert b"error" in self.fetch(RPC, json.dumps(body).encode())
-
-    def prometheus(self, query: str) -> list[Any]:
-        """Run a Prometheus query and return its series."""
-        address = f"http://127.0.0.1:9090/api/v1/query?{urllib.parse.urlencode({'query': query})}"
-        with self._namespace.inside(), urllib.request.urlopen(address, timeout=10) as answer:
-            found = json.load(answer)
-        assert found["status"] == "success", query
-        return list(found["data"]["result"])
-
-    def container(self, service: str) -> str:
-        return self.engine.compose("ps", "-q", service).split()[-1]
-
-    def process(self, service: str) -> int:
-        """Return the host's id of the service's main process, or 0 if it is not running."""
-        return int(self.engine.docker("inspect", "--format", "{{.State.Pid}}", self.container(service)))
-
-
-@pytest.fixture(scope="module")
-def containers() -> Iterator[Containers]:
-    folder = Path(tempfile.mkdtemp(prefix="shardnet-engine-"))
-    engine = Engine(folder)
-    try:
-        with saved.lock(), engine.running(*ONLY_BUILDS), ThreadPoolExecutor(1) as thread:
-            engine.docker("import", str(images.base_archive()), images.base_name())
-            prometheus = thread.submit(images.build_prometheus, engine.docker, folder)
-            saved.build_and_save(engine, saved.current_archive())
-            prometheus.result()
-        with engine.in_namespace() as namespace:
-            engine.compose(*COMPOSE_ARGUMENTS, *SERVICES)
-            found = Containers(engine, namespace)
-            try:
-                wait_for("final block on every chain", lambda: found.status() and min(found.heights()) > 0, READY_SECONDS_MAX)
-                yield found
-            finally:
-                # pytest shows it if a test failed
-                print(engine.compose("logs", "--no-color", "--tail", "30"))
-                engine.compose("down", "--volumes")
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
+pytestmark = NEEDS_ENGINE
 
 
 def test_cross_shard_transfer_succeeds_in_containers(containers: Containers) -> None:

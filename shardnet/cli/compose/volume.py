@@ -1,0 +1,103 @@
+"""The Compose service `genesis`: creates the volume's network once, and afterwards warns of settings that contradict it.
+
+Compose also runs it before `docker compose run`, with which users repair a volume. So a damaged network is no error here.
+"""
+
+from __future__ import annotations
+
+import io
+import shutil
+from collections.abc import Iterator, Sequence
+from contextlib import redirect_stdout, suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import click
+
+from node.hosting.names import STORE
+from primitives.errors import StartupRefused, UserError
+from primitives.support.texts import printable
+from shardnet.cli.compose import privacy
+from shardnet.cli.compose.variables import genesis_context, name_variables
+from shardnet.cli.operate.genesis import genesis
+from shardnet.cli.options import given_options
+from shardnet.cluster.accounts.choosing import accounts_of
+from shardnet.cluster.accounts.stored import is_funded, own_accounts
+from shardnet.cluster.layout import GENESIS_OPTIONS, Layout, flag, require_options
+
+NETWORK = Layout(Path("network"))
+COMPLETE = Path(".complete")
+"""Written after the network, so that an interrupted creation is repeated."""
+
+
+@click.command(context_settings={"ignore_unknown_options": True})
+@click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
+def prepare_volume(arguments: tuple[str, ...]) -> None:
+    """Create or check the network in the working folder. ARGUMENTS are options of `shardnet genesis`."""
+    is_private = privacy.is_privacy_requested()
+    if is_private:
+        privacy.MARKER.touch()
+    else:
+        privacy.MARKER.unlink(missing_ok=True)
+    # A network that was restored into an empty volume has databases, but no marker.
+    if COMPLETE.exists() or any(NETWORK.folder.glob(f"node-*/{STORE}")):
+        _warn_of_differences(arguments)
+        if is_private and _is_known_public():
+            raise privacy.public_network_error()
+    else:
+        _create(arguments, is_private)
+    if not COMPLETE.exists():
+        COMPLETE.touch()
+
+
+def _is_known_public() -> bool:
+    with suppress(StartupRefused):  # No node starts without a readable genesis file.
+        return privacy.is_public(NETWORK)
+    return False
+
+
+def _create(arguments: Sequence[str], is_private: bool) -> None:
+    with suppress(FileNotFoundError):
+        shutil.rmtree(NETWORK.folder)
+    with genesis_context([*arguments, "--out", str(NETWORK.folder)]) as context:
+        if is_private and context.params["mnemonic"] is None and context.params["funding"] is None:
+            raise StartupRefused(f"{privacy.VARIABLE} is set, so a new network needs its own accounts: set --mnemonic or --funded-accounts")
+        with redirect_stdout(io.StringIO()) as summary:
+            genesis.invoke(context)
+        if is_private and privacy.is_public(NETWORK):
+            shutil.rmtree(NETWORK.folder)
+            problem = f"{privacy.VARIABLE} is set, but --mnemonic or --funded-accounts has publicly known accounts"
+            raise StartupRefused(f"{problem}: replace them with secret ones")
+    for line in summary.getvalue().splitlines():
+        if str(NETWORK.hosts) not in line:  # Containers share the volume, so nothing needs to be copied to a host.
+            click.echo(line)
+
+
+def _warn_of_differences(arguments: Sequence[str]) -> None:
+    try:
+        with genesis_context(arguments) as context:
+            for option, actual in _differences(context.params):
+                problem = f"{name_variables(option)} is ignored, because the volume's network was created with {actual}"
+                click.echo(f"warning: {problem}: remove the setting, or {privacy.RESET}", err=True)
+    except UserError as error:
+        click.echo(f"warning: the settings were not compared with the volume's network: {printable(str(error))}", err=True)
+
+
+def _differences(values: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yield each option that contradicts the network, with a description of the network's value."""
+    stored = require_options(NETWORK)
+    given = given_options(values)
+    for name in GENESIS_OPTIONS:
+        wanted = replace(stored, **{name: given.get(name, getattr(stored, name))})
+        field = "chosen_committees" if name == "committees" else name
+        if (actual := getattr(stored, field)) != getattr(wanted, field):
+            yield flag(name), f"the value {actual / 1000:g}" if name.endswith("_ms") else f"the value {actual}"
+    if "mnemonic" in given and not is_funded(NETWORK, accounts_of(given["mnemonic"])):
+        yield "--mnemonic", "publicly known accounts" if privacy.is_public(NETWORK) else "another mnemonic"
+    if "funding" in given:
+        from shardnet.cluster.accounts.funding import read_funding  # slow to import
+
+        accounts = own_accounts(NETWORK)
+        if accounts is None or replace(accounts, funded=read_funding(given["funding"])).balances != accounts.balances:
+            yield "--funded-accounts", "other funded accounts"
