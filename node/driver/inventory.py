@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from node.core.history.checkpoints import final_state
+from node.core.local_validators import runs_all_validators
 from node.core.records import GENESIS_KEY
 from node.driver.losses import MISSING, OLDER, final_height, shard_problem, store_problem
 from node.driver.store import NodeStore
@@ -28,6 +29,8 @@ class Inventory:
 
     folder: Path
     has_store: bool = False
+    has_later_validators: bool = False
+    """True if validators that joined after the genesis vote, according to the store."""
     refusal: str | None = None
     """The error of a database that cannot be read for another reason than damage, such as a lock."""
     damaged: dict[str, str] = field(default_factory=dict)
@@ -79,6 +82,7 @@ def _read_store(found: Inventory, genesis: Genesis) -> None:
         store = NodeStore(database, genesis.root, str(found.folder / STORE))
         state = final_state(store, genesis.parameters)
         found.has_store = True
+        found.has_later_validators = not runs_all_validators(range(len(genesis.validators)), genesis, state)
         for shard in range(genesis.parameters.shard_count):
             found.reached[shard] = final_height(store, state, shard)
             found.crosslinked[shard] = 0 if state is None else state.shards[shard].height

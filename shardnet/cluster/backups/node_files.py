@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from node.config import load_config
+from node.core.local_validators import runs_all_validators
 from node.hosting.genesis import load_genesis
 from node.rpc.faucet import load_faucet_key
 from node.wiring import load_validator_keys
@@ -30,10 +31,20 @@ class NodeFiles:
     """None if the genesis file is unknown or unusable."""
     validator_keys: Path | None = None
     """The value of that setting."""
+    validators: list[int] | None = None
+    """The indices in that file. None if it was not read."""
+    peer_count: int = 0
     problems: list[str] = field(default_factory=list)
     """The reasons why the node cannot start."""
     outside: list[Path] = field(default_factory=list)
     """The files that the node needs from outside the copy."""
+
+    @property
+    def is_solo(self) -> bool:
+        """Whether the network was created with this node alone. Such a node may have peers, but does not sync from observers."""
+        if self.validator_keys is None or self.genesis is None or not self.genesis.parameters.developer_controls:
+            return False
+        return not self.peer_count if self.validators is None else runs_all_validators(self.validators, self.genesis)
 
 
 class NodeReader:
@@ -52,6 +63,7 @@ class NodeReader:
         if node.problems:
             return node
         node.validator_keys = config.validator_keys
+        node.peer_count = len(config.peers)
         self._read_genesis(node, config.genesis)
         # A node creates this key if it is missing.
         if (path := self._inside(node, config.node_key)) and path.exists():
@@ -59,7 +71,7 @@ class NodeReader:
                 load_key(path)
         if (path := self._inside(node, config.validator_keys)) and node.genesis is not None:
             with _noting_errors(node, path):
-                load_validator_keys(path, node.genesis)
+                node.validators = list(load_validator_keys(path, node.genesis))
         if config.faucet and (path := self._inside(node, config.faucet_key)):
             with _noting_errors(node, path):
                 load_faucet_key(True, path)

@@ -76,9 +76,8 @@ class _Trial:
         for data in folders.data_folders(folder):
             if (data / "node.toml").exists():
                 node = self._reader.read(data)
-                is_alone = node.validator_keys is not None and node.genesis is not None and node.genesis.parameters.developer_controls
                 is_machine = data != folder and data.name.startswith("node-")
-                self._check_nodes([node], is_whole=is_alone, failures_max=0 if is_alone or is_machine else 1)
+                self._check_nodes([node], is_whole=node.is_solo, failures_max=0 if node.is_solo or is_machine else 1)
 
     def _check_network(self, options: Options) -> None:
         layout = self._layout
@@ -87,23 +86,27 @@ class _Trial:
         local = [node for node in options.here if layout.node(node).name in used]
         tolerated = (options.nodes - 1) // 3
         if options.hosts is None:
-            # This folder is for `up`, which recreates some files, but fails if any node does.
+            # `up` may start this folder. It fails if any node does, but the other nodes can be started by hand.
             self._recreate_files(options)
             if options.only is None and options.nodes - len(local) <= tolerated:
                 local = list(options.here)
-            tolerated = 0
         for node in range(options.nodes):
             if node not in options.here and folders.databases(layout.node(node)):
                 self.warnings.append(f"{layout.config(node)} is missing, so up will not start that node")
             elif (node in local or (node in options.here and options.hosts is None)) and not folders.databases(layout.node(node)):
                 self.warnings.append(f"{layout.node(node)} holds no chains")
         nodes = [self._reader.read(layout.node(node)) for node in local]
-        self._check_nodes(nodes, is_whole=len(local) == options.nodes, failures_max=min(tolerated, len(local) - 1))
+        tolerated -= sum(node.validators == [] and not node.problems for node in nodes)
+        self._check_nodes(nodes, is_whole=len(local) == options.nodes, failures_max=max(0, min(tolerated, len(local) - 1)))
 
     def _recreate_files(self, options: Options) -> None:
         """Recreate missing files as `up` does. If that fails, the check of each node names the file at fault."""
         layout = self._layout
-        accounts = own_accounts(layout)
+        try:
+            accounts = own_accounts(layout)
+        except UserError:
+            self.warnings.append(f"{layout.accounts} is invalid: repair it before you run up")
+            accounts = None
         with suppress(UserError):
             for node in rebuild_nodes(layout, options):
                 if self._reader.read(layout.node(node)).validator_keys == layout.validator_keys(node):
@@ -112,21 +115,33 @@ class _Trial:
                 supply_faucet_keys(layout, options, accounts)
 
     def _check_nodes(self, nodes: list[NodeFiles], *, is_whole: bool, failures_max: int) -> None:
-        """Check nodes of which `failures_max` may fail to start. `is_whole` means that they have no other peers to sync from."""
+        """Check nodes of which `failures_max` may fail to start. `is_whole` means that they are all nodes of the genesis."""
+        genesis = next((node.genesis for node in nodes if node.genesis is not None), None)
+        found = [] if genesis is None else [_inventory(node.folder, genesis) for node in nodes]
+        for node, inventory in zip(nodes, found, strict=False):
+            node.problems += [f"a database cannot be opened ({inventory.refusal})"] if inventory.refusal else []
+            node.problems += copies.damaged_databases([inventory])
         problems = [problem for node in nodes for problem in node.problems]
-        if sum(bool(node.problems) for node in nodes) > failures_max:
+        has_no_usable_data = bool(found) and all(each.refusal or each.damaged for each in found)
+        if has_no_usable_data or sum(bool(node.problems) for node in nodes) > failures_max:
             self.refusals += problems
             return
         self.warnings += [f"{problem}: repair it before you start that node" for problem in problems]
         self.warnings += [f"{path} is outside the folder, and not in the backup: keep a copy" for node in nodes for path in node.outside]
-        genesis = next((node.genesis for node in nodes if node.genesis is not None), None)
-        if genesis is None:
-            return
-        found = [_inventory(node.folder, genesis) for node in nodes]
-        lost = copies.lost_databases(found, genesis.parameters.shard_count) if is_whole else []
-        unreadable = [f"a database cannot be opened ({node.refusal})" for node in found if node.refusal]
-        self.refusals += unreadable[:1] or lost or copies.damaged_databases(found)
         self.warnings += [f"{problem}, so that node must catch up from a peer" for problem in copies.older_databases(found)]
+        if is_whole and genesis is not None:
+            self._check_losses(nodes, [each for each in found if not each.refusal], genesis)
+
+    def _check_losses(self, nodes: list[NodeFiles], found: list[Inventory], genesis: Genesis) -> None:
+        """Refuse the loss of a database on all nodes of the genesis, unless the folder shows that a further node may have it."""
+        lost = copies.lost_databases(found, genesis.parameters.shard_count)
+        has_listed_peer = any(node.peer_count >= len(nodes) for node in nodes)
+        has_further_folder = not {node.folder for node in nodes}.issuperset(folders.data_folders(self._layout.folder))
+        if any(each.has_later_validators for each in found) or (not nodes[0].is_solo and (has_listed_peer or has_further_folder)):
+            advice = "the network runs only if a node that joined later has it, so delete no other copy"
+            self.warnings += [f"{problem}: {advice}" for problem in lost]
+        else:
+            self.refusals += lost
 
 
 def _inventory(folder: Path, genesis: Genesis) -> Inventory:

@@ -2,11 +2,15 @@
 
 import os
 import shutil
+from contextlib import closing
 from dataclasses import replace
 
 import pytest
+import tomlkit
 
 from node.core.records import GENESIS_KEY
+from p2p.node_key import load_or_create_identity
+from shard.database import LevelDatabase
 from shardnet.cluster.accounts.stored import PUBLIC
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Options
@@ -14,7 +18,7 @@ from shardnet.cluster.machines import store_hosts
 from tests.damage import damage
 from tests.node.test_lost_databases import FINAL_BLOCK, end_shard_at
 from tests.released.test_data import unpack
-from tests.shardnet.backups.support import files, names_in, restore_damaged, run, starts, warnings_of, write
+from tests.shardnet.backups.support import files, names_in, node_starts, restore_damaged, run, starts, warnings_of, write
 
 
 @pytest.fixture(scope="module")
@@ -165,3 +169,60 @@ def test_observer_and_node_that_never_started_need_no_further_files(four):
     shutil.rmtree(four / "node-3/shard-0")
     assert warnings_of("restore", "observer", "--data-dir", "observer", "--id", "new") == []
     assert warnings_of("restore", four, "--id", "new") == [f"{four}/node-3 holds no chains"]
+
+
+@pytest.mark.parametrize("name", ["node.toml", "node.key", "validator-keys.json"])
+def test_three_of_four_nodes_can_be_started_by_hand(four, name):
+    (four / "node-1" / name).write_text("?")
+    (warning,) = warnings_of("restore", four)
+    assert warning.startswith(f"{four}/node-1/{name} is invalid")
+    (four / "node-2/validator-keys.json").write_text("[]")
+    run("restore", four, code=2)
+
+
+def test_nodes_need_no_list_of_accounts(four):
+    (four / "test-accounts.json").write_text("?")
+    assert warnings_of("restore", four) == [f"{four}/test-accounts.json is invalid: repair it before you run up"]
+
+
+def test_node_with_the_databases_of_another_network_is_tolerated_but_is_no_copy(compose):
+    with closing(LevelDatabase(compose / "node-3/node")) as database:
+        database.write_batch([(GENESIS_KEY, bytes(32))], sync=True)
+    assert "node-3/node was created with another genesis file" in run("restore", compose)
+    run("backup", "saved", "--data-dir", compose / "node-3", code=2)
+    damage(compose, "node-[012]/shard-0", "missing", compose)
+    assert "missing on every node" in run("restore", compose, code=2)
+
+
+def add_peer(config):
+    settings = tomlkit.parse(config.read_text()).unwrap()
+    peer = {"host": "127.0.0.1", "port": 1, "peer_id": str(load_or_create_identity(config.with_name("peer.key")))}
+    config.write_text(tomlkit.dumps(settings | {"peers": [*settings.get("peers", ()), peer]}))
+
+
+@pytest.mark.parametrize("is_inside", [False, True])
+@pytest.mark.parametrize(("kind", "code"), [("four", 0), ("solo", 2)])
+def test_known_observer_may_have_the_last_copy_of_a_shard_unless_the_node_is_alone(request, kind, code, is_inside):
+    folder = request.getfixturevalue(kind)
+    if is_inside:
+        shutil.copytree(folder / "node-0", folder / "observer")
+    else:
+        add_peer(folder / "node-0/node.toml")
+    damage(folder, "node-*/shard-0", "missing", folder)
+    assert ("shard-0 is missing" if code else "delete no other copy") in run("restore", folder, code=code)
+
+
+def test_later_validator_may_have_the_last_copy_of_a_shard(solo, monkeypatch):
+    monkeypatch.setattr("node.core.local_validators._voters", lambda state: {0, 1000})
+    shutil.rmtree(solo / "node-0/shard-0")
+    assert "delete no other copy" in run("restore", solo)
+    assert node_starts(solo / "node-0")
+
+
+def test_node_that_joined_a_network_of_one_needs_no_shard(solo):
+    node = solo / "node-0"
+    add_peer(node / "node.toml")
+    (node / "validator-keys.json").write_text("[]")
+    shutil.rmtree(node / "shard-0")
+    assert "must catch up" in run("backup", "saved", "--data-dir", node)
+    assert node_starts(node)
