@@ -56,6 +56,20 @@ def deposit(settlement: Settlement, key: str, receiver: str, amount: int) -> Ite
         time.sleep(POLL_SECONDS)
 
 
+def shares_history(settlement: Settlement, sequencer: Client) -> bool:
+    """Return whether a sequencer's posted blocks are those of `settlement`. Rollups of two networks can share a chain id and an address."""
+    rollup = ShardClient(sequencer, ROLLUP)
+    # Read in this order, because the sequencer may post in between.
+    posted = block_at(rollup, "safe")
+    newest = settlement.newest()
+    if posted is not None and posted.number > (0 if newest is None else newest.last.number):
+        return False
+    if newest is None:
+        return settlement.state().deposits > 0  # without a deposit, any coins there belong to another rollup
+    block = block_at(rollup, newest.last.number)
+    return block is not None and block.hash == "0x" + newest.last.hash.hex()
+
+
 def withdraw(settlement: Settlement, sequencer: Client, key: str, receiver: str, amount: int) -> Iterator[Step]:
     """Withdraw `amount` wei through the sequencer, and yield progress reports until the rollup's contract has paid out."""
     rollup = ShardClient(sequencer, ROLLUP)

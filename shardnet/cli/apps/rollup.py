@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -216,17 +216,23 @@ def withdraw(
 
     settlement = _settlement(contract, shard, data_dir, node, rpc)
     url = sequencer or find_service(data_dir, contract)
-    try:
-        chain = _open_sequencer(settlement, url or f"http://127.0.0.1:{SEQUENCER_PORT}")
-    except UserError:
-        if url:
-            raise
-        problem = f"no sequencer of rollup {contract} was found in {data_dir} or on port {SEQUENCER_PORT}"
-        raise InvalidConfig("--sequencer", f"{problem}: {SEQUENCER_HINT}") from None
+    chain = _open_sequencer(settlement, url) if url else _open_default_sequencer(settlement, data_dir)
     warn_unless_genuine(settlement.require_genuine)
     print_steps(
         transfers.withdraw(settlement, chain, key, to or load_account(key).address.lower(), amount), settlement.client.place, as_json
     )
+
+
+def _open_default_sequencer(settlement: Settlement, folder: Path) -> Client:
+    """Return a client of the default port. Nobody has named that port, so the rollup of another local network may be there."""
+    from shardnet.apps.rollup.transfers import shares_history
+
+    with suppress(UserError):
+        chain = _open_sequencer(settlement, f"http://127.0.0.1:{SEQUENCER_PORT}")
+        if shares_history(settlement, chain):
+            return chain
+    problem = f"no sequencer of rollup {settlement.address} was found in {folder} or on port {SEQUENCER_PORT}"
+    raise InvalidConfig("--sequencer", f"{problem}: {SEQUENCER_HINT}")
 
 
 def _open_sequencer(settlement: Settlement, url: str) -> Client:

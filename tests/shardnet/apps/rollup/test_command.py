@@ -45,6 +45,7 @@ def test_withdraw_uses_the_folders_sequencer_or_else_port_8600_if_it_serves_the_
     monkeypatch.setattr(command, "_settlement", lambda *_: Mock(terms=Mock(chain_id=7)))
     monkeypatch.setattr(command, "Client", client)
     monkeypatch.setattr("shardnet.apps.rollup.transfers.withdraw", withdraw)
+    monkeypatch.setattr("shardnet.apps.rollup.transfers.shares_history", lambda *_: True)
     path = tmp_path / "rollups" / f"{contract}.url"
     with announced(url, path):
         pass  # a sequencer that has stopped

@@ -2,14 +2,18 @@
 
 import http.client
 from contextlib import closing, suppress
+from unittest.mock import Mock
 
 import pytest
 import trio
+from click.testing import CliRunner
 
 from primitives.hashing import keccak256
 from shard.rollup.rules import PostedBlock
 from shardnet.apps.rollup import poster, sequencer
 from shardnet.apps.rollup.storage import open_storage
+from shardnet.cli.apps import rollup as command
+from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from tests.shard.engine.support import address
 from tests.shardnet.apps.rollup.lab import SEQUENCER, USER, VERIFIER, Lab
@@ -205,3 +209,29 @@ def test_stored_rollup_blocks_are_kept_separately_per_genesis(lab, tmp_path):
             return storage.ledger.head
 
     assert [head_on("0x01", adds=True), head_on("0x02"), head_on("0x03"), head_on("0x01")] == [1, 0, 0, 1]
+
+
+async def test_withdraw_does_not_take_another_networks_rollup_on_the_default_port(lab, tmp_path, monkeypatch):
+    def withdraws(network):
+        settlement = DirectSettlement(network.node, network.contract)
+        settlement.client.place = CommandTarget()
+        withdraw = Mock(return_value=[])
+        monkeypatch.setattr(command, "_settlement", lambda *_: settlement)
+        monkeypatch.setattr("shardnet.apps.rollup.transfers.withdraw", withdraw)
+        done = CliRunner().invoke(command.rollup, ["withdraw", settlement.address, "--amount", "1", "--data-dir", str(tmp_path)])
+        assert withdraw.called or "no sequencer of rollup" in str(done.exception)
+        return withdraw.called
+
+    other = Lab()
+    other.node = Node(other.world)
+    other.deposit(USER, 4 * COIN)
+    assert other.contract.at == lab.contract.at
+    monkeypatch.setattr(sequencer, "POST_SECONDS", 0.1)
+    monkeypatch.setattr(command, "warn_unless_genuine", Mock())
+    async with Running(lab, tmp_path) as running:
+        monkeypatch.setattr(command, "SEQUENCER_PORT", int(running.client.url.rpartition(":")[2]))
+        await running.until(lambda block: block and int(block["number"], 16), "eth_getBlockByNumber", "safe", False)
+        assert await trio.to_thread.run_sync(withdraws, lab)
+        assert not await trio.to_thread.run_sync(withdraws, other)
+        assert other.post(other.block(deposits=other.queue)).status
+        assert not await trio.to_thread.run_sync(withdraws, other)
