@@ -144,22 +144,38 @@ def test_tools_know_every_version_without_a_project(network, name):
     assert load_abis([path]).identify(b"", code).path == path, "a Vyper artifact without runtime code matches, and comes first"
 
 
+def run_token_deploy(network, kind):
+    """Return the address that the command prints, and the names of the contracts there."""
+    command = [sys.executable, "-m", "shardnet", "token", "deploy", "--from", "0", "--json", "--rpc", network.url]
+    output = subprocess.check_output(command + ["--nft"] * (kind == "nft"), text=True, timeout=HANG_TIMEOUT_SECONDS)
+    address = json.loads(output.splitlines()[-1])["address"]
+    return address, {Abis().identify(b"", code_at(network, address, shard)).name for shard in range(3)}
+
+
+def deploy_until(network, name, last_step):
+    client = Client(network.url, HANG_TIMEOUT_SECONDS)
+    steps = deploy_everywhere(client, TEST_ACCOUNTS[0].key, creation(network, name, network.accounts[0]), 3, HANG_TIMEOUT_SECONDS)
+    last = next(step for step in steps if step.name == last_step)
+    client.close()
+    return last
+
+
 @pytest.mark.long
 @pytest.mark.parametrize(("kind", "last_step"), [("token", "paid"), ("token", "deployed"), ("nft", "deployed")])
 def test_token_deploy_finishes_the_deployment_of_an_earlier_release(network, kind, last_step):
-    def deploy():
-        command = [sys.executable, "-m", "shardnet", "token", "deploy", "--from", "0", "--json", "--rpc", network.url]
-        output = subprocess.check_output(command + ["--nft"] * (kind == "nft"), text=True, timeout=HANG_TIMEOUT_SECONDS)
-        address = json.loads(output.splitlines()[-1])["address"]
-        return address, {Abis().identify(b"", code_at(network, address, shard)).name for shard in range(3)}
-
-    client = Client(network.url, HANG_TIMEOUT_SECONDS)
-    steps = deploy_everywhere(client, TEST_ACCOUNTS[0].key, creation(network, f"{kind}_v1", network.accounts[0]), 3, HANG_TIMEOUT_SECONDS)
-    last = next(step for step in steps if step.name == last_step)
-    client.close()
-    address, names = deploy()
+    last = deploy_until(network, f"{kind}_v1", last_step)
+    address, names = run_token_deploy(network, kind)
     assert (address, names) == (last.details.get("address", address), {TOKEN_NAMES[f"{kind}_v1"]})
-    assert deploy()[1] == {TOKEN_NAMES[kind]}
+    assert run_token_deploy(network, kind)[1] == {TOKEN_NAMES[kind]}
+
+
+@pytest.mark.long
+def test_emulated_token_deploy_leaves_a_later_deployment_to_be_finished(network, monkeypatch):
+    last = deploy_until(network, "token", "deployed")
+    monkeypatch.setenv("EMULATE_SHARDNET", "0.4.0")
+    assert run_token_deploy(network, "token")[1] == {"ShardTokenV1"}
+    monkeypatch.delenv("EMULATE_SHARDNET")
+    assert run_token_deploy(network, "token") == (last.details["address"], {"ShardToken"})
 
 
 def test_the_kit_has_the_current_tokens():

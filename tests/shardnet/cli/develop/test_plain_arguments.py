@@ -25,7 +25,12 @@ MISREAD = [
     ("(uint8,string)", "(1,)", (1, "")),
     ("uint256", "_1", 1),
 ]
-TWO_RESULTS = [("string", "'a'", "'a'"), ("string[]", "['a']", ["'a'"]), ("string[]", "[a,]", ["a", ""])]
+TWO_RESULTS = [
+    ("string", "'a'", "'a'"),
+    ("string[]", "['a']", ["'a'"]),
+    ("string[]", "[a,]", ["a", ""]),
+    ("string[]", "[(a,b)]", ["(a,b)"]),
+]
 MALFORMED = [("string[]", '["a"b]'), ("string[]", "[a],[b]"), ("uint8[2]", "[1]"), ("(uint8,bool)", "(1,true,2)"), ("uint8[]", "(1)")]
 
 
