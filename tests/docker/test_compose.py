@@ -198,4 +198,5 @@ def test_manual_gives_the_addresses_of_the_first_node_and_of_monitoring(compose:
     config = tomllib.loads((written / "network/node-0/node.toml").read_text())
     monitoring = {port for name in ("prometheus", "grafana") for port in published(compose["services"][name])}
     listed = set(map(int, re.findall(r"http://127\.0\.0\.1:(\d+)", MANUAL.read_text())))
-    assert listed == {config["rpc_port"], config["metrics_port"], *monitoring}
+    remapped = set(map(int, re.findall(r'"127\.0\.0\.1:(\d+):\d+"', MANUAL.read_text())))
+    assert listed - remapped == {config["rpc_port"], config["metrics_port"], *monitoring}
