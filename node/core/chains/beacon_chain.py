@@ -165,12 +165,11 @@ class BeaconChain(Chain[BeaconState]):
         unchanged = self.upgrades.active if parent is None else encoded_version(parent.data)
         if encoded_version(entry.data) not in (unchanged, self.upgrades.accepted):
             return BlockReason.UPGRADE_NOT_ACCEPTED
-        if not self._pacing.follows_clocks:
-            return None
         before = None if parent is None or parent.outcome is None else parent.outcome.timestamp
         timestamp = decode_block(entry.data)[0].timestamp
-        observe_proposal_offset(self.context, entry, timestamp, before)
-        return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, timestamp, before) else None
+        if self._pacing.follows_clocks:
+            observe_proposal_offset(self.context, entry, timestamp, before)
+        return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, timestamp, before, self._pacing.drift_max_ms) else None
 
     def build_block(self, parent: BlockEntry[BeaconState], build: simplex.Build) -> None:
         block, after = self._proposer.prepare(parent, build, self.engine.with_all_votes(build.parent))

@@ -64,7 +64,7 @@ class BlockHandler(ABC, Generic[Outcome]):
         """Make the next `Chain.drain` retry all waiting blocks, because data that those blocks depend on has changed."""
 
 
-def is_ahead_of_clock(context: Context, timestamp: int, parent_timestamp: int | None) -> bool:
+def is_ahead_of_clock(context: Context, timestamp: int, parent_timestamp: int | None, drift_max_ms: int) -> bool:
     """Return whether a block's timestamp (in seconds) is too far in the future to vote for the block.
 
     A timestamp equal to the parent's is always accepted. If clocks were set back, an honest proposer must reuse that timestamp, because
@@ -72,7 +72,7 @@ def is_ahead_of_clock(context: Context, timestamp: int, parent_timestamp: int | 
     """
     if parent_timestamp is not None and timestamp <= parent_timestamp:
         return False
-    return timestamp * 1000 - context.now.wall_ms > context.parameters.clock_drift_max_ms
+    return timestamp * 1000 - context.now.wall_ms > drift_max_ms
 
 
 class BlockStore(Generic[Outcome]):

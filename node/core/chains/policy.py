@@ -46,7 +46,11 @@ class Pacing(Protocol):
 
     @property
     def follows_clocks(self) -> bool:
-        """True if other proposers' timestamps come from their machines' clocks, so that this node can compare them with its own."""
+        """True if other proposers' timestamps come from their machines' clocks, so that they reveal a wrong clock."""
+
+    @property
+    def drift_max_ms(self) -> int:
+        """How far a block's timestamp may be ahead of this node's clock, and still get its vote."""
 
     def create_engine(self, chain: PacedChain, records: Mapping[bytes, bytes], *, is_silent: bool) -> Engine:
         """Return the engine for the chain's current committee. `records` has its persisted votes. A silent engine signs nothing."""

@@ -6,6 +6,7 @@ import msgspec
 import pytest
 
 from consensus.simplex.events import Build
+from node.controls.runner import TIMESTAMP_MAX
 from node.core.chains.shard_outcome import ShardOutcome, block_info
 from node.core.chains.tree import BlockEntry, Status
 from node.core.effects import Now
@@ -17,7 +18,7 @@ from primitives.types import ValidatorIndex, View
 from primitives.votes import base_certificate
 from shard.results import BuiltBlock
 from shard.time_limits import LIGHT_GAS
-from tests.node.support import make_core
+from tests.node.support import make_core, solo_genesis
 from tests.shard.pool.making import ALICE, RICH, make
 
 
@@ -83,6 +84,21 @@ def test_node_with_a_lagging_clock_votes_for_a_block_with_the_parent_timestamp(c
     beacon.build_block(head, build)
     core.context.now = Now(200_000, 0)
     assert beacon.vote_refusal(made[1]) is BlockReason.AHEAD_OF_CLOCK
+
+
+@pytest.mark.parametrize("local", [(0,), (1,)], ids=["first node", "joined"])
+@pytest.mark.parametrize(("timestamp", "refusal"), [(TIMESTAMP_MAX + 86_400, None), (2**63 - 1, BlockReason.AHEAD_OF_CLOCK)])
+def test_development_network_votes_only_for_times_that_a_developer_can_reach(local, timestamp, refusal):
+    core = make_core(Now(100_000, 1_000_000), genesis=solo_genesis(), local=local)
+    chain, held = executed(core, timestamp=timestamp)
+    assert chain.vote_refusal(held) is refusal
+    beacon, made = core.beacon, []
+    beacon.built = lambda parent, view, held: made.append(held)
+    head = beacon.tree.head
+    core.context.now = Now(100_000, 1000 * timestamp)
+    beacon.build_block(head, Build(base_certificate(beacon.instance, head.info.root), head.info.root, View(1), ValidatorIndex(0)))
+    core.context.now = Now(100_000, 1_000_000)
+    assert beacon.vote_refusal(made[0]) is refusal
 
 
 def test_block_whose_beacon_reference_is_too_old_gets_no_vote(core):

@@ -12,6 +12,9 @@ from node.core.chains.policy import PacedChain, Pacing
 from node.core.context import Context
 from primitives.types import Root
 
+DEVELOPER_DRIFT_MAX_MS = 10_000 * 365 * 86_400_000
+"""Covers every time that a developer can set. Without a limit, one proposer could use the last valid timestamp, and time would end."""
+
 
 class NetworkPacing(Pacing):
     """Runs Simplex at the network's block time."""
@@ -27,6 +30,10 @@ class NetworkPacing(Pacing):
     def follows_clocks(self) -> bool:
         # The developer sets the clock of a development network's first node.
         return not self._context.parameters.developer_controls
+
+    @property
+    def drift_max_ms(self) -> int:
+        return self._context.parameters.clock_drift_max_ms if self.follows_clocks else DEVELOPER_DRIFT_MAX_MS
 
     def create_engine(self, chain: PacedChain, records: Mapping[bytes, bytes], *, is_silent: bool) -> Engine:
         context = self._context
