@@ -6,6 +6,8 @@ import re
 import unicodedata
 
 WORD_COUNTS = (12, 15, 18, 21, 24)
+SECRET_WORDS_MIN = 6
+"""A text with this many different words of a BIP-39 list, and fewer other words, is treated as part of a phrase."""
 _COMMENT = re.compile(r"#(?![0-9])[^\r\n]*")
 _LABEL = re.compile(r"""\A[^:=\r\n]{0,40}(?:mnemonic|phrase|seed|words)["']? *[:=]""")
 _TOKEN = re.compile(r"""[0-9]{1,3}|[^0-9\s,;.:#*|()\[\]"'`\-\u2013\u2018-\u201f\u2022\u3001\u3002]+""")
@@ -16,8 +18,7 @@ def parse_phrase(text: str) -> str:
 
     Capitals, punctuation, invisible characters, comments and a label are ignored. Numbered words are sorted, as wallets show columns.
     """
-    visible = "".join(each for each in unicodedata.normalize("NFKD", text).lower() if unicodedata.category(each) != "Cf")
-    content = _COMMENT.sub("", visible).strip()
+    content = _COMMENT.sub("", _normalized(text)).strip()
     if re.search("[0-9a-f]{40}", content):
         raise ValueError("it has a key or an address, so give the wallet's recovery words instead")
     words = _in_order(_TOKEN.findall(_LABEL.sub("", content)))
@@ -44,7 +45,22 @@ def is_phrase(text: str) -> bool:
 
 def resembles_phrase(text: str) -> bool:
     """Return whether a misplaced argument may be most of a phrase, so that an error must not quote it."""
-    return "/" not in text and len(re.findall(r"(?<![^\s,;.])[^\W0-9][^\s,;.0-9]*(?![^\s,;.])", text)) >= WORD_COUNTS[0] - 2
+    words = {token for token in _TOKEN.findall(_normalized(text)) if not token.isdecimal()}
+    if "/" in text or len(words) < SECRET_WORDS_MIN:
+        return False
+    listed = _listed(words)
+    return len(listed) >= SECRET_WORDS_MIN and len(listed) > len(words - listed)
+
+
+def _normalized(text: str) -> str:
+    return "".join(each for each in unicodedata.normalize("NFKD", text).lower() if unicodedata.category(each) != "Cf")
+
+
+def _listed(words: set[str]) -> set[str]:
+    """Return those of `words` that are in the word list that has most of them."""
+    from eth_account.hdaccount.mnemonic import Mnemonic, get_wordlist
+
+    return max((words.intersection(get_wordlist(name)) for name in Mnemonic.list_languages()), key=len)
 
 
 def _in_order(tokens: list[str]) -> list[str]:
@@ -58,10 +74,8 @@ def _in_order(tokens: list[str]) -> list[str]:
 
 
 def _diagnose(words: list[str]) -> str:
-    from eth_account.hdaccount.mnemonic import Mnemonic, get_wordlist
-
-    nearest = max((set(get_wordlist(name)) for name in Mnemonic.list_languages()), key=lambda known: len(known.intersection(words)))
+    listed = _listed(set(words))
     for position, word in enumerate(words, 1):
-        if word not in nearest:
+        if word not in listed:
             return f"word {position} is not in the word list, so check its spelling"
     return "its checksum does not match, so check its words and their order"

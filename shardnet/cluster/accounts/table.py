@@ -21,6 +21,10 @@ _ADDRESS_NAMES = ({"address", "addresses", "addr", "adresse"}, {"account", "acco
 _AMOUNT_NAMES = {"amount", "balance", "value", "funds", *UNITS}
 _AMOUNT_FILLERS = {"in", "of", "initial", "starting", "test", "account", "wallet"}
 _COUNTER_NAMES = {"id", "no", "nr", "index"}
+_COUNTER_SIGN = re.compile(r'\A"?#"?(?=([,;\t]).*\n"?[0-9]+"?\1)')
+"""A `#` that names the first column. It starts no comment, because a row's number follows below it."""
+_NUMBER = re.compile(rf"(?i)(?:\W|{'|'.join(UNITS)})?\s?[0-9]")
+_STRAY_NUMBER = "has a number outside a column of amounts: name its column coins, or remove it"
 _MALFORMED = "is malformed: write an address (0x and 40 hex digits), and optionally coins, like 1.5"
 
 
@@ -41,7 +45,7 @@ class _Header(NamedTuple):
 
 def read_table(text: str) -> Iterator[FundingEntry]:
     """Yield the accounts of a list or a table. Raise `UnreadableEntry` for a line that is malformed or ambiguous."""
-    lines = text.translate(_INVISIBLE).splitlines()
+    lines = _COUNTER_SIGN.sub("no", text.translate(_INVISIBLE), count=1).splitlines()
     header = _find_header(lines)
     rows = list(_plain_rows(lines) if header is None else _named_rows(lines, header))
     # Spreadsheets write semicolons in the countries where a point groups thousands.
@@ -65,7 +69,9 @@ def _plain_rows(lines: list[str]) -> Iterator[_Row]:
             raise UnreadableEntry(place, "has a spreadsheet's error in place of its amount: write coins, like 1.5")
         if "," in gap and ((gap[-1] not in _QUOTES and "," in amount) or (amount and ";" in gap)):
             raise _split_amount(place)
-        if gap == " " and re.search(r"[0-9][ \t]+[0-9]", line.partition("#")[0].partition(address)[2]):
+        # A space groups thousands only inside quotes, or where semicolons separate the cells.
+        space = r" *\t[ \t]*" if set(gap) & set(";" + _QUOTES) else r"[ \t]+"
+        if re.search(rf"[0-9]{space}[0-9]", line.partition("#")[0].partition(address)[2]):
             raise UnreadableEntry(place, "is ambiguous, because a space may end its amount or be part of it: write it like 1500")
         yield _Row(place, address, amount, COIN, ";" in gap)
 
@@ -87,8 +93,9 @@ def _find_header(lines: list[str]) -> _Header | None:
     cells = next(csv.reader([line.partition(" # ")[0].strip(" ")], delimiter=delimiter, skipinitialspace=True))
     names = [set(re.findall(r"[^\W_]+|[$%\u20ac\u00a3]", cell)) for cell in cells]
     if delimiter == " ":
-        # Names may have spaces too. They can only be those of the address and then of the amount.
-        split = next((column for column, words in enumerate(names) if column and words & _AMOUNT_NAMES), len(names))
+        # Names may have spaces too. They can only be those of the address and then of one further column.
+        after_address = next((column + 1 for column, words in enumerate(names) if "address" in words), len(names))
+        split = next((column for column, words in enumerate(names) if column and words & _AMOUNT_NAMES), after_address)
         names = [set().union(*part) for part in (names[:split], names[split:]) if part]
     return _Header(last, delimiter, names) if any(words & known for words in names for known in _ADDRESS_NAMES) else None
 
@@ -113,10 +120,14 @@ def _columns(header: _Header) -> tuple[int, int | None, int]:
 
 def _named_rows(lines: list[str], header: _Header) -> Iterator[_Row]:
     address_at, amount_at, unit_wei = _columns(header)
-    if unit_wei == COIN and any(re.match(r"(?i)[^#]*\bg?wei\b", line) for line in lines[: header.line]):
+    titles = [*(line.partition("#")[0] for line in lines[: header.line - 1]), lines[header.line - 1]]
+    if unit_wei == COIN and any(re.search(r"(?i)\bg?wei\b", title) for title in titles):
         raise UnreadableEntry("the title", "names a unit that the header lacks: name the column of amounts wei or gwei")
     if header.delimiter == " ":
-        yield from (row._replace(unit_wei=unit_wei) for row in _plain_rows([""] * header.line + lines[header.line :]))
+        for row in _plain_rows([""] * header.line + lines[header.line :]):
+            if row.amount and amount_at is None and len(header.names) > 1:
+                raise UnreadableEntry(row.place, _STRAY_NUMBER)
+            yield row._replace(unit_wei=unit_wei)
         return
     names = header.names
     for place, cells in _records(lines, header):
@@ -124,10 +135,10 @@ def _named_rows(lines: list[str], header: _Header) -> Iterator[_Row]:
             raise UnreadableEntry(place, f"{_MALFORMED}, in the columns of the header")
         if any(cells[len(names) :]):
             raise UnreadableEntry(place, "has more cells than the header: name every column, and write amounts like 1500 or 1.5")
-        numbers = {at for at, cell in enumerate(cells) if at != address_at and re.match(r"\W?[0-9]", cell)}
+        numbers = {at for at, cell in enumerate(cells) if at != address_at and _NUMBER.match(cell)}
         if amount_at is None or amount_at >= len(cells):
             if any(not names[at] & _COUNTER_NAMES and (at or names[at]) for at in numbers):
-                raise UnreadableEntry(place, "has a number outside a column of amounts: name its column coins, or remove it")
+                raise UnreadableEntry(place, _STRAY_NUMBER)
             yield _Row(place, cells[address_at], "", unit_wei, False)
             continue
         after = amount_at + 1

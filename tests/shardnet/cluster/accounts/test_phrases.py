@@ -80,6 +80,26 @@ def test_misplaced_phrase_is_not_repeated(tmp_path, capsys, words):
     assert "pony" not in "".join(capsys.readouterr())
 
 
+@pytest.mark.parametrize("form", [*FORMS.values(), "-".join], ids=[*FORMS, "hyphens"])
+@pytest.mark.parametrize("option", ["--funded-accounts", "--nodes", "--"])
+def test_misplaced_phrase_is_not_repeated_in_any_spelling(tmp_path, capsys, option, form):
+    assert run("genesis", "--json", "--out", tmp_path, option, form(WORDS)) == 2
+    assert "pony" not in "".join(capsys.readouterr()).lower()
+
+
+def test_part_of_a_phrase_is_not_repeated(tmp_path, capsys):
+    assert run("genesis", "--out", tmp_path, "--mnemonic", *WORDS[:10]) == 2
+    assert "pony" not in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "text", ["the sale has ended, and no more tickets are sold for the concert", f"f({','.join(['address'] * 12)})", "0x" + "face1" * 12]
+)
+def test_other_long_arguments_stay_in_errors(tmp_path, capsys, text):
+    assert run("genesis", "--out", tmp_path, "--nodes", text) == 2
+    assert text in capsys.readouterr().err
+
+
 @pytest.mark.parametrize("phrase", [PHRASE, *TOOL_PHRASES, "zoo " * 11 + "wrong"])
 def test_further_public_phrases_warn(tmp_path, capsys, phrase):
     assert run("genesis", "--out", tmp_path, "--nodes", 1, "--mnemonic", phrase.upper()) == 0
