@@ -10,7 +10,7 @@ from pathlib import Path
 from primitives.dev_accounts import COIN
 from shardnet.testing import connect
 from tests.e2e.clients import PACKAGES, require_hardhat_3, require_installed
-from tests.released.kept import ROOT
+from tests.released.kept import ROOT, SINCE_0_2
 from tests.released.programs.stage import Stage
 from tests.released.solidity import compile_sources
 
@@ -32,7 +32,8 @@ def hardhat(stage: Stage, path: str, **variables: str) -> None:
     [configuration] = folder.glob("hardhat.config.*")
     network = [] if "defaultNetwork" in configuration.read_text() else ["--network", "localhost"]
     command = ["node", "node_modules/.bin/hardhat", "test", "--no-compile", *network]
-    output = stage.run(*command, folder=folder, ETH_RPC_URL=stage.dev_url, **variables)
+    url = stage.dev_url if stage.release in SINCE_0_2 else stage.url
+    output = stage.run(*command, folder=folder, ETH_RPC_URL=url, **variables)
     assert output.count("✔") == len(re.findall(rb"^ *it\(", stage.files[path], re.MULTILINE)) > 0, output
 
 
@@ -72,12 +73,12 @@ def asker(stage: Stage, path: str) -> None:
 
 
 def moving_shop(stage: Stage, path: str) -> None:
-    """Sell, restock from another shard, and move there with the results of both."""
-    with connect(stage.url, stage.folder) as network:
+    """Sell, restock from another shard, and move there with the results of both. On a node, the move would take minutes."""
+    with connect(stage.dev_url, stage.folder) as network:
         # The shop's address must be free on shard 1, so its keeper is an account that no other program uses.
         shop = network.create(stage.folder / path, shard=0, sender=network.accounts[9])
         shop.write.buy(7, value=COIN)
         network.wait_for_messages(shop.write.restock(1, _IDENTITY, b"item", value=COIN))
-        stage.shardnet("placement", "apply", "--move", f"{shop.address}=1", "--from", "9", "--rpc", stage.url)
+        stage.shardnet("placement", "apply", "--move", f"{shop.address}=1", "--from", "9", "--rpc", stage.dev_url)
         moved = network.contract_at(stage.folder / path, shop.address).on[1].read
         assert (moved.sales(7), moved.answers(), moved.cameFrom()) == (COIN, 1, 1)

@@ -10,7 +10,7 @@ from unittest.mock import patch
 
 from tests.e2e import harness
 from tests.e2e.clients import PACKAGES
-from tests.released.kept import LAST, ROOT, SINCE_0_2, SINCE_0_3, VERSIONS
+from tests.released.kept import LAST, ROOT, SINCE_0_3, VERSIONS
 from tests.released.programs import archive
 from tests.shardnet.dev.support import running
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -50,8 +50,8 @@ class Stage(ExitStack):
 
     @cached_property
     def dev_url(self) -> str:
-        """The address of `dev`, which starts at the first use. Releases that had no `dev` get a node."""
-        return self.enter_context(running(env=self._environment)).url if self.release in SINCE_0_2 else self.url
+        """The address of `dev`, which starts at the first use."""
+        return self.enter_context(running(env=self._environment)).url
 
     @cached_property
     def url(self) -> str:
