@@ -22,11 +22,12 @@ x-node: &node
       condition: service_completed_successfully
   volumes:
     - network:/opt/shardnet/data
-    - ${CONTRACTS_DIR:-./docker/contracts}:/opt/shardnet/workspace/out:ro
+    - ${COMPOSE_CONTRACTS_DIR:-./docker/contracts}:/opt/shardnet/workspace/out:ro
   environment:
     COMPOSE_WORKSPACE: /opt/shardnet/workspace
+    EMULATE_SHARDNET:
     PRIVATE_NETWORK:
-    # The settings that all nodes can share.
+    # The settings that all nodes can share, except two that could halt or upgrade a network that they were not meant for.
     SHARDNET_ABI:
     SHARDNET_ALLOW_ORIGIN:
     SHARDNET_ALLOWED_HOSTS:
@@ -42,15 +43,30 @@ x-node: &node
     SHARDNET_MEMPOOL_TRANSACTIONS_MAX:
     SHARDNET_MEMPOOL_TRANSACTIONS_PER_SENDER_MAX:
     SHARDNET_REPLAY_BLOCKS_MAX:
-    SHARDNET_TRUSTED_ROOT:
     SHARDNET_UNLIMITED_CLIENTS:
-    SHARDNET_UPGRADE_TO:
+  # Runs `shardnet`. An image from before `workspace` cannot adapt the host's settings to a container, so the script does it.
+  entrypoint:
+    - /bin/sh
+    - -c
+    - |
+      if ! command -v workspace >/dev/null; then
+        unset $$(printenv | grep -Ex 'SHARDNET_[A-Z_]+=' | grep -Ev 'ALLOW_ORIGIN|FAUCET|KEEP' | tr -d =)
+        if [ -n "$$SHARDNET_ABI" ] && ! python -c 'import json, os, sys; [*map(os.stat, json.loads(sys.argv[1]))]' "$$SHARDNET_ABI" 2>/dev/null; then
+          echo 'warning: SHARDNET_ABI is ignored, because the container lacks its paths: use COMPOSE_CONTRACTS_DIR and --build' >&2
+          unset SHARDNET_ABI
+        fi
+        for path in network/node-*; do
+          [ -z "$$SHARDNET_ALLOWED_HOSTS" ] || SHARDNET_ALLOWED_HOSTS="$$SHARDNET_ALLOWED_HOSTS,$${path#network/}"
+        done
+      fi
+      exec shardnet "$$@"
+    - shardnet
   stop_grace_period: 15s
   restart: unless-stopped
 
 services:
-  # Creates the network once, and afterwards compares it with the variables. Its command takes the options of `shardnet genesis`.
-  # An image from before shardnet.cli.compose would ignore variables, so it may only resume a network.
+  # Creates the network once, and afterwards compares it with the variables. The line `set --` takes the options of `shardnet genesis`.
+  # An image from before shardnet.cli.compose runs the rest of the script, which refuses variables that it would ignore.
   # It alone builds the image: recent versions of Compose would build it for all services at the same time, and fail.
   genesis:
     <<: *shardnet
@@ -61,19 +77,38 @@ services:
       SHARDNET_MNEMONIC:
       FUNDED_ACCOUNTS:
       COMMITTEES:
-      SHARDS:
-      BLOCK_TIME:
-      IDLE_BLOCK_TIME:
-      CHAIN_ID_BASE:
+      GENESIS_SHARDS:
+      GENESIS_BLOCK_TIME:
+      GENESIS_IDLE_BLOCK_TIME:
+      GENESIS_CHAIN_ID_BASE:
       PRIVATE_NETWORK:
+      EMULATE_SHARDNET:
+      # Only to warn that the nodes do not get them.
+      SHARDNET_TRUSTED_ROOT:
+      SHARDNET_UPGRADE_TO:
     entrypoint: ["/bin/sh", "-euc"]
     command:
       - |
+        set -- --nodes 4 --shards 2 --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0
         if python -Pc 'import shardnet.cli.compose' 2>/dev/null; then
-          exec python -Pm shardnet.cli.compose --nodes 4 --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0
+          exec python -Pm shardnet.cli.compose "$$@"
         fi
-        echo 'the image is older than this clone: run `docker compose up --build`' >&2
-        [ -e .complete ] && [ -z "$${PRIVATE_NETWORK:-}" ]
+        echo 'warning: the image is older than this clone: run `docker compose up --build`' >&2
+        refuse() {
+          [ -z "$$(printenv "$$1")" ] || { echo "this image would ignore $$1: add --build, or unset the variable" >&2; exit 1; }
+        }
+        printenv PRIVATE_NETWORK | grep -Eiqx ' *(false|f|no|n|off|0) *' || refuse PRIVATE_NETWORK
+        for path in .complete network/node-*/node network/node-*/shard-*; do
+          [ ! -e "$$path" ] || exit 0
+        done
+        for name in GENESIS_SHARDS GENESIS_BLOCK_TIME GENESIS_IDLE_BLOCK_TIME GENESIS_CHAIN_ID_BASE; do
+          refuse "$$name"
+        done
+        [ -z "$${SHARDNET_MNEMONIC:-}" ] || shardnet genesis --help | grep -q -e --mnemonic || refuse SHARDNET_MNEMONIC
+        rm -rf network
+        printenv FUNDED_ACCOUNTS | shardnet genesis --out network "$$@" \
+          $${COMMITTEES:+--committees "$$COMMITTEES"} $${FUNDED_ACCOUNTS:+--funded-accounts /dev/stdin}
+        touch .complete
     healthcheck:
       disable: true
 

@@ -11,7 +11,8 @@ from urllib.parse import urlsplit
 import pytest
 import yaml
 
-from shardnet.cli.compose.variables import VARIABLES
+from node.hosting.names import STORE
+from shardnet.cli.compose.variables import VARIABLES, WITHHELD
 from shardnet.cluster.environment import SHARED
 from tests.docker.dockerfile import ROOT, last, stages
 from tests.needs import need_program
@@ -150,9 +151,13 @@ def test_addresses_in_the_readme_lead_to_the_right_services(compose: dict[str, A
 
 
 def test_variables_give_the_network_its_own_accounts_and_committees(compose: dict[str, Any], tmp_path: Path) -> None:
-    variables = {"SHARDNET_MNEMONIC": "zoo " * 11 + "wrong", "FUNDED_ACCOUNTS": f"0x{'c4' * 20} 5\n0x{'c5' * 20}", "COMMITTEES": "wide"}
-    _run_genesis(compose, tmp_path, **variables)
-    genesis = json.loads((tmp_path / "network" / "genesis.json").read_text())
+    _check_own_accounts(compose, tmp_path)
+
+
+def _check_own_accounts(compose: dict[str, Any], folder: Path, **variables: str) -> None:
+    variables |= {"SHARDNET_MNEMONIC": "zoo " * 11 + "wrong", "FUNDED_ACCOUNTS": f"0x{'c4' * 20} 5\n0x{'c5' * 20}", "COMMITTEES": "wide"}
+    _run_genesis(compose, folder, **variables)
+    genesis = json.loads((folder / "network" / "genesis.json").read_text())
     assert genesis["parameters"]["committees"] == "wide"
     funded = {account["address"] for account in genesis["accounts"]}
     assert {"0xfc2077ca7f403cbeca41b1b0f62d91b5ea631b5e", "0x" + "c4" * 20, "0x" + "c5" * 20} <= funded
@@ -170,13 +175,15 @@ def test_manual_says_when_each_variable_is_read(compose: dict[str, Any]) -> None
     listed = dict(re.findall(r"(?m)^\| `([A-Z_]+)` \|.*\| (.+) \|$", MANUAL.read_text()))
     assert {name for name, moment in listed.items() if moment == "for a new volume"} == set(VARIABLES.values())
     others = listed.keys() - set(VARIABLES.values())
-    assert others - compose["services"]["node-0"]["environment"].keys() == {"CONTRACTS_DIR"}
+    assert others - compose["services"]["node-0"]["environment"].keys() == {"COMPOSE_CONTRACTS_DIR"}
 
 
 def test_services_get_every_variable_that_they_read_and_no_per_node_setting(compose: dict[str, Any], nodes: dict[str, Any]) -> None:
-    assert compose["services"]["genesis"]["environment"].keys() == {"PRIVATE_NETWORK", *VARIABLES.values()}
+    common = "PRIVATE_NETWORK", "EMULATE_SHARDNET"
+    settings = {f"SHARDNET_{name.upper()}" for name in SHARED - {"trusted_root", "upgrade_to"}}
+    assert compose["services"]["genesis"]["environment"].keys() == {*common, *WITHHELD, *VARIABLES.values()}
     for service in nodes.values():
-        assert service["environment"].keys() == {"PRIVATE_NETWORK", "COMPOSE_WORKSPACE", *(f"SHARDNET_{name.upper()}" for name in SHARED)}
+        assert service["environment"].keys() == {*common, "COMPOSE_WORKSPACE", *settings}
         assert service["volumes"][1].endswith(f":{service['environment']['COMPOSE_WORKSPACE']}/out:ro")
 
 
@@ -186,12 +193,54 @@ def test_no_node_setting_has_a_value_in_the_file() -> None:
     assert [name for name, value in variables.items() if value is not None] == ["COMPOSE_WORKSPACE"]
 
 
-def test_older_image_only_resumes_a_network_that_may_be_public(compose: dict[str, Any], tmp_path: Path) -> None:
-    older = {"PATH": str(tmp_path)}
-    assert "--build" in _run_genesis(compose, tmp_path, code=1, **older)
-    (tmp_path / ".complete").touch()
+def _older_image(folder: Path, command: str) -> dict[str, str]:
+    """Return the variables of an image without `shardnet.cli.compose`, whose `shardnet` runs a shell command."""
+    for name, line in (("python", "exit 1"), ("shardnet", command)):
+        (folder / name).write_text(f"#!/bin/sh\n{line}\n")
+        (folder / name).chmod(0o755)
+    return {"PATH": f"{folder}:/usr/bin:/bin"}
+
+
+def test_older_image_creates_a_network_with_the_variables_that_it_knows(compose: dict[str, Any], tmp_path: Path) -> None:
+    older = _older_image(tmp_path, f'exec "{ROOT}/.venv/bin/shardnet" "$@"')
+    _check_own_accounts(compose, tmp_path, PRIVATE_NETWORK="False", GENESIS_SHARDS="", **older)
+    assert (tmp_path / ".complete").exists()
+
+
+def test_older_image_creates_no_network_with_a_variable_that_it_would_ignore(compose: dict[str, Any], tmp_path: Path) -> None:
+    older = _older_image(tmp_path, "exit 0")
+    # The other two become options, which the command itself rejects if it lacks them.
+    for name in {"PRIVATE_NETWORK", *VARIABLES.values()} - {"COMMITTEES", "FUNDED_ACCOUNTS"}:
+        assert f"ignore {name}" in _run_genesis(compose, tmp_path, code=1, **older, **{name: "1"})
     assert "--build" in _run_genesis(compose, tmp_path, **older)
-    assert "--build" in _run_genesis(compose, tmp_path, code=1, PRIVATE_NETWORK="true", **older)
+
+
+@pytest.mark.parametrize("path", [".complete", f"network/node-2/{STORE}", "network/node-2/shard-1"])
+def test_older_image_resumes_a_network_unless_it_must_be_private(compose: dict[str, Any], tmp_path: Path, path: str) -> None:
+    older = _older_image(tmp_path, "exit 1")
+    (tmp_path / path).mkdir(parents=True)
+    assert "--build" in _run_genesis(compose, tmp_path, GENESIS_SHARDS="3", **older)
+    assert "PRIVATE_NETWORK" in _run_genesis(compose, tmp_path, code=1, PRIVATE_NETWORK="true", **older)
+    assert (tmp_path / path).exists()
+
+
+def test_nodes_entry_point_adapts_settings_only_for_an_older_image(nodes: dict[str, Any], tmp_path: Path) -> None:
+    def received(**variables: str) -> set[str]:
+        words = [*(word.replace("$$", "$") for word in nodes["node-0"]["entrypoint"]), "two words"]
+        return set(subprocess.check_output(words, cwd=tmp_path, env=image | variables, text=True).splitlines())
+
+    image = _older_image(tmp_path, 'printenv | grep ^SHARDNET_; echo "$1"')
+    (tmp_path / "python").write_text(f'#!/bin/sh\nexec "{ROOT}/.venv/bin/python" "$@"')
+    (tmp_path / "network/node-0").mkdir(parents=True)
+    given = {"SHARDNET_ABI": '["/host/out"]', "SHARDNET_ENGINE": "", "SHARDNET_ALLOW_ORIGIN": "", "SHARDNET_ALLOWED_HOSTS": "own"}
+    assert received(**given) == {"two words", "SHARDNET_ALLOW_ORIGIN=", "SHARDNET_ALLOWED_HOSTS=own,node-0"}
+    assert received(SHARDNET_ABI='["network"]') == {"two words", 'SHARDNET_ABI=["network"]'}
+    (tmp_path / "workspace").touch(0o755)
+    assert received(**given) == {"two words", *map("=".join, given.items())}
+
+
+def test_names_that_other_tools_use_are_not_read() -> None:
+    assert not re.findall(r"\b(SHARDS|BLOCK_TIME|CONTRACTS_DIR)\b", (ROOT / "docker-compose.yml").read_text())
 
 
 def test_manual_gives_the_addresses_of_the_first_node_and_of_monitoring(compose: dict[str, Any], written: Path) -> None:

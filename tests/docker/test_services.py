@@ -8,21 +8,24 @@ from unittest.mock import patch
 
 import pytest
 
-from node.config import load_config
 from node.hosting.names import STORE
 from primitives.errors import UserError
-from shardnet.cli.compose.nodes import adapt_to_compose
-from shardnet.cli.compose.variables import VARIABLES
+from shardnet.cli.compose.nodes import load_compose_config
+from shardnet.cli.compose.variables import VARIABLES, WITHHELD
 from shardnet.cli.compose.volume import prepare_volume
 from shardnet.cli.operate.node import node
+from shardnet.cli.operate.prune import prune
+from shardnet.client.abis.publishing import abi_document
+from shardnet.client.abis.watching import WatchedAbis
+from shardnet.cluster.backups.node_files import NodeReader
 
 PHRASE = "neck paper clown left grid team island hold quantum various immune reason"
 OTHER_PHRASE = "pizza clap cherry curtain mandate clip summer vanish punch abuse board thought"
 TRUFFLE_PHRASE = "candy maple cake sugar pudding cream honey rich smooth crumble sweet treat"
 TRUFFLE_ACCOUNT = "0x627306090abab3a6e1400e9345bc60c78a8bef57"
 TEAM = f"0x{'c4' * 20} 5"
-CHOICES = {"SHARDS": "3", "BLOCK_TIME": "0.5", "IDLE_BLOCK_TIME": "9", "CHAIN_ID_BASE": "900", "COMMITTEES": "wide"}
-CHOICES |= {"SHARDNET_MNEMONIC": PHRASE, "FUNDED_ACCOUNTS": TEAM}
+CHOICES = {"GENESIS_SHARDS": "3", "GENESIS_BLOCK_TIME": "0.5", "GENESIS_IDLE_BLOCK_TIME": "9", "GENESIS_CHAIN_ID_BASE": "900"}
+CHOICES |= {"COMMITTEES": "wide", "SHARDNET_MNEMONIC": PHRASE, "FUNDED_ACCOUNTS": TEAM}
 CONFIG = Path("network/node-0/node.toml")
 GENESIS = Path("network/genesis.json")
 
@@ -40,7 +43,9 @@ def genesis(capsys):
 
     def run(**variables):
         with patch.dict(os.environ, variables):
-            prepare_volume.main(["--hosts", "node-0,node-1,node-2,node-3", "--listen-host", "0.0.0.0"], standalone_mode=False)
+            prepare_volume.main(
+                ["--shards", "2", "--hosts", "node-0,node-1,node-2,node-3", "--listen-host", "0.0.0.0"], standalone_mode=False
+            )
         return "".join(capsys.readouterr())
 
     return run
@@ -57,6 +62,11 @@ def node_starts(**variables):
     return run.called
 
 
+def settings_with(**variables):
+    with patch.dict(os.environ, variables, COMPOSE_WORKSPACE="."):
+        return load_compose_config(CONFIG, {}, Path.cwd())
+
+
 def files():
     return {path: path.read_bytes() for path in Path().rglob("*") if path.is_file()}
 
@@ -67,6 +77,7 @@ def test_variables_shape_a_new_network_and_later_starts_are_silent(genesis):
     wanted = {"shard_count": 3, "block_time_ms": 500, "idle_block_time_ms": 9000, "chain_id_base": 900, "committees": "wide"}
     assert wanted.items() <= json.loads(GENESIS.read_text())["parameters"].items()
     assert genesis(**CHOICES) == genesis() == genesis(**dict.fromkeys(CHOICES, "")) == ""
+    assert "the value 3" in genesis(GENESIS_SHARDS="2")
     assert "another mnemonic" in genesis(SHARDNET_MNEMONIC=OTHER_PHRASE)
     assert "other funded accounts" in genesis(FUNDED_ACCOUNTS=TEAM + "0")
 
@@ -75,11 +86,11 @@ def test_each_contradicting_variable_warns_and_changes_nothing(genesis):
     genesis()
     before = files()
     assert sorted(line.split()[1] for line in genesis(**CHOICES).splitlines()) == sorted(CHOICES)
-    assert genesis(SHARDS="2", BLOCK_TIME="1.0", COMMITTEES="everyone") == ""
+    assert genesis(GENESIS_SHARDS="2", GENESIS_BLOCK_TIME="1.0", COMMITTEES="everyone") == ""
     assert files() == before
 
 
-@pytest.mark.parametrize(("name", "value"), [*((name, "nonsense") for name in CHOICES), ("SHARDS", "33")])
+@pytest.mark.parametrize(("name", "value"), [*((name, "nonsense") for name in CHOICES), ("GENESIS_SHARDS", "33")])
 def test_invalid_variable_is_named_and_stops_only_a_new_network(genesis, name, value):
     with pytest.raises(UserError, match=name):
         genesis(**{name: value})
@@ -128,15 +139,15 @@ def test_damaged_or_missing_network_is_left_for_a_restore(genesis):
     assert not Path("network").exists()
 
 
-@pytest.mark.parametrize("has_run", [False, True])
-def test_network_without_the_marker_is_replaced_only_if_it_never_ran(genesis, has_run):
+@pytest.mark.parametrize("database", [None, STORE, "shard-0"])
+def test_network_without_the_marker_is_replaced_only_if_it_never_ran(genesis, database):
     genesis()
     before = GENESIS.read_bytes()
     Path(".complete").unlink()
-    if has_run:
-        (CONFIG.parent / STORE).mkdir()
+    if database:
+        (CONFIG.parent / database).mkdir()
     genesis()
-    assert (GENESIS.read_bytes() == before) == has_run
+    assert (GENESIS.read_bytes() == before) == bool(database)
     assert Path(".complete").exists()
 
 
@@ -144,19 +155,88 @@ def test_node_keeps_the_host_names_and_abis_of_its_file(genesis, tmp_path):
     genesis()
     CONFIG.write_text('abi = ["own"]\n' + CONFIG.read_text())
     (tmp_path / "out").mkdir()
-    settings = adapt_to_compose(load_config(CONFIG, {"SHARDNET_ALLOWED_HOSTS": "host.docker.internal"}), CONFIG, tmp_path)
+    CONFIG.with_name("own").mkdir()
+    settings = settings_with(SHARDNET_ALLOWED_HOSTS="host.docker.internal", SHARDNET_ABI='["/host/out"]')
     assert settings.allowed_hosts == ("node-0", "node-1", "node-2", "node-3", "host.docker.internal")
     assert settings.abi == (CONFIG.absolute().with_name("own"), tmp_path / "out")
 
 
 def test_node_warns_of_contracts_that_it_cannot_read_but_not_of_an_empty_folder(genesis, tmp_path, capsys):
     def warnings():
-        adapt_to_compose(load_config(CONFIG, {}), CONFIG, tmp_path)
+        settings_with()
         return capsys.readouterr().err
 
     genesis()
-    assert "CONTRACTS_DIR" in warnings()
+    assert "COMPOSE_CONTRACTS_DIR" in warnings()
     Path("out").mkdir()
     assert warnings() == ""
     Path("out/Counter.json").write_text("{")
     assert "Counter.json" in warnings()
+
+
+def test_bad_contracts_neither_stop_a_node_nor_hide_the_good_ones(genesis):
+    genesis()
+    folder = Path("workspace/out")
+    folder.parent.mkdir()
+    folder.touch(0o755)
+    assert node_starts()
+    folder.unlink()
+    folder.mkdir()
+    odd_types = [json.dumps([{"name": "f", "inputs": [{"type": kind}]}]).encode() for kind in ("uint7", "(", "", "tuple")]
+    for number, content in enumerate([b"", b"\xff", b"[" * 9999, b"[{}]", b'{"abi": [1]}', *odd_types, b'[{"name": "ownCount"}]']):
+        (folder / f"{number}.json").write_bytes(content)
+    os.mkfifo(folder / "pipe.json")
+    (folder / "loop.json").symlink_to("loop.json")
+    (folder / "locked.json").touch(0)
+    assert node_starts()
+    assert b"ownCount" in abi_document(WatchedAbis([folder]).current())
+
+
+def test_abi_paths_of_the_host_warn_and_those_of_the_container_apply(genesis, capsys):
+    genesis()
+    Path("workspace/out").mkdir(parents=True)
+    for value in ('["/host/out"]', '["network/genesis.json"]', "out"):
+        assert node_starts(SHARDNET_ABI=value)
+        assert "COMPOSE_CONTRACTS_DIR" in capsys.readouterr().err
+    Path("Own.json").write_text('[{"name": "f"}]')
+    assert settings_with(SHARDNET_ABI='["/host/out", "Own.json", "workspace"]').abi == (Path("Own.json"), Path("workspace"))
+
+
+def test_empty_or_invalid_setting_is_ignored_unless_it_always_reached_the_nodes(genesis, capsys):
+    genesis()
+    Path("out").mkdir()
+    for name in ("SHARDNET_ABI", "SHARDNET_ENGINE", "SHARDNET_LOG_LEVEL", "SHARDNET_MEMPOOL_BYTES_MAX"):
+        for value in ("", "nonsense"):
+            assert settings_with(**{name: value}) == settings_with()
+            assert (name in capsys.readouterr().err) == bool(value)
+    assert settings_with(SHARDNET_LOG_LEVEL="debug").log_level == "debug"
+    assert settings_with(SHARDNET_ALLOW_ORIGIN="").allow_origin == ""
+    with pytest.raises(UserError, match="SHARDNET_FAUCET"):
+        settings_with(SHARDNET_FAUCET="flase")
+
+
+def test_prune_and_restore_ignore_the_same_settings_as_a_node(genesis, capsys):
+    genesis()
+    with patch.dict(os.environ, COMPOSE_WORKSPACE=".", SHARDNET_ABI="out"):
+        folder = GENESIS.parent.absolute()
+        assert NodeReader(folder, folder).read(folder / "node-0").problems == []
+        with pytest.raises(UserError, match="no databases"):
+            prune.main(["--data-dir", "network", "--keep", "24h"], standalone_mode=False)
+    assert capsys.readouterr().err.count("SHARDNET_ABI is ignored") == 1
+
+
+def test_variables_and_options_complete_a_partial_file(genesis):
+    genesis()
+    CONFIG.write_text('node_key = "node.key"\nexecutor = "replaced"')
+    assert node_starts(SHARDNET_GENESIS=str(GENESIS), SHARDNET_DATA_DIR="data")
+
+
+def test_settings_that_the_nodes_do_not_get_warn(genesis):
+    genesis()
+    assert [line.split()[1] for line in genesis(**dict.fromkeys(WITHHELD, "1")).splitlines()] == list(WITHHELD)
+
+
+def test_full_disk_does_not_block_a_repair(genesis):
+    genesis()
+    with patch("tempfile.mkdtemp", side_effect=OSError("No space left on device")):
+        assert "No space" in genesis()

@@ -1,31 +1,91 @@
-"""Completes the settings of a node that Compose runs.
+"""Loads and completes the settings of a node that Compose runs.
 
 The Compose file cannot do this with default values, because a variable would replace a list that the user has edited in `node.toml`.
 """
 
 from __future__ import annotations
 
+import json
 import os
+from collections.abc import Mapping
 from pathlib import Path
 
 import click
 
 from node.config import NodeConfig, load_config
+from primitives.errors import InvalidConfig, UserError
+from primitives.support.texts import printable
 from shardnet.cli.compose.privacy import MARKER, is_privacy_requested, is_public, public_network_error
+from shardnet.cli.compose.variables import WITHHELD
 from shardnet.cli.warnings import check_abis
-from shardnet.client.abis.files import artifact_files
+from shardnet.client.abis.files import artifact_files, read_file
+from shardnet.cluster.environment import PREFIX, SHARED
 from shardnet.cluster.layout import Layout
 
+_ABI = "SHARDNET_ABI"
+_HOSTS = "SHARDNET_ALLOWED_HOSTS"
+_STRICT = ("SHARDNET_ALLOW_ORIGIN", "SHARDNET_FAUCET", "SHARDNET_KEEP", "SHARDNET_UNLIMITED_CLIENTS", *WITHHELD)
+_LENIENT = frozenset(PREFIX + name.upper() for name in SHARED).difference(_STRICT)
+"""Variables that earlier Compose files did not pass on. Nodes started with any value of them in the shell, and still must."""
+_REQUIRED_SETTINGS = dict.fromkeys(("genesis", "data_dir", "node_key"), "unused")
 
-def adapt_to_compose(settings: NodeConfig, config: Path, workspace: Path) -> NodeConfig:
-    """Return `settings` with the workspace's ABIs and the host names in `config`. Raise `UserError` if PRIVATE_NETWORK forbids a start."""
+
+def load_compose_config(config: Path | None, flags: Mapping[str, object], workspace: Path) -> NodeConfig:
+    """Return a node's settings, with the workspace's ABIs. Raise `UserError` if they are invalid, or PRIVATE_NETWORK forbids a start."""
+    variables = usable_environment()
+    settings = load_config(config, variables, flags)
+    check_abis(settings.abi)
+    if config is None:
+        return settings
     if (is_privacy_requested() or MARKER.exists()) and is_public(Layout(settings.genesis.parent)):
         raise public_network_error()
     # Commands in a container reach the nodes by their service names, which the file lists.
-    hosts = dict.fromkeys((*load_config(config, {}).allowed_hosts, *settings.allowed_hosts))
-    contracts = workspace / "out"
-    if not os.access(contracts, os.R_OK | os.X_OK):
-        click.echo("warning: the folder of contracts (CONTRACTS_DIR) cannot be read: make it readable by all users", err=True)
-    elif artifact_files([contracts]):  # An empty folder is normal.
-        check_abis([contracts])
-    return settings.model_copy(update={"allowed_hosts": tuple(hosts), "abi": (*settings.abi, contracts)})
+    variables.pop(_HOSTS, None)
+    hosts = dict.fromkeys((*load_config(config, variables, flags).allowed_hosts, *settings.allowed_hosts))
+    return settings.model_copy(update={"allowed_hosts": tuple(hosts), "abi": (*settings.abi, *_contract_folders(workspace / "out"))})
+
+
+def usable_environment() -> dict[str, str]:
+    """Return the environment. Under Compose, omit the host's settings that a container cannot use, and warn of them."""
+    if not os.environ.get("COMPOSE_WORKSPACE"):
+        return dict(os.environ)
+    others = {name: text for name, text in os.environ.items() if name not in _LENIENT}
+    return others | {name: text for name in sorted(_LENIENT) if (text := _usable_value(name))}
+
+
+def _usable_value(name: str) -> str:
+    """Return the part of a variable's value that a node can start with, or "" if there is none. Warn of the rest."""
+    if not (text := os.environ.get(name, "").strip()):
+        return ""
+    try:
+        paths = load_config(None, {name: text}, _REQUIRED_SETTINGS).abi
+    except InvalidConfig as error:
+        remedy = "; put the ABIs in COMPOSE_CONTRACTS_DIR" if name == _ABI else ""
+        _warn(f"{name} is ignored: {error}{remedy}")
+        return ""
+    if not paths:
+        return text
+    usable = [str(path) for path in paths if _is_usable_abi(path)]
+    return json.dumps(usable) if usable else ""
+
+
+def _is_usable_abi(path: Path) -> bool:
+    try:
+        return os.path.isdir(path) or bool(read_file(path))
+    except UserError:
+        _warn(f"{path} in {_ABI} is ignored, because the container has no ABI there: name your folder in COMPOSE_CONTRACTS_DIR")
+        return False
+
+
+def _contract_folders(contracts: Path) -> list[Path]:
+    """Return the path if it is a folder, and warn of anything unreadable. A bad file is an error only outside a folder."""
+    folders = [contracts] if os.path.isdir(contracts) else []
+    if not folders or not os.access(contracts, os.R_OK | os.X_OK):
+        _warn("the contracts in COMPOSE_CONTRACTS_DIR cannot be read: name a folder that all users can read")
+    elif artifact_files(folders):  # An empty folder is normal.
+        check_abis(folders)
+    return folders
+
+
+def _warn(text: str) -> None:
+    click.echo(f"warning: {printable(text)}", err=True)

@@ -17,14 +17,16 @@ from shardnet.cli.operate.genesis import genesis
 
 FUNDING_VARIABLE = "FUNDED_ACCOUNTS"
 VARIABLES = {
-    "--shards": "SHARDS",
-    "--block-time": "BLOCK_TIME",
-    "--idle-block-time": "IDLE_BLOCK_TIME",
-    "--chain-id-base": "CHAIN_ID_BASE",
+    "--shards": "GENESIS_SHARDS",
+    "--block-time": "GENESIS_BLOCK_TIME",
+    "--idle-block-time": "GENESIS_IDLE_BLOCK_TIME",
+    "--chain-id-base": "GENESIS_CHAIN_ID_BASE",
     "--committees": "COMMITTEES",
     "--mnemonic": MNEMONIC_VARIABLE,
     "--funded-accounts": FUNDING_VARIABLE,
 }
+WITHHELD = ("SHARDNET_TRUSTED_ROOT", "SHARDNET_UPGRADE_TO")
+"""Settings that the nodes do not get. A value that was exported for another network would halt this one, or upgrade it for good."""
 
 
 @contextmanager

@@ -6,6 +6,7 @@ Compose also runs it before `docker compose run`, with which users repair a volu
 from __future__ import annotations
 
 import io
+import os
 import shutil
 from collections.abc import Iterator, Sequence
 from contextlib import redirect_stdout, suppress
@@ -19,12 +20,12 @@ from node.hosting.names import STORE
 from primitives.errors import StartupRefused, UserError
 from primitives.support.texts import printable
 from shardnet.cli.compose import privacy
-from shardnet.cli.compose.variables import genesis_context, name_variables
+from shardnet.cli.compose.variables import VARIABLES, WITHHELD, genesis_context, name_variables
 from shardnet.cli.operate.genesis import genesis
 from shardnet.cli.options import given_options
 from shardnet.cluster.accounts.choosing import accounts_of
 from shardnet.cluster.accounts.stored import is_funded, own_accounts
-from shardnet.cluster.layout import GENESIS_OPTIONS, Layout, flag, require_options
+from shardnet.cluster.layout import GENESIS_OPTIONS, Layout, Options, flag, require_options
 
 NETWORK = Layout(Path("network"))
 COMPLETE = Path(".complete")
@@ -35,13 +36,15 @@ COMPLETE = Path(".complete")
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
 def prepare_volume(arguments: tuple[str, ...]) -> None:
     """Create or check the network in the working folder. ARGUMENTS are options of `shardnet genesis`."""
+    for name in filter(os.environ.get, WITHHELD):
+        click.echo(f"warning: {name} is not passed on to the nodes: if they need it, set it in docker-compose.override.yml", err=True)
     is_private = privacy.is_privacy_requested()
     if is_private:
         privacy.MARKER.touch()
     else:
         privacy.MARKER.unlink(missing_ok=True)
     # A network that was restored into an empty volume has databases, but no marker.
-    if COMPLETE.exists() or any(NETWORK.folder.glob(f"node-*/{STORE}")):
+    if COMPLETE.exists() or any(any(NETWORK.folder.glob(f"node-*/{name}")) for name in (STORE, "shard-*")):
         _warn_of_differences(arguments)
         if is_private and _is_known_public():
             raise privacy.public_network_error()
@@ -80,7 +83,7 @@ def _warn_of_differences(arguments: Sequence[str]) -> None:
             for option, actual in _differences(context.params):
                 problem = f"{name_variables(option)} is ignored, because the volume's network was created with {actual}"
                 click.echo(f"warning: {problem}: remove the setting, or {privacy.RESET}", err=True)
-    except UserError as error:
+    except (UserError, OSError) as error:
         click.echo(f"warning: the settings were not compared with the volume's network: {printable(str(error))}", err=True)
 
 
@@ -88,6 +91,8 @@ def _differences(values: dict[str, Any]) -> Iterator[tuple[str, str]]:
     """Yield each option that contradicts the network, with a description of the network's value."""
     stored = require_options(NETWORK)
     given = given_options(values)
+    if given.get("shards") == Options().shards and not os.environ.get(VARIABLES["--shards"]):
+        del given["shards"]  # The Compose file spells out the default, for users who edit it.
     for name in GENESIS_OPTIONS:
         wanted = replace(stored, **{name: given.get(name, getattr(stored, name))})
         field = "chosen_committees" if name == "committees" else name

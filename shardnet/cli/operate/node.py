@@ -55,12 +55,13 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
         flags["shards"] = tuple(part.strip() for part in shards.split(",") if part.strip())
     if as_json:
         flags["log_format"] = "json"
-    settings = load_config(config, os.environ, flags)
-    check_abis(settings.abi)
-    if config is not None and (workspace := os.environ.get("COMPOSE_WORKSPACE")):
-        from shardnet.cli.compose.nodes import adapt_to_compose
+    if workspace := os.environ.get("COMPOSE_WORKSPACE"):
+        from shardnet.cli.compose.nodes import load_compose_config
 
-        settings = adapt_to_compose(settings, config, Path(workspace))
+        settings = load_compose_config(config, flags, Path(workspace))
+    else:
+        settings = load_config(config, os.environ, flags)
+        check_abis(settings.abi)
     if settings.log_file is not None and sys.stderr.isatty():
         click.echo(f"the log is in {settings.log_file}; Ctrl-C stops the node", err=True)
     # The launcher imports the EVM while this process imports the rest.

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from contextlib import nullcontext
 from dataclasses import asdict
@@ -72,11 +71,12 @@ def _load_configs(
 ) -> dict[str, NodeConfig]:
     """Return the configurations of the nodes to prune, keyed by display name. Raise `StartupRefused` if their network is running."""
     from node.config import load_config
+    from shardnet.cli.compose.nodes import usable_environment
     from shardnet.cluster.pruning import has_data
 
     if layout is None:
         observer = {"genesis": genesis, "data_dir": data_dir, "node_key": data_dir / "node.key"} if config is None else {}
-        return {"node": load_config(config, os.environ, observer)}
+        return {"node": load_config(config, usable_environment(), observer)}
     if has_data(data_dir) and not layout.network.exists():
         raise StartupRefused(f"{data_dir} is the folder of one node: name its node.toml with --config, or add --genesis")
     options = require_options(layout)
@@ -87,7 +87,8 @@ def _load_configs(
         up += f" --keep {printable(keep or '24h')}"
         raise StartupRefused(f"the network in {layout.folder} is running: stop it with {down}, then prune again or auto-prune with {up}")
     present = [node for node in options.here if layout.node(node).exists()]
-    return {f"node {node}": load_config(layout.config(node), node_environment(os.environ)) for node in present}
+    environment = node_environment(usable_environment())
+    return {f"node {node}": load_config(layout.config(node), environment) for node in present}
 
 
 def _plan(configs: dict[str, NodeConfig], keep: str | None) -> list[_Job]:

@@ -58,8 +58,11 @@ class NodeReader:
     def read(self, folder: Path) -> NodeFiles:
         """Return the state of the node in `folder`. Keys outside the copy are not opened."""
         node = NodeFiles(folder)
+        variables = {name: os.environ[name] for name in _VARIABLES if os.environ.get(name)}
+        if os.environ.get("COMPOSE_WORKSPACE"):  # There, no value of this variable stops a node.
+            variables.pop("SHARDNET_ABI", None)
         with _noting_errors(node, folder / "node.toml"):
-            config = load_config(folder / "node.toml", {name: os.environ[name] for name in _VARIABLES if os.environ.get(name)})
+            config = load_config(folder / "node.toml", variables)
         if node.problems:
             return node
         node.validator_keys = config.validator_keys

@@ -73,7 +73,7 @@ def test_private_steps_refuse_the_public_network_and_replace_it(containers: Cont
     engine = containers.engine
     settings, replacement = examples("compose", "A private network")
     engine.compose("stop")
-    (engine.clone / ".env").write_text(settings + "SHARDS=3\n")
+    (engine.clone / ".env").write_text(settings + "GENESIS_SHARDS=3\n")
     with pytest.raises(AssertionError):
         engine.compose("up", "--detach", *SERVICES)
     assert "PRIVATE_NETWORK is set" in engine.compose("logs", "genesis")

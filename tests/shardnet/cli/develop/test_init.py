@@ -4,11 +4,13 @@ import json
 import os
 import re
 import sys
+import tomllib
 from pathlib import Path
 
 import pytest
 
 from shardnet.cli.develop import init
+from tests.docker.clones import git
 from tests.shardnet.cli.test_commands import run
 
 WORKFLOW = ".github/workflows/shardnet.yml"
@@ -58,6 +60,21 @@ def test_init_names_the_packages_that_an_existing_project_lacks(tmp_path, capsys
 
 def test_templates_have_no_hidden_file_for_packaging_to_lose():
     assert list(init.PACKAGE.glob("template*/**/.*")) == []
+
+
+def test_hidden_files_of_the_kit_are_packaged_by_name():
+    listed = tomllib.loads((init.PACKAGE.parent / "pyproject.toml").read_text())["tool"]["setuptools"]["package-data"]["shardnet"]
+    assert {f"kit/{path.name}" for path in init.PACKAGE.glob("kit/.git*")} <= set(listed)
+
+
+def test_checkout_with_crlf_converts_every_file_but_those_of_the_kit(tmp_path):
+    project, clone = tmp_path / "project", tmp_path / "clone"
+    assert run("init", project) == 0
+    files = contents(project)
+    for words in (["init"], ["add", "--all"], ["checkout-index", "--all", f"--prefix={clone}/"]):
+        git("-C", str(project), "-c", "core.autocrlf=true", "-c", "core.safecrlf=false", *words)
+    unchanged = {name for name, content in contents(clone).items() if content == files[name]}
+    assert unchanged == {name for name in files if name.startswith("lib/shardnet-kit/")}
 
 
 def test_init_rejects_an_unknown_template(tmp_path, capsys):
