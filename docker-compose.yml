@@ -83,6 +83,8 @@ services:
       GENESIS_CHAIN_ID_BASE:
       PRIVATE_NETWORK:
       EMULATE_SHARDNET:
+      # Only to warn of an open faucet.
+      SHARDNET_FAUCET:
       # Only to warn that the nodes do not get them.
       SHARDNET_TRUSTED_ROOT:
       SHARDNET_UPGRADE_TO:

@@ -10,18 +10,24 @@ SECRET_WORDS_MIN = 6
 """A text with this many different words of a BIP-39 list, and fewer other words, is treated as part of a phrase."""
 _COMMENT = re.compile(r"#(?![0-9])[^\r\n]*")
 _LABEL = re.compile(r"""\A[^:=\r\n]{0,40}(?:mnemonic|phrase|seed|words)["']? *[:=]""")
+_TITLE = re.compile(r"\A\s*(?:[^\W\d][^\r\n]*[\r\n]\s*)+(?=[#(\[]?0?1\D)")
+"""Lines above word number 1. Without numbers, a title could be part of the phrase."""
+_FILE_NAME = re.compile(r"[\w~@:.-]*[/\\][^\s:=]*|@?[\w-]*(?:\.\w+){1,2}")
 _TOKEN = re.compile(r"""[0-9]{1,3}|[^0-9\s,;.:#*|()\[\]"'`\-\u2013\u2018-\u201f\u2022\u3001\u3002]+""")
 
 
-def parse_phrase(text: str) -> str:
+def parse_phrase(text: str, file_syntax: str = "@FILE") -> str:
     """Return the phrase in the one spelling from which keys are derived. Raise ValueError with the cause and the remedy.
 
     Capitals, punctuation, invisible characters, comments and a label are ignored. Numbered words are sorted, as wallets show columns.
+    `file_syntax` is the advice for a user who gave a file's name.
     """
+    if resembles_file_name(text):
+        raise ValueError(f"it looks like a file name, so write {file_syntax} to read that file")
     content = _COMMENT.sub("", _normalized(text)).strip()
     if re.search("[0-9a-f]{40}", content):
         raise ValueError("it has a key or an address, so give the wallet's recovery words instead")
-    words = _in_order(_TOKEN.findall(_LABEL.sub("", content)))
+    words = _in_order(_TOKEN.findall(_TITLE.sub("", _LABEL.sub("", content))))
     if len(words) not in WORD_COUNTS:
         raise ValueError(f"it needs 12, 15, 18, 21 or 24 words and has {len(words)}, so give only the phrase, in quotes")
     phrase = " ".join(words)
@@ -50,6 +56,11 @@ def resembles_phrase(text: str) -> bool:
         return False
     listed = _listed(words)
     return len(listed) >= SECRET_WORDS_MIN and len(listed) > len(words - listed)
+
+
+def resembles_file_name(text: str) -> bool:
+    """Return whether `text` looks like a path that was given in place of the file's content."""
+    return _FILE_NAME.fullmatch(text.strip()) is not None and not resembles_phrase(text)
 
 
 def _normalized(text: str) -> str:

@@ -17,6 +17,8 @@ from shardnet.cluster.fork_options import schedule_of
 from shardnet.cluster.layout import Options
 from shardnet.cluster.upgrading.consequences import LARGEST_GAS, describe_low_gas_limit
 
+FAUCET_OFF_OPTION = "--no-faucet"
+
 
 def warn_if_exposed(host: str) -> None:
     """Warn if other machines can reach the network, because the keys of the test accounts are public."""
@@ -37,7 +39,7 @@ def warn_of_open_access(options: Options, has_own_accounts: bool) -> None:
         if options.nodes == 1:
             click.echo(f"{exposed} set balances and reset the chains of a single node: use --nodes 2 or more", err=True)
         elif options.faucet:
-            click.echo(f"{exposed} get coins from the faucet: turn it off with --no-faucet", err=True)
+            click.echo(f"{exposed} get coins from the faucet: turn it off with {FAUCET_OFF_OPTION}", err=True)
 
 
 def warn_if_unreachable(options: Options, hosts: Sequence[str]) -> None:

@@ -1,5 +1,6 @@
 """Every checkout has the same bytes, and neither git nor the image takes the secrets of the guides."""
 
+import re
 from fnmatch import fnmatch
 from pathlib import Path
 
@@ -50,3 +51,9 @@ def test_image_ignores_secrets_in_the_folders_that_it_copies() -> None:
     after_exceptions = (ROOT / ".dockerignore").read_text().rpartition("\n!")[2].splitlines()
     patterns = [line.removeprefix("**/") for line in after_exceptions if line.startswith("**/")]
     assert [name for name in SECRETS if not any(fnmatch(part, each) for part in name.split("/") for each in patterns)] == []
+
+
+def test_git_ignores_the_backups_of_the_examples() -> None:
+    text = "".join((ROOT / "docs" / page).read_text() for page in ("reference/commands.md", "guide/backups.md"))
+    names = re.findall(r"shardnet (?:backup|restore) (\w\S*)", text)
+    assert git("check-ignore", *names).splitlines() == names

@@ -240,3 +240,23 @@ def test_full_disk_does_not_block_a_repair(genesis):
     genesis()
     with patch("tempfile.mkdtemp", side_effect=OSError("No space left on device")):
         assert "No space" in genesis()
+
+
+@pytest.mark.parametrize(("value", "warns"), [("", True), ("true", True), ("False", False), ("0", False)])
+def test_faucet_warning_follows_its_variable_which_is_not_saved(genesis, value, warns):
+    output = genesis(SHARDNET_MNEMONIC=PHRASE, SHARDNET_FAUCET=value)
+    assert ("turn it off with SHARDNET_FAUCET=false" in output) == ("warning" in output) == warns
+    assert settings_with().faucet
+
+
+@pytest.mark.parametrize("name", ["SHARDNET_MNEMONIC", "FUNDED_ACCOUNTS"])
+@pytest.mark.parametrize("value", ["@mnemonic.txt", "team.txt", "../team"])
+def test_file_of_the_host_gets_the_advice_to_pass_its_content(genesis, name, value):
+    with pytest.raises(UserError, match=rf'{name}="\$\(cat FILE\)"'):
+        genesis(**{name: value})
+
+
+def test_mounted_mnemonic_is_read(genesis):
+    Path("mnemonic.txt").write_text(PHRASE)
+    genesis(SHARDNET_MNEMONIC="@mnemonic.txt")
+    assert genesis(SHARDNET_MNEMONIC=PHRASE) == ""

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
+import io
 import os
 import re
 import tempfile
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, redirect_stderr
 from pathlib import Path
 
 import click
 
 from primitives.errors import InvalidConfig, UserError
+from primitives.settings.phrases import resembles_file_name
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE
 from shardnet.cli.operate.genesis import genesis
+from shardnet.cli.warnings import FAUCET_OFF_OPTION
 
+FAUCET_VARIABLE = "SHARDNET_FAUCET"
+_FALSE = ("false", "f", "no", "n", "off", "0")
 FUNDING_VARIABLE = "FUNDED_ACCOUNTS"
 VARIABLES = {
     "--shards": "GENESIS_SHARDS",
@@ -35,6 +40,7 @@ def genesis_context(arguments: Sequence[str]) -> Iterator[click.Context]:
 
     An error of the parser or of the `with` block becomes an `InvalidConfig` that names variables in place of their options.
     """
+    _refuse_host_files()
     with tempfile.TemporaryDirectory() as folder:
         funding = Path(folder, FUNDING_VARIABLE)
         given = {option: os.environ[name] for option, name in VARIABLES.items() if os.environ.get(name)}
@@ -46,6 +52,30 @@ def genesis_context(arguments: Sequence[str]) -> Iterator[click.Context]:
         except (UserError, click.ClickException) as error:
             text = error.format_message() if isinstance(error, click.ClickException) else str(error)
             raise InvalidConfig("", name_variables(text.replace(str(funding), "the list"))) from None
+
+
+def _refuse_host_files() -> None:
+    for name in (MNEMONIC_VARIABLE, FUNDING_VARIABLE):
+        text = os.environ.get(name, "")
+        is_mounted = name == MNEMONIC_VARIABLE and text.startswith("@") and os.path.exists(text[1:])
+        if not is_mounted and (re.fullmatch("@.*", text) or resembles_file_name(text)):
+            raise InvalidConfig("", f'{name} names a file, but the container needs its content: write {name}="$(cat FILE)" in the shell')
+
+
+@contextmanager
+def translated_warnings() -> Iterator[None]:
+    """Make the block's warnings name variables. Omit the warning of the faucet if its variable turns it off.
+
+    That variable is not passed as an option, which would be saved: without the variable, the faucet must be on again.
+    """
+    warnings = io.StringIO()
+    try:
+        with redirect_stderr(warnings):
+            yield
+    finally:
+        for line in warnings.getvalue().splitlines():
+            if FAUCET_OFF_OPTION not in line or os.environ.get(FAUCET_VARIABLE, "").lower() not in _FALSE:
+                click.echo(name_variables(line.replace(FAUCET_OFF_OPTION, f"{FAUCET_VARIABLE}=false")), err=True)
 
 
 def name_variables(text: str) -> str:

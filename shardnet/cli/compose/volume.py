@@ -20,7 +20,7 @@ from node.hosting.names import STORE
 from primitives.errors import StartupRefused, UserError
 from primitives.support.texts import printable
 from shardnet.cli.compose import privacy
-from shardnet.cli.compose.variables import VARIABLES, WITHHELD, genesis_context, name_variables
+from shardnet.cli.compose.variables import VARIABLES, WITHHELD, genesis_context, name_variables, translated_warnings
 from shardnet.cli.operate.genesis import genesis
 from shardnet.cli.options import given_options
 from shardnet.cluster.accounts.choosing import accounts_of
@@ -66,7 +66,7 @@ def _create(arguments: Sequence[str], is_private: bool) -> None:
     with genesis_context([*arguments, "--out", str(NETWORK.folder)]) as context:
         if is_private and context.params["mnemonic"] is None and context.params["funding"] is None:
             raise StartupRefused(f"{privacy.VARIABLE} is set, so a new network needs its own accounts: set --mnemonic or --funded-accounts")
-        with redirect_stdout(io.StringIO()) as summary:
+        with redirect_stdout(io.StringIO()) as summary, translated_warnings():
             genesis.invoke(context)
         if is_private and privacy.is_public(NETWORK):
             shutil.rmtree(NETWORK.folder)

@@ -22,7 +22,7 @@ from shardnet.client.hints import own_command
 _FOLDER = click.Path(file_okay=False, path_type=Path)
 
 
-@click.command(epilog="Example: shardnet backup before-upgrade   (after shardnet down)")
+@click.command(epilog="Example: shardnet backup backup-1   (after shardnet down)")
 @click.argument("target", type=_FOLDER, required=False)
 @data_dir
 @as_json
@@ -45,7 +45,7 @@ def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
     click.echo(printable(f"restore it with {own_command(f'restore {shlex.quote(str(target))}{given_id}', data_dir)}"))
 
 
-@click.command(epilog="Example: shardnet restore before-upgrade   (after shardnet down)")
+@click.command(epilog="Example: shardnet restore backup-1   (after shardnet down)")
 @click.argument("source", metavar="BACKUP", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @data_dir
 @click.option("--id", "given_id", metavar="ID", help="On several machines: new on the first, and the id that it prints on the others.")
@@ -68,7 +68,7 @@ def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts:
         done = actions.restore(source.resolve(), data_dir.resolve(), given_id, _warn, clears_conflicts=clear_conflicts)
     if done.changed_settings:
         names = ", ".join(done.changed_settings)
-        _warn(f"the settings in {names} went back too, such as the faucet and origins: repeat any later change before you start")
+        _warn(f"the settings in {names} went back too: repeat any later change before you start")
     if as_json:
         replaced = None if done.replaced is None else str(done.replaced)
         print_json({"data_dir": str(data_dir.resolve()), "restore_id": done.restore_id, "nodes": done.nodes, "replaced": replaced})

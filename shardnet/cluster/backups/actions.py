@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import secrets
 import time
-from contextlib import closing, nullcontext
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -12,7 +13,7 @@ from pathlib import Path
 from node.core.history import restoring
 from node.core.records import RESTORE_KEY
 from node.hosting.names import STORE
-from primitives.errors import StartupRefused
+from primitives.errors import StartupRefused, UserError
 from primitives.settings.restore_ids import make_restore_id
 from shard.database import LevelDatabase
 from shard.database.interface import prefix_end
@@ -24,6 +25,7 @@ NEW = "new"
 """The value of `--id` on the first of several machines."""
 _RANDOM_CHARACTERS = 4
 _REMEDY = "restore another backup"
+_PLAIN_COPY = "save the folder as it is with cp -a"
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +38,7 @@ class Restored:
     replaced: Path | None
     """The new name of the folder that was there before."""
     changed_settings: list[str]
-    """The configuration files that the restore has changed."""
+    """The configuration files that the restore has changed, each with the names of its changed settings."""
 
 
 def time_stamp() -> str:
@@ -58,12 +60,12 @@ def back_up(folder: Path, target: Path, warn: copying.Warn) -> int:
     if not copying.is_vacant(target):
         raise StartupRefused(f"{target} exists, and a backup replaces nothing: choose a new name")
     with folders.kept_stopped(folder):
-        folders.require_whole(folder, folder)
+        folders.require_whole(folder, folder, _PLAIN_COPY)
         with copying.draft_of(folder, target, warn) as draft:
             folders.require_stopped(folder)
-            for warning in trial.require_startable(draft.path, folder, folder, "repair that first, or save the folder as it is with cp -a"):
+            for warning in trial.require_startable(draft.path, folder, folder, f"repair that first, or {_PLAIN_COPY}"):
                 warn(warning)
-            checksums.write_list(draft.path)
+            checksums.write_list(draft.path, copying.copied_files(draft.path))
             draft.keep_owners(warn)
             copying.publish(draft.path, target)
     return len(nodes)
@@ -73,19 +75,20 @@ def restore(backup: Path, folder: Path, given_id: str | None, warn: copying.Warn
     """Make `folder` a copy of `backup` whose nodes refuse peers that missed this restore. `given_id` is an id, `NEW` or None."""
     if copying.is_draft(backup):
         raise StartupRefused(f"{backup} was left by an interrupted command: delete it, and name a complete backup")
-    nodes = len(folders.data_folders(backup))
-    if not nodes:
-        raise StartupRefused(f"{backup} holds no chains: name a folder that shardnet backup wrote, or a copy of a stopped network")
-    options = read_options(Layout(backup))
-    is_whole = is_whole_network(backup)
-    if given_id is None and not is_whole:
-        raise StartupRefused(
-            f"{backup} holds only part of a network, and all parts need one restore id: "
-            f"add --id {NEW} on the first machine, and the id that it prints on the others"
-        )
-    is_occupied = not copying.is_vacant(folder)
-    if is_occupied:
-        replacing.require_same_nodes(folder, backup)
+    with _differences_before_refusal(backup, warn):
+        nodes = len(folders.data_folders(backup))
+        if not nodes:
+            raise StartupRefused(f"{backup} holds no chains: name a folder that shardnet backup wrote, or a copy of a stopped network")
+        options = read_options(Layout(backup))
+        is_whole = is_whole_network(backup)
+        is_occupied = not copying.is_vacant(folder)
+        if is_occupied:
+            replacing.require_same_nodes(folder, backup)
+        if given_id is None and not is_whole:
+            raise StartupRefused(
+                f"{backup} holds only part of a network, and all parts need one restore id: "
+                f"add --id {NEW} on the first machine, and the id that it prints on the others"
+            )
     is_joining = given_id not in (None, NEW)
     restore_id = given_id if given_id is not None and is_joining else make_restore_id(int(time.time()), secrets.token_bytes(2))
     if is_joining:
@@ -96,9 +99,10 @@ def restore(backup: Path, folder: Path, given_id: str | None, warn: copying.Warn
     replaced = folder.with_name(f"{folder.name}.replaced-{time_stamp()}-{secrets.token_hex(2)}") if is_occupied else None
     with folders.kept_stopped(folder) if is_occupied else nullcontext():
         folders.require_stopped(backup)
-        folders.require_whole(backup, folder)
+        with _differences_before_refusal(backup, warn):
+            folders.require_whole(backup, folder, _REMEDY)
         with copying.draft_of(backup, folder, warn) as draft:
-            for warning in checksums.find_differences(backup, draft.path):
+            for warning in checksums.find_differences(backup, draft.path, copying.copied_files(draft.path)):
                 warn(warning)
             for warning in trial.require_startable(draft.path, backup, folder, f"repair that, or {_REMEDY}"):
                 warn(warning)
@@ -113,6 +117,18 @@ def restore(backup: Path, folder: Path, given_id: str | None, warn: copying.Warn
                 folder.rename(replaced)
             copying.publish(draft.path, folder)
     return Restored(restore_id, nodes, is_whole, replaced, settings)
+
+
+@contextmanager
+def _differences_before_refusal(backup: Path, warn: copying.Warn) -> Iterator[None]:
+    """Warn of the backup's changed files if the block refuses it before it is copied, because they may be the cause."""
+    try:
+        yield
+    except UserError:
+        with suppress(OSError, UserError):  # The refusal matters more than a failed comparison.
+            for warning in checksums.find_differences(backup, backup, copying.copied_files(backup)):
+                warn(warning)
+        raise
 
 
 def _mark(store: Path, backup: Path, restore_id: str, *, has_lost_votes: bool, clears_conflicts: bool) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import os
 import re
+from collections.abc import Iterable
 from pathlib import Path
 
 from primitives.settings.restore_ids import restore_timestamp
@@ -22,10 +23,10 @@ DIFFERENCES_SHOWN_MAX = 1_000
 _LINE = re.compile(rb"\\?([0-9a-f]{64}) [ *](.{1,4096})")
 
 
-def write_list(folder: Path) -> None:
-    """Add the list to a finished copy. Only its owner may read it, because it holds hashes of secrets."""
+def write_list(folder: Path, files: Iterable[Path]) -> None:
+    """Add the list of its `files` to a finished copy. Only its owner may read it, because it holds hashes of secrets."""
     path = folder / LIST_FILE
-    found = _checksums(folder)
+    found = _checksums(folder, files)
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
         for name, checksum in found.items():
             file.write((b"\\" if b"\\" in name else b"") + checksum + b"  " + name + b"\n")
@@ -33,8 +34,8 @@ def write_list(folder: Path) -> None:
     sync(folder)
 
 
-def find_differences(backup: Path, copy: Path) -> list[str]:
-    """Return a warning for each file in which a fresh `copy` of `backup` differs from the list. A backup without a list has none."""
+def find_differences(backup: Path, copy: Path, files: Iterable[Path]) -> list[str]:
+    """Return a warning for each difference between the backup's list, if any, and the `files` of `copy`, which may be `backup`."""
     # One node's folder may be restored from the backup of a network.
     top = next((folder for folder in (backup, backup.parent) if os.path.lexists(folder / LIST_FILE)), None)
     if top is None:
@@ -48,7 +49,7 @@ def find_differences(backup: Path, copy: Path) -> list[str]:
         return [f"{path} does not list the folder's last restore, so no checksums were compared"]
     prefix = b"" if top == backup else _escaped(backup.name) + b"/"
     listed = {name.removeprefix(prefix): checksum for name, checksum in listed.items() if name.startswith(prefix)}
-    found = _checksums(copy)
+    found = _checksums(copy, files)
     names = sorted(name for name in listed.keys() | found.keys() if listed.get(name) != found.get(name))
     warnings = [f"{path} is damaged, so only its intact lines were compared"] if is_damaged else []
     for name in names[:DIFFERENCES_SHOWN_MAX]:
@@ -83,8 +84,8 @@ def _read_list(path: Path) -> tuple[dict[bytes, bytes], bool]:
     return listed, is_damaged
 
 
-def _checksums(folder: Path) -> dict[bytes, bytes]:
-    return {_escaped(str(path.relative_to(folder))): _checksum(path) for path in sorted(folder.rglob("*")) if path.is_file()}
+def _checksums(folder: Path, files: Iterable[Path]) -> dict[bytes, bytes]:
+    return {_escaped(str(path)): _checksum(folder / path) for path in files}
 
 
 def _checksum(path: Path) -> bytes:

@@ -85,6 +85,11 @@ def size_bytes(folder: Path) -> int:
     return sum(found[0] for found in _listing(folder).values() if found is not None)
 
 
+def copied_files(folder: Path) -> Iterator[Path]:
+    """Yield the relative path of each file that a copy of `folder` holds."""
+    yield from (path for path, found in _listing(folder).items() if found is not None)
+
+
 def _listing(folder: Path, inside: Path = Path(), above: frozenset[Path] = frozenset()) -> dict[Path, tuple[int, int] | None]:
     """Return each file's size and time of change, and None for each folder, parents first. Links are followed, sockets skipped."""
     here = (folder / inside).resolve()

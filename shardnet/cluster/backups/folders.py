@@ -44,7 +44,7 @@ def kept_stopped(folder: Path) -> Iterator[None]:
         yield
 
 
-def require_whole(folder: Path, home: Path) -> None:
+def require_whole(folder: Path, home: Path, remedy: str) -> None:
     """Raise `StartupRefused` if a database lacks files, or if a node would keep its data elsewhere when `folder` is at `home`."""
     for config in sorted(folder.glob("node-*/node.toml")):
         own = home / config.parent.name
@@ -55,4 +55,4 @@ def require_whole(folder: Path, home: Path) -> None:
             raise StartupRefused(f"{config} keeps the node's data in {data}: name that folder instead, and copy this one with cp -a")
     for path in databases(folder):
         if damage := find_damage(path):
-            raise StartupRefused(f"{path} is damaged ({damage}): move it out of {folder} if another node has an intact copy")
+            raise StartupRefused(f"{path} is damaged ({damage}): move it out of {folder} if another node has an intact copy, or {remedy}")

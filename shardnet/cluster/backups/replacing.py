@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+import tomllib
 from pathlib import Path
 
 from node.hosting.names import STORE
 from primitives.errors import StartupRefused
+from primitives.support.texts import read_text
 from shardnet.cluster.backups.folders import data_folders
 from shardnet.cluster.layout import Layout
 
@@ -20,7 +22,10 @@ def require_same_nodes(folder: Path, backup: Path) -> None:
     """Raise `StartupRefused` unless `folder` is that of the backup's network and nodes. A damaged file counts as the same."""
     if data_folders(backup) == [backup]:
         if not (folder / "node.key").exists() and not (folder / STORE).is_dir():
-            raise StartupRefused(f"{folder} is not the folder of a node: name another --data-dir")
+            remedy = "name another --data-dir"
+            if Layout(folder).genesis.exists() and Layout(backup.parent).genesis.exists():
+                remedy = f"restore the parent folder {backup.parent} for all nodes, or {remedy} for one"
+            raise StartupRefused(f"{folder} is not the folder of a node: {remedy}")
         if _differ(_read(folder / "node.id"), _read(backup / "node.id")):
             raise StartupRefused(f"{folder} is the folder of another node than the backup: {_ASIDE}")
         return
@@ -29,7 +34,7 @@ def require_same_nodes(folder: Path, backup: Path) -> None:
     if not (layout.genesis.exists() or layout.network.exists() or nodes):
         raise StartupRefused(f"{folder} is not the folder of a network: name another --data-dir")
     if _differ(_genesis(folder), _genesis(backup)):
-        raise StartupRefused(f"{folder} holds another network than the backup: {_ASIDE}")
+        raise StartupRefused(f"{folder} holds another network than the backup, or one genesis.json was edited: {_ASIDE}")
     if missing := [name for name in nodes if not (backup / name).is_dir()]:
         raise StartupRefused(f"{folder} has {missing[0]}, which the backup lacks: {_ASIDE}")
 
@@ -47,9 +52,29 @@ def require_unused(folder: Path, restore_id: str) -> None:
 
 
 def changed_settings(folder: Path, backup: Path) -> list[str]:
-    """Return the configuration files of `folder` that differ in the backup."""
+    """Return the configuration files of `folder` whose settings differ in the backup, as `FILE (NAME, NAME)`. Values may be secret."""
     names = [path.relative_to(folder) for pattern in _SETTINGS for path in sorted(folder.glob(pattern))]
-    return [str(name) for name in names if _differ(_read(folder / name), _read(backup / name))]
+    changed = []
+    for name in names:
+        if not _differ(_read(folder / name), _read(backup / name)):
+            continue
+        present = _parse(folder / name)
+        saved = _parse(backup / name)
+        if isinstance(present, dict) and isinstance(saved, dict):
+            if keys := sorted(key for key in present.keys() | saved.keys() if present.get(key) != saved.get(key)):
+                changed.append(f"{name} ({', '.join(keys)})")
+        elif present is None or present != saved:
+            changed.append(str(name))
+    return changed
+
+
+def _parse(path: Path) -> object:
+    """Return the content of a TOML or JSON file, or None if it is damaged."""
+    try:
+        text = read_text(path)
+        return tomllib.loads(text) if path.suffix == ".toml" else json.loads(text)
+    except (OSError, ValueError, RecursionError):
+        return None
 
 
 def _differ(one: object, other: object) -> bool:

@@ -179,3 +179,8 @@ def test_explorer_event_list_covers_the_contract_abis(name):
     events = [entry for entry in abi if entry["type"] == "event"]
     forms = {(entry["name"], tuple(one["type"] + " indexed" * one["indexed"] for one in entry["inputs"])) for entry in events}
     assert forms - known == set()
+
+
+def test_no_field_truncates_pasted_text_before_it_is_trimmed():
+    sources = [*FOLDER.rglob("*.js"), FOLDER / "index.html"]
+    assert [path.name for path in sources if "maxlength" in path.read_text().lower()] == []

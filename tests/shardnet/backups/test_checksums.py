@@ -85,3 +85,18 @@ def test_list_that_an_older_release_restored_is_neither_compared_nor_copied(netw
         f"{network / LIST_FILE} does not list the folder's last restore, so no checksums were compared"
     ]
     assert warnings_of("restore", "second") == []
+
+
+def test_edited_genesis_is_named_before_the_refusal(saved):
+    (saved / "genesis.json").write_text((saved / "genesis.json").read_text().replace("735700", "735800"))
+    warning, refusal = run("restore", saved, code=2).splitlines()
+    assert warning == f"warning: {saved}/genesis.json has changed since the backup"
+    assert "genesis.json was edited" in refusal
+
+
+def test_deleted_log_is_named_before_the_refusal(saved):
+    [log] = saved.glob("node-0/node/*.log")
+    log.unlink()
+    warning, refusal = run("restore", saved, code=2).splitlines()
+    assert warning == f"warning: {log} was backed up, but is missing"
+    assert "or restore another backup" in refusal

@@ -69,7 +69,15 @@ def test_restore_names_the_settings_that_go_back(network):
     assert "warning" not in run("restore", "saved")
     with (network / "node-1/node.toml").open("a") as config:
         config.write("# changed\n")
-    assert "the settings in node-1/node.toml went back" in run("restore", "saved")
+    assert "warning" not in run("restore", "saved")
+    path = network / "node-1/node.toml"
+    path.write_text('allow_origin = "secret"\n' + re.sub(r"(?m)^rpc_port.*\n", "", path.read_text()))
+    options = network / "network.json"
+    options.write_text(json.dumps(json.loads(options.read_text()) | {"listen_host": "secret"}))
+    (network / "node-0/node.toml").write_text("damaged secret")
+    output = run("restore", "saved")
+    assert "in network.json (listen_host), node-0/node.toml, node-1/node.toml (allow_origin, rpc_port) went back" in output
+    assert "secret" not in output
 
 
 def test_conflict_is_cleared_only_on_request(network):
@@ -89,6 +97,7 @@ def test_conflict_is_cleared_only_on_request(network):
         (("restore", "other"), "holds no chains"),
         (("restore", ".shardnet", "--data-dir", "other"), "is not the folder of a network"),
         (("restore", ".shardnet/node-0", "--id", "new"), "is not the folder of a node"),
+        (("restore", ".shardnet/node-0"), "restore the parent folder"),
     ],
 )
 def test_wrong_folder_is_refused_and_nothing_changes(network, tmp_path, arguments, advice):

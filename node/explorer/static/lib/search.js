@@ -7,6 +7,7 @@ import { int } from "./format.js";
 
 const NUMBER = /^(?:#?\s*\d{1,15}|0x[0-9a-f]{1,12})$/i;
 const NAMES_SHOWN_MAX = 3;
+const QUERY_CHARACTERS_MAX = 80;
 const NOTHING = "Nothing was found. Something sent just now may take a second, and something old may have been pruned.";
 const INVALID = "This is not a valid search. Search for a contract's name, a block number or hash, a transaction hash, a message id, or an address.";
 
@@ -15,7 +16,7 @@ export function watchSearch() {
   const form = document.getElementById("search"), field = document.getElementById("query");
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    const text = field.value.trim().replace(/,/g, "");
+    const text = [...field.value.trim().replace(/,/g, "")].slice(0, QUERY_CHARACTERS_MAX).join("");
     if (!text) return field.focus();
     location.hash = addressError(text) === null ? `#/address/${text.toLowerCase()}` : `#/search/${encodeURIComponent(text)}`;
     field.value = "";

@@ -24,7 +24,7 @@ export async function faucetView(app) {
 function faucet(app, grants) {
   const { config } = app;
   const statusText = h("p", { class: "said", role: "status" }), done = h("ul", { class: "lines given" });
-  const address = h("input", { id: "faucet-address", name: "address", required: true, maxlength: 42, spellcheck: "false", autocapitalize: "off", placeholder: "0x…", "aria-describedby": "faucet-said" });
+  const address = h("input", { id: "faucet-address", name: "address", required: true, spellcheck: "false", autocapitalize: "off", placeholder: "0x…", "aria-describedby": "faucet-said" });
   statusText.id = "faucet-said";
   const choice = h("fieldset", { class: "choice" }, h("legend", null, "On shard"), config.shards.map((entry) =>
     h("label", null, h("input", { type: "radio", name: "shard", value: entry.shard, checked: entry.shard === 0 }), h("span", null, chainMark(entry.shard), `Shard ${entry.shard}`))));

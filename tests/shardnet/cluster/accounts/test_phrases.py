@@ -7,7 +7,7 @@ from eth_account import Account
 from eth_account.hdaccount import ETHEREUM_DEFAULT_PATH, key_from_seed, seed_from_mnemonic
 from eth_account.hdaccount.mnemonic import Mnemonic
 
-from primitives.errors import InvalidConfig
+from primitives.errors import InvalidConfig, StartupRefused
 from shardnet.cli.named_accounts import read_mnemonic
 from shardnet.cluster.accounts.choosing import accounts_of, choose_accounts
 from shardnet.cluster.accounts.public import REFUSED_PHRASES, TOOL_PHRASES
@@ -22,6 +22,8 @@ FORMS = {
     "list": str,
     "variable": lambda words: f'# ours\nexport SHARDNET_MNEMONIC="{" ".join(words)}"\n',
     "numbered": lambda words: "Recovery phrase:\r\n" + "\r\n".join(f"{at}) {word}" for at, word in enumerate(words, 1)),
+    "title": lambda words: "Secret Recovery Phrase\n" + "\n".join(f"{at}\n{word}" for at, word in enumerate(words, 1)),
+    "dots": ".".join,
     "columns": lambda words: "\n".join(f"{at + 1}.{words[at]}\t{at + 7}.{words[at + 6]}" for at in range(6)),
     "invisible": "\u200b\xa0".join,
 }
@@ -63,6 +65,8 @@ def test_files(tmp_path, content):
         (PHRASE.replace("pony", "ponyy"), "word 10 is not"),
         (PHRASE.replace("tackle", "pony"), "checksum"),
         (FORMS["numbered"](WORDS).replace("3)", "2)"), "numbering"),
+        (FORMS["numbered"](WORDS).replace("\n1) ", "\n"), "numbering"),
+        *((name, "write @FILE") for name in ("pony.txt", "m1.txt", "../keys/pony")),
         ("0x" + "9d" * 32, "a key"),
     ],
 )
@@ -110,3 +114,8 @@ def test_funded_account_of_ganache_warns(tmp_path, capsys):
     (tmp_path / "team").write_text("0x90F8bf6A479f320ead074411a4B0e7944Ea8c9C1")
     assert run("genesis", "--out", tmp_path / "net", "--nodes", 1, "--funded-accounts", tmp_path / "team") == 0
     assert "everybody knows the key" in capsys.readouterr().err
+
+
+def test_dev_reads_no_file_and_advises_the_shell():
+    with pytest.raises(StartupRefused, match="cat FILE"):
+        derive_accounts(Settings(mnemonic="@m1.txt"))
