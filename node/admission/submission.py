@@ -85,7 +85,7 @@ class Admission:
         self._known_senders: dict[int, KnownSenders] = {}
         """By shard, the object that tells the executor who sent each pooled transaction.
 
-        This saves signature recovery when a peer's block is executed. The dict is empty if this node runs all validators itself.
+        This saves signature recovery when a peer's block is executed. It is not used while this node runs all validators itself.
         """
         self._clients: dict[int, set[SubmittedBatch]] = {}
         """The batches of submitted transactions that a caller is still waiting on, by shard."""

@@ -55,7 +55,7 @@ class _Core:
     """A fake core that only adds transactions to its pool."""
 
     def __init__(self, genesis: Genesis, chain: Any) -> None:
-        self.context = SimpleNamespace(parameters=genesis.parameters, genesis=genesis, local=range(len(genesis.validators)))
+        self.context = SimpleNamespace(parameters=genesis.parameters, genesis=genesis, runs_all_validators=True)
         self.production = None
         self.shards = {0: chain}
 
