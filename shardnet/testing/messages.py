@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -103,6 +104,16 @@ def held_messages(shards: Sequence[Shard], *, keeps_encoding: bool = False) -> l
         )
         for each in shards[0].rpc("dev_heldMessages")
     ]
+
+
+def wants_encoded_data() -> bool:
+    """Return whether the user has selected a release that left a held message's `data` in the protocol's encoding."""
+    if not os.environ.get("EMULATE_SHARDNET"):
+        return False
+    # The library otherwise imports nothing from `node`, which a project's own module of that name would hide.
+    from node.emulation import Earlier, emulates
+
+    return emulates(Earlier.ENCODED_HELD_DATA)
 
 
 def _call_data(message: dict[str, Any]) -> bytes:

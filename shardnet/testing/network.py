@@ -10,7 +10,6 @@ from urllib.parse import urlsplit
 
 from eth_utils import to_checksum_address
 
-from node.emulation import Earlier, emulates
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from primitives.support.python_release import check_python_release
@@ -29,7 +28,7 @@ from shardnet.testing.call_trees import CallTree, call_tree
 from shardnet.testing.contracts import Contract, Deployed
 from shardnet.testing.following import Progress, wait_for_messages
 from shardnet.testing.jobs import hold_jobs, run_job
-from shardnet.testing.messages import HeldMessage, Message, deliver_message, held_messages
+from shardnet.testing.messages import HeldMessage, Message, deliver_message, held_messages, wants_encoded_data
 from shardnet.testing.order_run import Check, Step
 from shardnet.testing.orders import ORDERS_MAX, Exploration, explore
 from shardnet.testing.parameters import check_integers, check_wei, salt_number
@@ -230,7 +229,7 @@ class Network:
 
     def held_messages(self) -> list[HeldMessage]:
         """Return the cross-shard messages that are being held back, sorted by source, then destination, then age (oldest first)."""
-        return held_messages(self.shards, keeps_encoding=emulates(Earlier.ENCODED_HELD_DATA))
+        return held_messages(self.shards, keeps_encoding=wants_encoded_data())
 
     def deliver_message(self, source: int, destination: int) -> Message:
         """Deliver and return the oldest held message from one shard to another. Any messages that its delivery sends are held too."""
