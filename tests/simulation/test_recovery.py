@@ -179,6 +179,7 @@ def test_returning_validator_catches_up_although_a_faulty_peer_connects_first(fa
 
 
 @pytest.mark.long
+@pytest.mark.timeout(3600)  # It computes for minutes, so a busy machine can exceed the default.
 def test_slow_peer_increases_sync_time_of_2000_blocks_by_at_most_half():
     times = []
     for fault in (None, "drips"):
