@@ -1,6 +1,7 @@
 """Fast encoding, decoding and Merkle roots of SSZ types. A node spends much of its time here, so each type is compiled once.
 
 The types come from the `ssz` library, whose own codec is a hundred times slower. Tests compare the two.
+A container's functions are generated as source code, like the methods of a dataclass. Only its declaration enters that code.
 Source: the SSZ specification (consensus-specs, ssz/simple-serialize.md).
 """
 
@@ -11,8 +12,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from hashlib import sha256
-from operator import attrgetter
-from struct import Struct
+from itertools import accumulate
+from operator import gt
+from struct import Struct, pack, unpack_from
 from struct import error as StructError  # noqa: N812
 from typing import Any
 
@@ -37,7 +39,7 @@ class Codec:
     """Length of an encoding in bytes, or None for a variable-size type."""
     encode: Callable[[Any], bytes]
     decode: Callable[[bytes], Any]
-    """Function that decodes bytes or raises `InvalidEncoding`. It may accept non-canonical bytes; `Container.decode` checks for those."""
+    """Function that decodes bytes or raises `InvalidEncoding`. It accepts only the bytes that `encode` gives for the result."""
     root: Callable[[Any], bytes]
     is_basic: bool = False
     """True for an integer type. Unlike other values, the integers in an SSZ list are packed together into 32-byte Merkle chunks."""
@@ -61,7 +63,8 @@ def compile_sedes(kind: Any) -> Codec:
     if isinstance(kind, sedes.List):
         return _sequence(compile_sedes(kind.element_sedes), kind.max_length)
     assert isinstance(kind, sedes.Container), f"no codec for {kind!r}"
-    return _structure(kind)
+    codec: Codec = kind.cls.codec()
+    return codec
 
 
 # -- Merkle trees
@@ -124,7 +127,7 @@ def _byte_vector(size: int) -> Codec:
     def encode(value: bytes) -> bytes:
         if len(value) != size:
             raise malformed(f"the value has {len(value)} bytes instead of {size}")
-        return bytes(value)
+        return value if type(value) is bytes else bytes(value)
 
     chunks = (size + CHUNK_BYTES - 1) // CHUNK_BYTES
     if chunks == 1:
@@ -136,7 +139,7 @@ def _byte_list(limit: int) -> Codec:
     def check(value: bytes) -> bytes:
         if len(value) > limit:
             raise InvalidEncoding(EncodingReason.TOO_LARGE, f"the value has {len(value)} bytes, but the limit is {limit}")
-        return bytes(value)
+        return value if type(value) is bytes else bytes(value)
 
     chunks = (limit + CHUNK_BYTES - 1) // CHUNK_BYTES
     return Codec(None, check, check, lambda value: _mix_in(merkleize(_pack(check(value)), chunks), len(value)))
@@ -172,24 +175,25 @@ def _bits(limit: int) -> Codec:
 # -- composite types
 
 
-def _split(data: bytes, first: int, offsets: Sequence[int]) -> list[bytes]:
-    """Split SSZ `data` into variable-size parts at `offsets`, which must start at `first`, never decrease and stay within `data`."""
-    if offsets and offsets[0] != first:
-        raise malformed(f"the first variable-size SSZ field starts at offset {offsets[0]} instead of {first}")
+def _bad_offsets(first: int, expected: int) -> InvalidEncoding:
+    """Return the error for offsets that do not start at `expected`, that decrease, or that point beyond the data."""
+    if first != expected:
+        return malformed(f"the first variable-size SSZ field starts at offset {first} instead of {expected}")
+    return malformed("the variable-size SSZ fields overlap, or extend beyond the end of the data")
+
+
+def _split(data: bytes, offsets: Sequence[int]) -> list[bytes]:
+    """Split an SSZ list into its elements at `offsets`, which must never decrease and stay within `data`."""
     ends = [*offsets[1:], len(data)]
-    if any(start > end for start, end in zip(offsets, ends, strict=True)):
-        raise malformed("the variable-size SSZ fields overlap, or extend beyond the end of the data")
+    if any(map(gt, offsets, ends)):
+        raise _bad_offsets(offsets[0], OFFSET_BYTES * len(offsets))
     return [data[start:end] for start, end in zip(offsets, ends, strict=True)]
 
 
 def _join(parts: Sequence[bytes]) -> bytes:
     """Encode variable-size parts as a table of offsets followed by the parts."""
-    at = OFFSET_BYTES * len(parts)
-    offsets = []
-    for part in parts:
-        offsets.append(at.to_bytes(OFFSET_BYTES, "little"))
-        at += len(part)
-    return b"".join((*offsets, *parts))
+    *offsets, _end = accumulate(map(len, parts), initial=OFFSET_BYTES * len(parts))
+    return b"".join((pack(f"<{len(parts)}I", *offsets), *parts))
 
 
 def _sequence(element: Codec, limit: int) -> Codec:
@@ -216,8 +220,8 @@ def _sequence(element: Codec, limit: int) -> Codec:
         if first % OFFSET_BYTES or not OFFSET_BYTES <= first <= len(data):
             raise malformed(f"the SSZ list's first offset ({first}) is zero, misaligned or past the end of the data ({len(data)} bytes)")
         check(first // OFFSET_BYTES)
-        offsets = [int.from_bytes(data[at : at + OFFSET_BYTES], "little") for at in range(0, first, OFFSET_BYTES)]
-        return tuple([element.decode(part) for part in _split(data, first, offsets)])
+        offsets = unpack_from(f"<{first // OFFSET_BYTES}I", data)
+        return tuple([element.decode(part) for part in _split(data, offsets)])
 
     def root(value: Sequence[Any]) -> bytes:
         check(len(value))
@@ -230,123 +234,120 @@ def _sequence(element: Codec, limit: int) -> Codec:
     return Codec(None, encode, decode, root)
 
 
-@dataclass(frozen=True, slots=True)
-class _Leaf:
-    """Describes how `struct` packs one field of an SSZ container. A variable-size field is packed as its offset."""
-
-    path: str
-    layout: str
-    """This entry's format code for the `struct` module, such as `Q` or `32s`."""
-    size: int
-    is_bytes: bool
-    """True for a byte string. Its length needs a separate check, because the `struct` module pads or truncates silently."""
-    is_wide: bool
-    """True for integers that are too wide for the `struct` module."""
-
-
 _WORDS = {1: "B", 2: "H", 4: "I", 8: "Q"}
+_CONTAINER_SOURCE = """
+def encode(value):
+    end = {fixed}
+    {encoding}
+    try:
+        return join((pack({leaves}), {tails}))
+    except StructError as error:
+        raise malformed(str(error)) from error
+
+def decode(data):
+    if len(data) {comparison} {fixed}:
+        raise malformed(f"the container has {{len(data)}} bytes, expected {expected}")
+    {leaves} = unpack(data)
+    {splitting}
+    return {construction}
+
+def root(value):
+    return merkleize(({roots},), {field_count})
+"""
 
 
 class _Layout:
-    """Describes how to pack the fixed-size part of an SSZ container in one `struct` call. Nested fixed-size containers are flattened."""
+    """Collects the code that packs the fixed-size part of an SSZ container in one `struct` call.
+
+    Nested fixed-size containers are flattened. Each packed value is a leaf, and has a local variable. The leaf of a variable-size field
+    is its offset, and the field's bytes are a tail.
+    """
 
     def __init__(self, kind: Any) -> None:
-        self.leaves: list[_Leaf] = []
-        self.variable: list[tuple[str, Codec]] = []
-        """Attribute path and codec of each variable-size field, in order."""
-        self.make = self._walk(kind, "")
-        """Factory that takes an iterator of decoded field values and returns the container."""
+        self.scope: dict[str, Any] = {}
+        """The global names of the generated code."""
+        self.formats: dict[str, str] = {}
+        """The `struct` format of each leaf, such as `Q` or `32s`."""
+        self.tails: dict[str, str] = {}
+        """The variable of each tail, by the leaf that holds its offset."""
+        self.encoding: list[str] = []
+        """Statements that compute the leaves and tails from `value`."""
+        self.construction = self._add_container(kind, "")
+        """Expression that builds the container from the leaves and tails."""
 
-    def _walk(self, kind: Any, prefix: str) -> Callable[[Any], Any]:
-        """Add the fields of container type `kind`, naming each `prefix` + name. Return a function that builds it from decoded values."""
-        parts: list[Callable[[Any], Any]] = []
-        for name, field in zip(kind.names, kind.field_sedes, strict=True):
-            path = prefix + name
-            if isinstance(field, sedes.UInt):
-                word = _WORDS.get(field.size)
-                self.leaves.append(_Leaf(path, word or f"{field.size}s", field.size, is_bytes=False, is_wide=word is None))
-                parts.append(next if word else _next_wide)
-            elif isinstance(field, sedes.ByteVector):
-                self.leaves.append(_Leaf(path, f"{field.max_length}s", field.max_length, is_bytes=True, is_wide=False))
-                parts.append(next)
-            elif isinstance(field, sedes.Container) and field.is_fixed_sized:
-                parts.append(self._walk(field, path + "."))
-            else:
-                codec = compile_sedes(field)
-                assert codec.size is None, "what is of fixed size is laid out"
-                self.leaves.append(_Leaf(path, "I", OFFSET_BYTES, is_bytes=False, is_wide=False))
-                self.variable.append((path, codec))
-                parts.append(next)
-        make = kind.cls
-        build = tuple(parts)
-        if any(field.kw_only for field in dataclasses.fields(make)):
-            named = tuple(zip(kind.names, build, strict=True))
-            return lambda values: make(**{name: part(values) for name, part in named})
-        return lambda values: make(*[part(values) for part in build])
+    def name_of(self, function: object) -> str:
+        """Make a function or class available to the generated code, and return its name there."""
+        name = f"function{len(self.scope)}"
+        self.scope[name] = function
+        return name
+
+    def _add_container(self, kind: Any, prefix: str) -> str:
+        """Add the fields of a container at the attribute path `prefix`. Return the expression that decodes it."""
+        is_named = any(field.kw_only for field in dataclasses.fields(kind.cls))
+        fields = zip(kind.names, kind.field_sedes, strict=True)
+        arguments = [(f"{name}=" if is_named else "") + self._add_field(field, prefix + name) for name, field in fields]
+        return f"{self.name_of(kind.cls)}({', '.join(arguments)})"
+
+    def _add_field(self, kind: Any, path: str) -> str:
+        """Add the field at an attribute path. Return the expression that decodes it."""
+        if isinstance(kind, sedes.Container) and kind.is_fixed_sized:
+            return self._add_container(kind, path + ".")
+        leaf = f"leaf{len(self.formats)}"
+        codec = compile_sedes(kind)
+        size = codec.size
+        if size is None:
+            tail = f"tail{len(self.tails)}"
+            self.formats[leaf] = _WORDS[OFFSET_BYTES]
+            self.tails[leaf] = tail
+            self.encoding += [f"{tail} = {self.name_of(codec.encode)}(value.{path})", f"{leaf} = end", f"end += len({tail})"]
+            return f"{self.name_of(codec.decode)}({tail})"
+        self.formats[leaf] = f"{size}s"
+        self.encoding.append(f"{leaf} = value.{path}")
+        if not codec.is_basic:
+            # `struct` would pad or truncate the bytes silently.
+            self.encoding.append(f"if len({leaf}) != {size}: raise malformed(f'field {path} has {{len({leaf})}} bytes instead of {size}')")
+            return leaf
+        if size in _WORDS:
+            self.formats[leaf] = _WORDS[size]
+            return leaf
+        self.encoding.append(f"{leaf} = {leaf}.to_bytes({size}, 'little')")
+        return f"from_bytes({leaf}, 'little')"
+
+    def splitting(self, fixed: int) -> list[str]:
+        """Return the statements that check the offsets, and cut `data` into tails. `fixed` is the size of all leaves in bytes."""
+        if not self.tails:
+            return []
+        bounds = [*self.tails, "len(data)"]
+        check = f"if not {fixed} == {' <= '.join(bounds)}: raise bad_offsets({bounds[0]}, {fixed})"
+        return [check, *(f"{tail} = data[{bounds[at]}:{bounds[at + 1]}]" for at, tail in enumerate(self.tails.values()))]
 
 
-def _next_wide(values: Any) -> int:
-    return int.from_bytes(next(values), "little")
-
-
-def _structure(kind: Any) -> Codec:
+def compile_container(kind: Any) -> Codec:
     """Build the codec of a container type, whose dataclass is `kind.cls`."""
     layout = _Layout(kind)
-    leaves = layout.leaves
-    variable = layout.variable
-    make = layout.make
-    packer = Struct("<" + "".join(leaf.layout for leaf in leaves))
-    fixed = packer.size
-    pack = packer.pack
-    unpack = packer.unpack_from
-    getter = attrgetter(*[leaf.path for leaf in leaves])
-    read = getter if len(leaves) > 1 else lambda value: (getter(value),)
-    lengths = tuple((at, leaf.size) for at, leaf in enumerate(leaves) if leaf.is_bytes)
-    wide = tuple((at, leaf.size) for at, leaf in enumerate(leaves) if leaf.is_wide)
-    variable_paths = {path for path, _ in variable}
-    slots = tuple(at for at, leaf in enumerate(leaves) if leaf.path in variable_paths)
-    slotted = tuple(zip(slots, (codec for _, codec in variable), strict=True))
-    roots = tuple(compile_sedes(field).root for field in kind.field_sedes)
-    own = attrgetter(*kind.names)
-    fields = own if len(kind.names) > 1 else lambda value: (own(value),)
-
-    def encode(value: Any) -> bytes:
-        values = list(read(value))
-        for at, size in lengths:
-            if len(values[at]) != size:
-                raise malformed(f"field {leaves[at].path} has {len(values[at])} bytes instead of {size}")
-        for at, size in wide:
-            values[at] = values[at].to_bytes(size, "little")
-        tail = []
-        end = fixed
-        for at, codec in slotted:
-            part = codec.encode(values[at])
-            values[at] = end
-            end += len(part)
-            tail.append(part)
-        try:
-            head = pack(*values)
-        except StructError as error:
-            raise malformed(str(error)) from error
-        return b"".join((head, *tail)) if tail else head
-
-    def decode(data: bytes) -> Any:
-        if len(data) < fixed or (not slotted and len(data) != fixed):
-            raise malformed(f"the container has {len(data)} bytes, expected {'at least ' if slotted else ''}{fixed}")
-        values = list(unpack(data))
-        if slotted:
-            for (at, codec), part in zip(slotted, _split(data, fixed, [values[at] for at in slots]), strict=True):
-                values[at] = codec.decode(part)
-        return make(iter(values))
-
-    def root(value: Any) -> bytes:
-        return merkleize([compute(one) for compute, one in zip(roots, fields(value), strict=True)], len(roots))
-
+    packer = Struct("<" + "".join(layout.formats.values()))
+    fields = zip(kind.names, kind.field_sedes, strict=True)
+    source = _CONTAINER_SOURCE.format(
+        fixed=packer.size,
+        comparison="<" if layout.tails else "!=",
+        expected=f"at least {packer.size}" if layout.tails else packer.size,
+        leaves=", ".join(layout.formats) + ",",
+        tails=", ".join(layout.tails.values()),
+        encoding="\n    ".join(layout.encoding),
+        splitting="\n    ".join(layout.splitting(packer.size)),
+        construction=layout.construction,
+        roots=", ".join([f"{layout.name_of(compile_sedes(field).root)}(value.{name})" for name, field in fields]),
+        field_count=len(kind.names),
+    )
+    scope = layout.scope
+    scope.update(pack=packer.pack, unpack=packer.unpack_from, join=b"".join, from_bytes=int.from_bytes, merkleize=merkleize)
+    scope.update(malformed=malformed, bad_offsets=_bad_offsets, StructError=StructError)
+    exec(compile(source, f"<primitives/codec.py: {kind.cls.__name__}>", "exec"), scope)
     return Codec(
-        None if slotted else fixed,
-        _cached("_encoding", encode) if kind.cls.caches_encoding else encode,
-        decode,
-        _cached("_root", root) if kind.cls.caches_root else root,
+        None if layout.tails else packer.size,
+        _cached("_encoding", scope["encode"]) if kind.cls.caches_encoding else scope["encode"],
+        scope["decode"],
+        _cached("_root", scope["root"]) if kind.cls.caches_root else scope["root"],
     )
 
 

@@ -1,6 +1,6 @@
 """SSZ encoding and Merkle roots for frozen dataclasses, derived from their field annotations.
 
-The types come from the `ssz` library, and primitives/codec.py does the work. A decoded value must re-encode to the same bytes, so every
+The types come from the `ssz` library, and primitives/codec.py does the work. Decoding accepts only canonical bytes, so every
 value has one encoding. List limits apply to both encoding and decoding.
 Source: the SSZ specification (consensus-specs, ssz/simple-serialize.md).
 """
@@ -14,7 +14,7 @@ from typing import Annotated, Any, ClassVar, Self, get_args, get_origin, get_typ
 
 import ssz.sedes as sedes
 
-from primitives.codec import Codec, compile_sedes
+from primitives.codec import Codec, compile_container, compile_sedes
 from primitives.errors import EncodingReason, InvalidEncoding
 from primitives.types import Root
 
@@ -102,7 +102,7 @@ class Container:
     @functools.cache
     def codec(cls) -> Codec:
         """Return the codec that encodes, decodes and hashes this container."""
-        return compile_sedes(cls.sedes())
+        return compile_container(cls.sedes())
 
     @classmethod
     @functools.cache
@@ -141,12 +141,9 @@ class Container:
                 EncodingReason.TOO_LARGE, f"{cls.__name__} has {len(data)} bytes, but the limit is {cls.encoded_bytes_max}"
             )
         try:
-            value = cls.codec().decode(data)
+            value: Self = cls.codec().decode(data)
         except InvalidEncoding as error:
             raise InvalidEncoding(error.reason, f"{cls.__name__}: {error.message}") from error
-        assert isinstance(value, cls)
-        if value.encode() != data:
-            raise InvalidEncoding(EncodingReason.NOT_CANONICAL, cls.__name__)
         return value
 
     def hash_tree_root(self) -> Root:
