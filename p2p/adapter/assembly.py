@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Any
 
 from libp2p import new_host
@@ -16,6 +17,7 @@ from libp2p.security.noise.transport import PROTOCOL_ID as NOISE_PROTOCOL
 from libp2p.security.noise.transport import Transport as NoiseTransport
 from multiaddr import Multiaddr
 
+from p2p.adapter.locks import QuickLock
 from p2p.adapter.muxer import BoundedYamuxSelector
 from p2p.adapter.transport import NoAutoConnector, SocketTcp
 from p2p.network import NetworkSettings
@@ -51,10 +53,19 @@ def build_host(key_pair: KeyPair, transport: SocketTcp, settings: NetworkSetting
     network.upgrader.muxer_multistream = BoundedYamuxSelector(network.upgrader.muxer_multistream.negotiate_timeout)
     network.auto_connector = NoAutoConnector(network)
     network.retry_config = RetryConfig(max_retries=0)
+    network._notify = partial(_notify, network._notify)
     # Identify and the other default protocols are unused. Removing them reduces the attack surface.
     for protocol in list(host.get_mux().get_protocols()):
         host.remove_stream_handler(protocol)
     return host
+
+
+async def _notify(notify_all: Callable[..., Awaitable[None]], event: str, subject: Any) -> None:
+    """Notify libp2p's listeners, except about streams: they all ignore those, yet each would get a task. Give new streams a cheap lock."""
+    if event == "opened_stream":
+        subject._state_lock = QuickLock()
+    elif event != "closed_stream":
+        await notify_all(event, subject)
 
 
 class Notifee(INotifee):

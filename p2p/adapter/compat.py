@@ -18,6 +18,7 @@ from libp2p.network.swarm import Swarm
 from libp2p.pubsub.gossipsub import GossipSub
 from libp2p.pubsub.mcache import MessageCache
 from libp2p.pubsub.pubsub import Pubsub
+from libp2p.security.secure_session import SecureSession
 from libp2p.stream_muxer.yamux.yamux import Yamux, YamuxStream
 from libp2p.transport.tcp.tcp import TCPListener
 from libp2p.transport.upgrader import TransportUpgrader
@@ -32,11 +33,13 @@ _LOW_CREDIT_BYTES: Final = 192 * 1024
 _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
     (BasicHost, ("_swarm_stream_handler",)),
     (Swarm, ("dial_peer", "set_resource_manager", "set_stream_handler", "register_notifee", "get_connections")),
-    (Swarm, ("remove_conn", "notify_disconnected")),
+    (Swarm, ("remove_conn", "notify_disconnected", "_notify")),
     (AutoConnector, ("maybe_connect",)),
     (SwarmConn, ("close", "new_stream", "_add_stream", "remove_stream")),
     (NetStream, ("read", "write", "close", "reset")),
-    (Yamux, ("_read_data_body", "_write_frame", "_finalize_stream_locked", "get_remote_address", "open_stream")),
+    (Yamux, ("_write_frame", "_finalize_stream_locked", "get_remote_address", "open_stream")),
+    (Yamux, ("handle_incoming", "_cleanup_on_error")),
+    (SecureSession, ("_drain",)),
     (YamuxStream, ("_auto_tune_and_send_window_update", "send_window_update")),
     (TCPListener, ("close", "get_addrs")),
     (TrioTCPStream, ("read",)),
@@ -82,9 +85,10 @@ _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
 _ATTRIBUTES: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
     (Swarm, ("_negative_peer_cache", "auto_connector", "retry_config", "notifees", "listeners", "background_nursery")),
     (TransportUpgrader, ("muxer_multistream",)),
-    (Yamux, ("_write_lock", "stream_buffers", "secured_conn", "event_shutting_down")),
+    (Yamux, ("_write_lock", "stream_buffers", "secured_conn", "event_shutting_down", "_ping_event", "new_stream_send_channel")),
+    (NetStream, ("_state_lock",)),
     (Yamux, ("stream_backlog_semaphore", "next_stream_id", "streams", "streams_lock", "stream_events")),
-    (YamuxStream, ("recv_window", "window_lock", "stream_id", "conn", "_owns_backlog_slot", "_closed_at")),
+    (YamuxStream, ("recv_window", "send_window", "window_lock", "close_lock", "stream_id", "conn", "_owns_backlog_slot", "_closed_at")),
     (TCPListener, ("listeners", "handler")),
     (TrioTCPStream, ("stream", "read_lock")),
     (Pubsub, ("peers", "peer_queues", "peer_topics", "_peer_subscription_count", "seen_messages", "counter", "sign_key")),
@@ -176,7 +180,7 @@ def _names_mentioned(owner: type[Any]) -> set[str]:
 async def read_buffered(self: TrioTCPStream, n: int | None = None) -> bytes:
     """Return up to `n` bytes, or empty bytes at the end of the stream. This replaces `TrioTCPStream.read`.
 
-    libp2p reads each length prefix and each message separately. Without a buffer, one gossip message would cost four system calls.
+    libp2p reads each length prefix and each message separately. After the handshake, `Channel` takes over the buffer and the socket.
 
     Raises:
         ConnectionClosedError: the peer has reset the connection.

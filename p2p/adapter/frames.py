@@ -47,6 +47,11 @@ class FrameReader:
         self._frame_bytes_max = frame_bytes_max
         self._buffer = bytearray()
 
+    @property
+    def has_more(self) -> bool:
+        """True if data is buffered, so that `read_frame` may return without yielding."""
+        return bool(self._buffer)
+
     async def read_frame(self) -> bytes:
         """Return the content of the next frame.
 
@@ -144,8 +149,9 @@ class OutboundQueue:
             self._wake = trio.Event()
             self._hurry = trio.Event()
             await self._wake.wait()
-            with trio.move_on_after(RELAY_DELAY_SECONDS):
-                await self._hurry.wait()
+            if not self._hurry.is_set():
+                with trio.move_on_after(RELAY_DELAY_SECONDS):
+                    await self._hurry.wait()
         if self._closed:
             return None
         taken = bytearray()

@@ -37,6 +37,7 @@ from p2p.network import (
     NetworkSettings,
     Observe,
     PayloadTooLarge,
+    PeerId,
     Screen,
 )
 from primitives.errors import EncodingReason, PeerReason, Rejection
@@ -219,6 +220,8 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         try:
             while True:
                 await self._on_frame(peer, await reader.read_frame())
+                if reader.has_more:
+                    await trio.lowlevel.checkpoint()
         except (MalformedFrameError, DecodeError) as error:
             log.debug(LogEvent("malformed_frame", peer=peer, error=error))
             self._ports.observe("p2p_messages", {"topic": "", "result": "malformed"}, 1)
@@ -237,7 +240,6 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
 
     async def _on_frame(self, peer: ID, content: bytes) -> None:
         if self._ports.guard.is_blocked(peer) or not self._ports.guard.allows(peer, limits.FRAME_LIMIT, len(content)):
-            await trio.lowlevel.checkpoint()
             return
         rpc = rpc_pb2.RPC()
         rpc.ParseFromString(content)
@@ -245,7 +247,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         for subscription in rpc.subscriptions[:TOPICS_MAX]:
             await self._on_subscription(peer, subscription)
         for number, message in enumerate(rpc.publish):
-            if number % MESSAGES_BETWEEN_PAUSES_MAX == 0:
+            if number and number % MESSAGES_BETWEEN_PAUSES_MAX == 0:
                 await trio.lowlevel.checkpoint()
                 if self._ports.guard.is_blocked(peer):
                     return
@@ -342,7 +344,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             log.exception(LogEvent("decoder_failed", topic=topic, peer=forwarder))
             self._count(topic, "decoder_failed")
             return None
-        return GossipReceived(peer_id_from(ID(message.from_id)), topic, content, len(message.data))
+        return GossipReceived(_author_id(message.from_id), topic, content, len(message.data))
 
     def _count(self, topic: str, result: str) -> None:
         self._ports.observe("p2p_messages", {"topic": topic, "result": result}, 1)
@@ -412,6 +414,12 @@ def _author_key(name: bytes) -> Secp256k1PublicKey | None:
         log.debug(LogEvent("unreadable_author", error=repr(error)))
         return None
     return key if isinstance(key, Secp256k1PublicKey) else None
+
+
+@lru_cache(maxsize=1024)
+def _author_id(name: bytes) -> PeerId:
+    """Return the text of an authentic author's peer id. Cached, because Base58 is slow."""
+    return peer_id_from(ID(name))
 
 
 def _is_authentic(message: Any) -> bool:

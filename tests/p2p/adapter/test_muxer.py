@@ -34,6 +34,7 @@ def hold_writes(connection):
         await aclose()
         release.set()
 
+    connection.muxed_conn._channel._send_nowait = lambda packets: 0
     socket_stream.send_all = send_later
     socket_stream.aclose = close_and_release
     return held, release
