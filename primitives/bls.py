@@ -174,4 +174,6 @@ def aggregate(signatures: tuple[bytes, ...]) -> bytes:
     total = _signature_point(signatures[0])
     for signature in signatures[1:]:
         total = total + _signature_point(signature)
-    return bytes(total.compress())
+    combined = bytes(total.compress())
+    _cache_signature(combined, total)  # It is usually verified next.
+    return combined

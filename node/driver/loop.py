@@ -167,7 +167,8 @@ class CoreLoop:
         while True:
             await self._turn()
             after_turn()
-            await trio.lowlevel.checkpoint()
+            if self._inbox.has_effects or self._inbox.event_count:  # Otherwise the next turn yields, as it waits for an event.
+                await trio.lowlevel.checkpoint()
             stop = self._stop
             if stop is not None and stop.restart:
                 return stop
@@ -243,7 +244,10 @@ class CoreLoop:
                         assert self._nursery is not None
                         self._late.add(self._nursery, heard, size_bytes, lag_ms / 1000)
                     elif not self._route_to_admission(heard):
-                        await self._inbox.tell(heard)
+                        try:
+                            self._inbox.tell_nowait(heard)  # This saves a turn of the event loop.
+                        except trio.WouldBlock:
+                            await self._inbox.tell(heard)
                 case net.PeerConnected(peer) if self._greeter is not None:
                     self._greeter.on_connected(peer)
                 case net.PeerConnected(peer):

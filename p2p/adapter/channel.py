@@ -36,7 +36,7 @@ class Channel:
 
     @property
     def buffered_bytes(self) -> int:
-        """The number of bytes that `read` can return without waiting for the peer."""
+        """The number of decrypted bytes, which `read` returns without waiting for the peer."""
         return len(self._plain)
 
     async def read(self, size: int) -> bytearray:

@@ -139,6 +139,7 @@ class OutboundQueue:
         """Queue an empty frame if the connection was idle since the last call, so that the peer knows we are alive."""
         if self._is_quiet and not self:
             self.push(EMPTY_FRAME, control=True)
+            self._hurry.set()  # On an idle connection, a delay would only cost another wake-up.
         self._is_quiet = True
 
     async def take(self) -> bytes | None:

@@ -75,3 +75,11 @@ def test_proof_of_possession_and_message_signature_are_not_interchangeable() -> 
     assert not bls.verify_possession(other.public_key, key.prove_possession())
     assert not bls.verify_possession(key.public_key, key.sign(key.public_key))
     assert not bls.verify(key.public_key, key.public_key, key.prove_possession())
+
+
+def test_own_aggregate_is_verified_without_decoding_it(monkeypatch) -> None:
+    signature = bls.aggregate(tuple(key.sign(b"aggregated here") for key in KEYS))
+    keys = tuple(key.public_key for key in KEYS)
+    monkeypatch.setattr(bls, "BlstP2Element", None)
+    assert bls.fast_aggregate_verify(keys, b"aggregated here", signature)
+    assert not bls.fast_aggregate_verify(keys[1:], b"aggregated here", signature)

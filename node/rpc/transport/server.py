@@ -37,13 +37,15 @@ Listener = tuple[str, int, str]
 """An address to listen on: the host, the port (0 for any free port), and the endpoint that serves requests for the path `/`."""
 
 
-async def _abort_disconnected(connections: Collection[ClientConnection], observe: RpcObserver) -> None:
+async def _abort_disconnected(connections: Collection[ClientConnection], idle: trio.lowlevel.ParkingLot, observe: RpcObserver) -> None:
     """Poll the busy connections until cancelled. Abort a connection if two polls in a row find that its client has hung up.
 
-    Nothing reads a socket while its request runs, so only polling can detect a hang-up.
+    Nothing reads a socket while its request runs, so only polling can detect a hang-up. Without connections, wait in `idle`.
     """
     disconnected: set[ClientConnection] = set()
     while True:
+        if not connections:
+            await idle.park()
         await trio.sleep(DISCONNECT_CHECK_SECONDS)
         previous = disconnected
         disconnected = _disconnected(connections)
@@ -63,6 +65,7 @@ class _Server:
         self._all_closed = trio.Event()
         self._websockets = WebSockets(app, observe, self._stopping.wait)
         self._open: set[ClientConnection] = set()
+        self._idle = trio.lowlevel.ParkingLot()
         labels = ("connections_max", "client_connections_max", "client_refusals_rate")
         total, per_client, reserved = map(scale_connections, (CONNECTIONS_MAX, CLIENT_CONNECTIONS_MAX, LOCAL_CONNECTIONS))
         rates = rpc_rates("" if unlimited_clients is None else UNLIMITED_HINT)
@@ -74,7 +77,7 @@ class _Server:
             try:
                 async with trio.open_nursery() as accepting:
                     accepting.start_soon(self._app.hub.run)
-                    accepting.start_soon(_abort_disconnected, self._open, self._observe)
+                    accepting.start_soon(_abort_disconnected, self._open, self._idle, self._observe)
                     for listener, default_path in listeners:
                         handle = partial(self._limiter.serve, partial(self._connection, default_path))
                         accepting.start_soon(partial(trio.serve_listeners, handle, [listener], handler_nursery=connections))
@@ -94,6 +97,7 @@ class _Server:
         SOURCE.set(stream if quota is None else quota.usage.name)
         connection = self._connection_type(stream, default_path, quota, self._app, self._observe, self._stopping)
         self._open.add(connection)
+        self._idle.unpark()
         self._observe.connections(len(self._open))
         try:
             await connection.serve(self._websockets)
