@@ -29,7 +29,7 @@ from benchmarks.load.profiles import PER_SECOND, Profile, play
 from benchmarks.load.profiles import TRANSACTIONS as PROFILE_TRANSACTIONS
 from benchmarks.load.request import ANVIL, BLOCK_SECONDS, GAS_LIMIT, GROWING_TRANSACTIONS, TRANSACTIONS, Request, make_requests, title_of
 from benchmarks.load.run import default_pace, index_places, run
-from benchmarks.load.target import Target, running_network
+from benchmarks.load.target import Target, running_network, running_nodes
 from benchmarks.load.workload import SENDERS_MAX, Kind
 from benchmarks.paired.dev import other_command
 from benchmarks.statistics import PAIRS, show
@@ -136,9 +136,22 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
 @click.option("--gas-limit", type=int, default=GAS_LIMIT, show_default=True, help="Gas limit of a block of the fresh network.")
 @click.option("--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help="Ethereum fork of the fresh network.")
 @click.option("--rate", type=FloatRange(min=0, min_open=True), show_default="as fast as accepted", help="Transactions sent per second.")
-@click.option("--connections", type=click.IntRange(1, CONNECTIONS_MAX), default=4, show_default=True, help="Connections to each shard.")
+@click.option(
+    "--connections",
+    type=click.IntRange(1, CONNECTIONS_MAX),
+    default=4,
+    show_default=True,
+    help="Connections to each shard. The default is rounded up to a multiple of the nodes in --rpc.",
+)
 @click.option("--batch", type=click.IntRange(1, BATCH_MAX), default=100, show_default=True, help="Transactions in one JSON-RPC request.")
-@click.option("--rpc", metavar="URL", is_eager=True, help="Load the network that runs at this JSON-RPC address, instead of a fresh one.")
+@click.option(
+    "--rpc",
+    metavar="URL",
+    multiple=True,
+    is_eager=True,
+    help="Load the network that runs at this JSON-RPC address, instead of a fresh one. "
+    "Repeat it for several nodes: each shard's load is spread over those that host it.",
+)
 @click.option(
     "--chain-id",
     type=click.IntRange(1, 2**32 - 1),
@@ -204,16 +217,18 @@ def _other_network(against: str, settings: Options) -> tuple[str, StartNetwork]:
 
 def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -> None:
     """Send the load that --profile names to a running network."""
-    if values["rpc"] is None:
+    if not values["rpc"]:
         raise InvalidConfig("--profile", "this option needs a running network: start one with shardnet up, and pass its URL with --rpc")
+    if len(set(values["rpc"])) > 1:
+        raise InvalidConfig("--profile", "a profile is sent to one node: pass --rpc once")
     for name in sorted(set(given) - PROFILE_OPTIONS):
         raise InvalidConfig(flag(name), "this option cannot be combined with --profile: remove one of them")
     transactions = values["transactions"] if "transactions" in given else PROFILE_TRANSACTIONS
-    target = running_network(values["rpc"], values["chain_id"], 1)
+    target = running_network(values["rpc"][0], values["chain_id"], 1)
     if values["profile"] in OF_CONTRACTS:
         _play_scenario(values, given, target, as_json=as_json)
         return
-    target = running_network(values["rpc"], values["chain_id"], 2) if target.is_shardnet else target
+    target = running_network(values["rpc"][0], values["chain_id"], 2) if target.is_shardnet else target
     payer = coincurve.PrivateKey(bytes.fromhex(values["payer"].removeprefix("0x")))
     with Display.showing(transactions) as display:
         play(Profile(values["profile"]), target, payer, transactions, values["rate"] or PER_SECOND, partial(display.update, "sending"))
@@ -230,7 +245,7 @@ def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Ta
     target.require_chain_ids()
     started = time.monotonic()
     options = PlayOptions(values["profile"], values["payer"], load=SCENARIO_PLAYS)
-    outcome = perform(lambda: Client(values["rpc"]), options, partial(click.echo, err=True))
+    outcome = perform(lambda: Client(values["rpc"][0]), options, partial(click.echo, err=True))
     seconds = time.monotonic() - started
     if not outcome.adds_up:
         raise UserError(f"the scenario's final balances do not add up: for details, use shardnet scenario run {outcome.name}")
@@ -244,7 +259,7 @@ def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Ta
 def measure(requests: Sequence[Request], other: tuple[str, StartNetwork] | None, pairs: int) -> Outcome | Comparison | ShardComparison:
     """Run the load and return its result. To compare, pass one request per shard count, or an `other` network with its name."""
     first = requests[0]
-    running = None if first.rpc is None else running_network(first.rpc, first.workload.chain_id, first.workload.shards)
+    running = running_nodes(first.rpc, first.workload.chain_id, first.workload.shards) if first.rpc else None
     if running is not None:
         with closing(Client(running.url(0))) as client:
             requests = [replace(first, workload=replace(first.workload, prices=latest_rules(ShardClient(client)).prices))]

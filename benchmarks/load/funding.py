@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from contextlib import closing
 
@@ -9,13 +10,14 @@ import coincurve
 
 from benchmarks.load.pools import Unsigned
 from benchmarks.load.signing import TOKEN_UNITS, VALUE_WEI, contract_address, token_transfer
-from benchmarks.load.stage import TIMEOUT_SECONDS, Account
+from benchmarks.load.stage import POLL_SECONDS, TIMEOUT_SECONDS, Account
 from benchmarks.load.target import Target
 from benchmarks.load.workload import MAX_FEE_WEI, Action, Workload, address_of
 from primitives.errors import UserError
 from shard.contracts.artefacts import artefact
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
+from shardnet.client.sender import poll
 
 BATCH_CALLS = 100
 DEPLOY_GAS = 3_000_000
@@ -29,6 +31,17 @@ def fund(workload: Workload, target: Target, payer: coincurve.PrivateKey) -> Non
     for shard in range(workload.shards):
         with closing(Client(target.url(shard), TIMEOUT_SECONDS)) as client:
             _Funding(workload, client, shard).run(payer)
+            head = int(client.call("eth_blockNumber"), 16)
+        for url in target.urls[shard]:
+            _wait_for_block(url, head)
+
+
+def _wait_for_block(url: str, number: int) -> None:
+    """Wait until a node has the block that funded the senders. Before that, it would reject their transactions."""
+    late = UserError(f"{url} has not reached block {number} in {TIMEOUT_SECONDS:g} s: wait until it has caught up, or leave it out")
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    with closing(Client(url, TIMEOUT_SECONDS)) as client:
+        poll(lambda: int(client.call("eth_blockNumber"), 16) >= number or None, deadline, lambda: late, POLL_SECONDS)
 
 
 class _Funding:

@@ -47,8 +47,8 @@ class Request:
     per_second: float | None
     """Transactions to send per second, or None to send as fast as they are accepted."""
     payer: coincurve.PrivateKey
-    rpc: str | None
-    """URL of the running network to load, or None to start a fresh one."""
+    rpc: tuple[str, ...]
+    """URLs of the nodes of a running network, or none to start a fresh one."""
     parts: tuple[Part, ...] = (Part.WHOLE,)
     """The parts that the run is sent in."""
 
@@ -63,13 +63,13 @@ def title_of(requests: Sequence[Request]) -> str:
     shards = f"{counted(workload.shards, 'shards')}; " if len(requests) == 1 else ""
     fresh = f"{counted(settings.nodes, 'nodes')}, block time {settings.block_time_ms / 1000:g} s, gas limit {settings.gas_limit:,}"
     fresh += "" if settings.hardfork is None else f", {settings.hardfork.capitalize()}"
-    return f"{workload.transactions:,} {what}{crossing}; {shards}{requests[0].rpc or fresh}"
+    return f"{workload.transactions:,} {what}{crossing}; {shards}{', '.join(requests[0].rpc) or fresh}"
 
 
 def make_requests(values: Mapping[str, Any], given: Collection[str]) -> list[Request]:
     """Return one request per number of shards. `given` names the options that the user set. Raise `InvalidConfig` if they conflict."""
     counts = values["shards"] or (2 if values["cross"] else 1,)
-    if len(counts) > 1 and values["rpc"] is not None:
+    if len(counts) > 1 and values["rpc"]:
         raise InvalidConfig("--shards", "shard counts cannot be compared on a running network: pass one count, or leave out --rpc")
     if len(counts) > 1 and values["against"] not in (None, ANVIL):
         raise InvalidConfig("--against", "a run makes only one comparison: pass one count to --shards, or leave out --against")
@@ -89,9 +89,9 @@ def make_requests(values: Mapping[str, Any], given: Collection[str]) -> list[Req
 
 
 def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int, pool: Pool | None) -> Request:
-    rpc = values["rpc"]
+    rpc = tuple(dict.fromkeys(values["rpc"]))
     cross_percent = values["cross"]
-    if rpc is not None:
+    if rpc:
         for name in FRESH_ONLY_OPTIONS:
             if name in given:
                 raise InvalidConfig(flag(name), "this option does not apply to a running network: leave it out, or leave out --rpc")
@@ -101,7 +101,10 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
         raise InvalidConfig("--against", "anvil runs this load under Osaka: leave out --hardfork, or use --against osaka")
     if values["against"] == ANVIL and shards > 1:
         raise InvalidConfig("--against", f"{values['against']} does not support multiple shards: leave out --shards and --cross")
-    connections = min(values["connections"], values["senders"])
+    connections = values["connections"]
+    if rpc and "connections" not in given:
+        connections += -connections % len(rpc)  # Every host of a shard gets a connection.
+    connections = min(connections, values["senders"])
     per_second = values["rate"]
     batch_size = values["batch"]
     if per_second is not None:
@@ -111,7 +114,7 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
         # A tenth consists of whole batches.
         batch_size = max(1, min(batch_size, values["transactions"] // (10 * connections * shards)))
     # A fresh network has seen none of the accounts, so it can get the same ones each time.
-    seed = b"" if rpc is None else secrets.token_bytes(16)
+    seed = secrets.token_bytes(16) if rpc else b""
     workload = Workload(
         kind=Kind(values["kind"]),
         transactions=values["transactions"],

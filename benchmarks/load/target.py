@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import closing, suppress
 from dataclasses import dataclass
+from typing import Any
 from urllib.parse import urlsplit, urlunsplit
 
 import psutil
@@ -66,8 +67,7 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
     """
     client = Client(url)
     is_shardnet = True
-    if not url.startswith("http://") or has_credentials(url):
-        raise InvalidConfig("--rpc", "the URL is not plain HTTP, or contains credentials: use http://HOST:PORT")
+    _require_plain(url)
     try:
         entries = client.call("shard_getNetwork")["shards"]
         found = int(entries[0]["chainId"], 16)
@@ -85,6 +85,44 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
     if shards > len(urls):
         raise InvalidConfig("--shards", f"the network at {url} has fewer than {shards} shards: use --shards {len(urls)} or less")
     return Target(url, tuple((address,) for address in urls[:shards]), chain_id, is_shardnet)
+
+
+def running_nodes(urls: Sequence[str], chain_id: int, shards: int) -> Target:
+    """Return a target that sends each of the first `shards` shards to those nodes at `urls` that host it.
+
+    A single node gets every shard, and forwards those that it does not host. Raises `InvalidConfig` like `running_network`, and if
+    several nodes belong to different networks or leave a shard without a host.
+    """
+    first = running_network(urls[0], chain_id, shards)
+    if len(urls) == 1:
+        return first
+    networks = {url: _describe_network(url) for url in urls}
+    for url, network in networks.items():
+        if network["genesisRoot"] != networks[urls[0]]["genesisRoot"]:
+            raise InvalidConfig("--rpc", f"{urls[0]} and {url} belong to different networks: name only nodes with the same genesis")
+    hosts = []
+    for shard in range(shards):
+        entries = {url: network["shards"][shard] for url, network in networks.items()}
+        hosts.append(tuple(_at(url, entry["endpoint"]) for url, entry in entries.items() if entry["hosted"]))
+        if not hosts[-1]:
+            raise InvalidConfig("--rpc", f"none of these nodes hosts shard {shard}: add --rpc with a node that does")
+    return Target(f"{len(urls)} nodes", tuple(hosts), chain_id, is_shardnet=True)
+
+
+def _describe_network(url: str) -> Any:
+    with closing(Client(url)) as client:
+        _require_plain(url)
+        try:
+            return client.call("shard_getNetwork")
+        except CallRefused as error:
+            if error.code != METHOD_UNKNOWN:
+                raise
+            raise InvalidConfig("--rpc", f"{url} is not a shardnet node: leave it out, or load it alone") from error
+
+
+def _require_plain(url: str) -> None:
+    if not url.startswith("http://") or has_credentials(url):
+        raise InvalidConfig("--rpc", "the URL is not plain HTTP, or contains credentials: use http://HOST:PORT")
 
 
 def _at(url: str, path: str) -> str:

@@ -65,7 +65,9 @@ def current_accounts() -> Accounts:
     if context is None:
         return PUBLIC
     if _CACHE_KEY not in context.meta:
-        context.meta[_CACHE_KEY] = _find_accounts(context.params.get("data_dir"), context.params.get("rpc"))
+        given = context.params.get("rpc")
+        url = next(iter(given), None) if isinstance(given, tuple) else given  # A repeated --rpc names nodes of one network.
+        context.meta[_CACHE_KEY] = _find_accounts(context.params.get("data_dir"), url)
     accounts: Accounts = context.meta[_CACHE_KEY]
     return accounts
 

@@ -84,3 +84,12 @@ def test_load_profile_produces_placement_advice(tmp_path: Path, profile: str) ->
         assert ended.returncode == 0, ended.stderr
         moves = wait_for("advice", lambda: cluster.client().call("shard_advisePlacement")["moves"] or None)
         assert int(moves[0]["target"], 16) == 0
+
+
+@pytest.mark.e2e
+def test_load_on_several_running_nodes_is_mined(tmp_path: Path) -> None:
+    with running(tmp_path / "network", make_options(nodes=2)) as cluster:
+        nodes = [f"--rpc={cluster.options.url(node)}" for node in range(2)]
+        ended = run_command("bench", "load", *nodes, "--cross=10%", "--transactions=200", "--senders=8", "--json", seconds=SECONDS_MAX)
+        assert ended.returncode == 0, ended.stderr
+        assert json.loads(ended.stdout)["mined_transactions"] == 200
