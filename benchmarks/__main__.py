@@ -19,6 +19,7 @@ from benchmarks.cross_shard import SECONDS, SHARDS, SHARES, measure_matrix
 from benchmarks.load.command import load
 from benchmarks.measures import MEASURES
 from benchmarks.moving import measure_moving
+from benchmarks.network.command import network
 from benchmarks.offline.economy import measure_economy
 from benchmarks.offline.engines import measure_engines
 from benchmarks.offline.inbound_worst import measure_inbound_worst
@@ -60,6 +61,7 @@ LOAD = "load"
 """Name of the load generator, which is a separate command."""
 OWN_COMMANDS = {
     LOAD: load,
+    "network": network,
     "scaling": scaling,
     "start-times": start_times,
     "dev": dev,
@@ -103,9 +105,10 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 
     NAME: {", ".join(NAMES)}.
 
-    Seven more have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
+    Others have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
     how a network grows with its shards, shardnet bench start-times --help the time of up, status and dev,
     shardnet bench dev --help the steps of a test suite, shardnet bench fork --help a fork of another chain,
+    shardnet bench network --help the cost and latency of the default network,
     shardnet bench cost-per-gas --help the time of each instruction and precompile,
     and shardnet bench soak --help memory and restarts over a long run.""",
     epilog="Example: shardnet bench latency crossing --out figures.json   (or: shardnet bench cross-shard --shards 2 --share 50)",

@@ -10,13 +10,14 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
 import psutil
 from prometheus_client.parser import text_string_to_metric_families
+from prometheus_client.samples import Sample
 
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
@@ -25,7 +26,7 @@ from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import TIP_WEI, Fees, TransactionSender, load_account, poll
 from shardnet.cluster.layout import RPC_PORTS_PER_NODE, Layout, Options, flag
 
-COMMAND = (sys.executable, "-m", "shardnet")
+COMMAND = (sys.executable, "-P", "-m", "shardnet")
 POLL_SECONDS = 0.02
 WAIT_TIMEOUT_SECONDS = 60.0
 CHAIN_ID_BASE = 735_700
@@ -118,16 +119,20 @@ class BenchmarkNetwork:
         roots = [process for process in psutil.process_iter(["cmdline"]) if str(self.folder) in " ".join(process.info["cmdline"] or ())]
         return sorted({process.pid for root in roots for process in (root, *root.children(recursive=True))})
 
+    def samples(self, node: int, prefix: str = "") -> list[Sample]:
+        """Return the samples of a node's metrics whose names start with `prefix`."""
+        with closing(http.client.HTTPConnection("127.0.0.1", self.options.metrics_port + node, timeout=30)) as connection:
+            connection.request("GET", "/metrics")
+            lines = connection.getresponse().read().decode().splitlines()
+        families = text_string_to_metric_families("\n".join(line for line in lines if line.startswith(prefix)))
+        return [sample for family in families for sample in family.samples]
+
     def metrics(self, node: int) -> dict[tuple[str, str], float]:
         """Return a node's metrics, keyed by (name, label). The label is the shard, outcome or limit, else "". Equal keys are summed."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.options.metrics_port + node, timeout=30)
-        connection.request("GET", "/metrics")
         found: dict[tuple[str, str], float] = {}
-        for family in text_string_to_metric_families(connection.getresponse().read().decode()):
-            for sample in family.samples:
-                key = sample.name, next((sample.labels[name] for name in ("shard", "outcome", "limit") if name in sample.labels), "")
-                found[key] = found.get(key, 0.0) + sample.value
-        connection.close()
+        for sample in self.samples(node):
+            key = sample.name, next((sample.labels[name] for name in ("shard", "outcome", "limit") if name in sample.labels), "")
+            found[key] = found.get(key, 0.0) + sample.value
         return found
 
     def ran_natively(self) -> bool | None:

@@ -70,10 +70,10 @@ class RawConnection:
 
 
 @asynccontextmanager
-async def subscription(url: str, *params: object) -> AsyncIterator[WebSocketConnection]:
-    """Yield a WebSocket connection to `url` whose messages are the notifications of an `eth_subscribe`."""
+async def subscription(url: str, *params: object, method: str = "eth_subscribe") -> AsyncIterator[WebSocketConnection]:
+    """Yield a WebSocket connection to `url` whose messages are the notifications of one subscription."""
     async with open_websocket_url(url.replace("http", "ws", 1)) as connection:
-        await connection.send_message(json.dumps({"jsonrpc": "2.0", "id": 1, "method": "eth_subscribe", "params": params}))
+        await connection.send_message(json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}))
         if "result" not in (response := json.loads(await connection.get_message())):
             raise ConnectionFailed(f"the subscription was refused: {response}")
         yield connection

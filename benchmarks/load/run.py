@@ -133,7 +133,7 @@ def run(
         report_progress(f"{target.name}: reading receipts", None)
         receipts = read_receipts(shards, is_sampled=not (target.is_shardnet and fleet.workload.can_revert))
         if target.is_shardnet:
-            _wait(watches, lambda: _settled(shards, receipts))
+            wait_for_progress(watches, lambda: _settled(shards, receipts))
     outcome = summarize(
         workload=fleet.workload,
         batch_size=fleet.batch_size,
@@ -155,12 +155,12 @@ def _send_part(
     shards = [watch.seen for watch in watches]
     cpu = time.process_time()
     fleet.start(_urls(fleet, target), pace, part)
-    is_mined = _wait(watches, lambda: _mined(fleet, shards, partial(report_progress, f"{target.name}: mined")))
+    is_mined = wait_for_progress(watches, lambda: _mined(fleet, shards, partial(report_progress, f"{target.name}: mined")))
     cpu_seconds = time.process_time() - cpu
     sent, sent_cpu_seconds = fleet.stop()
     if target.is_shardnet:
         # Storing the last block as final belongs to the network's CPU time. Serving the receipts does not.
-        _wait(watches, lambda: _settled(shards, Receipts()))
+        wait_for_progress(watches, lambda: _settled(shards, Receipts()))
     return sent, cpu_seconds + sent_cpu_seconds, is_mined and not any(lane.refused for lane in sent)
 
 
@@ -168,7 +168,7 @@ def _used(before: float | None, after: float | None) -> float | None:
     return None if before is None or after is None else after - before
 
 
-def _wait(watches: Sequence[ShardWatcher], check: Callable[[], tuple[bool, int]]) -> bool:
+def wait_for_progress(watches: Sequence[ShardWatcher], check: Callable[[], tuple[bool, int]]) -> bool:
     """Call `check`, which returns (done, progress), until it is done or its progress stalls. Return whether it is done."""
     best = None
     deadline = time.monotonic() + STALL_TIMEOUT_SECONDS

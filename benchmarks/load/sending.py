@@ -75,7 +75,7 @@ def send_lane(
             if is_stopped():
                 return sent
             sent.batches_at.append(time.monotonic())
-            _submit(connection, batch, sent)
+            submit(connection, batch, sent)
             progress(sent.accepted)
         connection.close()
     except (OSError, ConnectionFailed) as error:
@@ -83,7 +83,7 @@ def send_lane(
     return sent
 
 
-def _submit(connection: RawConnection, batch: bytes, sent: Sent) -> None:
+def submit(connection: RawConnection, batch: bytes, sent: Sent) -> None:
     """Send one batch, and retry the calls that the server rejects as busy."""
     for last in (*[False] * (TRIES_MAX - 1), True):
         response = connection.exchange(batch)

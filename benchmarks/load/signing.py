@@ -72,11 +72,11 @@ def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
             data=data,
         )
         hashes.append(keccak256(raw))
-        calls.append(_call(len(hashes), raw))
+        calls.append(encode_send(len(hashes), raw))
         if len(calls) == batch_size:
-            batches.append(_batch(calls))
+            batches.append(encode_batch(calls))
             calls.clear()
-    return Signed(hashes, [*batches, _batch(calls)] if calls else batches)
+    return Signed(hashes, [*batches, encode_batch(calls)] if calls else batches)
 
 
 def _target(planned: Planned, receiver: bytes, contract: bytes) -> tuple[bytes, int, bytes]:
@@ -105,9 +105,11 @@ def token_transfer(receiver: bytes, units: int) -> bytes:
     return _TRANSFER_SELECTOR + receiver.rjust(32, b"\0") + units.to_bytes(32, "big")
 
 
-def _batch(calls: list[bytes]) -> bytes:
+def encode_batch(calls: list[bytes]) -> bytes:
+    """Return the JSON-RPC request that holds these encoded calls."""
     return b"[%s]" % b",".join(calls)
 
 
-def _call(number: int, raw: bytes) -> bytes:
+def encode_send(number: int, raw: bytes) -> bytes:
+    """Return the JSON-RPC call with the id `number` that sends a signed transaction."""
     return b'{"jsonrpc":"2.0","id":%d,"method":"eth_sendRawTransaction","params":["0x%s"]}' % (number, raw.hex().encode())

@@ -1,5 +1,6 @@
-"""An interrupted benchmark leaves no network running."""
+"""Benchmarks on real networks. An interrupted one leaves no network running."""
 
+import json
 import os
 import signal
 import sys
@@ -9,7 +10,7 @@ import psutil
 import pytest
 
 from tests.e2e.background import background
-from tests.e2e.harness import ROOT, wait_for
+from tests.e2e.harness import ROOT, run_command, wait_for
 
 
 def processes_of(folder: Path) -> list[int]:
@@ -35,3 +36,22 @@ def test_signal_to_a_benchmark_also_stops_its_network(tmp_path: Path, name: str,
     finally:
         for pid in processes_of(tmp_path):
             os.kill(pid, signal.SIGKILL)
+
+
+@pytest.mark.e2e
+def test_every_default_load_of_the_network_benchmark_succeeds() -> None:
+    ended = run_command("bench", "network", "--scale", "0.05", "--json")
+    assert ended.returncode == 0, ended.stderr
+    runs = {name: load["pairs"][0]["shardnet"] for name, load in json.loads(ended.stdout)["loads"].items()}
+    assert runs.pop("idle")["lost_views"] >= 0
+    assert {name: run["transactions"] for name, run in runs.items()} == {
+        "lone": 2,
+        "single": 20,
+        "cross": 150,
+        "callback": 20,
+        "saturation": 1000,
+    }
+    for run in runs.values():
+        assert (run["failed_transactions"], run["error"]) == (0, None)
+        assert run["cpu_us_per_transaction"] > 0
+    assert 0 < runs["lone"]["latest_mean_seconds"] < runs["lone"]["finalized_mean_seconds"]
