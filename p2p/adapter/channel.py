@@ -13,7 +13,6 @@ from typing import Any, Final
 import trio
 from libp2p.io.exceptions import IOException
 from libp2p.security.noise.io import MAX_PLAINTEXT_LENGTH
-from noise.exceptions import NoiseInvalidMessage
 
 from p2p.adapter.compat import READ_BYTES
 
@@ -43,7 +42,8 @@ class Channel:
         """Return exactly `size` bytes.
 
         Raises:
-            IOException: the connection is closed, or a packet is invalid.
+            IOException: the connection is closed, or a packet is empty.
+            NoiseInvalidMessage: a packet is not authentic.
         """
         while True:
             self._steps += 1
@@ -62,10 +62,7 @@ class Channel:
         end = _LENGTH_BYTES + int.from_bytes(self._encrypted[:_LENGTH_BYTES], "big")
         if len(self._encrypted) < end:
             return False
-        try:
-            plain = self._noise.decrypt(bytes(self._encrypted[_LENGTH_BYTES:end]))
-        except NoiseInvalidMessage as error:
-            raise IOException("a packet is not authentic") from error
+        plain = self._noise.decrypt(bytes(self._encrypted[_LENGTH_BYTES:end]))
         if not plain:
             raise IOException("a packet is empty")
         self._plain += plain
