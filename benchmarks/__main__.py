@@ -38,6 +38,7 @@ from benchmarks.payments import measure_payments
 from benchmarks.placement import measure_placement
 from benchmarks.pruning import measure_idle_disk, measure_pruning
 from benchmarks.scaling.command import scaling
+from benchmarks.scaling.demand_command import demand
 from benchmarks.soak.command import soak
 from benchmarks.state_sync import measure_state_sync
 from benchmarks.statistics import Figure
@@ -63,6 +64,7 @@ OWN_COMMANDS = {
     LOAD: load,
     "network": network,
     "scaling": scaling,
+    "demand": demand,
     "start-times": start_times,
     "dev": dev,
     "fork": fork,
@@ -106,7 +108,8 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
     NAME: {", ".join(NAMES)}.
 
     Others have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
-    how a network grows with its shards, shardnet bench start-times --help the time of up, status and dev,
+    how a network grows with its shards, shardnet bench demand --help the same demand on 1, 2 and 4 shards,
+    shardnet bench start-times --help the time of up, status and dev,
     shardnet bench dev --help the steps of a test suite, shardnet bench fork --help a fork of another chain,
     shardnet bench network --help the cost and latency of the default network,
     shardnet bench cost-per-gas --help the time of each instruction and precompile,

@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Sequence
 from contextlib import ExitStack, nullcontext
 from dataclasses import asdict
+from pathlib import Path
 
 import click
 from rich.console import Console
-from rich.table import Table
 
+from benchmarks.load.command import Percent
 from benchmarks.load.run import POOL_SHARE
-from benchmarks.scaling.comparison import COST_MAX, GROWTH_MIN, Row, compare
+from benchmarks.scaling.chart import chart_option
+from benchmarks.scaling.comparison import compare
 from benchmarks.scaling.measure import FULL_LENGTH_FACTOR, Plan, Result, measure
 from benchmarks.scaling.network import Setup, cores, fits_in_memory, require_memory, running
+from benchmarks.scaling.report import find_warnings, make_chart, make_table
 from benchmarks.scaling.shares import SHARE_MIN, Shares
-from primitives.errors import InvalidConfig
+from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import as_json
@@ -31,11 +35,9 @@ DELTA_MS_MAX = 15_000
 """Limit of the assumed message delay."""
 BACKLOG_PER_CPU_SECOND = 3_750
 """Default backlog of a shard, per second of processor time that a node gets in a block time. It is about twice what a node can mine."""
-SATURATED_MIN = 0.7
-"""Fraction of their share that nodes must use at full load. Otherwise the backlog may have limited them, and growth would be 2 anyway."""
 
 
-@click.command(epilog="Example: shardnet bench scaling --up-to 8", context_settings=CONTEXT_SETTINGS)
+@click.command(epilog="Example: shardnet bench scaling --up-to 8 --cross 10% --chart scaling.svg", context_settings=CONTEXT_SETTINGS)
 @click.option(
     "--up-to", type=click.Choice([str(nodes) for nodes in SETUPS]), default="16", show_default=True, help="Nodes of the largest network."
 )
@@ -54,20 +56,45 @@ SATURATED_MIN = 0.7
 @click.option(
     "--backlog", type=click.IntRange(100, POOL_SHARE), help="Pending transfers per shard at full load.  [default: by share and block time]"
 )
+@click.option(
+    "--cross",
+    type=Percent(),
+    default="0%",
+    show_default=True,
+    help="Share of the transfers that go to another shard. They count once credited. The network with one shard has none.",
+)
 @click.option("--growth-only", "only", flag_value="growth", help="Do not measure networks in which everyone serves on every shard.")
 @click.option("--cost-only", "only", flag_value="cost", help="Only compare processor time. This needs no control groups.")
+@chart_option
 @as_json
 def scaling(
-    up_to: str, share: float, block_time: float, seconds: float, rate: float, backlog: int | None, only: str | None, as_json: bool
+    up_to: str,
+    share: float,
+    block_time: float,
+    seconds: float,
+    rate: float,
+    backlog: int | None,
+    cross: int,
+    only: str | None,
+    chart: Path | None,
+    as_json: bool,
 ) -> None:
     """Measure how a network grows with its shards.
 
     Starts networks of 4 nodes and 1 shard, 8 nodes and 2 shards, and 16 nodes and 4 shards. Every node gets the same small share of a
     processor, as if each had a slow machine of its own. Then compares the processor time per node with and without sampled committees.
+
+    Needs Linux, with root or systemd. shardnet bench demand needs neither.
     """
     sizes = [nodes for nodes in SETUPS if nodes <= int(up_to) and (only != "cost" or SETUPS[nodes] > 1)]
     if not sizes:
         raise InvalidConfig("--cost-only", "comparing committee modes needs at least two shards: choose --up-to 8 or 16")
+    if cross and SETUPS[sizes[-1]] == 1:
+        raise InvalidConfig("--cross", "there is no other shard to send to: choose --up-to 8 or 16")
+    if only == "cost" and chart is not None:
+        raise InvalidConfig("--chart", "the chart shows throughput, which --cost-only does not measure: remove one of them")
+    if only != "cost" and sys.platform != "linux":
+        raise UserError("limiting each node's processor needs Linux: run shardnet bench demand instead, or add --cost-only")
     need = sizes[-1] * share + CLIENT_SHARE
     if only != "cost" and need > cores():
         cpu_shortage = f"{sizes[-1]} nodes and the client need {need:.1f} processors, but this machine has {cores()}"
@@ -78,13 +105,20 @@ def scaling(
     # A machine's speed drifts. Networks that run side by side share the drift, so it cancels out of their ratio.
     is_paired = only != "cost" and sum(sizes) * share + len(sizes) * CLIENT_SHARE <= cores() and fits_in_memory(sampled)
     rounds = ([sampled] if is_paired else [[setup] for setup in sampled]) + [[setup] for setup in everyone]
-    plan = Plan(share, block_time, seconds, rate, backlog or min(POOL_SHARE, round(BACKLOG_PER_CPU_SECOND * share * block_time)))
+    plan = Plan(share, block_time, seconds, rate, backlog or min(POOL_SHARE, round(BACKLOG_PER_CPU_SECOND * share * block_time)), cross)
+    if only != "cost" and not is_paired and len(sizes) > 1:
+        click.echo("the networks do not fit side by side, so growth also reflects any change in this machine's speed", err=True)
     results = measure_all(rounds, plan, with_full_load=only != "cost")
     rows = compare(results, plan.equal_rate)
+    warnings = find_warnings(rows, plan)
     if as_json:
-        click.echo(json.dumps({"plan": asdict(plan), "networks": [row.as_json() for row in rows]}, indent=2))
+        click.echo(json.dumps({"plan": asdict(plan), "networks": [row.as_json() for row in rows], "warnings": warnings}, indent=2))
     else:
         Console().print(make_table(rows, plan))
+    for warning in warnings:
+        click.echo(f"warning: {warning}", err=True)
+    if chart is not None:
+        chart.write_text(make_chart(rows, plan), encoding="utf-8")
 
 
 def measure_all(rounds: Sequence[Sequence[Setup]], plan: Plan, *, with_full_load: bool) -> list[Result]:
@@ -100,33 +134,3 @@ def measure_all(rounds: Sequence[Sequence[Setup]], plan: Plan, *, with_full_load
             for result in results[-len(setups) :]:
                 click.echo(f"  {result.setup}: {result}", err=True)
     return results
-
-
-def make_table(rows: Sequence[Row], plan: Plan) -> Table:
-    """Build the result table, marking the figures that miss their target."""
-    limit = "" if rows[0].per_second is None else f", {plan.share:.0%} of a processor per node"
-    table = Table(
-        title=f"Blocks of {plan.block_seconds:g} s{limit}",
-        caption=f"Processor time: average node, {plan.seconds:g} s, {plan.equal_rate:g} transfers per second in all",
-    )
-    for column in ("nodes", "shards", "transfers per second", "growth", "processor time, sampled", "everyone", "ratio"):
-        table.add_column(column, justify="right")
-    for row in rows:
-        is_saturated = row.used_share is None or row.used_share >= SATURATED_MIN * plan.share
-        table.add_row(
-            str(row.nodes),
-            str(row.shards),
-            "" if row.per_second is None else f"{row.per_second:,.0f}",
-            _aimed(row.growth, GROWTH_MIN, at_least=True) if is_saturated else f"nodes not saturated: raise --backlog above {plan.backlog}",
-            f"{row.sampled_seconds:.2f} s",
-            "" if row.everyone_seconds is None else f"{row.everyone_seconds:.2f} s",
-            _aimed(row.cost, COST_MAX.get(row.nodes), at_least=False) if row.is_load_met else "load not met: choose a lower --rate",
-        )
-    return table
-
-
-def _aimed(value: float | None, aim: float | None, *, at_least: bool) -> str:
-    if value is None or aim is None:
-        return ""
-    is_reached = value >= aim if at_least else value <= aim
-    return f"{value:.2f}" + ("" if is_reached else f" (aim: {'at least' if at_least else 'at most'} {aim:g})")

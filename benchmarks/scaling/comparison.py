@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from operator import truediv
 
 from benchmarks.scaling.measure import Result
 from benchmarks.statistics import rounded
@@ -29,6 +30,11 @@ class Row:
     everyone_seconds: float | None
     is_load_met: bool
     """Whether all networks of this size kept up with the comparison load. If not, their CPU times are not comparable."""
+    idle_share: float | None
+    """Fraction of one CPU that the average node used without transactions."""
+    longest_gap_seconds: float | None
+    growth_halves: tuple[float, ...]
+    """`growth` in the first and in the second half of the measurement. Empty if unknown."""
 
     @property
     def cost(self) -> float | None:
@@ -46,6 +52,9 @@ class Row:
             "everyone_cpu_seconds_per_node": rounded(self.everyone_seconds, 3),
             "cost": rounded(self.cost, 3),
             "is_load_met": self.is_load_met,
+            "idle_share": rounded(self.idle_share, 4),
+            "longest_gap_seconds": rounded(self.longest_gap_seconds, 1),
+            "growth_halves": [round(growth, 3) for growth in self.growth_halves],
         }
 
 
@@ -56,6 +65,7 @@ LOAD_MET_MIN = 0.9
 def compare(results: Sequence[Result], equal_rate: float) -> list[Row]:
     """Combine the results into one row per network size. `equal_rate` is the transfers per second at which CPU time was compared."""
     rows: list[Row] = []
+    halves_before: tuple[float, ...] = ()
     everyone = {result.setup.nodes: result for result in results if result.setup.committees == "everyone"}
     for result in results:
         if result.setup.committees == "everyone":
@@ -74,6 +84,10 @@ def compare(results: Sequence[Result], equal_rate: float) -> list[Row]:
                 sampled_seconds=result.node_seconds,
                 everyone_seconds=None if other is None else other.node_seconds,
                 is_load_met=all(each.mined_at_equal_load >= LOAD_MET_MIN * equal_rate for each in (result, other) if each is not None),
+                idle_share=result.idle_share,
+                longest_gap_seconds=result.longest_gap_seconds,
+                growth_halves=tuple(map(truediv, result.halves, halves_before)) if all(halves_before) else (),
             )
         )
+        halves_before = result.halves
     return rows

@@ -1,4 +1,4 @@
-"""Measures networks: CPU time at a fixed load, and throughput with CPU-limited nodes."""
+"""Measures networks: CPU time at a fixed load and without load, and throughput with CPU-limited nodes."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import time
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
+from itertools import pairwise
 from statistics import mean
 
 from benchmarks.cluster import CHAIN_ID_BASE
@@ -29,6 +30,10 @@ EQUAL_RAMP_BLOCKS = 2
 """Warm-up at the comparison load before counting starts, in block times. By then block sizes are steady."""
 FULL_LENGTH_FACTOR = 4
 """Factor by which the full-load measurement is longer. Saturated nodes need up to two block times per block."""
+SETTLE_BLOCKS = 3
+"""Time after a load until its last transfers are mined and credited, in block times."""
+IDLE_BLOCKS = 4
+"""Duration of the measurement without load, in block times."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +49,12 @@ class Plan:
     """The comparison load: total transfers per second sent to every network while CPU time is measured."""
     backlog: int
     """Pending transfers per shard at full load. This bounds the size of blocks, which makes them regular and frequent."""
+    cross_percent: int = 0
+    """Percentage of the transfers that go to another shard."""
+
+    def cross_percent_of(self, shards: int) -> int:
+        """Return the percentage of transfers that cross in a network with this number of shards."""
+        return self.cross_percent if shards > 1 else 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +63,7 @@ class Result:
 
     setup: Setup
     per_second: float | None
-    """Transfers mined per second on all shards at full load."""
+    """Transfers completed per second on all shards at full load."""
     used_share: float | None
     """Fraction of one CPU that the average node used at full load."""
     node_seconds: float
@@ -61,6 +72,10 @@ class Result:
     """Transfers mined per second at the comparison load. A value below the sending rate means that the nodes fell behind."""
     halves: tuple[float, ...] = ()
     """`per_second` in the first and in the second half of the measurement. They show how steady it is."""
+    idle_share: float | None = None
+    """Fraction of one CPU that the average node used for empty blocks, at the same block time and CPU limit."""
+    longest_gap_seconds: float | None = None
+    """The longest time without a block on any shard at full load."""
 
     def __str__(self) -> str:
         equal = f"{self.node_seconds:.2f} s of processor time per node at {self.mined_at_equal_load:.0f} transfers per second"
@@ -70,14 +85,35 @@ class Result:
         return f"{equal}; {full}, with {self.used_share:.1%} of a processor per node"
 
 
-def rate_of(shards: Sequence[ShardObservations], begin: float, end: float) -> float:
-    """Return the transfers mined per second on all shards, counting only whole block intervals between `begin` and `end`."""
+@dataclass(frozen=True, slots=True)
+class _Window:
+    """The observations of one network under load, and the period of the measurement on the monotonic clock."""
+
+    shards: Sequence[ShardObservations]
+    begin: float
+    end: float
+    used_share: float
+
+
+def rate_of(shards: Sequence[ShardObservations], begin: float, end: float, cross_percent: int = 0) -> float:
+    """Return the transfers completed per second on all shards, counting only whole block intervals between `begin` and `end`.
+
+    The `cross_percent` that cross count when they are credited. So a reverted or undelivered transfer adds nothing.
+    """
     rate = 0.0
     for seen in shards:
         blocks = [block for block in seen.blocks if begin <= block.at < end]
         if len(blocks) > 1 and blocks[-1].at > blocks[0].at:
-            rate += sum(len(block.ours) for block in blocks[1:]) / (blocks[-1].at - blocks[0].at)
+            local = sum(len(block.ours) for block in blocks[1:]) * (1 - cross_percent / 100)
+            credited = sum(len(block.others) for block in blocks[1:]) if cross_percent else 0
+            rate += (local + credited) / (blocks[-1].at - blocks[0].at)
     return rate
+
+
+def longest_gap(shards: Sequence[ShardObservations], begin: float, end: float) -> float:
+    """Return the most seconds that a shard had no block. This includes a stall at `begin` or `end`, which `rate_of` leaves out."""
+    times = [[begin, *(block.at for block in seen.blocks if begin <= block.at < end), end] for seen in shards]
+    return max(later - earlier for each in times for earlier, later in pairwise(each))
 
 
 def measure(networks: Sequence[RunningNetwork], shares: Shares | None, plan: Plan) -> list[Result]:
@@ -85,27 +121,46 @@ def measure(networks: Sequence[RunningNetwork], shares: Shares | None, plan: Pla
     # Measure CPU time first: the full load leaves transfers in the pools, which would inflate it.
     lane_rates = [plan.equal_rate / CONNECTIONS / network.setup.shards for network in networks]
     equal = _load(networks, plan, EQUAL_RAMP_BLOCKS, [(plan.equal_rate, Pace(POOL_SHARE // CONNECTIONS, rate)) for rate in lane_rates])
-    results = [Result(network.setup, None, None, seconds, mined[0]) for network, (mined, seconds) in zip(networks, equal, strict=True)]
+    results = [
+        Result(network.setup, None, None, window.used_share * plan.seconds, rate_of(window.shards, window.begin, window.end))
+        for network, window in zip(networks, equal, strict=True)
+    ]
     if shares is None:
         return results
+    time.sleep(SETTLE_BLOCKS * plan.block_seconds)
     shares.apply([group for network in networks for group in network.groups()])
+    idle = _used_shares(networks, IDLE_BLOCKS * plan.block_seconds)
     longer = replace(plan, seconds=FULL_LENGTH_FACTOR * plan.seconds)
     pace = Pace(plan.backlog // CONNECTIONS)
     full = _load(networks, longer, FULL_RAMP_BLOCKS, [(plan.backlog / plan.block_seconds * each.setup.shards, pace) for each in networks])
     shares.lift()
-    return [
-        replace(result, per_second=per_second, used_share=seconds / longer.seconds, halves=tuple(halves))
-        for result, ((per_second, *halves), seconds) in zip(results, full, strict=True)
-    ]
+    return [_with_full_load(*each, plan) for each in zip(results, full, idle, strict=True)]
 
 
-def _load(
-    networks: Sequence[RunningNetwork], plan: Plan, ramp_blocks: int, loads: Sequence[tuple[float, Pace]]
-) -> list[tuple[list[float], float]]:
-    """Send transfers to all networks at once, and measure after `ramp_blocks` blocks. `loads` has each one's (maximum rate, `Pace`).
+def _with_full_load(result: Result, window: _Window, idle_share: float, plan: Plan) -> Result:
+    cross_percent = plan.cross_percent_of(result.setup.shards)
+    middle = (window.begin + window.end) / 2
+    return replace(
+        result,
+        per_second=rate_of(window.shards, window.begin, window.end, cross_percent),
+        used_share=window.used_share,
+        halves=tuple(rate_of(window.shards, *half, cross_percent) for half in ((window.begin, middle), (middle, window.end))),
+        idle_share=idle_share,
+        longest_gap_seconds=longest_gap(window.shards, window.begin, window.end),
+    )
 
-    Return one pair per network: the transfers mined per second (whole run, first half, second half), and the mean CPU seconds per node.
-    """
+
+def _used_shares(networks: Sequence[RunningNetwork], seconds: float) -> list[float]:
+    """Return the fraction of one CPU that each network's average node uses in the next `seconds`."""
+    begin = time.monotonic()
+    before = [mean(network.processor_seconds()) for network in networks]
+    time.sleep(max(0.0, begin + seconds - time.monotonic()))
+    elapsed = time.monotonic() - begin
+    return [(mean(network.processor_seconds()) - first) / elapsed for network, first in zip(networks, before, strict=True)]
+
+
+def _load(networks: Sequence[RunningNetwork], plan: Plan, ramp_blocks: int, loads: Sequence[tuple[float, Pace]]) -> list[_Window]:
+    """Send transfers to all networks at once, and measure after `ramp_blocks` blocks. `loads` has each one's (maximum rate, `Pace`)."""
     ramp_seconds = ramp_blocks * plan.block_seconds
     with ExitStack() as stack:
         fleets = []
@@ -117,7 +172,7 @@ def _load(
                 transactions=count,
                 shards=shards,
                 senders=SENDERS,
-                cross_percent=0,
+                cross_percent=plan.cross_percent_of(shards),
                 chain_id=CHAIN_ID_BASE,
                 seed=secrets.token_bytes(16),
             )
@@ -128,15 +183,6 @@ def _load(
         seen = [stack.enter_context(loading(*each, WATCH_POLL_SECONDS, is_funded=True)) for each in fleets]
         time.sleep(ramp_seconds)
         begin = time.monotonic()
-        before = [mean(network.processor_seconds()) for network in networks]
-        time.sleep(plan.seconds)
+        used = _used_shares(networks, plan.seconds)
         end = time.monotonic()
-        after = [mean(network.processor_seconds()) for network in networks]
-    middle = (begin + end) / 2
-    return [
-        (
-            [rate_of(observed, *span) for span in ((begin, end), (begin, middle), (middle, end))],
-            (last - first) * plan.seconds / (end - begin),
-        )
-        for observed, first, last in zip(seen, before, after, strict=True)
-    ]
+    return [_Window(observed, begin, end, share) for observed, share in zip(seen, used, strict=True)]

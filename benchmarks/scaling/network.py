@@ -11,6 +11,7 @@ from functools import partial
 import psutil
 
 from benchmarks.cluster import CHAIN_ID_BASE, BenchmarkNetwork, temporary_cluster
+from benchmarks.load.request import GAS_LIMIT
 from benchmarks.load.target import Target
 from primitives.errors import UserError
 from shardnet.client.rpc import Client
@@ -100,7 +101,8 @@ def running(setup: Setup, block_seconds: float, delta_ms: int) -> Iterator[Runni
         committees=setup.committees,
         epoch_length=EPOCH_LENGTH,
         block_time_ms=block_time_ms,
-        idle_block_time_ms=max(block_time_ms, Options().idle_block_time_ms),
+        idle_block_time_ms=block_time_ms,  # Idle chains then pay for as many blocks as loaded ones.
+        gas_limit=GAS_LIMIT,
     )
     with temporary_cluster(options) as cluster:
         # Throttled nodes need a longer delay than `up --network-delay` accepts.

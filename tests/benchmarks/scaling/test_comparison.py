@@ -3,10 +3,10 @@
 import pytest
 
 from benchmarks.load.watching import ObservedBlock, ShardObservations
-from benchmarks.scaling.command import make_table
 from benchmarks.scaling.comparison import compare
 from benchmarks.scaling.measure import Plan, Result, rate_of
 from benchmarks.scaling.network import Setup
+from benchmarks.scaling.report import make_table
 
 
 def block(number: int, at: float, transfers: int) -> ObservedBlock:

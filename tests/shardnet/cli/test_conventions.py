@@ -20,6 +20,7 @@ import pytest
 from benchmarks.__main__ import main as benchmarks
 from benchmarks.load.command import load
 from benchmarks.scaling.command import scaling
+from benchmarks.scaling.demand_command import demand
 from node.config import load_config
 from primitives.errors import UserError
 from shardnet.cli.main import cli, run_and_exit
@@ -47,7 +48,7 @@ def commands(command: click.Command = cli, words: tuple[str, ...] = ()) -> Itera
 
 
 def parameters() -> list[tuple[str, click.Parameter]]:
-    found = [*commands(), *((("bench",), each) for each in (benchmarks, load, scaling))]
+    found = [*commands(), *((("bench",), each) for each in (benchmarks, load, scaling, demand))]
     return [(" ".join([*words, each.opts[0]]), each) for words, command in found for each in command.params]
 
 
