@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import secrets
 import time
-from collections.abc import Sequence
-from contextlib import ExitStack, closing
+from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 from dataclasses import dataclass, replace
 from itertools import pairwise
 from statistics import mean
@@ -30,10 +30,13 @@ EQUAL_RAMP_BLOCKS = 2
 """Warm-up at the comparison load before counting starts, in block times. By then block sizes are steady."""
 FULL_LENGTH_FACTOR = 4
 """Factor by which the full-load measurement is longer. Saturated nodes need up to two block times per block."""
-SETTLE_BLOCKS = 3
-"""Time after a load until its last transfers are mined and credited, in block times."""
+SETTLE_BLOCKS = 1
+"""Time from the last funding transfer until the chains are idle, in block times."""
 IDLE_BLOCKS = 4
 """Duration of the measurement without load, in block times."""
+
+_Load = AbstractContextManager[list[ShardObservations]]
+"""A signed and funded load, which is sent during a `with` block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,20 +123,25 @@ def measure(networks: Sequence[RunningNetwork], shares: Shares | None, plan: Pla
     """Measure the networks' CPU time at `plan.equal_rate`. If `shares` is given, then limit each node's CPU and measure peak throughput."""
     # Measure CPU time first: the full load leaves transfers in the pools, which would inflate it.
     lane_rates = [plan.equal_rate / CONNECTIONS / network.setup.shards for network in networks]
-    equal = _load(networks, plan, EQUAL_RAMP_BLOCKS, [(plan.equal_rate, Pace(POOL_SHARE // CONNECTIONS, rate)) for rate in lane_rates])
+    paces = [(plan.equal_rate, Pace(POOL_SHARE // CONNECTIONS, rate)) for rate in lane_rates]
+    with _prepared(networks, plan, EQUAL_RAMP_BLOCKS, paces) as loads:
+        equal = _load(networks, plan, EQUAL_RAMP_BLOCKS, loads)
     results = [
         Result(network.setup, None, None, window.used_share * plan.seconds, rate_of(window.shards, window.begin, window.end))
         for network, window in zip(networks, equal, strict=True)
     ]
     if shares is None:
         return results
-    time.sleep(SETTLE_BLOCKS * plan.block_seconds)
-    shares.apply([group for network in networks for group in network.groups()])
-    idle = _used_shares(networks, IDLE_BLOCKS * plan.block_seconds)
     longer = replace(plan, seconds=FULL_LENGTH_FACTOR * plan.seconds)
-    pace = Pace(plan.backlog // CONNECTIONS)
-    full = _load(networks, longer, FULL_RAMP_BLOCKS, [(plan.backlog / plan.block_seconds * each.setup.shards, pace) for each in networks])
-    shares.lift()
+    paces = [(plan.backlog / plan.block_seconds * each.setup.shards, Pace(plan.backlog // CONNECTIONS)) for each in networks]
+    with _prepared(networks, longer, FULL_RAMP_BLOCKS, paces) as loads:
+        time.sleep(SETTLE_BLOCKS * plan.block_seconds)
+        try:
+            shares.apply([group for network in networks for group in network.groups()])
+            idle = _used_shares(networks, IDLE_BLOCKS * plan.block_seconds)
+            full = _load(networks, longer, FULL_RAMP_BLOCKS, loads)
+        finally:
+            shares.lift()  # Limited nodes are slow to stop.
     return [_with_full_load(*each, plan) for each in zip(results, full, idle, strict=True)]
 
 
@@ -159,12 +167,15 @@ def _used_shares(networks: Sequence[RunningNetwork], seconds: float) -> list[flo
     return [(mean(network.processor_seconds()) - first) / elapsed for network, first in zip(networks, before, strict=True)]
 
 
-def _load(networks: Sequence[RunningNetwork], plan: Plan, ramp_blocks: int, loads: Sequence[tuple[float, Pace]]) -> list[_Window]:
-    """Send transfers to all networks at once, and measure after `ramp_blocks` blocks. `loads` has each one's (maximum rate, `Pace`)."""
+@contextmanager
+def _prepared(
+    networks: Sequence[RunningNetwork], plan: Plan, ramp_blocks: int, paces: Sequence[tuple[float, Pace]]
+) -> Iterator[list[_Load]]:
+    """Sign and fund a load for each network, and yield the loads. `paces` has each one's (maximum rate, `Pace`)."""
     ramp_seconds = ramp_blocks * plan.block_seconds
     with ExitStack() as stack:
         fleets = []
-        for network, (per_second, pace) in zip(networks, loads, strict=True):
+        for network, (per_second, pace) in zip(networks, paces, strict=True):
             count = int(per_second * (ramp_seconds + plan.seconds + plan.block_seconds))
             shards = network.setup.shards
             workload = Workload(
@@ -180,8 +191,14 @@ def _load(networks: Sequence[RunningNetwork], plan: Plan, ramp_blocks: int, load
             fleet = stack.enter_context(closing(Fleet(workload, make_lanes(shards, CONNECTIONS), batch)))
             fleets.append((fleet, network.target, index_places(fleet.hashes(lambda _: None)), pace))
             fund_from_faucet(fleet, network.target)
-        seen = [stack.enter_context(loading(*each, WATCH_POLL_SECONDS, is_funded=True)) for each in fleets]
-        time.sleep(ramp_seconds)
+        yield [loading(*each, WATCH_POLL_SECONDS, is_funded=True) for each in fleets]
+
+
+def _load(networks: Sequence[RunningNetwork], plan: Plan, ramp_blocks: int, loads: Sequence[_Load]) -> list[_Window]:
+    """Send the loads to all networks at once, and return each network's observations. Counting starts after `ramp_blocks` blocks."""
+    with ExitStack() as stack:
+        seen = [stack.enter_context(load) for load in loads]
+        time.sleep(ramp_blocks * plan.block_seconds)
         begin = time.monotonic()
         used = _used_shares(networks, plan.seconds)
         end = time.monotonic()

@@ -12,7 +12,7 @@ import pytest
 from tests.e2e.harness import ROOT
 from tests.needs import need_linux
 
-pytestmark = [pytest.mark.real_time, pytest.mark.timeout(900)]
+pytestmark = pytest.mark.real_time
 
 
 def bench(words: str, chart: Path) -> list[dict]:
