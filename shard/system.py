@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from struct import Struct
 
-from eth_abi import encode as abi_encode
-
 from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ChannelTerms
 from primitives.callbacks import Outcome, callback_gas_in
 from primitives.economy import STAKING
@@ -46,8 +44,7 @@ CURRENT_MESSAGE_SLOT = 1
 """Transient storage slot of the variable `current` in inbox.vy. Vyper reserves slot 0 for its reentrancy lock."""
 _COUNT_BITS = 64
 _MASK64 = 2**64 - 1
-_SENT_DATA = ("uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
-_SENT_HEAD = Struct(">31xB 12x20s 12x20s 32s 24xQ 32s 12x20s 32x 24xQ")
+_SENT_HEAD = Struct(">31xB 12x20s 12x20s 32s 24xQ 32s 12x20s 24xQ 24xQ")
 """Binary layout of the fixed-size start of Outbox's Sent event data. The variable-length message payload follows it."""
 _END_SELECTOR = OUTBOX_CONTRACT.encode_call("end", 0, 0)[:4]
 _SENT_TOPICS_START = (OUTBOX_CONTRACT.topics["Sent"],)
@@ -253,14 +250,18 @@ def words_of(read: ReadWord, receipt: CrossShardReceipt, form: ReceiptForm) -> d
 
 def sent_log(receipt: CrossShardReceipt, form: ReceiptForm) -> Log:
     """Return the Sent log that Outbox emits for a cross-shard receipt."""
-    values = (receipt.kind, receipt.sender, receipt.to, receipt.amount, receipt.gas_limit, receipt.fee, receipt.refund_to, receipt.data)
+    size = len(receipt.data)
+    amount = receipt.amount.to_bytes(32, "big")
+    fee = receipt.fee.to_bytes(32, "big")
+    offset = _SENT_HEAD.size - 32
+    head = _SENT_HEAD.pack(receipt.kind, receipt.sender, receipt.to, amount, receipt.gas_limit, fee, receipt.refund_to, offset, size)
     topics = (
         OUTBOX_CONTRACT.topics["Sent"],
         receipt.identity(form),
         receipt.destination.to_bytes(32, "big"),
         receipt.nonce.to_bytes(32, "big"),
     )
-    return Log(OUTBOX, topics, abi_encode(_SENT_DATA, values))
+    return Log(OUTBOX, topics, head + receipt.data + bytes(-size % 32))
 
 
 def receipt_of_log(log: Log, shard: int) -> CrossShardReceipt | None:
@@ -268,7 +269,7 @@ def receipt_of_log(log: Log, shard: int) -> CrossShardReceipt | None:
     if log.address != OUTBOX or log.topics[:1] != _SENT_TOPICS_START:
         return None
     # Only Outbox emits this log, so its layout is fixed. A general ABI decoder takes ten times as long.
-    kind, sender, to, amount, gas_limit, fee, refund_to, size = _SENT_HEAD.unpack_from(log.data)
+    kind, sender, to, amount, gas_limit, fee, refund_to, _offset, size = _SENT_HEAD.unpack_from(log.data)
     number = int.from_bytes
     data = log.data[_SENT_HEAD.size : _SENT_HEAD.size + size]
     destination = number(log.topics[2], "big")
