@@ -184,6 +184,8 @@ class Bundle(Container):
     """A batch of consecutive cross-shard receipts from one chain to another. A running hash of receipt ids authenticates it."""
 
     encoded_bytes_max: ClassVar[int] = 64 + BUNDLE_RECEIPTS_MAX * (RECEIPT_DATA_BYTES_MAX + 256)
+    caches_decoding: ClassVar[bool] = True
+    """A node that hosts both chains gets each page twice: from its executor, and by gossip."""
 
     source: Uint32
     destination: Uint32

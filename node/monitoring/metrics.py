@@ -22,7 +22,6 @@ from consensus.beacon.supply import imbalance
 from node.backend.health import stall_timeout_ms
 from node.core.core import Core
 from node.core.history.bounds import beacon_begins
-from node.core.message_timing import STEPS
 from node.driver.loop import clocks
 from node.monitoring.clock_offsets import ClockOffsets
 from node.monitoring.collectors import (
@@ -37,6 +36,7 @@ from node.monitoring.collectors import (
 from node.monitoring.conflicts import conflict_families
 from node.monitoring.disk import DiskMonitor
 from node.monitoring.logs import log_observation
+from node.monitoring.message_steps import MessageSteps
 from node.monitoring.pending_receipts import PendingReceipts
 from node.monitoring.quorum import quorum_families
 from p2p.topics import topics_of
@@ -203,15 +203,8 @@ class NodeMetrics:
             buckets=_SECONDS,
             registry=self.registry,
         )
-        self._steps = Histogram(
-            "shardnet_message_step_seconds",
-            "Time from the previous step of a message between shards to this one.",
-            ("step",),
-            buckets=_SECONDS,
-            registry=self.registry,
-        )
-        for step in STEPS:
-            self._steps.labels(step)
+        self._steps = MessageSteps(_SECONDS)
+        self.registry.register(self._steps)
         self._execution = Histogram(
             "shardnet_block_execution_seconds", "Time to build or execute a block.", ("shard",), buckets=_SECONDS, registry=self.registry
         )
@@ -268,9 +261,7 @@ class NodeMetrics:
             if labels["chain"] == str(self._core.beacon.number):
                 self.update_pending_receipts()
         elif name == "message_step_seconds":
-            histogram = self._steps.labels(labels["step"])
-            for _ in range(int(labels["count"])):
-                histogram.observe(value)
+            self._steps.observe(labels["step"], value, int(labels["count"]))
         elif name == "block_execution_seconds":
             self._series(self._execution, labels["shard"]).observe(value)
         elif name == "proposal_offset_ms":
