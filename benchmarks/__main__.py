@@ -22,6 +22,7 @@ from benchmarks.moving import measure_moving
 from benchmarks.network.command import network
 from benchmarks.offline.economy import measure_economy
 from benchmarks.offline.engines import measure_engines
+from benchmarks.offline.idle_disk import measure_idle_disk
 from benchmarks.offline.inbound_worst import measure_inbound_worst
 from benchmarks.offline.load_cost import measure_load_cost
 from benchmarks.offline.logs import measure_logs
@@ -36,7 +37,7 @@ from benchmarks.paired.starting import start_times
 from benchmarks.partition import measure_partition
 from benchmarks.payments import measure_payments
 from benchmarks.placement import measure_placement
-from benchmarks.pruning import measure_idle_disk, measure_pruning
+from benchmarks.pruning import measure_pruning
 from benchmarks.scaling.command import scaling
 from benchmarks.scaling.demand_command import demand
 from benchmarks.soak.command import soak

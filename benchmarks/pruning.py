@@ -1,4 +1,4 @@
-"""Measures pruning on one node: the size of its folder, the gaps between blocks, its throughput, and the growth of an idle network."""
+"""Measures pruning on one node: the size of its folder, the gaps between blocks, and its throughput."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from itertools import pairwise
 from pathlib import Path
 from statistics import geometric_mean, median
 
-from benchmarks.cluster import CHAIN_ID_BASE, BenchmarkNetwork, running_cluster, temporary_cluster, wait_until
+from benchmarks.cluster import CHAIN_ID_BASE, running_cluster
 from benchmarks.load.fleet import Fleet, make_lanes
 from benchmarks.load.networks import target_of
 from benchmarks.load.run import default_pace, index_places, loading
@@ -18,12 +18,9 @@ from benchmarks.load.watching import ObservedBlock, Position
 from benchmarks.load.workload import Kind, Workload
 from benchmarks.statistics import Figure
 from primitives.errors import UserError
-from primitives.parameters import Parameters
-from shard.database import LevelDatabase
 from shardnet.cluster.layout import Options
 
 NAME = "pruning"
-IDLE_NAME = "idle-disk"
 BLOCK_SECONDS = 0.25
 KEEP_SECONDS = 16
 OPTIONS = Options(nodes=1, shards=1, block_time_ms=round(1000 * BLOCK_SECONDS), epoch_length=32, gas_limit=1_000_000_000)
@@ -38,9 +35,6 @@ BATCH = 25
 PAIRS = 6
 """Pairs of runs under full load. On a shared machine, two equal runs can differ by a third."""
 SAMPLE_SECONDS = 0.2
-IDLE_BLOCK_MS = 100
-IDLE_BLOCKS = 300
-NODES = Options().nodes
 
 
 def _folder_bytes(folder: Path) -> int:
@@ -114,31 +108,3 @@ def measure_pruning() -> list[Figure]:
         Figure(NAME, "full load: transfers mined without keep", whole, "per second"),
         Figure.of_pairs(NAME, "full load: throughput with keep / without", ratios, "times", 0.9, at_least=True),
     ]
-
-
-def _idle_until(cluster: BenchmarkNetwork, blocks: int) -> tuple[int, int]:
-    """Run the network until shard 0 has `blocks` blocks. Return that shard's height, and the bytes of the compacted databases."""
-    cluster.up()
-    rpc = cluster.rpc(0)
-    wait_until(lambda: int(rpc.call("eth_blockNumber"), 16) >= blocks, 600)
-    height = int(rpc.call("eth_blockNumber"), 16)
-    cluster.down()
-    size = 0
-    for marker in cluster.folder.rglob("CURRENT"):
-        database = LevelDatabase(marker.parent)
-        database.reclaim()
-        database.await_reclaim()
-        database.close()
-        size += _folder_bytes(marker.parent)
-    return height, size
-
-
-def measure_idle_disk() -> list[Figure]:
-    """Estimate the daily disk growth of an idle default network, by extrapolating from one node that produces empty blocks quickly."""
-    with temporary_cluster(
-        Options(nodes=1, validators_per_node=NODES, block_time_ms=IDLE_BLOCK_MS, idle_block_time_ms=IDLE_BLOCK_MS)
-    ) as cluster:
-        (first, before) = _idle_until(cluster, 1)
-        (last, after) = _idle_until(cluster, IDLE_BLOCKS)
-    per_day = (after - before) / (last - first) * 86_400_000 / Parameters().idle_block_time_ms
-    return [Figure(IDLE_NAME, "databases of an idle default network, without keep", NODES * per_day / 1e6, "MB per day")]

@@ -82,6 +82,12 @@ def test_variables_shape_a_new_network_and_later_starts_are_silent(genesis):
     assert "other funded accounts" in genesis(FUNDED_ACCOUNTS=TEAM + "0")
 
 
+def test_statement_about_disk_growth_names_variables_in_place_of_options(genesis):
+    (line,) = (line for line in genesis(GENESIS_IDLE_BLOCK_TIME="60").splitlines() if "90 MB of disk per day" in line)
+    assert line.startswith("without SHARDNET_KEEP,")
+    assert line.endswith("GENESIS_IDLE_BLOCK_TIME")
+
+
 def test_each_contradicting_variable_warns_and_changes_nothing(genesis):
     genesis()
     before = files()

@@ -25,6 +25,7 @@ from shardnet.cli.operate.genesis import genesis
 from shardnet.cli.options import given_options
 from shardnet.cluster.accounts.choosing import accounts_of
 from shardnet.cluster.accounts.stored import is_funded, own_accounts
+from shardnet.cluster.generation.keep import KEEP_VARIABLE
 from shardnet.cluster.layout import GENESIS_OPTIONS, Layout, Options, flag, require_options
 
 NETWORK = Layout(Path("network"))
@@ -74,7 +75,7 @@ def _create(arguments: Sequence[str], is_private: bool) -> None:
             raise StartupRefused(f"{problem}: replace them with secret ones")
     for line in summary.getvalue().splitlines():
         if str(NETWORK.hosts) not in line:  # Containers share the volume, so nothing needs to be copied to a host.
-            click.echo(line)
+            click.echo(name_variables(line).replace("--keep", KEEP_VARIABLE) if "--keep" in line else line)
 
 
 def _warn_of_differences(arguments: Sequence[str]) -> None:

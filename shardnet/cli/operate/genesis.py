@@ -17,6 +17,7 @@ from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, wa
 from shardnet.client.hints import node_command
 from shardnet.cluster.accounts.stored import Accounts
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery, forgery_fields
+from shardnet.cluster.generation.growth import describe_growth, new_nodes
 from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
 from shardnet.cluster.layout import Layout, Options, new_options
 from shardnet.cluster.machines import is_host
@@ -80,7 +81,7 @@ def _write_manifests(folder: Path, options: Options, image: str, accounts: Accou
     else:
         click.echo(f"genesis {root}; start with: {command}")
         _print_accounts(accounts, accounts_file(folder))
-        _print_odds(options)
+        _print_outlook(options)
 
 
 def _print_accounts(accounts: Accounts | None, path: Path) -> None:
@@ -98,13 +99,15 @@ def _odds(options: Options) -> dict[str, object]:
     return {"bad_committee_chances": [round(chance, 6) for chance in chances], **forgery_fields(options)}
 
 
-def _print_odds(options: Options) -> None:
+def _print_outlook(options: Options) -> None:
     if options.is_sampled:
         from shardnet.cluster.generation.odds import describe_odds
 
         click.echo(describe_odds(options.validators, options.shards, is_wide=options.is_wide))
     click.echo(describe_committees(options))
     click.echo(describe_forgery(options))
+    for line in describe_growth(options, new_nodes(options)):
+        click.echo(line)
 
 
 def _write_files(out: Path, options: Options, names: Sequence[str] | None, accounts: Accounts | None, as_json: bool) -> None:
@@ -127,7 +130,7 @@ def _write_files(out: Path, options: Options, names: Sequence[str] | None, accou
         return
     click.echo(f"genesis 0x{written.root.hex()} in {layout.genesis}")
     _print_accounts(accounts, layout.accounts)
-    _print_odds(options)
+    _print_outlook(options)
     for one in machines:
         click.echo(f"{one.name}: copy {one.folder} there, and start it with: {one.command}")
     for config in [] if machines else configs:

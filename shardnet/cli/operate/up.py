@@ -31,6 +31,7 @@ from shardnet.cluster.fork_options import require_same_forks
 from shardnet.cluster.generation.access import allows_any_origin, store_access, supply_faucet_keys
 from shardnet.cluster.generation.configs import update_configs
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery
+from shardnet.cluster.generation.growth import configured_nodes, describe_growth
 from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, store_keep
 from shardnet.cluster.generation.rebuild import rebuild_nodes
 from shardnet.cluster.layout import (
@@ -157,6 +158,8 @@ def _announce(layout: Layout, options: Options, followers: list[int], misbehavin
     click.echo(f"starting {counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}")
     click.echo(describe_committees(options))
     click.echo(describe_forgery(options))
+    for line in describe_growth(options, configured_nodes(layout, options, os.environ)):
+        click.echo(line)
     for node in followers:
         click.echo(f"node {node} starts from scratch and does not vote, because its validator keys were deleted")
     for node, name in sorted(misbehaving.items()):

@@ -54,6 +54,29 @@ def test_keep_option_updates_node_configs_in_a_folder_that_holds_only_some_nodes
     assert not Layout(folder).network.exists()
 
 
+def test_up_announces_the_disk_growth_under_the_settings_that_each_node_gets(start, tmp_path, monkeypatch, capsys):
+    def announced(*words):
+        assert start(*words) == 0
+        return [line.partition(" (")[0].partition(":")[0] for line in capsys.readouterr().out.splitlines() if "--idle-block-time" in line]
+
+    growing = "without --keep, idle chains add about {} of disk per day".format
+    bounded = "with --keep, idle history levels off at about {} of disk".format
+    assert announced() == [growing("1.1 GB")]
+    assert announced("--json") == []
+    assert announced("--keep", "24h") == [bounded("1.7 GB")]
+    config = Layout(tmp_path / "net").config(0)
+    config.write_text(config.read_text().replace('"24h"', '"all"'))
+    assert announced() == [growing("270 MB"), bounded("1.3 GB")]
+    monkeypatch.setenv("SHARDNET_KEEP", "10d")
+    assert announced() == [bounded("17 GB")]
+
+
+@pytest.mark.parametrize("target", ["--out", "--kubernetes"])
+def test_genesis_announces_the_disk_growth(target, tmp_path, capsys):
+    assert run("genesis", target, tmp_path / "net", "--shards", 8) == 0
+    assert "about 4.3 GB of disk per day (4 nodes, up to 1.1 GB each)" in capsys.readouterr().out
+
+
 def test_keep_flag_overrides_the_environment_variable(start, monkeypatch):
     monkeypatch.setenv("SHARDNET_KEEP", "1s")
     assert start("--nodes", 1, "--keep", "1h") == 0

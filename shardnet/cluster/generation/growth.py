@@ -1,0 +1,112 @@
+"""Estimates how fast the databases of an idle network grow (docs/guide/sizing.md#disk).
+
+The sizes are fitted to `benchmarks/offline/idle_disk.py`, for 1 to 32 shards. They hold once the ring buffers of EIP-4788 and EIP-2935 are
+full. The hard fork and the rules change them by about 1%, so the estimate ignores both.
+"""
+
+from __future__ import annotations
+
+import math
+import tomllib
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from primitives.settings.retention import KEEP_ALL, is_unlimited, kept_blocks, parse_keep
+from primitives.support.texts import read_text
+from shardnet.cluster.generation.forgery import DAY_MS
+from shardnet.cluster.generation.keep import KEEP_VARIABLE
+from shardnet.cluster.layout import Layout, Options
+
+STORE_BYTES = (560, 570, 4.5)
+"""Bytes per beacon block in a node's store: fixed, per shard, and per pair of shards. They include the certificates of all chains."""
+EPOCH_BYTES = 700
+"""Further bytes per epoch in a node's store."""
+SHARD_BYTES = (6800, 12)
+"""Bytes per empty shard block: fixed, and per shard of the network."""
+PRUNED_SHARD_BYTES = (9100, 145)
+"""`SHARD_BYTES` on a pruning node, which stamps its trie nodes and does not compress them."""
+TIMESTAMP_SHARE = 0.3
+"""Share of a shard block's bytes that a block saves if it repeats its parent's timestamp."""
+KEPT_PERIODS_MAX = 1.2
+"""History just before a round of pruning, in multiples of `keep`."""
+
+
+class NodeStorage(NamedTuple):
+    """The settings that decide how much one node stores."""
+
+    shards: int
+    """Number of shards that the node hosts permanently. The others are deleted whenever its validators leave their committees."""
+    keep: str
+
+
+def bytes_per_day(options: Options, node: NodeStorage) -> float:
+    """Return the bytes that an idle day adds to a node's databases, before any pruning."""
+    store, shard = (
+        sum(size * options.shards**power for power, size in enumerate(sizes))
+        for sizes in (STORE_BYTES, SHARD_BYTES if is_unlimited(node.keep) else PRUNED_SHARD_BYTES)
+    )
+    store += EPOCH_BYTES / (options.epoch_length + 1)
+    repeating = max(0, 1 - options.idle_block_time_ms / 1000)
+    # The end of an epoch costs about one more block.
+    blocks = DAY_MS / options.idle_block_time_ms * (1 + 1 / options.epoch_length)
+    return float(blocks * (store + node.shards * shard * (1 - TIMESTAMP_SHARE * repeating)))
+
+
+def new_nodes(options: Options) -> list[NodeStorage]:
+    """Return the settings of a new network's nodes. Node 0 hosts all shards."""
+    return [NodeStorage(options.shards, options.keep), *[NodeStorage(_lasting_seats(options), options.keep)] * (options.nodes - 1)]
+
+
+def configured_nodes(layout: Layout, options: Options, environment: Mapping[str, str]) -> list[NodeStorage]:
+    """Return the settings of the nodes in a folder. Omit a node whose configuration is invalid, because it will not start."""
+    nodes = []
+    seats = _lasting_seats(options)
+    for node in options.here:
+        with suppress(OSError, ValueError, TypeError):
+            config = tomllib.loads(read_text(layout.config(node)))
+            keep = environment.get(KEEP_VARIABLE, str(config.get("keep", KEEP_ALL)))
+            if not is_unlimited(keep):
+                parse_keep(keep)
+            nodes.append(NodeStorage(max(seats, len(config.get("shards", ()))), keep))
+    return nodes
+
+
+def _lasting_seats(options: Options) -> int:
+    """Return the number of shards on whose committees a node can expect a seat in every epoch of an idle day."""
+    if not options.is_sampled:
+        return options.shards
+    from consensus.beacon.seats import sizes
+
+    epochs = max(1, DAY_MS / options.idle_block_time_ms / options.epoch_length)
+    others = options.validators - options.validators_per_node
+    committees = sizes(options.validators, options.shards, is_wide=options.is_wide)
+    return sum(math.comb(others, size) / math.comb(options.validators, size) * epochs < 1 for size in committees)
+
+
+def describe_growth(options: Options, nodes: Sequence[NodeStorage]) -> list[str]:
+    """Return a line on the nodes that keep all history, and one on those that prune. Omit a line that applies to no node."""
+    growing = [bytes_per_day(options, node) for node in nodes if is_unlimited(node.keep)]
+    bounded = [bytes_per_day(options, node) * _kept_days(options, node.keep) for node in nodes if not is_unlimited(node.keep)]
+    slower = "create the network with a longer --idle-block-time"
+    lines = []
+    if growing:
+        lines.append(f"without --keep, idle chains add about {_total(growing, ' of disk per day')}: set it, such as to 24h, or {slower}")
+    if bounded:
+        lines.append(f"with --keep, idle history levels off at about {_total(bounded, ' of disk')}: for less, shorten it, or {slower}")
+    return lines
+
+
+def _kept_days(options: Options, keep: str) -> float:
+    return max(KEPT_PERIODS_MAX * 1000 * parse_keep(keep), kept_blocks(options) * options.idle_block_time_ms) / DAY_MS
+
+
+def _total(sizes: Sequence[float], suffix: str) -> str:
+    each = f" ({len(sizes)} nodes, up to {_rounded(max(sizes))} each)" if len(sizes) > 1 else ""
+    return _rounded(sum(sizes)) + suffix + each
+
+
+def _rounded(size_bytes: float) -> str:
+    """Format a size with two significant digits."""
+    size = float(f"{size_bytes:.2g}")
+    return f"{size / 1e9:,.12g} GB" if size >= 1e9 else f"{size / 1e6:g} MB"
