@@ -171,3 +171,27 @@ groups:
             The disk of {{ $labels.instance }}
             {{ if lt $value 1e9 }}will be full in {{ $value | humanizeDuration }}{{ else }}is nearly full{{ end }}.
           description: Free some space, or restart the node with --keep 24h (or less) to prune old history.
+
+      # Compactions and pruning make free space rise and fall, so these rates compare its low points in two successive periods.
+      - record: instance:shardnet_disk_fill_bytes:rate6h
+        expr: (min_over_time(shardnet_disk_free_bytes[6h] offset 6h) - min_over_time(shardnet_disk_free_bytes[6h])) / (6 * 3600)
+      - record: instance:shardnet_disk_fill_bytes:rate1d
+        expr: (min_over_time(shardnet_disk_free_bytes[1d] offset 1d) - min_over_time(shardnet_disk_free_bytes[1d])) / 86400
+
+      # A burst raises a rate for one period, so the lowest rate of two periods counts, once both are recorded.
+      # The daily rate finds a load that pauses at night. On the last day, ShardnetDiskFilling takes over.
+      - alert: ShardnetDiskFullWithinWeek
+        expr: |
+          (
+            shardnet_disk_free_bytes / (min_over_time(instance:shardnet_disk_fill_bytes:rate6h[12h]) > 0) < 7 * 86400
+              and count_over_time(instance:shardnet_disk_fill_bytes:rate6h[6h] offset 12h)
+            or
+            shardnet_disk_free_bytes / (min_over_time(instance:shardnet_disk_fill_bytes:rate1d[2d]) > 0) < 7 * 86400
+              and count_over_time(instance:shardnet_disk_fill_bytes:rate1d[1d] offset 2d)
+          ) unless shardnet_disk_warning == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of {{ $labels.instance }} will be full in about {{ $value | humanizeDuration }}.
+          description: Free or add space, or restart the node with --keep 24h (in a container, SHARDNET_KEEP=24h) to prune old history.

@@ -30,6 +30,8 @@ CLOSED = "shardnet_channel_closed"
 SLOW = "shardnet_pool_slow_transactions"
 CLOCK, SLASHED = "shardnet_clock_timestamp_seconds", "shardnet_validator_slashed"
 HALTED, HALTS = "shardnet_chain_halted", "shardnet_chains_halted_total"
+WEEK_LEFT = "ShardnetDiskFullWithinWeek"
+HOUR_SECONDS = 3600
 Curve = Callable[[int], float | None]
 """The value of a series at a time in seconds; None while the node does not export it."""
 Firing = dict[str, tuple["Network", str, dict[str, str], str]]
@@ -296,9 +298,9 @@ def promtool(*words: str | Path) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def run_cases(cases: list[dict[str, Any]], folder: Path) -> None:
+def run_cases(cases: list[dict[str, Any]], folder: Path, step_seconds: int = STEP_SECONDS) -> None:
     path = folder / "cases.yml"
-    path.write_text(yaml.safe_dump({"rule_files": [str(RULES)], "evaluation_interval": f"{STEP_SECONDS}s", "tests": cases}))
+    path.write_text(yaml.safe_dump({"rule_files": [str(RULES)], "evaluation_interval": f"{step_seconds}s", "tests": cases}))
     promtool("test", "rules", path)
 
 
@@ -308,7 +310,7 @@ def test_healthy_network_raises_no_alert(tmp_path: Path) -> None:
 
 def test_each_fault_raises_its_alert_and_no_other(tmp_path: Path) -> None:
     cases, rules, scenarios = [], alerts(), firing()
-    assert {alert for _, alert, _, _ in scenarios.values()} == rules.keys()
+    assert {alert for _, alert, _, _ in scenarios.values()} == rules.keys() - {WEEK_LEFT}
     for name, (network, alert, labels, summary) in scenarios.items():
         rule = rules[alert]
         wanted = {
@@ -335,6 +337,50 @@ def test_closure_of_two_minutes_raises_its_alert_until_the_channel_reopens(tmp_p
     expected = {300: 0, 330: 1, 390: 1, 420: 0}
     checks = [{"expr": count, "eval_time": f"{time}s", "exp_samples": [{"labels": "{}", "value": expected[time]}]} for time in expected]
     run_cases([case("a jam", network) | {"promql_expr_test": checks}], tmp_path)
+
+
+def disk_case(name: str, free_gb: Curve, firing_hours: range = range(0), warns_from_hour: float = math.inf) -> dict[str, Any]:
+    """Return a promtool test of five days, in which `WEEK_LEFT` fires exactly in `firing_hours`. `free_gb` takes the hour."""
+    hours = range(121)
+    values = {
+        "shardnet_disk_free_bytes": ["stale" if each is None else str(round(each * 1e9)) for each in map(free_gb, hours)],
+        "shardnet_disk_warning": [str(int(hour >= warns_from_hour)) for hour in hours],
+    }
+    series = [{"series": selector(metric, {"instance": "node-1"}), "values": " ".join(values[metric])} for metric in values]
+    count = f'sum(count_over_time(ALERTS{{alertstate="firing", alertname="{WEEK_LEFT}"}}[1w])) or vector(0)'
+    expected = {firing_hours.start: min(1, len(firing_hours)), hours[-1]: len(firing_hours)}
+    checks = [{"expr": count, "eval_time": f"{hour}h", "exp_samples": [{"labels": "{}", "value": expected[hour]}]} for hour in expected]
+    return {"name": name, "interval": "1h", "input_series": series, "promql_expr_test": checks}
+
+
+def test_lasting_growth_raises_an_alert_days_before_the_disk_is_full(tmp_path: Path) -> None:
+    rule = alerts()[WEEK_LEFT]
+    wanted = {
+        "exp_labels": {"instance": "node-1"} | rule["labels"],
+        "exp_annotations": rule["annotations"] | {"summary": "The disk of node-1 will be full in about 6d 0h 30m 0s."},
+    }
+    wording = {"alert_rule_test": [{"eval_time": "96h", "alertname": WEEK_LEFT, "exp_alerts": [wanted]}]}
+    cases = [
+        disk_case("ten days of space", lambda hour: 0.036 * (240.5 - hour), range(74, 121)) | wording,
+        disk_case("five days of space, until the node warns", lambda hour: 120 - hour, range(19, 96), warns_from_hour=96),
+        disk_case("space is freed", lambda hour: 120 - hour + 1000 * (hour >= 50), range(19, 50)),
+        disk_case("growth with compactions", lambda hour: 130 - hour - 4 * (hour % 3), range(19, 121)),
+        disk_case("the node restarts", lambda hour: None if hour == 8 else 130 - hour, range(19, 121)),
+        disk_case("load in working hours", lambda hour: 60 - 8 * (hour // 24) - min(8, hour % 24), range(73, 121)),
+    ]
+    run_cases(cases, tmp_path, HOUR_SECONDS)
+
+
+def test_passing_growth_raises_no_disk_alert(tmp_path: Path) -> None:
+    cases = [
+        disk_case("a month of space", lambda hour: 720 - hour),
+        disk_case("a new network starts with ten hours of load", lambda hour: 60 - 5 * min(hour, 10) - hour / 1000),
+        disk_case("four hours of load", lambda hour: 50 - 10 * min(4, max(0, hour - 75)) - hour / 1000),
+        disk_case("pruning every five hours", lambda hour: 10 - hour % 5),
+        disk_case("a nightly backup is written and moved away", lambda hour: 30 - 20 * (hour % 24 == 3)),
+        disk_case("free space rises", lambda hour: 10 + hour),
+    ]
+    run_cases(cases, tmp_path, HOUR_SECONDS)
 
 
 def test_prometheus_configuration_is_valid() -> None:
