@@ -26,6 +26,7 @@ def bench(words: str, chart: Path) -> list[dict]:
 
 def test_more_shards_serve_the_same_demand_sooner_and_at_a_lower_fee(tmp_path, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests/e2e/not_linux"), prepend=os.pathsep)
+    monkeypatch.delenv("ETH_HASH_BACKEND", raising=False)
     networks = bench("demand --nodes 1 --transactions 800 --block-time 1", tmp_path / "a.svg")
     assert [each["transfers_per_second"] for each in networks] == pytest.approx([50, 100, 200], rel=0.25)
     assert [each["base_fee_factor"] for each in networks] == pytest.approx([1.125**15, 1.125**7, 1.125**3], rel=0.15)
