@@ -117,6 +117,11 @@ class Simplex:
         return self._state.deadline_ms
 
     @property
+    def due_ms(self) -> int | None:
+        """Local monotonic time, in ms, at which the current view's proposal is due, or None if that is unknown."""
+        return self._state.due_ms
+
+    @property
     def delta_ms(self) -> int:
         """The assumed network delay in ms. View timeouts are multiples of it, and it grows after failed views."""
         return self._state.delta_ms

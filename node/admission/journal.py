@@ -18,9 +18,10 @@ from node.admission.journal_file import REMOVED, Change
 from node.admission.queue import Outcome
 from node.admission.submission import Admission
 from node.core.core import Core
-from node.core.effects import Effect, Event
-from node.core.gossip import TransactionBatcher
+from node.core.effects import Effect, Event, Publish
+from node.core.gossip import transaction_batches
 from node.core.production.developer.events import DropTransaction
+from p2p.topics import Topic, TopicKind
 from primitives.errors import Busy, InvalidTransaction, TransactionReason
 from primitives.hashing import keccak256
 from primitives.support.log_events import LogEvent
@@ -222,7 +223,7 @@ class Journal:
     def _gossip_some(self, journaled: Mapping[bytes, Change]) -> dict[bytes, Change]:
         """Gossip one size-limited batch of the journal's transactions, oldest first. Return those left for a later batch."""
         core = self._core
-        batcher = TransactionBatcher()
+        chosen: dict[int, list[bytes]] = {}
         left = {}
         if core.context.runs_all_validators:
             return {}
@@ -232,9 +233,9 @@ class Journal:
                 left[name] = shard, raw
             elif (pooled := core.shards[shard].pool.get(name)) is not None and not pooled.transaction.is_impersonated:
                 room[shard] -= len(raw)
-                batcher.add(shard, raw, 0)
-        if batcher.due_ms is not None:
-            self._perform(list(batcher.take(core.context.now.monotonic_ms)))
+                chosen.setdefault(shard, []).append(raw)
+        for shard, raws in chosen.items():
+            self._perform([Publish(Topic(TopicKind.TRANSACTIONS, shard), batch) for batch in transaction_batches(raws)])
         return left
 
 

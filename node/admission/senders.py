@@ -1,55 +1,20 @@
-"""Caches the accounts of transaction senders, and passes recovered sender addresses to the shard's executor."""
+"""Caches the accounts of transaction senders."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
-
-import trio
 
 from node.admission.head_reads import read_at_head
 from node.core.chains.shard_chain import ShardChain
 from node.core.chains.shard_outcome import ShardOutcome
 from node.executors.executor import Executor
 from node.executors.requests.reads import Accounts
-from node.executors.requests.work import LearnSenders
 from primitives.errors import Unavailable
 from primitives.types import Address
 from shard.views import AccountView
 
 ACCOUNTS_CACHED_MAX = 16_384
 """Maximum number of sender accounts cached per shard. The cache is cleared when it is full, and when a new block becomes final."""
-SENDERS_WAITING_MAX = 16_384
-"""Maximum number of recovered sender addresses queued for the executor. Any more are dropped, and the executor recovers them again."""
-
-
-class KnownSenders:
-    """Passes the senders of pooled transactions to a shard's executor, so that the executor can skip signature recovery."""
-
-    def __init__(self, link: Executor, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
-        self._link = link
-        self._observe = observe
-        self._waiting: list[tuple[bytes, bytes]] = []
-        self._filled = trio.Event()
-
-    def add(self, transaction_hash: bytes, sender: bytes) -> None:
-        """Queue a transaction's sender for the executor, to save it a signature recovery. The sender must be verified."""
-        if len(self._waiting) < SENDERS_WAITING_MAX:
-            self._waiting.append((transaction_hash, sender))
-            self._filled.set()
-        else:
-            self._observe("limit_hits", {"limit": "senders_waiting_max"}, 1)
-
-    async def run(self) -> None:
-        while True:
-            await self._filled.wait()
-            self._filled = trio.Event()
-            senders = self._waiting
-            self._waiting = []
-            try:
-                await self._link.request(LearnSenders(tuple(senders)))
-            except Unavailable:
-                # Only time is lost: the executor recovers unknown senders itself.
-                self._observe("limit_hits", {"limit": "executor_unavailable"}, 1)
 
 
 class SenderAccounts:

@@ -13,7 +13,7 @@ import trio
 from node.admission.impersonated import Impersonated
 from node.admission.queue import AdmissionQueue, Outcome, SubmittedBatch
 from node.admission.rollback_gate import RollbackGate
-from node.admission.senders import KnownSenders, SenderAccounts
+from node.admission.senders import SenderAccounts
 from node.admission.stateless import StatelessValidator, ValidationJob, ValidationResult
 from node.core.chains.shard_chain import ShardChain
 from node.core.core import Core
@@ -82,11 +82,6 @@ class Admission:
         self.gates = {shard: RollbackGate(observe) for shard in range(core.context.parameters.shard_count)}
         self._waiting: dict[int, AdmissionQueue] = {}
         self._accounts: dict[int, SenderAccounts] = {}
-        self._known_senders: dict[int, KnownSenders] = {}
-        """By shard, the object that tells the executor who sent each pooled transaction.
-
-        This saves signature recovery when a peer's block is executed. It is not used while this node runs all validators itself.
-        """
         self._clients: dict[int, set[SubmittedBatch]] = {}
         """The batches of submitted transactions that a caller is still waiting on, by shard."""
         self._running: dict[int, tuple[trio.CancelScope, trio.Event]] = {}
@@ -100,7 +95,6 @@ class Admission:
         self._waiting[shard] = AdmissionQueue()
         self._clients[shard] = set()
         self._accounts[shard] = SenderAccounts(partial(self._chain, shard), link)
-        self._known_senders[shard] = KnownSenders(link, self._observe)
         if self._nursery is not None:
             self._nursery.start_soon(self._run_shard, shard, self._nursery)
 
@@ -114,7 +108,6 @@ class Admission:
         for submitted in self._clients.pop(shard):
             submitted.fail_remaining(_not_hosted(shard))
         del self._waiting[shard], self._accounts[shard]
-        self._known_senders.pop(shard, None)
         self.gates[shard].undone = None
         self.gates[shard].update(False)
 
@@ -216,13 +209,10 @@ class Admission:
         scope = trio.CancelScope()
         ended = trio.Event()
         self._running[shard] = scope, ended
-        known = self._known_senders.get(shard)
         with scope:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._validate_batches, shard, validating, validated, send)
                 nursery.start_soon(self._admit_all, shard, validated, receive)
-                if known is not None:
-                    nursery.start_soon(known.run)
         ended.set()
 
     async def _validate_batches(
@@ -372,8 +362,6 @@ class Admission:
         results, effects = self._core.submit(shard, root, submissions, self._now())
         self._perform(effects)
         outcomes: list[Outcome] = []
-        # The executor needs the senders only for the blocks of other nodes.
-        known = None if self._core.context.runs_all_validators else self._known_senders.get(shard)
         for submission, result in zip(submissions, results, strict=True):
             if isinstance(result, InvalidTransaction):
                 outcomes.append(result)
@@ -382,8 +370,6 @@ class Admission:
             sender = submission.sender
             outcomes.append(transaction.hash)
             self._pooled(shard, transaction, sender)
-            if known is not None:
-                known.add(transaction.hash, sender)
         return outcomes
 
 

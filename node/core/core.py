@@ -20,7 +20,7 @@ from node.core.chains.evidence import CLIENT
 from node.core.chains.shard_chain import ShardChain
 from node.core.checkpoint_sync import CheckpointSync
 from node.core.context import Context, KeyUse, Scan, Transition
-from node.core.gossip import TransactionBatcher, consensus_batches
+from node.core.gossip import consensus_batches
 from node.core.history.gaps import Gaps
 from node.core.history.joiners import Joiners
 from node.core.lost_votes import LostVotes
@@ -30,6 +30,7 @@ from node.core.production.choice import production_for
 from node.core.production.interface import ProductionFactory
 from node.core.records import INCARNATION_KEY, Opening, instance_key, released_keys
 from node.core.sync.fetch import GREETING
+from node.core.transaction_batcher import TransactionBatcher
 from p2p.messages import ChainStatus, Status
 from p2p.topics import Topic, TopicKind
 from primitives.blocks import BeaconBlock, Evidence
@@ -137,7 +138,10 @@ class Core:
             backfill=self._backfill,
         )
         self._retry_ms: int | None = None
-        self._batcher = TransactionBatcher()
+        self._batcher = TransactionBatcher(self.context.parameters, self._proposal_ms)
+
+    def _proposal_ms(self, shard: int) -> int | None:
+        return self.shards[shard].engine.due_ms if shard in self.shards else None
 
     def withhold_votes(self) -> None:
         """Cast no vote until a `KeysChecked` event says that no other node uses the keys. Call this before `start`."""
@@ -284,10 +288,11 @@ class Core:
                 results.append(error)
                 continue
             results.append(added)
+            chain.senders.add(transaction.hash, sender)
             has_added = True
             has_work |= added.is_pending
             if is_local and self.context.has_peers:
-                self._batcher.add(shard, transaction.raw, now.monotonic_ms)
+                self._batcher.add(shard, transaction, now.monotonic_ms)
         if not has_added:
             return results, []
         if has_work:
@@ -314,7 +319,8 @@ class Core:
             return self.context.now.monotonic_ms
         own = (self.peer_messages.next_poll_ms if self.context.has_peers else None, self._retry_ms, self._batcher.due_ms)
         chains = [chain.engine.deadline_ms for chain in self.chains if not chain.halted]
-        return min([due for due in (*own, *chains) if due is not None], default=None)
+        seals = [shard.builder.early_seal_ms for shard in self.shards.values() if not shard.halted]
+        return min([due for due in (*own, *chains, *seals) if due is not None], default=None)
 
     def is_due(self, now: fx.Now) -> bool:
         """Return whether the caller must deliver a `Tick` event."""

@@ -240,6 +240,8 @@ class Execute:
     coinbase: bytes
     certified: bool = False
     """True if the block is already final, so its execution is never cancelled."""
+    senders: tuple[tuple[bytes, bytes], ...] = ()
+    """The (hash, sender) pairs of the transactions that were pooled since the last execution."""
 
 
 @dataclass(frozen=True, slots=True)

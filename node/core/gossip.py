@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from node.core.effects import Publish
 from p2p.messages import GOSSIP_BYTES_MAX, PROPOSAL_INLINE_BYTES_MAX, TRANSACTIONS_PER_BATCH_MAX, ConsensusBatch, TransactionBatch
-from p2p.topics import Topic, TopicKind
 from primitives.blocks import EVIDENCE_PER_BLOCK_MAX, Evidence
 from primitives.votes import Certificate, Proposal, Vote, Wake
 
@@ -14,8 +12,6 @@ _CERTIFICATES_MAX = 64
 _PROPOSALS_MAX = 1
 _VOTES_MAX = 512
 _WAKES_MAX = 16
-TRANSACTION_BATCH_DELAY_MS = 20
-"""Time in ms that a transaction from a local client is held back, so that it can be gossiped in one batch with others."""
 _ROOM_BYTES = GOSSIP_BYTES_MAX - 16 * 1024
 
 
@@ -80,28 +76,3 @@ def transaction_batches(raws: Iterable[bytes]) -> Iterator[TransactionBatch]:
         size += len(raw) + 4
     if group:
         yield TransactionBatch(tuple(group))
-
-
-class TransactionBatcher:
-    """Collects transactions from this node's clients for a short time and gossips them in batches."""
-
-    def __init__(self) -> None:
-        self._raws: dict[int, list[bytes]] = {}
-        self.due_ms: int | None = None
-        """Monotonic time at which the collected transactions are gossiped, or None if there are none."""
-
-    def add(self, shard: int, raw: bytes, now_ms: int) -> None:
-        self._raws.setdefault(shard, []).append(raw)
-        if self.due_ms is None:
-            self.due_ms = now_ms + TRANSACTION_BATCH_DELAY_MS
-
-    def take(self, now_ms: int) -> Iterator[Publish]:
-        """If the queued transactions are due to be gossiped, remove them from the queue and yield `Publish` effects for them."""
-        if self.due_ms is None or self.due_ms > now_ms:
-            return
-        raws = self._raws
-        self._raws = {}
-        self.due_ms = None
-        for shard, own in raws.items():
-            for batch in transaction_batches(own):
-                yield Publish(Topic(TopicKind.TRANSACTIONS, shard), batch)

@@ -122,7 +122,9 @@ class BlockWork:
     async def _execute(self, effect: Execute, number: int | None) -> Event:
         shard = effect.shard
         root = effect.root
-        request = work.Execute(effect.block, effect.reference.encode(), effect.coinbase, available=None, number=number)
+        request = work.Execute(
+            effect.block, effect.reference.encode(), effect.coinbase, available=None, number=number, senders=effect.senders
+        )
         try:
             result = await self._request(shard, request)
         except Interrupted as error:

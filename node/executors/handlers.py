@@ -72,7 +72,15 @@ class Handlers:
 def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     """Register the handlers for the node's own requests to the executor, such as building and executing blocks."""
 
-    def execute(block: bytes, reference: bytes, coinbase: bytes, available: work.Receipts | None, number: int | None) -> BlockResult:
+    def execute(
+        block: bytes,
+        reference: bytes,
+        coinbase: bytes,
+        available: work.Receipts | None,
+        number: int | None,
+        senders: tuple[tuple[bytes, bytes], ...] = (),
+    ) -> BlockResult:
+        executor.senders.learn(senders)
         proven = None if available is None else _decoded(available)
         meter = None if number is None else gate.execution_meter(number)
         return executor.execute(block, ShardReference.decode(reference), coinbase, proven, meter)
@@ -110,7 +118,6 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     )
     on(work.Settle)(settle)
     on(work.Head)(executor.head)
-    on(work.LearnSenders)(executor.senders.learn)
     on(work.ResultOf)(executor.result)
     on(work.Body)(executor.body)
     on(work.Blocks)(executor.blocks)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from node.core.effects import Build
 from shard.outbox import Space
 from shard.pool import Draw, PoolTransaction
-from shard.results import BuildContext, FillProgress
+from shard.results import BuildContext, BuiltBlock, FillProgress
 from shard.transactions.handover import hand_over
 
 CANDIDATES_WAITING_MAX = 4096
@@ -18,6 +18,8 @@ PAUSE_MS = 40
 """Minimum time in ms between the steps of a busy block, while the executor keeps up. Each step is a round trip between processes."""
 BUSY_TRANSACTIONS = 256
 """Number of transactions from which a block counts as busy."""
+BACKLOG_TRANSACTIONS = 1024
+"""About as many transactions as a block can still execute once it is due. Its further candidates are not handed over in decoded form."""
 SEAL_MS = 40
 """The final step of building a block may execute transactions for at least this many ms, even if the block is overdue."""
 RESTART_WORKED_MS_MAX = 100
@@ -30,6 +32,11 @@ class PendingBlock:
     def __init__(self, shard: int, parent: bytes, context: BuildContext, draw: Draw, outbox_limit: Space) -> None:
         self.parent = parent
         self.context = context
+        self.proposal_ms: int | None = None
+        """Monotonic time of the proposal, if the block may be sealed before it."""
+        self.is_early = False
+        """True from the start of an early seal until consensus requests the block."""
+        self.built: BuiltBlock | None = None
         self._shard = shard
         self._draw = draw
         self._outbox_limit = outbox_limit
@@ -37,7 +44,7 @@ class PendingBlock:
         self._waiting = 0
         self._is_full = False
         self._worked_ms = 0.0
-        self._drawn = 0
+        self.drawn = 0
         self._last_step_ms = 0
         self._last_step_transactions = 0
 
@@ -46,7 +53,7 @@ class PendingBlock:
 
     @property
     def is_due(self) -> bool:
-        """True once consensus has requested the block for a proposal. The block then has a deadline for being sealed."""
+        """True once the block has a deadline for being sealed."""
         return self._seal_by_ms is not None
 
     def seal_by(self, moment_ms: int) -> None:
@@ -68,12 +75,12 @@ class PendingBlock:
 
     def next(self, now_ms: int) -> Build | None:
         """Return the executor's next build step, or None if there is nothing to do."""
-        if self._is_pausing(now_ms):
+        if self.built is not None or self._is_pausing(now_ms):
             return None
         chosen = [] if self._is_full else self._take(now_ms)
         candidates = tuple([(pooled.transaction.raw, pooled.sender) for pooled in chosen])
-        checked = hand_over(pooled.transaction for pooled in chosen)
-        self._drawn += len(chosen)
+        checked = hand_over(pooled.transaction for pooled in (chosen[:BACKLOG_TRANSACTIONS] if self.is_due else chosen))
+        self.drawn += len(chosen)
         if self._seal_by_ms is None:
             if self._is_full or not (candidates or self._waiting):
                 return None
@@ -100,7 +107,7 @@ class PendingBlock:
 
         No timer ends the pause. At the latest, building resumes when consensus requests the block.
         """
-        if self.is_due or self._draw.is_held_back or self._drawn < BUSY_TRANSACTIONS or now_ms >= self._last_step_ms + PAUSE_MS:
+        if self.is_due or self._draw.is_held_back or self.drawn < BUSY_TRANSACTIONS or now_ms >= self._last_step_ms + PAUSE_MS:
             return False
         # The executor runs the second half of a step's transactions after it has responded, without another step.
         return 2 * self._waiting <= self._last_step_transactions < CANDIDATES_WAITING_MAX // 4

@@ -33,6 +33,9 @@ class Engine(Protocol):
     def deadline_ms(self) -> int | None: ...
 
     @property
+    def due_ms(self) -> int | None: ...
+
+    @property
     def delta_ms(self) -> int: ...
 
     @property

@@ -66,6 +66,8 @@ class Execute(BlockWork[BlockResult], frozen=True):
     """The incoming cross-shard receipts that this node has verified. The block may deliver only these. None disables that check."""
     number: int | None
     """An increasing id that lets the node cancel this execution (see `WithdrawExecutions`). None if it cannot be cancelled."""
+    senders: tuple[tuple[bytes, bytes], ...] = ()
+    """(transaction hash, sender) pairs for this and later blocks. The executor trusts them, so this node must have recovered them."""
 
 
 class Edit(BlockWork[Edited], frozen=True):
@@ -136,13 +138,6 @@ class Resume(Control[HeadInfo], frozen=True):
 
 class Head(OwnRead[HeadInfo], frozen=True):
     """Request for the shard's head block, its genesis, and the height of its newest crosslinked block."""
-
-
-class LearnSenders(OwnRead[None], frozen=True):
-    """Request to cache transaction senders, so that executing a block need not recover them again."""
-
-    senders: tuple[tuple[bytes, bytes], ...]
-    """(transaction hash, sender address) pairs. The executor trusts them, so this node must have recovered the senders itself."""
 
 
 class ResultOf(OwnRead[BlockResult | None], frozen=True):

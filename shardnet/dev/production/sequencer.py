@@ -39,6 +39,7 @@ class Sequencer:
         self.view = View(0)
         self.delta_ms = context.parameters.delta_ms
         self.deadline_ms: int | None = None
+        self.due_ms: int | None = None
         self._is_silent = is_silent
         self._is_busy = False
         self._final_ms = 0

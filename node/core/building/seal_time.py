@@ -1,0 +1,28 @@
+"""Estimates how long sealing a block takes, so that a large one is ready when its proposal is due (docs/decisions/0056-overload.md)."""
+
+from __future__ import annotations
+
+from node.core.building.pending_block import BUSY_TRANSACTIONS
+from primitives.parameters import Parameters
+
+FIRST_MS_PER_TRANSACTION = 0.1
+"""The estimate until this node has sealed a large block."""
+
+
+class SealTime:
+    """Follows the wall-clock time that this node takes to compute the roots of its large blocks, and to store them."""
+
+    def __init__(self, parameters: Parameters) -> None:
+        self._lead_ms_max = parameters.block_time_ms // 2
+        self._ms_per_transaction = FIRST_MS_PER_TRANSACTION
+
+    def lead_ms(self, transactions: int) -> int:
+        """Return how long before its proposal a block should be sealed. A small block stays open until it is due."""
+        if transactions < BUSY_TRANSACTIONS:
+            return 0
+        return min(self._lead_ms_max, round(transactions * self._ms_per_transaction))
+
+    def record(self, transactions: int, took_ms: int) -> None:
+        """Note how long a block took to seal. A slow transaction's seconds count only as far as a lead could cover them."""
+        if transactions >= BUSY_TRANSACTIONS:
+            self._ms_per_transaction = (self._ms_per_transaction + min(took_ms, self._lead_ms_max) / transactions) / 2
