@@ -16,12 +16,11 @@ import trio
 from node.admission import journal_file
 from node.admission.journal_file import REMOVED, Change
 from node.admission.queue import Outcome
+from node.admission.resending import Resender
 from node.admission.submission import Admission
 from node.core.core import Core
-from node.core.effects import Effect, Event, Publish
-from node.core.gossip import transaction_batches
+from node.core.effects import Effect, Event
 from node.core.production.developer.events import DropTransaction
-from p2p.topics import Topic, TopicKind
 from primitives.errors import Busy, InvalidTransaction, TransactionReason
 from primitives.hashing import keccak256
 from primitives.support.log_events import LogEvent
@@ -30,9 +29,6 @@ TRIM_SECONDS = 2.0
 """Interval at which mined transactions are removed from the journal, and a failed write is retried."""
 SLACK_BYTES_MAX = 16 * 1024 * 1024
 """The journal file is trimmed early once it has grown by this many bytes since the last trim."""
-GOSSIP_SECONDS = 1.0
-GOSSIP_BYTES_MAX = 256 * 1024
-"""After a restart, this many bytes of replayed transactions are gossiped per shard every `GOSSIP_SECONDS`, once it has a peer."""
 _LOG = logging.getLogger("shardnet.node")
 
 
@@ -50,7 +46,7 @@ class Journal:
         self._path = folder / journal_file.FILE
         self._core = core
         self._admission = admission
-        self._perform = perform
+        self._resender = Resender(core, perform)
         self._kept = journal_file.read(self._path, self._chain())
         """The journal's transactions by hash, oldest first."""
         self._replaying = set(self._kept)
@@ -145,6 +141,7 @@ class Journal:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
                 nursery.start_soon(self._replay, saved, dict(self._kept), self._restored_at_start)
+                nursery.start_soon(self._resender.run)
                 await self._keep_committing()
 
     async def _keep_committing(self) -> None:
@@ -155,6 +152,7 @@ class Journal:
             is_trim = trio.current_time() >= trim_at or self._writer.size_bytes > self._trimmed_size + SLACK_BYTES_MAX
             await self._commit(is_rewrite=is_trim and self._trim())
             if is_trim:
+                self._resender.check(self._kept)
                 trim_at = trio.current_time() + TRIM_SECONDS
                 self._trimmed_size = self._writer.size_bytes
 
@@ -216,27 +214,7 @@ class Journal:
         await self._admission.restore({shard: list(raws) for shard, raws in by_shard.items()}, acknowledged=journaled.keys())
         restored.set()
         self._replaying.difference_update(journaled)
-        while journaled := {name: change for name, change in journaled.items() if name in self._kept}:
-            await trio.sleep(GOSSIP_SECONDS)
-            journaled = self._gossip_some(journaled)
-
-    def _gossip_some(self, journaled: Mapping[bytes, Change]) -> dict[bytes, Change]:
-        """Gossip one size-limited batch of the journal's transactions, oldest first. Return those left for a later batch."""
-        core = self._core
-        chosen: dict[int, list[bytes]] = {}
-        left = {}
-        if core.context.runs_all_validators:
-            return {}
-        room = {shard: GOSSIP_BYTES_MAX for shard in core.shards if core.context.fetcher.followers(shard)}
-        for name, (shard, raw) in journaled.items():
-            if room.get(shard, 0) <= 0:
-                left[name] = shard, raw
-            elif (pooled := core.shards[shard].pool.get(name)) is not None and not pooled.transaction.is_impersonated:
-                room[shard] -= len(raw)
-                chosen.setdefault(shard, []).append(raw)
-        for shard, raws in chosen.items():
-            self._perform([Publish(Topic(TopicKind.TRANSACTIONS, shard), batch) for batch in transaction_batches(raws)])
-        return left
+        self._resender.add(journaled)
 
 
 def _unwritable(error: OSError, consequence: str) -> Busy:

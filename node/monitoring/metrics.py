@@ -146,6 +146,12 @@ COUNTERS = (
         ("shard",),
     ),
     CounterField(
+        "transactions_resent",
+        "shardnet_transactions_resent",
+        "Transactions of this node's clients that it gossiped again, after a restart or because blocks passed them over.",
+        ("shard",),
+    ),
+    CounterField(
         "transactions_deferred",
         "shardnet_transactions_deferred",
         "Transactions that blocks made here left waiting for room in Outbox. Each counts once.",
@@ -233,6 +239,7 @@ class NodeMetrics:
         # A rate misses the first burst unless its counter starts at 0. The node may host any shard later.
         for shard in range(core.context.parameters.shard_count):
             self._counters["transactions_deferred"][1].labels(str(shard))
+            self._counters["transactions_resent"][1].labels(str(shard))
         for chain in core.chains:
             self._finality.labels(str(chain.number))
             self._counters["pruned"][1].labels(str(chain.number))
