@@ -12,8 +12,8 @@ import sys
 
 from primitives.secp256k1 import recover
 
-NICE = 15
-"""Niceness added to this process. It is well above the executors', so a busy CPU slows admission before it delays blocks."""
+NICE = 5
+"""Niceness added to this process, so that consensus gets the CPU before transaction admission."""
 COUNT_BYTES = 4
 HASH_BYTES = 32
 SIGNED_BYTES = HASH_BYTES + 65

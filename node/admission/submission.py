@@ -11,6 +11,7 @@ from functools import partial
 import trio
 
 from node.admission.impersonated import Impersonated
+from node.admission.precedence import Precedence
 from node.admission.queue import AdmissionQueue, Outcome, SubmittedBatch
 from node.admission.rollback_gate import RollbackGate
 from node.admission.senders import SenderAccounts
@@ -78,6 +79,7 @@ class Admission:
         genesis_timestamp = core.context.genesis.timestamp
         self._fork_checks = [ForkChecks(parameters.chain_config(shard), genesis_timestamp) for shard in range(parameters.shard_count)]
         self._validator = StatelessValidator(parameters, self._fork_checks, self._next_fork, observe)
+        self._precedence = Precedence(core, observe)
         self._links = links
         self.gates = {shard: RollbackGate(observe) for shard in range(core.context.parameters.shard_count)}
         self._waiting: dict[int, AdmissionQueue] = {}
@@ -112,6 +114,7 @@ class Admission:
         self.gates[shard].update(False)
 
     def after_turn(self) -> None:
+        self._precedence.update()
         for shard, chain in self._core.shards.items():
             self.gates[shard].update(chain.forks.is_rolling_back)
 
@@ -221,6 +224,7 @@ class Admission:
         """Loop forever, starting validation of each queued batch. Skip transactions that are pooled or already being validated."""
         while True:
             places = await self._waiting[shard].take()
+            await self._precedence.wait(len(places))
             pool = self._chain(shard).pool
             raws = dict.fromkeys(submitted.raws[index] for submitted, index in places)
             job = ValidationJob({raw: name for raw in raws if raw not in validated and pool.get(name := keccak256(raw)) is None})
@@ -232,6 +236,7 @@ class Admission:
         async for places, jobs in receive:
             for job in set(jobs.values()):
                 await job.done.wait()
+            await self._precedence.wait(len(places))
             outcomes = {raw: job.outcomes[raw] for raw, job in jobs.items()}
             for (submitted, index), outcome in zip(places, await self._admit(shard, places, outcomes), strict=True):
                 if submitted.done is None:

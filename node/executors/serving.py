@@ -23,6 +23,7 @@ from typing import BinaryIO
 
 from node.executors import wire
 from node.executors.call_scheduler import ScheduledCall
+from node.executors.priority import set_priority
 from node.executors.process import die_with_parent
 from node.executors.requests import REQUESTS
 from node.executors.requests.base import CLIENTS, QUEUE_MAX, Lane, queue_limit, request_decoder
@@ -36,8 +37,6 @@ from shard.engine.native.loading import FALLBACK
 from shard.engines import import_engine
 from shard.executor.blocks.crashes import CrashRecord
 
-NICE = 5
-"""Niceness added to the executor process, so that consensus gets the CPU before block execution."""
 SWITCH_SECONDS = 0.001
 """GIL switch interval. It is short so that block execution never waits long behind threads that serve clients."""
 STACK_BYTES = 64 * 1024 * 1024
@@ -157,6 +156,7 @@ class _Calls:
 
 
 def _perform(service: Service, frame: wire.RequestFrame, asked: int) -> object:
+    set_priority(REQUESTS[frame.kind].lane)
     return service.perform(request_decoder(REQUESTS[frame.kind]).decode(frame.request), asked)
 
 
@@ -240,8 +240,6 @@ def serve_node() -> int:
         return 0
     with long_lived():
         import_engine(opening.engine)
-    # Not before the imports, which would take three times as long on a busy machine. Not after a thread has started, which would be exempt.
-    os.nice(NICE)
     try:
         database = LevelDatabase(Path(opening.path), opening.remedy, compresses=opening.compresses, grows=opening.compresses)
         service = Service(Genesis.model_validate_json(opening.genesis), opening.shard, database, opening.call_deadline_ms, opening.engine)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from node.core.building.pending_block import BUSY_TRANSACTIONS
 from primitives.parameters import Parameters
 
-FIRST_MS_PER_TRANSACTION = 0.1
-"""The estimate until this node has sealed a large block."""
+FIRST_MS_PER_TRANSACTION = 0.3
+"""The estimate until this node has sealed a large block. It suits a busy machine, because a late block costs more than an early one."""
 
 
 class SealTime:

@@ -11,7 +11,7 @@ import trio
 from coincurve import PrivateKey
 
 from node.admission import journal as journals
-from node.admission import journal_file
+from node.admission import journal_file, resending
 from node.admission.journal import Journal
 from node.backend.shard_reads import ShardReads
 from node.core.effects import Publish
@@ -127,7 +127,7 @@ async def test_full_disk_rejects_transactions_until_space_is_free(site, journal,
 
 @pytest.mark.parametrize("site", [True], indirect=True)
 async def test_startup_replays_the_journal_and_gossips_it_once_a_peer_connects(site, nursery, tmp_path, monkeypatch):
-    monkeypatch.setattr(journals, "GOSSIP_SECONDS", 0.001)
+    monkeypatch.setattr(resending, "GOSSIP_SECONDS", 0.001)
     signed = transfers(USERS[1], 2)
     with closing(journal_file.Writer(tmp_path / journal_file.FILE)) as writer:
         writer.rewrite(chain_of(site), [(0, raw) for raw in signed])

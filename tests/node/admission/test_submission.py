@@ -15,7 +15,6 @@ from node.admission.queue import SOURCE
 from node.admission.submission import Admission
 from node.core.effects import Admit, Now
 from node.executors.inline import InlineExecutor
-from node.executors.requests.work import LearnSenders
 from p2p.messages import TransactionBatch
 from primitives.blocks import TRANSACTION_BYTES_MAX
 from primitives.errors import Busy, InvalidTransaction, TransactionReason
@@ -48,7 +47,6 @@ class Site:
         if is_follower:
             self.core.context.local = ()
             self.core.context.runs_all_validators = False
-        self.known = []
         self.link = InlineExecutor(self.core.context.genesis, 0, MemoryDatabase())
         self.counts, self.blamed, self.effects = Counter(), [], []
         self.now_ms = 1_000
@@ -65,15 +63,16 @@ class Site:
         )
 
     async def request(self, request):
-        if isinstance(request, LearnSenders):
-            self.known += request.senders
-            return None
         self.counts["asked"] += 1
         await self.before_answer.wait()
         return await self.link.request(request)
 
     def observe(self, name, labels, value):
         self.counts[labels.get("limit", name)] += value
+
+    @property
+    def known(self):
+        return list(self.core.shards[0].senders.take())
 
     @property
     def pool(self):

@@ -8,9 +8,9 @@ import pytest
 from node.admission.queue import BATCH_COST_MAX
 from node.admission.recoverer import ADDRESS_BYTES, SIGNED_BYTES
 from node.admission.recovery import SenderRecovery
-from node.admission.senders import SENDERS_WAITING_MAX
 from node.backend.shard_reads import ACCOUNTS_PER_READ_MAX
 from node.core.building.pending_block import CANDIDATES_WAITING_MAX
+from node.core.building.senders import SENDERS_WAITING_MAX
 from node.core.chains.tree import BLOCK_BYTES_HELD_MAX, BLOCKS_HELD_MAX
 from node.driver.trie_download import REQUESTS_MAX
 from node.executors import wire
@@ -112,7 +112,15 @@ ACCOUNTS_READ = max(BATCH_COST_MAX, ACCOUNTS_PER_READ_MAX)
 BOUNDS = {
     work.Fill: (STEP, sized(results.FillProgress, **LEFT_OUT)),
     work.Build: (STEP, sized(results.BuiltBlock, block=BLOCK_BYTES_MAX, result=RESULT, user_room=2 * WORD, **LEFT_OUT)),
-    work.Execute: ({"block": BLOCK_BYTES_MAX, "reference": ssz(ShardReference), "available": RECEIPTS}, RESULT),
+    work.Execute: (
+        {
+            "block": BLOCK_BYTES_MAX,
+            "reference": ssz(ShardReference),
+            "available": RECEIPTS,
+            "senders": SENDERS_WAITING_MAX * (PREFIX + 2 * WORD),
+        },
+        RESULT,
+    ),
     work.Finalize: ({}, BLOCKS_HELD_MAX * FINALIZED),
     work.Truncate: ({}, WORD),
     work.SetFinalized: ({}, 0),
@@ -123,7 +131,6 @@ BOUNDS = {
     work.Hold: ({}, 0),
     work.Resume: ({"moved_to": 4096}, HEAD),
     work.Head: ({}, HEAD),
-    work.LearnSenders: ({"senders": SENDERS_WAITING_MAX * (PREFIX + 2 * WORD)}, 0),
     work.ResultOf: ({}, RESULT),
     work.Body: ({}, BLOCK_BYTES_MAX),
     work.Blocks: ({}, BLOCKS_PAGE_BYTES_MAX + BLOCKS_PAGE_MAX * PREFIX),
