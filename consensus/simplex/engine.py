@@ -122,6 +122,11 @@ class Simplex:
         return self._state.due_ms
 
     @property
+    def has_proposal(self) -> bool:
+        """True once this node has made or received a proposal for the current view."""
+        return bool(self._state.proposals.of(self._state.view))
+
+    @property
     def delta_ms(self) -> int:
         """The assumed network delay in ms. View timeouts are multiples of it, and it grows after failed views."""
         return self._state.delta_ms

@@ -8,9 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 import trio
-from trio.testing import wait_all_tasks_blocked
+from trio._core import wait_all_tasks_blocked  # The public module, `trio.testing`, would import pytest.
 
+from consensus.simplex.pacing import PROPOSAL_TIMER_DELTAS
 from node.core.core import Core
+from node.core.effects import Now
 
 BULK_TRANSACTIONS = 32
 """Size from which a batch waits. Smaller ones take about as long as a vote."""
@@ -21,33 +23,44 @@ IDLE_WAIT_SECONDS_MAX = 0.04
 class Precedence:
     """Lets large batches run one at a time, whenever the node has nothing more urgent to do."""
 
-    def __init__(self, core: Core, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
+    def __init__(self, core: Core, now: Callable[[], Now], observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._core = core
+        self._now = now
         self._observe = observe
         self._turn = trio.Lock()
         self._proposed: trio.Event | None = None
-        """While other nodes wait for a block of this node, the event that ends this."""
-        self._pause_end = 0.0
+        """While a batch waits for a late proposal, the event that wakes it."""
 
     def update(self) -> None:
-        """Note whether a proposal is overdue. It pauses admission for one network delay at most, as a slow block takes seconds."""
-        blocks = [chain.builder.pending_block for chain in self._core.shards.values()]
-        is_overdue = any(block is not None and block.is_due and not block.is_early for block in blocks)
-        if is_overdue and self._proposed is None:
-            self._proposed = trio.Event()
-            self._pause_end = trio.current_time() + self._core.context.parameters.delta_ms / 1000
-        elif not is_overdue and self._proposed is not None:
+        """End a pause if no proposal is late any more. Call this after each turn of the core."""
+        if self._proposed is not None and not self._pause_ms():
             self._proposed.set()
-            self._proposed = None
+
+    def _pause_ms(self) -> int:
+        """Return how long to leave the processor to a late proposal, whose leader may share this machine. It is 0 if none is late.
+
+        A pause ends with the shortest proposal timer, so neither a slow block nor a stalled chain stops admission.
+        """
+        now_ms = self._now().monotonic_ms
+        delta_ms = self._core.context.parameters.delta_ms
+        pause_ms = 0
+        for chain in self._core.chains:
+            engine = chain.engine
+            if engine.due_ms is not None and not engine.has_proposal and now_ms >= engine.due_ms + (0 if engine.leads else delta_ms // 2):
+                pause_ms = max(pause_ms, engine.due_ms + PROPOSAL_TIMER_DELTAS * delta_ms - now_ms)
+        return pause_ms
 
     async def wait(self, transactions: int) -> None:
         """Return when a batch of this size may take its next step."""
         if transactions < BULK_TRANSACTIONS or self._core.context.runs_all_validators:
             return
         async with self._turn:
-            if self._proposed is not None:
-                with trio.move_on_at(self._pause_end):
+            if pause_ms := self._pause_ms():
+                self._observe("limit_hits", {"limit": "late_proposal"}, 1)
+                self._proposed = trio.Event()
+                with trio.move_on_after(pause_ms / 1000):
                     await self._proposed.wait()
+                self._proposed = None
             with trio.move_on_after(IDLE_WAIT_SECONDS_MAX) as scope:
                 await wait_all_tasks_blocked()
             if scope.cancelled_caught:

@@ -20,7 +20,7 @@ from shard.views import small
 GOSSIP_SECONDS = 1.0
 GOSSIP_BYTES_MAX = 256 * 1024
 """This many bytes of transactions are resent per shard every `GOSSIP_SECONDS`, once it has a peer."""
-WATCHED_TRANSACTIONS_MAX = 1024
+WATCHED_TRANSACTIONS_MAX = 256
 """Number of transactions at the front of a pool that are watched. The others have a reason to wait."""
 PASSED_OVER_BLOCKS = 3
 """Number of blocks after which a transaction at the front of the pool is resent. It doubles each time."""

@@ -79,7 +79,7 @@ class Admission:
         genesis_timestamp = core.context.genesis.timestamp
         self._fork_checks = [ForkChecks(parameters.chain_config(shard), genesis_timestamp) for shard in range(parameters.shard_count)]
         self._validator = StatelessValidator(parameters, self._fork_checks, self._next_fork, observe)
-        self._precedence = Precedence(core, observe)
+        self._precedence = Precedence(core, now, observe)
         self._links = links
         self.gates = {shard: RollbackGate(observe) for shard in range(core.context.parameters.shard_count)}
         self._waiting: dict[int, AdmissionQueue] = {}

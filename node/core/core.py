@@ -292,7 +292,7 @@ class Core:
             has_added = True
             has_work |= added.is_pending
             if is_local and self.context.has_peers:
-                self._batcher.add(shard, transaction, now.monotonic_ms)
+                self._batcher.add(shard, transaction, now.monotonic_ms, chain.pool.counts()[0])
         if not has_added:
             return results, []
         if has_work:

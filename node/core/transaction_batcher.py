@@ -23,6 +23,8 @@ STREAM_DELAY_MS_MAX = 250
 STREAM_TRANSACTIONS = 10
 STREAM_WINDOW_MS = 1000
 """A shard has a stream while its last `STREAM_TRANSACTIONS` have arrived apart from each other, within this time."""
+BURST_TRANSACTIONS = 256
+"""A shard also has a stream while its pool has this many executable transactions, however they arrive."""
 BATCH_GAS_MAX = 5_000_000
 """Sum of gas limits from which a batch waits no longer, because the leader needs time to execute it. This also bounds its bytes."""
 
@@ -30,6 +32,7 @@ BATCH_GAS_MAX = 5_000_000
 @dataclass(slots=True)
 class _Batch:
     since_ms: int
+    is_stream: bool
     due_ms: int | None = None
     """None until the end of the first turn, because a new transaction can change when the proposal is due."""
     raws: list[bytes] = field(default_factory=list)
@@ -52,13 +55,14 @@ class TransactionBatcher:
         """Time at which the next batch is gossiped, or None if there is none."""
         return min([batch.due_ms for batch in self._batches.values() if batch.due_ms is not None], default=None)
 
-    def add(self, shard: int, transaction: Transaction, now_ms: int) -> None:
-        """Collect a transaction. Call `take` at the end of the turn."""
+    def add(self, shard: int, transaction: Transaction, now_ms: int, pooled: int) -> None:
+        """Collect a transaction. `pooled` counts the pool's executable ones. Call `take` at the end of the turn."""
         arrivals_ms = self._arrivals_ms[shard]
         if not arrivals_ms or arrivals_ms[-1] != now_ms:
             arrivals_ms.append(now_ms)
         if shard not in self._batches:
-            self._batches[shard] = _Batch(now_ms)
+            is_steady = len(arrivals_ms) == STREAM_TRANSACTIONS and arrivals_ms[0] >= now_ms - STREAM_WINDOW_MS
+            self._batches[shard] = _Batch(now_ms, is_steady or pooled >= BURST_TRANSACTIONS)
         batch = self._batches[shard]
         batch.raws.append(transaction.raw)
         batch.gas += transaction.gas_limit
@@ -69,16 +73,15 @@ class TransactionBatcher:
         """Remove the batches that are due, and yield the effects that gossip them."""
         for shard, batch in list(self._batches.items()):
             if batch.due_ms is None:
-                batch.due_ms = max(batch.since_ms + DELAY_MS, self._hold_until(shard, batch.since_ms))
+                batch.due_ms = max(batch.since_ms + DELAY_MS, self._hold_until(shard, batch.since_ms) if batch.is_stream else 0)
             if batch.due_ms <= now_ms:
                 del self._batches[shard]
                 for message in transaction_batches(batch.raws):
                     yield Publish(Topic(TopicKind.TRANSACTIONS, shard), message)
 
     def _hold_until(self, shard: int, since_ms: int) -> int:
-        arrivals_ms = self._arrivals_ms[shard]
         proposal_ms = self._proposal_ms(shard)
-        if proposal_ms is None or len(arrivals_ms) < STREAM_TRANSACTIONS or arrivals_ms[0] < since_ms - STREAM_WINDOW_MS:
+        if proposal_ms is None:
             return since_ms
         latest_ms = since_ms + self._stream_delay_ms
         if proposal_ms < since_ms:

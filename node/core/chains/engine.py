@@ -36,6 +36,9 @@ class Engine(Protocol):
     def due_ms(self) -> int | None: ...
 
     @property
+    def has_proposal(self) -> bool: ...
+
+    @property
     def delta_ms(self) -> int: ...
 
     @property

@@ -40,6 +40,7 @@ class Sequencer:
         self.delta_ms = context.parameters.delta_ms
         self.deadline_ms: int | None = None
         self.due_ms: int | None = None
+        self.has_proposal = False
         self._is_silent = is_silent
         self._is_busy = False
         self._final_ms = 0
