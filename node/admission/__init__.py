@@ -9,5 +9,5 @@ Invariants:
 - Every queue is bounded. On overflow, clients get "busy" and gossip is dropped and counted.
 - A batch is checked against the current final head: nothing awaits between the account check and the pool.
 - A client gets a hash only once its transaction is on disk.
-- Large batches of signatures are recovered in a separate process, so they do not delay votes.
+- Large batches of signatures are recovered in a separate process, and wait for consensus (`precedence`), so they do not delay votes.
 """

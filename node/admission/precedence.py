@@ -8,11 +8,15 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 import trio
-from trio._core import wait_all_tasks_blocked  # The public module, `trio.testing`, would import pytest.
 
 from consensus.simplex.pacing import PROPOSAL_TIMER_DELTAS
 from node.core.core import Core
 from node.core.effects import Now
+
+try:
+    from trio._core import wait_all_tasks_blocked
+except ImportError:  # The public module is only the second choice, because it imports pytest if that is installed.
+    from trio.testing import wait_all_tasks_blocked
 
 BULK_TRANSACTIONS = 32
 """Size from which a batch waits. Smaller ones take about as long as a vote."""

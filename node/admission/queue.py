@@ -20,7 +20,7 @@ SUBMITTED_WAITING_MAX = 65_536
 """Maximum number of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
 SUBMITTED_WAITING_BYTES_MAX = 128 * 1024 * 1024
 """Maximum bytes of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
-BATCH_COST_MAX = 128
+BATCH_COST_MAX = 256
 """Maximum size of a validation batch. Each transaction counts as 1, plus 1 for every `BYTES_PER_COST` bytes of its length."""
 BYTES_PER_COST = 4096
 """In queue and batch limits, a transaction counts as `1 + size // BYTES_PER_COST`. Large ones take longer to decode and hash."""
