@@ -14,7 +14,7 @@ from node.core.core import Core
 from node.core.effects import Now
 
 try:
-    from trio._core import wait_all_tasks_blocked
+    from trio._core import wait_all_tasks_blocked  # type: ignore[attr-defined]
 except ImportError:  # The public module is only the second choice, because it imports pytest if that is installed.
     from trio.testing import wait_all_tasks_blocked
 

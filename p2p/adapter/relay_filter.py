@@ -20,8 +20,6 @@ QUEUED_IDS_MAX: Final = 512
 """Maximum number of message ids queued for one neighbour and topic per heartbeat. The ids announce gossip that we did not relay to it."""
 RELAY_FALLBACK_SECONDS: Final = 60.0
 """If an author's gossip fails to reach us directly, we have our neighbours relay that author's messages for at least this long."""
-IN_FLIGHT_SECONDS: Final = 1.0
-"""For this long after our request, a relayed copy may have been on its way already, and says nothing about the direct link."""
 PEER_ID_BYTES_MAX: Final = 42
 """Maximum length of a peer id in bytes. Gossip message ids are always longer, so the two kinds of id can be told apart by length."""
 
@@ -35,7 +33,8 @@ class RelayFilter:
     def __init__(self) -> None:
         self._requested: dict[ID, set[bytes]] = {}
         """For each neighbour, the authors whose gossip we have told it not to relay to us."""
-        self._requested_at: dict[ID, float] = {}
+        self._just_requested: dict[ID, set[bytes]] = {}
+        """The requests of the last heartbeat. A copy that was on its way already says nothing about the direct link."""
         self._to_request: dict[ID, set[bytes]] = {}
         self._suppressed: dict[ID, set[bytes]] = {}
         """For each neighbour, the authors whose gossip it has told us not to relay to it."""
@@ -52,7 +51,7 @@ class RelayFilter:
 
     def on_relayed_first(self, neighbour: ID, author: bytes, now_seconds: float) -> bool:
         """Handle a message that arrived via `neighbour` before any direct copy. Return True if we had opted out of such relayed copies."""
-        if author not in self._requested.get(neighbour, ()) or now_seconds < self._requested_at[neighbour] + IN_FLIGHT_SECONDS:
+        if author not in self._requested.get(neighbour, ()) or author in self._just_requested.get(neighbour, ()):
             return False
         self._unsteady[author] = now_seconds + RELAY_FALLBACK_SECONDS
         return True
@@ -70,13 +69,13 @@ class RelayFilter:
         """Yield (neighbour, authors) for each new request to send. Each asks the neighbour to stop relaying those authors' gossip."""
         self._unsteady = {author: until for author, until in self._unsteady.items() if until > now_seconds}
         wishes = self._to_request
+        self._just_requested = wishes
         self._to_request = {}
         for neighbour, authors in wishes.items():
             asked = self._requested.setdefault(neighbour, set())
             new = sorted(authors - asked)[: AUTHORS_MAX - len(asked)]
             asked.update(new)
             if new:
-                self._requested_at[neighbour] = now_seconds
                 yield neighbour, new
 
     # Neighbours' requests to us
@@ -113,7 +112,6 @@ class RelayFilter:
                 yield neighbour, topic, ids
 
     def forget(self, neighbour: ID) -> None:
-        self._requested_at.pop(neighbour, None)
         for authors in (self._requested, self._to_request, self._suppressed):
             authors.pop(neighbour, None)
         for ids in (self._owed, self._due):

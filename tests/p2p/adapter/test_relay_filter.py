@@ -6,7 +6,7 @@ import pytest
 from libp2p.peer.id import ID
 
 from p2p.adapter.identity import identity_of
-from p2p.adapter.relay_filter import AUTHORS_MAX, IN_FLIGHT_SECONDS, QUEUED_IDS_MAX, RELAY_FALLBACK_SECONDS, RelayFilter, is_peer_id
+from p2p.adapter.relay_filter import AUTHORS_MAX, QUEUED_IDS_MAX, RELAY_FALLBACK_SECONDS, RelayFilter, is_peer_id
 from tests.p2p.adapter.harness import TOPIC, keep_each_other, nodes_in, running, subscribe
 
 RELAY, OTHER = ID(b"relay"), ID(b"other")
@@ -82,8 +82,9 @@ async def test_relays_resume_forwarding_when_author_disconnects(tmp_path):
 def test_relay_suppression_is_paused_when_a_relayed_copy_arrives_before_the_direct_one():
     spared = RelayFilter()
     spared.on_repeated(RELAY, b"author")
-    assert list(spared.new_suppressions(-IN_FLIGHT_SECONDS)) == [(RELAY, [b"author"])]
-    assert not spared.on_relayed_first(RELAY, b"author", -IN_FLIGHT_SECONDS / 2), "this copy was sent before the request arrived"
+    assert list(spared.new_suppressions(0.0)) == [(RELAY, [b"author"])]
+    assert not spared.on_relayed_first(RELAY, b"author", 0.0), "this copy was sent before the request arrived"
+    assert not list(spared.new_suppressions(0.0))
     assert not spared.on_relayed_first(OTHER, b"author", 0.0)
     assert spared.on_relayed_first(RELAY, b"author", 0.0)
     assert spared.resume_author(b"author") == [RELAY]
