@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 import struct
 from typing import Any, Final
+from weakref import WeakValueDictionary
 
 import trio
 from libp2p.abc import IMuxedConn, ISecureConn
@@ -63,12 +64,18 @@ class _Stream(YamuxStream):  # type: ignore[misc,unused-ignore]
         buffer = self.conn.stream_buffers.get(self.stream_id)
         if buffer or self.closed or self.recv_closed:
             await trio.lowlevel.checkpoint()
-        while buffer is not None and n is not None and n > 0 and not (self.closed or self.recv_closed):
-            if buffer:
+        while buffer is not None and n is not None and n > 0:
+            is_open = not (self.closed or self.recv_closed)
+            # The connection may have ended right after the data that this call waited for. libp2p has then dropped the buffer.
+            is_last = self.conn.event_shutting_down.is_set()
+            if buffer and (is_open or is_last):
                 taken = bytes(buffer[:n])
                 del buffer[:n]
-                await self._auto_tune_and_send_window_update()
+                if not is_last:
+                    await self._auto_tune_and_send_window_update()
                 return taken
+            if not is_open:
+                break
             self.conn.stream_events[self.stream_id] = trio.Event()
             await self.conn.stream_events[self.stream_id].wait()
         return await super().read(n)
@@ -89,6 +96,8 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
         self.streams_lock: Any = QuickLock()
         self._write_lock: Any = QuickLock()
         self._channel = Channel(secured_conn)
+        self._in_use: WeakValueDictionary[int, YamuxStream] = WeakValueDictionary()
+        """Streams that something still refers to, even closed ones. libp2p finds buffers and events by id, so no two may share one."""
         self._uncounted_bytes = 0
 
     async def open_stream(self) -> YamuxStream:
@@ -109,6 +118,7 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
         return stream
 
     def _register(self, stream: YamuxStream) -> None:
+        self._in_use[stream.stream_id] = stream
         self.streams[stream.stream_id] = stream
         self.stream_buffers[stream.stream_id] = bytearray()
         self.stream_events[stream.stream_id] = trio.Event()
@@ -165,7 +175,7 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
         if not flags & yamux.FLAG_SYN:
             if stream is not None:
                 self._update(stream, flags, data, credit_bytes)
-        elif stream is not None:
+        elif stream_id in self._in_use or stream_id % 2 == self.next_stream_id % 2:  # One side has the odd ids, the other the even ones.
             await self._write_flag(yamux.FLAG_RST, stream_id)
         else:
             stream = _Stream(stream_id, self, False)

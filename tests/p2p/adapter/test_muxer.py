@@ -1,8 +1,11 @@
 """Frames are written whole, and a connection's writes and buffers are bounded (trap 23 of decision 0007)."""
 
+import struct
+
 import pytest
 import trio
 import trio.testing
+from libp2p.stream_muxer.yamux import yamux
 
 from p2p.adapter import muxer
 from p2p.adapter.frames import frame_of
@@ -120,3 +123,42 @@ async def test_served_stream_is_dropped_although_the_peer_never_closes_it(tmp_pa
         # The peer reads frames in order, so it has seen the late data once it responds.
         assert await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"echo:?"
         assert stream.stream_id not in served.muxed_conn.stream_buffers
+
+
+def frame(stream_id, flags=0, data=b"", kind=yamux.TYPE_DATA):
+    return struct.pack(yamux.YAMUX_HEADER_FORMAT, 0, kind, flags, stream_id, len(data)) + data
+
+
+@pytest.mark.parametrize("clash", ["reset stream", "next outbound stream"])
+async def test_peer_that_takes_another_streams_id_leaves_no_reader_behind(tmp_path, clash):
+    async def send(frames):
+        await connection.muxed_conn._write_frame(frames)
+        assert await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"echo:?"
+        await trio.testing.wait_all_tasks_blocked()
+
+    async with connected_pair(tmp_path) as (node, peer, connection):
+        served = connections_of(peer)[0].muxed_conn
+        gossip = peer.network._session.gossip
+        readers = dict(gossip._inbound)
+        negotiation = frame_of(b"/multistream/1.0.0\n") + frame_of(gossip.protocols[0].encode() + b"\n")
+        stream_id = connection.muxed_conn.next_stream_id + 1000 if clash == "reset stream" else served.next_stream_id
+        await send(frame(stream_id, yamux.FLAG_SYN, negotiation))
+        if clash == "reset stream":
+            assert gossip._inbound != readers
+            await send(frame(stream_id, yamux.FLAG_RST) + frame(stream_id, yamux.FLAG_SYN))
+        else:
+            await served.open_stream()
+        await send(frame(stream_id, yamux.FLAG_RST))
+        assert gossip._inbound == readers
+
+
+async def test_response_that_arrives_together_with_the_end_of_the_connection_is_read(tmp_path):
+    async def handler(sender, request):
+        served = connections_of(peer)[0].muxed_conn
+        stream_id = connection.muxed_conn.next_stream_id - 2
+        await trio.testing.wait_all_tasks_blocked()
+        await served._write_frame(frame(stream_id, data=frame_of(b"goodbye")) + frame(0, kind=yamux.TYPE_GO_AWAY))
+        return b""
+
+    async with connected_pair(tmp_path, handler=handler) as (node, peer, connection):
+        assert await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"goodbye"
