@@ -22,6 +22,8 @@ BULK_TRANSACTIONS = 32
 """Size from which a batch waits. Smaller ones take about as long as a vote."""
 IDLE_WAIT_SECONDS_MAX = 0.04
 """Longest wait of a batch for an idle event loop, so that other requests cannot stop admission."""
+PAUSE_EXCESS_MS_MAX = 1000
+"""Time by which pauses may exceed the gaps between them. Otherwise chains that are late in turn would almost stop admission."""
 
 
 class Precedence:
@@ -34,6 +36,8 @@ class Precedence:
         self._turn = trio.Lock()
         self._proposed: trio.Event | None = None
         """While a batch waits for a late proposal, the event that wakes it."""
+        self._balanced_ms = 0
+        """Monotonic time at which admission will have run for as long as it has paused."""
 
     def update(self) -> None:
         """End a pause if no proposal is late any more. Call this after each turn of the core."""
@@ -54,17 +58,25 @@ class Precedence:
                 pause_ms = max(pause_ms, engine.due_ms + PROPOSAL_TIMER_DELTAS * delta_ms - now_ms)
         return pause_ms
 
+    async def _pause(self, pause_ms: int) -> None:
+        since_ms = self._now().monotonic_ms
+        if self._balanced_ms - since_ms > PAUSE_EXCESS_MS_MAX:
+            self._observe("limit_hits", {"limit": "pause_excess_ms_max"}, 1)
+            return
+        self._observe("limit_hits", {"limit": "late_proposal"}, 1)
+        self._proposed = trio.Event()
+        with trio.move_on_after(pause_ms / 1000):
+            await self._proposed.wait()
+        self._proposed = None
+        self._balanced_ms = max(self._balanced_ms, since_ms) + 2 * (self._now().monotonic_ms - since_ms)
+
     async def wait(self, transactions: int) -> None:
         """Return when a batch of this size may take its next step."""
         if transactions < BULK_TRANSACTIONS or self._core.context.runs_all_validators:
             return
         async with self._turn:
             if pause_ms := self._pause_ms():
-                self._observe("limit_hits", {"limit": "late_proposal"}, 1)
-                self._proposed = trio.Event()
-                with trio.move_on_after(pause_ms / 1000):
-                    await self._proposed.wait()
-                self._proposed = None
+                await self._pause(pause_ms)
             with trio.move_on_after(IDLE_WAIT_SECONDS_MAX) as scope:
                 await wait_all_tasks_blocked()
             if scope.cancelled_caught:

@@ -58,8 +58,10 @@ class Resender:
         before = self._watched.get(chain.number, {})
         watched = {}
         senders: set[bytes] = set()
+        seen: set[bytes] = set()
         for pooled in chain.pool.preview(small(head.next_base_fee), WATCHED_TRANSACTIONS_MAX):
-            if pooled.hash in kept:
+            if pooled.hash in kept and pooled.sender not in seen:
+                seen.add(pooled.sender)  # Its later transactions wait for this one.
                 height, blocks = before.get(pooled.hash, (head.number + PASSED_OVER_BLOCKS, PASSED_OVER_BLOCKS))
                 if head.number >= height:
                     senders.add(pooled.sender)

@@ -74,3 +74,15 @@ async def test_backlog_waits_before_both_steps_and_is_then_admitted(site):
     site.now_ms = site.core.shards[0].engine.due_ms + 2 * site.core.context.parameters.delta_ms - 1
     await site.admission.submit(0, transfers(USERS[0], BULK_TRANSACTIONS))
     assert (site.counts["late_proposal"], len(site.pool)) == (2, BULK_TRANSACTIONS)
+
+
+async def test_chains_that_are_late_in_turn_leave_half_of_the_time_to_admission(autojump_clock):
+    gate, engine, hits = precedence()
+    steps = 0
+    while trio.current_time() < 20:
+        engine.due_ms = int(trio.current_time() * 1000) - 125
+        await gate.wait(BULK_TRANSACTIONS)
+        await trio.sleep(0.02)
+        steps += 1
+    assert 9 <= steps * 0.02 <= 10
+    assert hits["pause_excess_ms_max"] == steps - hits["late_proposal"]

@@ -8,7 +8,7 @@ from shardnet.simulator.workload import sign
 from tests.simulation.cluster import Cluster
 
 
-def follow(nonces, blocks, *, is_delivered):
+def follow(nonces, blocks, *, is_delivered, mines_one_per_block=False):
     """Pool transactions on a node that never leads, without gossip. Return its pool, and the size of each resent batch by block."""
     cluster = Cluster(4, 1, abusers=1, observers=[(0,)]).run_until_finalized(1)
     world = cluster.world
@@ -22,6 +22,8 @@ def follow(nonces, blocks, *, is_delivered):
     effects = []
     resender = Resender(observer.core, effects.extend)
     for block in range(blocks):
+        for node in world.nodes[:-1] if mines_one_per_block else ():
+            node.submit(0, raws[block], is_local=False)
         effects.clear()
         resender.check({keccak256(raw): (0, raw) for raw in raws})
         resender._gossip_some()
@@ -47,3 +49,8 @@ def test_resending_backs_off_and_keeps_to_its_rate(monkeypatch):
 
 def test_transaction_that_cannot_be_mined_is_not_resent():
     assert follow([1], 5, is_delivered=True)[1] == {}
+
+
+def test_backlog_of_a_sender_that_advances_is_not_resent():
+    pool, resent = follow(range(10), 6, is_delivered=False, mines_one_per_block=True)
+    assert (len(pool), resent) == (4, {})
