@@ -9,7 +9,7 @@ import pytest
 from primitives.dev_accounts import FAUCET_ACCOUNT, TEST_ACCOUNTS
 from tests.e2e.harness import make_options, run_command
 
-PHRASE = "zoo " * 11 + "wrong"
+PHRASE = "debate float dust phrase sea antenna similar turkey admit pioneer call flock"
 
 
 def test_owner_and_faucet_can_pay_but_public_keys_and_web_pages_cannot(tmp_path: Path) -> None:

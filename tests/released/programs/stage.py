@@ -58,8 +58,10 @@ class Stage(ExitStack):
         """The address of the scripts' network. Before 0.3.0 they were written for nodes: `dev` mines too fast for ethers' cache."""
         if self.release in SINCE_0_3:
             return self.dev_url
+        # The default block time. With a shorter one, a block can be due just as ethers has polled, and then it reuses a nonce too.
+        options = harness.make_options(nodes=1, block_time_ms=1000)
         with patch.dict(os.environ, self._environment, clear=True):
-            cluster = self.enter_context(harness.running(self.folder / "network", harness.make_options(nodes=1)))
+            cluster = self.enter_context(harness.running(self.folder / "network", options))
         return f"http://127.0.0.1:{cluster.options.rpc_port}"
 
     def run(self, *command: str | Path, folder: str | Path = ".", exit_code: int = 0, **variables: str) -> str:
