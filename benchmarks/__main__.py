@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
-import json
 import signal
+
+# The imports take seconds. While they run, Ctrl-C exits without a traceback.
+_is_interruptible = __name__ == "__main__" and signal.getsignal(signal.SIGINT) is signal.default_int_handler
+if _is_interruptible:
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+import json
 import sys
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -141,6 +147,8 @@ def main(names: tuple[str, ...], shards: tuple[int, ...], share: tuple[str, ...]
 
 
 if __name__ == "__main__":
+    if _is_interruptible:
+        signal.signal(signal.SIGINT, signal.default_int_handler)
     for number in (signal.SIGTERM, signal.SIGHUP):
         # Handle these like Ctrl-C, so that the measured network is stopped before exit.
         signal.signal(number, signal.default_int_handler)

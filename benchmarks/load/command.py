@@ -261,6 +261,8 @@ def measure(requests: Sequence[Request], other: tuple[str, StartNetwork] | None,
     first = requests[0]
     running = running_nodes(first.rpc, first.workload.chain_id, first.workload.shards) if first.rpc else None
     if running is not None:
+        for warning in running.describe_unused(first.rpc, first.connections):
+            click.echo(f"warning: {warning}", err=True)
         with closing(Client(running.url(0))) as client:
             requests = [replace(first, workload=replace(first.workload, prices=latest_rules(ShardClient(client)).prices))]
     with Display.showing(first.workload.transactions) as display, ExitStack() as fleets:

@@ -49,6 +49,18 @@ class Target:
         urls = self.urls[shard]
         return urls[(shard + connection) % len(urls)]
 
+    def describe_unused(self, nodes: Iterable[str], connections: int) -> list[str]:
+        """Return a warning for each of the URLs `nodes` that gets none of the `connections` to any shard."""
+        hosts = {urlsplit(url).netloc for urls in self.urls for url in urls}
+        used = {urlsplit(self.url(shard, connection)).netloc for shard in range(len(self.urls)) for connection in range(connections)}
+        warnings = []
+        for node in nodes:
+            if urlsplit(node).netloc not in hosts:
+                warnings.append(f"{node} gets no load, because it hosts none of the loaded shards: raise --shards, or leave it out")
+            elif urlsplit(node).netloc not in used:
+                warnings.append(f"{node} gets no load, because there are too few connections: raise --connections and --senders")
+        return warnings
+
     def require_chain_ids(self) -> None:
         """Raise `UserError` if an endpoint's chain id differs from the one that the transactions are signed for."""
         for shard, urls in enumerate(self.urls):

@@ -83,6 +83,7 @@ def scaling(
 
     Starts networks of 4 nodes and 1 shard, 8 nodes and 2 shards, and 16 nodes and 4 shards. Every node gets the same small share of a
     processor, as if each had a slow machine of its own. Then compares the processor time per node with and without sampled committees.
+    If you pass both --growth-only and --cost-only, the last one applies.
 
     Needs Linux, with root or systemd. shardnet bench demand needs neither.
     """

@@ -91,9 +91,9 @@ def describe_growth(options: Options, nodes: Sequence[NodeStorage]) -> list[str]
     slower = "create the network with a longer --idle-block-time"
     lines = []
     if growing:
-        lines.append(f"without --keep, idle chains add about {_total(growing, ' of disk per day')}: set it, such as to 24h, or {slower}")
+        lines.append(f"without --keep, idle chains add about {_total(growing, ' of disk per day')}: add --keep 24h, or {slower}")
     if bounded:
-        lines.append(f"with --keep, idle history levels off at about {_total(bounded, ' of disk')}: for less, shorten it, or {slower}")
+        lines.append(f"with --keep, idle history levels off at about {_total(bounded, ' of disk')}: for less, lower --keep, or {slower}")
     return lines
 
 

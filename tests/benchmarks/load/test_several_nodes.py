@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from benchmarks.load import funding, target
+from benchmarks.load import command, funding, target
 from benchmarks.load.command import load
 from benchmarks.load.request import make_requests
 from primitives.dev_accounts import FAUCET_ACCOUNT
@@ -30,6 +30,23 @@ def test_each_shard_is_spread_over_its_hosts():
     found = target.running_nodes([A, B, C], 7, 3)
     for shard, hosts in enumerate([(A, A, B, B), (B, B, C, C), (C, C, C, C)]):
         assert sorted(found.url(shard, connection) for connection in range(4)) == [f"{host}/shard/{shard}" for host in hosts]
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [("--shards 2", {}), ("--shards 1", {C: "raise --shards"}), ("--shards 2 --senders 2 --connections 1", {B: "raise --connections"})],
+)
+def test_node_without_load_causes_a_warning(options, expected, tmp_path, monkeypatch, capsys):
+    def stop(url):
+        raise ConnectionError
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(command, "Client", stop)
+    with pytest.raises(ConnectionError):
+        load.main(f"--rpc {A} --rpc {B} --rpc {C} --chain-id 7 {options}".split(), standalone_mode=False)
+    for line, (node, remedy) in zip(capsys.readouterr().err.splitlines(), expected.items(), strict=True):
+        assert line.startswith(f"warning: {node} gets no load")
+        assert remedy in line
 
 
 def test_single_node_also_gets_the_shards_that_it_forwards():

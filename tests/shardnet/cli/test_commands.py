@@ -444,6 +444,12 @@ def test_interrupt_during_imports_prints_no_traceback() -> None:
         assert (done.returncode, done.stderr) == (code, said)
 
 
+def test_interrupt_during_the_imports_of_bench_prints_no_traceback() -> None:
+    code = INTERRUPTED_IMPORT.partition("from shardnet")[0] + "import runpy; runpy.run_module('benchmarks', run_name='__main__')"
+    done = subprocess.run([sys.executable, "-c", code, "click"], cwd=Path(__file__).parents[3], capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (-signal.SIGINT, "")
+
+
 def test_sigint_handler_is_restored_after_imports() -> None:
     for before in ("default_int_handler", "SIG_IGN"):
         code = f"import signal; signal.signal(signal.SIGINT, signal.{before}); import shardnet.cli.main; "
