@@ -288,7 +288,7 @@ class Core:
                 results.append(error)
                 continue
             results.append(added)
-            chain.senders.add(transaction.hash, sender)
+            chain.builder.senders.add(transaction.hash, sender)
             has_added = True
             has_work |= added.is_pending
             if is_local and self.context.has_peers:

@@ -72,7 +72,7 @@ class Site:
 
     @property
     def known(self):
-        return list(self.core.shards[0].senders.take())
+        return list(self.core.shards[0].builder.senders.take())
 
     @property
     def pool(self):
