@@ -38,4 +38,4 @@ def _has_targets(request: Request) -> bool:
     # A fast machine needs shorter blocks to fill ten of them.
     is_default = is_default and settings.block_time_ms <= 1000 * BLOCK_SECONDS
     is_full_speed = request.per_second is None and not request.workload.prices.has_state_gas
-    return request.workload.has_new_receivers and request.rpc is None and is_default and is_full_speed
+    return request.workload.has_new_receivers and not request.rpc and is_default and is_full_speed

@@ -15,6 +15,8 @@ class Limits(Protocol):
     """True if slow transactions are retried oldest first, and a block retries all that it left out."""
     detects_endless_loops: bool
     """True to spend extra time on proving a transaction too slow, which helps the pool to recognize a flood."""
+    hurries_proposals: bool
+    """True to seal large blocks early, and to cut a backlog short. A block must then not become outdated while it waits."""
 
     @property
     def code_gas_max(self) -> int | None:

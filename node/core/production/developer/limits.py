@@ -13,6 +13,7 @@ class RuleLimits(Limits):
 
     keeps_sending_order = True
     detects_endless_loops = False
+    hurries_proposals = False
 
     @property
     def code_gas_max(self) -> None:

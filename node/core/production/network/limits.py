@@ -22,6 +22,7 @@ class AdaptiveLimits(Limits):
 
     keeps_sending_order = False
     detects_endless_loops = True
+    hurries_proposals = True
 
     def __init__(self, context: Context) -> None:
         self._context = context
