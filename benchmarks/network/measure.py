@@ -105,6 +105,8 @@ def _send(cluster: BenchmarkNetwork, streams: Sequence[SignedStream], sender: Se
     deliveries_due = [0] * SHARDS
     last_due = time.monotonic() + max(due for each in streams for due in each.stream.due_seconds)
     watchers: list[ShardWatcher] = []
+    is_followed = any(each.stream.kind is Kind.CALLBACK or each.stream.is_timed for each in streams)
+    counted: dict[tuple[str, int], int] = {}
 
     def count_mined(shard: int, stream: int, count: int) -> None:
         deliveries_due[shard] += count * streams[stream].stream.kind.value
@@ -114,6 +116,8 @@ def _send(cluster: BenchmarkNetwork, streams: Sequence[SignedStream], sender: Se
     def check() -> tuple[bool, int]:
         is_mined = sender.is_done() and sum(mined) >= sender.accepted  # Read this before the deliveries.
         delivered = sum(len(block.others) for watcher in watchers for block in watcher.seen.blocks)
+        if is_mined and is_followed and delivered >= sum(deliveries_due):
+            delivered = sum(count_from_shards(watcher.seen, counted) for watcher in watchers)
         scheduled = int(min(time.monotonic(), last_due))  # A pause in the schedule is no stall.
         return is_mined and delivered >= sum(deliveries_due), scheduled + sender.accepted + sum(mined) + delivered
 
@@ -125,6 +129,17 @@ def _send(cluster: BenchmarkNetwork, streams: Sequence[SignedStream], sender: Se
         sender.start()
         wait_for_progress(watchers, check)
     return [watcher.seen for watcher in watchers]
+
+
+def count_from_shards(seen: ShardObservations, counted: dict[tuple[str, int], int]) -> int:
+    """Return a shard's deliveries without those that the beacon chain sends after an epoch. `counted` caches each block's number."""
+    blocks = [block for block in seen.blocks if block.others]
+    with closing(Client(seen.url, CALL_TIMEOUT_SECONDS)) as client:
+        for block in blocks:
+            if (seen.url, block.number) not in counted:
+                transactions = client.call("eth_getBlockByNumber", hex(block.number), True)["transactions"]
+                counted[seen.url, block.number] = sum(each.get("sourceShard") not in (None, hex(SHARDS)) for each in transactions)
+    return sum(counted[seen.url, block.number] for block in blocks)
 
 
 def _with_deliveries(shards: Sequence[ShardObservations]) -> list[ShardObservations]:

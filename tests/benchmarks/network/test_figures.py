@@ -77,3 +77,10 @@ def test_transfers_that_are_accepted_but_do_not_arrive_have_failed(monkeypatch):
     run = measure.measure(SimpleNamespace(url=lambda node, shard: ""), load, sign_load(load))
     assert [run.figures[name] for name in ("failed_transactions", "per_second", "cpu_us_per_transaction")] == [4, 2, 500_000]
     assert run.error == "of 8 transactions, 8 were accepted, 6 mined, 4 successful"
+
+
+def test_message_of_the_beacon_chain_is_no_delivery_of_the_load(monkeypatch):
+    block = {"transactions": [{"sourceShard": "0x1"}, {"sourceShard": "0x2"}, {}]}
+    monkeypatch.setattr(measure, "Client", lambda *_: SimpleNamespace(call=lambda *_: block, close=lambda: None))
+    seen = ShardObservations("url", [ObservedBlock(1, 0, 0, ("sent",), ("credit", "epoch"))])
+    assert measure.count_from_shards(seen, {}) == 1
