@@ -8,7 +8,7 @@
 
 The entry point is `network.Network`, which builds on the `shards`, `contracts` and `messages` modules. `process` runs `shardnet dev`.
 `values` converts between Python and ABI values. `orders` tests different interleavings of user actions and message deliveries.
-`following` waits for messages, and `call_trees` traces them. `adapters`, `jobs` and `order_jobs` serve LayerZero, Hyperlane and ERC-7786.
+`following` waits for messages, and `call_trees` traces them. `adapters` and `jobs` serve LayerZero, Hyperlane and ERC-7786.
 
 `plugin` is an automatically registered pytest plugin. Its `shardnet` fixture provides one network per test process, and `isolation` undoes
 each test's changes. Only these two modules need pytest. Every pytest run in the environment imports them and this module, so all three
@@ -32,8 +32,7 @@ if TYPE_CHECKING:
     from shardnet.testing.following import Progress
     from shardnet.testing.messages import HeldMessage, Message
     from shardnet.testing.network import Network, connect, start_network
-    from shardnet.testing.order_run import Step
-    from shardnet.testing.orders import Exploration, OrderFailed
+    from shardnet.testing.orders import Exploration, OrderFailed, Step
     from shardnet.testing.shards import Reverted, Shard, Transaction
 
 __all__ = [

@@ -29,8 +29,7 @@ from shardnet.testing.contracts import Contract, Deployed
 from shardnet.testing.following import Progress, wait_for_messages
 from shardnet.testing.jobs import hold_jobs, run_job
 from shardnet.testing.messages import HeldMessage, Message, deliver_message, held_messages, wants_encoded_data
-from shardnet.testing.order_run import Check, Step
-from shardnet.testing.orders import ORDERS_MAX, Exploration, explore
+from shardnet.testing.orders import ORDERS_MAX, Check, Exploration, Step, explore
 from shardnet.testing.parameters import check_integers, check_wei, salt_number
 from shardnet.testing.process import DevProcess
 from shardnet.testing.shards import TIMEOUT_SECONDS, Session, Shard, Transaction, client_of

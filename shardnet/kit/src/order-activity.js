@@ -1,4 +1,4 @@
-// Finds out what the steps of an order have sent, and shows the call trees of that, as shardnet.testing.order_activity does in Python.
+// Finds out what the steps of an order have sent, and shows the call trees of that, as shardnet.testing.orders.activity does in Python.
 //
 // A move's activity has the `blocks` that a step has mined on each shard, as the heights [before, after]. `isIdle` is true for a step that
 // did not revert, mined no block and did not move the clock. A message or job from before the order has an `id`.

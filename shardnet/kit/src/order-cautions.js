@@ -1,4 +1,4 @@
-// Finds what a search has left untested, as shardnet.testing.order_cautions does in Python.
+// Finds what a search has left untested, as shardnet.testing.orders.cautions does in Python.
 
 /** Return a line for each message that never succeeded. */
 export function failingMessages(orders) {

@@ -1,4 +1,4 @@
-// Estimates the number of distinct orders from a sample, as shardnet.testing.order_count does in Python.
+// Estimates the number of distinct orders from a sample, as shardnet.testing.orders.count does in Python.
 // Knuth's estimate of a tree's leaves is the product of the options along a random path. Here it would count equivalent orders many times.
 // So each factor is divided by the number of moves that could have run last. Over all equivalent orders, these shares add up to one.
 

@@ -1,4 +1,4 @@
-// Finds the messages and jobs that can run next in an order, as shardnet.testing.order_jobs does in Python.
+// Finds the messages and jobs that can run next in an order, as shardnet.testing.orders.jobs does in Python.
 // An adapter's own messages run no application, because its jobs are held. So they are delivered at once, and only the jobs are moves.
 //
 // An origin is the move that caused a message or job. Its `name` is USER>STEP, then .N for the Nth message or job of each move on the way,

@@ -1,4 +1,4 @@
-// Shows the progress of `explore` on the terminal, and never in a log or pipe, as shardnet.testing.order_progress does in Python.
+// Shows the progress of `explore` on the terminal, and never in a log or pipe, as shardnet.testing.orders.progress does in Python.
 
 const ERASE = "\x1b[K";
 /** Writes without wrapping, and puts the cursor back. So the unfinished line of a test runner stays intact. */

@@ -1,4 +1,4 @@
-// Leaves out the steps that do not matter to a failing order, as shardnet.testing.order_shrink does in Python.
+// Leaves out the steps that do not matter to a failing order, as shardnet.testing.orders.shrink does in Python.
 // An invariant such as `total() === 5n` fails in any order once a step is missing. So steps are left out only if that changes nothing:
 // the failing order still fails in the same way, and the control orders, which pass with all steps, still pass.
 import { stepIds } from "./order-run.js";

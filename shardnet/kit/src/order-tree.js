@@ -1,4 +1,4 @@
-// Chooses the orders that `explore` runs, as shardnet.testing.order_tree does in Python.
+// Chooses the orders that `explore` runs, as shardnet.testing.orders.tree does in Python.
 // A move is a user's step, a delivery or a job. Moves on different shards commute, and sleep sets skip orders that differ only in such moves.
 // Each order is drawn at random from those that have not run yet. So a small budget gives a sample, and a large one gives every order.
 import { hexToNumber, keccak256, slice, stringToHex } from "viem";

@@ -8,8 +8,8 @@ from random import Random
 import pytest
 
 from primitives.errors import UserError
-from shardnet.testing.order_count import Choice, describe_estimate, estimate_orders
-from shardnet.testing.order_tree import Moves, OrderTree
+from shardnet.testing.orders.count import Choice, describe_estimate, estimate_orders
+from shardnet.testing.orders.tree import Moves, OrderTree
 
 SHARDS = 3
 

@@ -10,13 +10,13 @@ from random import Random
 from typing import Literal
 
 from primitives.errors import UserError
-from shardnet.testing.order_activity import describe_trees
-from shardnet.testing.order_cautions import failing_messages, unreported
-from shardnet.testing.order_count import describe_estimate, estimate_orders
-from shardnet.testing.order_progress import Show, progress_line
-from shardnet.testing.order_run import Check, Order, OrderRun, Step, StepId
-from shardnet.testing.order_shrink import Shrinker
-from shardnet.testing.order_tree import OrderTree
+from shardnet.testing.orders.activity import describe_trees
+from shardnet.testing.orders.cautions import failing_messages, unreported
+from shardnet.testing.orders.count import describe_estimate, estimate_orders
+from shardnet.testing.orders.progress import Show, progress_line
+from shardnet.testing.orders.run import Check, Order, OrderRun, Step, StepId
+from shardnet.testing.orders.shrink import Shrinker
+from shardnet.testing.orders.tree import OrderTree
 from shardnet.testing.shards import Shard
 
 ORDERS_MAX = 100

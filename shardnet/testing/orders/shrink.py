@@ -11,8 +11,8 @@ from functools import partial
 from itertools import combinations
 
 from primitives.errors import UserError
-from shardnet.testing.order_progress import Show
-from shardnet.testing.order_run import Order, OrderRun, Step, StepId
+from shardnet.testing.orders.progress import Show
+from shardnet.testing.orders.run import Order, OrderRun, Step, StepId
 
 SHRINK_RUNS_MAX = 100
 """Maximum number of orders that run to shrink a failing one."""

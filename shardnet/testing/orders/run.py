@@ -11,10 +11,10 @@ from typing import Any
 from primitives.errors import UserError
 from shardnet.client.adapters.pending import function_of
 from shardnet.testing.messages import HeldMessage, deliver_message
-from shardnet.testing.order_activity import Activity, StepWatch
-from shardnet.testing.order_count import Choice
-from shardnet.testing.order_jobs import Backlog, Origin, Scheduler
-from shardnet.testing.order_tree import Moves
+from shardnet.testing.orders.activity import Activity, StepWatch
+from shardnet.testing.orders.count import Choice
+from shardnet.testing.orders.jobs import Backlog, Origin, Scheduler
+from shardnet.testing.orders.tree import Moves
 from shardnet.testing.shards import Reverted, Shard
 
 MOVES_MAX = 200
