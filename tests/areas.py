@@ -139,10 +139,10 @@ AREAS = {
 }
 SUITES = (QUICK, LONG, *AREAS)
 
-LONG_PATHS = (
+RELEASE_MARKERS = ("release", "real_time")
+RELEASE_PATHS = (
     "tests/benchmarks/load/test_command.py",
     "tests/docker/engine/",
-    "tests/docker/test_alerts.py",
     "tests/e2e/amsterdam/",
     "tests/e2e/controls/test_examples.py",
     "tests/e2e/controls/test_past.py",
@@ -186,39 +186,26 @@ LONG_PATHS = (
     "tests/released/test_data.py",
     "tests/released/test_pruned.py",
     "tests/released/test_upgrade.py",
+    "tests/simulation/test_congestion.py",
+    "tests/simulation/test_economy_chain.py",
+    "tests/simulation/test_instances.py",
+    "tests/simulation/test_slow_executors.py",
+    "tests/simulation/test_slow_transactions.py",
+    "tests/simulation/test_slower_validators.py",
+)
+"""Folders and files in which every test belongs to the release suite."""
+
+LONG_PATHS = (
+    "tests/docker/test_alerts.py",
     "tests/shardnet/apps/payments/test_following.py",
     "tests/shardnet/apps/placement/test_limits.py",
     "tests/shardnet/apps/zk/rules/test_circuit.py",
     "tests/shardnet/dev/test_anvil_flags.py",
     "tests/shardnet/dev/test_replay.py",
     "tests/shardnet/dev/test_rollback.py",
-    "tests/simulation/test_congestion.py",
-    "tests/simulation/test_economy_chain.py",
-    "tests/simulation/test_instances.py",
     "tests/simulation/test_lost_votes.py",
-    "tests/simulation/test_slow_executors.py",
-    "tests/simulation/test_slow_transactions.py",
-    "tests/simulation/test_slower_validators.py",
 )
-"""Folders and files in which every test is long."""
-
-LONG_IN_GATE = (
-    "tests/benchmarks/offline/",
-    "tests/consensus/",
-    "tests/docker/test_alerts.py",
-    "tests/node/",
-    "tests/p2p/",
-    "tests/primitives/",
-    "tests/released/programs/test_last.py",
-    "tests/shard/",
-    "tests/shardnet/",
-    "tests/simulation/test_congested_seeds.py",
-    "tests/simulation/test_forks.py",
-    "tests/simulation/test_lost_votes.py",
-    "tests/simulation/test_overload.py",
-    "tests/simulation/test_recovery.py",
-)
-"""Folders and files whose long tests a slow machine can only make slower, and for which the gate has time."""
+"""Files in which every test is long."""
 
 
 def area_of(test: str) -> str | None:
@@ -229,11 +216,9 @@ def area_of(test: str) -> str | None:
 
 def suite_of(test: str, markers: Collection[str]) -> str | None:
     """Return the suite of a test with the given id and markers, or None if it needs an area and has none."""
-    if "real_time" in markers:
+    if test.startswith(RELEASE_PATHS) or any(marker in markers for marker in RELEASE_MARKERS):
         return area_of(test)
-    if "long" not in markers and not test.startswith(LONG_PATHS):
-        return QUICK
-    return LONG if test.startswith(LONG_IN_GATE) else area_of(test)
+    return LONG if "long" in markers or test.startswith(LONG_PATHS) else QUICK
 
 
 def may_hold_gate_tests(path: str) -> bool:

@@ -18,7 +18,7 @@ from primitives.support.hash_backend import ETH_HASH_BACKEND
 from shard.engine.native.loading.cache import installed_folder
 from shard.engine.native.loading.compiling import COMMAND
 from shard.engine.native.loading.key import ROOT, current_key
-from tests.areas import AREAS, LONG_PATHS, SUITES, suite_of
+from tests.areas import AREAS, SUITES, suite_of
 from tests.reports import Reports
 from tests.scheduling import Scheduler
 
@@ -86,9 +86,6 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    for item in items:
-        if item.nodeid.startswith(LONG_PATHS):
-            item.add_marker("long")
     suites = {item.nodeid: suite_of(item.nodeid, {marker.name for marker in item.iter_markers()}) for item in items}
     config.stash[SUITE_OF_TEST] = suites
     if chosen := config.getoption("suite"):

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.areas import AREAS, LONG_IN_GATE, LONG_PATHS, suite_of
+from tests.areas import AREAS, LONG_PATHS, RELEASE_PATHS, suite_of
 from tests.test_tidy import PACKAGES, TRACKED, name
 from tests.touched import changed_files, suites_of_file, touched_areas
 
@@ -23,6 +23,10 @@ def test_every_test_file_belongs_to_the_gate_or_to_an_area():
     assert not [file for file in files if None in suites_of_file(file)], "add these files to an area in tests/areas.py"
 
 
+def test_marker_long_takes_no_test_out_of_the_gate():
+    assert {suite_of(file, ["long"]) for file in FILES if suite_of(file, []) == "quick"} == {"long"}
+
+
 def test_no_path_is_listed_in_two_areas():
     listed = [prefix for area in AREAS.values() for prefix in area.tests]
     assert len(listed) == len(set(listed))
@@ -30,7 +34,7 @@ def test_no_path_is_listed_in_two_areas():
 
 def test_every_listed_path_exists():
     listed = [prefix for area in AREAS.values() for prefix in (*area.tests, *area.sources)]
-    listed += [*LONG_PATHS, *LONG_IN_GATE]
+    listed += [*LONG_PATHS, *RELEASE_PATHS]
     assert not [prefix for prefix in listed if not any(file.startswith(prefix) for file in FILES)]
 
 
@@ -53,10 +57,12 @@ def test_manual_lists_every_area():
         ("tests/p2p/test_a.py::test_b", ("long",), "long"),
         ("tests/p2p/test_a.py::test_b", ("real_time",), "hostile"),
         ("tests/e2e/serving/test_a.py::test_b", (), "quick"),
-        ("tests/e2e/serving/test_a.py::test_b", ("long",), "clients"),
+        ("tests/e2e/serving/test_a.py::test_b", ("long",), "long"),
+        ("tests/simulation/test_a.py::test_b", ("long",), "long"),
+        ("tests/shardnet/test_a.py::test_b", ("long", "release"), "clients"),
         ("tests/e2e/serving/test_endless_loops.py::test_b", (), "hostile"),
         ("tests/kubernetes/test_a.py::test_b", (), "deploy"),
-        ("tests/e2e/test_unlisted.py::test_b", ("long",), None),
+        ("tests/e2e/test_unlisted.py::test_b", ("release",), None),
     ],
 )
 def test_suite_follows_from_path_and_markers(test, markers, suite):

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from functools import cache
 from pathlib import Path, PurePosixPath
 
-from tests.areas import AREAS, area_of, suite_of
+from tests.areas import AREAS, RELEASE_MARKERS, area_of, suite_of
 
 ROOT = Path(__file__).parents[1]
 IMPORT = re.compile(r"^ *from ((?:tests|benchmarks)[\w.]*) import (\([^)]*\)|.*)", re.MULTILINE)
@@ -27,7 +27,7 @@ def suites_of_file(path: str) -> set[str | None]:
     """Return the suites in which a test file may have tests, judged by the markers that it mentions."""
     file = ROOT / path
     text = file.read_text() if file.is_file() else ""
-    markers = [[marker] for marker in ("long", "real_time") if f"mark.{marker}" in text]
+    markers = [[marker] for marker in ("long", *RELEASE_MARKERS) if f"mark.{marker}" in text]
     return {suite_of(path, chosen) for chosen in ([], *markers)}
 
 

@@ -32,7 +32,7 @@ def test_estimated_beacon_block_size_equals_encoded_size(validators: int, shards
     assert len(block.encode()) == beacon_block_bytes(validators, shards, channels)
 
 
-@pytest.mark.parametrize("shards", [2, pytest.param(4, marks=pytest.mark.long)])
+@pytest.mark.parametrize("shards", [2, pytest.param(4, marks=pytest.mark.release)])
 def test_estimated_message_count_matches_simulated_validators(shards: int, monkeypatch: pytest.MonkeyPatch) -> None:
     parameters = Parameters(rules_version=NEWEST, rules_draft=DRAFT, committees=Committees.SAMPLED, shard_count=shards, epoch_length=1000)
     world = World(1, 4 * shards, shards, "none", "fast", "stand-in", parameters=parameters)

@@ -21,7 +21,7 @@ RELEASE_CASES = (
 
 @pytest.mark.parametrize(
     "changes",
-    [{}, {"keep": "24h", "idle_block_time_ms": 20_000}, *(pytest.param(case, marks=pytest.mark.long) for case in RELEASE_CASES)],
+    [{}, {"keep": "24h", "idle_block_time_ms": 20_000}, *(pytest.param(case, marks=pytest.mark.release) for case in RELEASE_CASES)],
     ids=str,
 )
 def test_estimate_is_within_a_tenth_of_the_measured_growth(changes):

@@ -80,7 +80,7 @@ def test_coins_are_bridged_to_anvil_and_back_and_a_forged_message_is_refused(tmp
         cluster.audit()
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(600)
 def test_coins_are_bridged_to_another_shardnet_and_back(tmp_path):
     first = make_options(nodes=1, shards=1, block_time_ms=300, idle_block_time_ms=300)
@@ -109,7 +109,7 @@ def _deploy_greedy(cluster):
     return created_address(SALT, creation)
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(600)
 def test_bridge_call_that_is_too_slow_does_not_block_later_transfers(tmp_path):
     options = make_options(nodes=1, block_time_ms=300, idle_block_time_ms=300)

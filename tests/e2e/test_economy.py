@@ -54,7 +54,7 @@ def slashing(cluster: NodeCluster) -> tuple[int, int] | None:
     return None
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(1200)
 def test_delegation_rewards_slashing_and_governance_work_on_real_nodes(cluster: NodeCluster, tmp_path: Path) -> None:
     for words, sentence in (

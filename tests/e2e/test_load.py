@@ -75,7 +75,7 @@ def test_fresh_network_reports_the_cpu_time_of_its_tenths_and_its_memory(tmp_pat
 
 
 @pytest.mark.e2e
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("profile", ["game", "drop"])
 def test_load_profile_produces_placement_advice(tmp_path: Path, profile: str) -> None:
     with running(tmp_path / "network", make_options(nodes=1, epoch_length=10)) as cluster:

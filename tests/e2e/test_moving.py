@@ -93,7 +93,7 @@ def settled(client: Client, stage: Stage) -> tuple[set[str], set[str]]:
     return ordered, {log["topics"][1] for log in logs}
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(900)
 def test_swap_pool_moves_to_the_shard_of_its_users_while_they_trade(cluster: NodeCluster, guest: Guest) -> None:
     target = running_network(cluster.options.url(0, 0), cluster.options.chain_id_base, 2)
@@ -171,7 +171,7 @@ def deploy(cluster: NodeCluster, account: object, shard: int, code: str) -> str:
     return str(wait_for("a contract", lambda: client.call("eth_getTransactionReceipt", name))["contractAddress"])
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(600)
 def test_stranger_can_neither_move_a_contract_nor_deploy_at_its_address(cluster: NodeCluster) -> None:
     creator, stranger = known_account(4), known_account(5)

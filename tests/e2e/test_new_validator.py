@@ -27,7 +27,7 @@ def stake(cluster: NodeCluster, *arguments: object) -> subprocess.CompletedProce
     return cluster.command("stake", *map(str, arguments), "--json")
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(900)
 def test_a_new_validator_joins_earns_leaves_and_is_paid_out(cluster: NodeCluster, tmp_path: Path) -> None:
     keys, client = tmp_path / "new-validator.json", cluster.client(0, SHARD)
@@ -57,7 +57,7 @@ def test_a_new_validator_joins_earns_leaves_and_is_paid_out(cluster: NodeCluster
     cluster.require_alive()
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_stake_sent_to_a_nonexistent_validator_is_refused_or_refunded(cluster: NodeCluster) -> None:
     account = TEST_ACCOUNTS[6].address
     for name in ("delegate", "top-up"):

@@ -11,7 +11,7 @@ from shardnet.cluster.health import fetch_health_at
 from tests.e2e.harness import make_options, run_command, running, wait_for
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_status_shows_fault_tolerance_falling_as_nodes_stop(tmp_path: Path) -> None:
     with running(tmp_path, make_options(shards=1, validators_per_node=2, idle_block_time_ms=1000, epoch_length=1000)) as cluster:
         url = cluster.options.url(1)

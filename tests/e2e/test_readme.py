@@ -16,7 +16,7 @@ from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT, make_options
 from tests.readme import EXAMPLES, README
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.release
 
 END = "end of an example"
 PRELUDE = r"""

@@ -51,7 +51,7 @@ def transfer(chain, index, to, value):
     return chain.eth.wait_for_transaction_receipt(sent)
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(900)
 def test_rollup_recovers_from_a_false_output_root_and_pays_a_withdrawal(tmp_path):
     with running(tmp_path / "network", make_options(nodes=1, block_time_ms=300, idle_block_time_ms=300)) as cluster:

@@ -113,7 +113,7 @@ def pauses(cluster: NodeCluster, shard: int) -> list[float]:
     return [(after - before).total_seconds() for before, after in itertools.pairwise(times)]
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(60 * EPOCHS_MAX)
 def test_nodes_follow_their_committee_seats_to_other_shards_and_lose_no_transaction(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -20,7 +20,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
         yield cluster
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(SECONDS_MAX + 60)
 @pytest.mark.parametrize("name", OF_NETWORK)
 def test_earnings_equal_spending_in_each_network_scenario_on_a_real_node(cluster: NodeCluster, name: str) -> None:

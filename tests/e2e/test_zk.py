@@ -22,7 +22,7 @@ def background(cluster, *words):
         command.stop(signal.SIGKILL)
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(900)
 def test_zk_rollup_users_recover_all_funds_after_the_operator_is_killed(tmp_path):
     with running(tmp_path / "network", make_options()) as cluster:

@@ -14,7 +14,7 @@ from tests.released.services import serving
 from tests.released.shapes import strange
 from tests.released.test_data import shardnet, started, unpack
 
-pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.parametrize("release", SINCE_0_3)]
+pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.parametrize("release", SINCE_0_3)]
 
 PAYER = "5"
 PAYEE = "6"

@@ -6,7 +6,7 @@ from tests.released.kept import RELEASES
 from tests.released.test_data import unpack
 from tests.shardnet.backups.support import names_in, restore_damaged, run, starts, warnings_of
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.release
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -21,7 +21,7 @@ from tests.shardnet.dev.support import RECEIVER as DEV_RECEIVER
 from tests.shardnet.dev.support import running
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
-pytestmark = [pytest.mark.e2e, pytest.mark.long]
+pytestmark = [pytest.mark.e2e, pytest.mark.release]
 
 RECEIVER = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
 RECEIVER_WEI = 10_005 * 10**18

@@ -10,7 +10,7 @@ from tests.released.kept import SINCE_0_3
 from tests.released.test_data import unpack
 from tests.shardnet.dev.support import RECEIVER, SENDER, running
 
-pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.parametrize("release", SINCE_0_3)]
+pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.parametrize("release", SINCE_0_3)]
 
 
 @pytest.fixture

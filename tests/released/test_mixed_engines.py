@@ -15,7 +15,7 @@ from tests.released.test_upgrade import RELEASE_0_3, start
 from tests.released.test_upgrade import cluster as cluster
 from tests.released.test_upgrade import released as released
 
-pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.real_time, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.real_time, pytest.mark.timeout(900)]
 
 CHAIN_ID = 735_700
 LOAD_SECONDS = 90

@@ -15,7 +15,7 @@ from tests.e2e.watching import Watched, unwatch, watch
 from tests.released.kept import RELEASES
 from tests.released.test_data import RECEIVER, RECEIVER_WEI, require_rollup_continues, require_same_responses, shardnet, started, unpack
 
-pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.parametrize("release", RELEASES)]
+pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.parametrize("release", RELEASES)]
 
 
 @contextmanager

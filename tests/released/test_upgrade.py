@@ -21,7 +21,7 @@ from tests.e2e.harness import NODES, ROOT, SHARDS, final_blocks, wait_for
 from tests.e2e.message_load import message_load, require_no_protocol_penalty, wait_for_new_messages
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
-pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.timeout(900)]
 
 RELEASE = "c7957ad"
 """The last release."""

@@ -11,7 +11,7 @@ from tests.e2e.harness import make_options
 from tests.released.test_upgrade import RELEASE_0_4, released  # noqa: F401 - a fixture
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
-pytestmark = [pytest.mark.e2e, pytest.mark.long]
+pytestmark = [pytest.mark.e2e, pytest.mark.release]
 
 
 @pytest.mark.parametrize("release", [RELEASE_0_4])

@@ -26,7 +26,7 @@ def grown(before, shards, blocks=3):
     return lambda state: all(state.shards[shard].height >= before.shards[shard].height + blocks for shard in shards)
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("has_spare", [True, False], ids=["with a spare copy", "without"])
 def test_shard_whose_whole_committee_crashes_recovers_only_if_another_node_has_its_state(has_spare):
     """Without another node that has the state, this shard stalls, but no other does.
@@ -49,7 +49,7 @@ def test_shard_whose_whole_committee_crashes_recovers_only_if_another_node_has_i
         assert state.shards[0].height == state.shards[0].base_height
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_a_committee_that_stalls_is_replaced_and_harms_no_other_shard(monkeypatch):
     world = make_world(1, 12, 3, liars=2, epoch_length=8)
     corrupt(world, Forgers)
@@ -62,7 +62,7 @@ def test_a_committee_that_stalls_is_replaced_and_harms_no_other_shard(monkeypatc
     run_until(world, grown(replaced, range(3)))
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_next_committee_takes_over_even_if_the_outgoing_one_withholds_blocks():
     world = make_world(2, 12, 3, liars=3, epoch_length=8)
     corrupt(world, Withholders)
@@ -74,7 +74,7 @@ def test_next_committee_takes_over_even_if_the_outgoing_one_withholds_blocks():
     assert later.forced_at[1:] == (0, 0)
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_false_claims_of_readiness_for_a_handover_are_penalized_or_ignored():
     world = make_world(4, 8, 2, liars=1, epoch_length=8)
     world.checks.corrupted.clear()

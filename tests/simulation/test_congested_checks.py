@@ -8,7 +8,7 @@ from shard.executor.building.outbox_room import OutboxRoom
 from shardnet.simulator.congestion.script import run_congested
 from tests.simulation.test_congested_seeds import FULL_SEED
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.release
 
 TWO_OF_FOUR_LACK_SEED = 32
 ALL_DISTANT_LACK_SEED = 19

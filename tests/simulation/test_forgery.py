@@ -8,7 +8,7 @@ from primitives.parameters import Committees
 from tests.simulation.corrupted import state_of
 from tests.simulation.forgery import TOLERATED, Attack, attacked_world, invented_receipt, wrong_state_root, wrong_version
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.release
 
 ATTEMPTS = 4
 TIMEOUT_MS = 600_000

@@ -40,7 +40,7 @@ def run_past_epoch(world, epoch, limit_ms=600_000):
     assert world.checks.violations == []
 
 
-@pytest.mark.parametrize(("seed", "faults"), [(2, "standard"), pytest.param(3, "heavy", marks=pytest.mark.long)])
+@pytest.mark.parametrize(("seed", "faults"), [(2, "standard"), pytest.param(3, "heavy", marks=pytest.mark.release)])
 def test_all_chains_hand_over_to_the_next_committee(seed, faults):
     world = make_world(seed, faults, second_epoch=frozenset({0, 1, 2, 3}))
     run_past_epoch(world, 2)
@@ -49,7 +49,7 @@ def test_all_chains_hand_over_to_the_next_committee(seed, faults):
         assert all(len(chain.committee.members) == 5 for chain in node.core.chains)
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("faults", ["none", "heavy"])
 def test_forced_handover_discards_blocks_that_were_not_crosslinked(faults):
     for seed in range(4):

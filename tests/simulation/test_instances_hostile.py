@@ -36,7 +36,7 @@ def test_view_numbers_restart_after_a_committee_handover() -> None:
     assert chain.tree.head.info.view <= 3
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_late_observer_syncs_through_every_consensus_instance() -> None:
     world = make_world(6, second_epoch=FOUR, observers=[(0, 1)], observers_join_ms=120_000)
     assert world.run_until(lambda: world.now_ms > 119_000, 200_000)
@@ -51,7 +51,7 @@ def test_late_observer_syncs_through_every_consensus_instance() -> None:
     assert world.checks.violations == []
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_shard_keeps_growing_after_a_handover_although_a_leader_references_an_old_beacon_block(monkeypatch: pytest.MonkeyPatch) -> None:
     plain, tried = ShardChain.build_block, []
 
@@ -81,7 +81,7 @@ def test_shard_keeps_growing_after_a_handover_although_a_leader_references_an_ol
     assert tried
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_observer_syncs_although_a_peer_serves_blocks_that_a_forced_handover_discarded(monkeypatch: pytest.MonkeyPatch) -> None:
     void: dict[int, tuple[list[bytes], Certificate, int]] = {}
     work_on = NodeProcess._work_on

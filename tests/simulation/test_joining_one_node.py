@@ -81,7 +81,7 @@ def test_first_node_abstains_after_lost_votes_and_resumes():
     require_all_propose(world)
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_first_node_catches_up_with_chains_that_grew_without_it():
     world = make_world(newcomers=3)
     first, second = world.nodes[:2]

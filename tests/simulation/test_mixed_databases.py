@@ -17,7 +17,7 @@ QUICK = [("missing", "current"), ("older", "current")]
 
 @pytest.mark.parametrize(
     ("store", "shard"),
-    [ages if ages in QUICK else pytest.param(*ages, marks=pytest.mark.long) for ages in list(itertools.product(AGES, AGES))[:-1]],
+    [ages if ages in QUICK else pytest.param(*ages, marks=pytest.mark.release) for ages in list(itertools.product(AGES, AGES))[:-1]],
 )
 def test_node_catches_up_and_votes_after_the_committee_has_changed(store, shard):
     world = started(epoch_length=4)
@@ -120,6 +120,6 @@ def test_nobody_votes_if_every_store_is_lost_and_the_shards_are_kept():
     assert any(problem.endswith(LOST_VOTES) for problem in problems(world, world.nodes[0]))
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_validator_may_skip_a_view_that_only_its_lost_store_had_seen_notarized():
     assert run_drawn(492, nodes=2).violations == []

@@ -14,7 +14,7 @@ def test_each_mutation_replaces_something_that_exists() -> None:
             pass
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("name", MUTATIONS)
 def test_simulation_detects_each_mutation_with_its_recorded_seed(name: str) -> None:
     """The recorded seed catches a mutation. If a change of the rules makes this slow, record the seed that `make mutations` prints."""
@@ -23,7 +23,7 @@ def test_simulation_detects_each_mutation_with_its_recorded_seed(name: str) -> N
     assert not caught[1].startswith(("AttributeError", "NameError", "TypeError")), "the mutation no longer fits the code"
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize(("scenario", "seed"), NETWORKS.values())
 def test_mutation_scenarios_pass_on_unmodified_code(scenario: Scenario, seed: int) -> None:
     assert scenario.run(seed) == []

@@ -28,8 +28,8 @@ def caught_up(world: World) -> bool:
     return all(n.is_alive and all(c.tree.head.info.height >= first[c.number] - 1 for c in n.core.chains) for n in world.nodes)
 
 
-@pytest.mark.parametrize(("seed", "faults"), [(2, "standard"), pytest.param(3, "heavy", marks=pytest.mark.long)])
-@pytest.mark.long
+@pytest.mark.parametrize(("seed", "faults"), [(2, "standard"), pytest.param(3, "heavy", marks=pytest.mark.release)])
+@pytest.mark.release
 def test_late_observers_reach_the_same_roots_as_the_validators(seed: int, faults: str) -> None:
     world = World(seed, nodes=4, shards=2, faults=faults, observers=[(0, 1), (0,), (1,), ()], observers_join_ms=60_000)
     world.plan(views=20)
@@ -48,7 +48,7 @@ def test_late_observers_reach_the_same_roots_as_the_validators(seed: int, faults
             assert final_roots(observer, shard, range(1, height)) == final_roots(world.nodes[0], shard, range(1, height))
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_lagging_node_prefetches_the_next_block_range_during_execution(monkeypatch: pytest.MonkeyPatch) -> None:
     asked: list[tuple[int, int, int]] = []
     plain = World.send_request

@@ -11,7 +11,7 @@ from tests.simulation.test_recovery import run
 BEACON = 2
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_database_of_a_seat_that_the_older_store_does_not_know_is_kept():
     """The store is too few blocks behind for the node to wait for the beacon chain before it changes shards."""
     world = World(2, 8, 2, "none", "fast", "stand-in", parameters=newest_parameters(2, 4))

@@ -17,8 +17,8 @@ from shardnet.simulator import World, run
 BUILDERS = ("equivocating-proposer", "fork-builder", "invalid-root-proposer")
 """They have executors build blocks that no honest node asks for. To the others it is all the same who executes."""
 RUNS = [
-    *(pytest.param(name, 1, "none", "reference", marks=pytest.mark.long) for name in BUILDERS),
-    *(pytest.param(name, 2, "standard", "stand-in", marks=() if name in BUILDERS else pytest.mark.long) for name in PERSONA_NAMES),
+    *(pytest.param(name, 1, "none", "reference", marks=pytest.mark.release) for name in BUILDERS),
+    *(pytest.param(name, 2, "standard", "stand-in", marks=() if name in BUILDERS else pytest.mark.release) for name in PERSONA_NAMES),
 ]
 
 

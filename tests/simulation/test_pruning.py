@@ -68,7 +68,7 @@ def contradictions(sent, index):
     return [pair for votes in by_view.values() for pair in combinations(votes, 2) if contradicts(*pair)]
 
 
-@pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.long)])
+@pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.release)])
 def test_validator_returning_after_all_peers_have_pruned_restores_the_quorum(executors):
     parameters = Parameters(shard_count=1, epoch_length=8)
     world = pruning_world(5, 1, executors, parameters, second_epoch=frozenset({0, 1, 2, 3}))
@@ -86,7 +86,7 @@ def test_validator_returning_after_all_peers_have_pruned_restores_the_quorum(exe
     assert contradictions(sent, absent.index) == []
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_long_stalled_shard_resumes_when_a_validator_returns():
     world = pruning_world(8, 2, parameters=newest_parameters(2, 1000))
     for node in world.nodes:

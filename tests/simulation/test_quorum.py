@@ -150,7 +150,7 @@ def test_forged_votes_do_not_make_a_stopped_validator_look_online() -> None:
     assert [(chain.missing, chain.failures_tolerated) for chain in quorum_report(core).chains] == [([3], 0)] * 2
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_returning_validator_regains_its_committee_seat_in_the_predicted_epoch() -> None:
     world = network()
     core = world.nodes[0].core
@@ -175,7 +175,7 @@ def test_returning_validator_regains_its_committee_seat_in_the_predicted_epoch()
     assert world.run_until(lambda: core.beacon.final_state.shards[0].height > height + 3, 60_000)
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_rolling_restart_of_sampled_committees_never_stalls() -> None:
     world = network(8, 2, Committees.SAMPLED)
     for index, node in enumerate(world.nodes):

@@ -6,7 +6,7 @@ from tests.simulation.receipt_machine import run_steps
 from tests.simulation.receipt_mutations import BROKEN, caught
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_random_programs_lose_no_receipt_and_no_wei() -> None:
     """The steps suffice to cover every kind of receipt, crashes and closed channels."""
     counts = run_steps(400, 1)
@@ -25,7 +25,7 @@ def test_random_programs_lose_no_receipt_and_no_wei() -> None:
         assert counts[kind], f"nothing of {kind}: {counts}"
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("name", BROKEN)
 def test_receipt_state_machine_detects_each_injected_fault(name: str) -> None:
     assert caught(name) is not None

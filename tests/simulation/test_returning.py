@@ -41,7 +41,7 @@ def test_old_database_adds_no_wait_once_all_configured_peers_have_refused_its_bl
     assert seconds_to_head(*returned(has_data=True)) <= seconds_to_head(*returned(has_data=False)) + 1
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_old_database_waits_for_further_peers_if_the_node_cannot_know_that_it_has_all():
     extra = seconds_to_head(*returned(has_data=True, peers_configured=False)) - seconds_to_head(*returned(has_data=False))
     assert RANGES_WAIT_SECONDS - 2 <= extra <= RANGES_WAIT_SECONDS + 2
@@ -87,7 +87,7 @@ def test_shard_gossip_is_off_only_while_the_old_database_is_far_behind():
     assert archive.disks[SHARD] is disk
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_node_that_is_too_slow_for_all_gossip_completes_its_download():
     """With the gossip of the shard, the node would read every response after its timeout."""
     world = started(epoch_length=1000, nodes=7)

@@ -15,7 +15,7 @@ def make_world(seed, faults="standard", shards=2, **options):
     return World(seed, 4 * shards, shards, faults, "fast", "stand-in", parameters=parameters)
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("seed", [1, 2])
 def test_sampled_committees_rotate_under_faults_without_violations(seed):
     world = make_world(seed, epoch_length=8)
@@ -26,7 +26,7 @@ def test_sampled_committees_rotate_under_faults_without_violations(seed):
     assert state.forced_at == (0, 0)
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize(("seed", "faults", "shards"), [(1, "standard", 2), (4, "light", 4)])
 def test_nodes_sync_newly_assigned_shards_in_time_to_avoid_a_forced_handover(seed, faults, shards):
     world = make_world(seed, faults, shards, epoch_length=8)
@@ -41,7 +41,7 @@ def test_nodes_sync_newly_assigned_shards_in_time_to_avoid_a_forced_handover(see
     assert sum(len(node.executors) for node in world.nodes) < 2 * len(world.nodes)
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_simulate_runs_sampled_committees_and_prints_a_replay_command():
     report = run(3, 8, 2, 30, "light", executors="stand-in", committees="sampled")
     assert report.violations == []
@@ -51,7 +51,7 @@ def test_simulate_runs_sampled_committees_and_prints_a_replay_command():
     assert isinstance(refused.exception, InvalidConfig)
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize(("seed", "nodes", "epoch_length", "join_ms"), [(2, 8, 4, 0), (4, 9, 4, 30_000), (5, 8, 6, 60_000)])
 def test_dozens_of_handovers_succeed_regardless_of_state_sync_duration(seed, nodes, epoch_length, join_ms):
     world = World(seed, nodes, 2, "light", "fast", "stand-in", parameters=newest_parameters(2, epoch_length))
@@ -86,7 +86,7 @@ def run_own_shards_alone(world):
     return max(gaps)
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_beacon_leaders_use_announced_heads_to_crosslink_shards_that_they_do_not_run(monkeypatch):
     told = run_own_shards_alone(make_world(3, "none", epoch_length=1000))
     monkeypatch.setattr("node.core.core.Core._publish_head", lambda core, shard: None)

@@ -26,7 +26,7 @@ def test_random_configurations_are_reproducible_and_cover_all_options() -> None:
         assert 3 * len(committee & set(draw.personas)) < len(committee)
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize("seed", range(1, 9))
 def test_random_network_configurations_run_without_violations(seed: int) -> None:
     report = drawn.run_drawn(seed, views=30)

@@ -37,7 +37,7 @@ def test_a_run_may_be_as_short_as_one_view(views: int, faults: str) -> None:
     assert report.violations == []
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_seven_validators_with_loss_delay_and_a_crash_finalize_every_chain() -> None:
     report = run(1, nodes=7, shards=2, views=15, faults="standard")
     assert report.violations == []
@@ -45,12 +45,12 @@ def test_seven_validators_with_loss_delay_and_a_crash_finalize_every_chain() -> 
     assert min(report.blocks.values()) >= 5
 
 
-@pytest.mark.parametrize("seed", [11, pytest.param(12, marks=pytest.mark.long)])
+@pytest.mark.parametrize("seed", [11, pytest.param(12, marks=pytest.mark.release)])
 def test_heavy_faults_cause_no_violations(seed: int) -> None:
     assert run(seed, nodes=4, shards=2, views=15, faults="heavy").violations == []
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_repeated_simultaneous_crashes_lose_no_finalized_blocks() -> None:
     world = World(1, nodes=4, shards=2, faults="standard")
     world.plan(views=10)
@@ -64,14 +64,14 @@ def test_repeated_simultaneous_crashes_lose_no_finalized_blocks() -> None:
     assert world.checks.violations == []
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_seed_reproduces_the_same_run_regardless_of_python_hash_seed() -> None:
     first, second = replay("1"), replay("2")
     assert first == second
     assert [line.split()[1] for line in first.splitlines()] == ["[]", "[]"]
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_different_seeds_give_different_digests() -> None:
     assert run(1, 4, 2, 6, "light").digest != run(2, 4, 2, 6, "light").digest
 
@@ -139,7 +139,7 @@ def test_checker_detects_a_node_that_lost_finalized_blocks() -> None:
     assert any("restarted at 0" in violation for violation in world.checks.violations)
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_epochs_advance_under_heavy_faults() -> None:
     world = World(21, nodes=4, faults="heavy", parameters=Parameters(epoch_length=4))
     world.plan(views=20)

@@ -131,7 +131,7 @@ def test_flood_of_identical_slow_calls_clears_within_three_minutes_without_block
     assert median(waits_ms) < 12_000, "without a flood, a long view comes every 6.5 s"
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.parametrize(
     ("varied", "gas", "target", "within_ms"),
     [
@@ -179,7 +179,7 @@ def test_flood_that_reserves_whole_blocks_does_not_starve_transfers_on_a_single_
     assert flood_left(world)
 
 
-@pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.long) for seed in (2, 3, 4, 59))])
+@pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.release) for seed in (2, 3, 4, 59))])
 def test_no_drawn_flood_drops_a_slow_call_or_delays_it_beyond_its_bound(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """The bound is two long views of any one validator for each sender ahead, and three more."""
     rng = Random(seed)
@@ -265,7 +265,7 @@ def test_shard_keeps_normal_service_during_a_flood_of_slow_transactions(cpu_ms: 
     ("module", "name", "broken"),
     [
         pytest.param(long_views, "is_scheduled", lambda *_: True, id="every view is long"),
-        pytest.param(slow_pass, "cpu_allowance_ms", lambda limit_ms: 4 * limit_ms, id="the allowance is too large", marks=pytest.mark.long),
+        pytest.param(slow_pass, "cpu_allowance_ms", lambda limit_ms: 4 * limit_ms, id="the allowance is too large", marks=pytest.mark.release),
     ],
 )
 def test_disabling_any_flood_defense_lets_slow_transactions_degrade_service(
@@ -279,8 +279,8 @@ def test_disabling_any_flood_defense_lets_slow_transactions_degrade_service(
     "abuse",
     [
         pytest.param({"ignores_time": True}, id="endless blocks"),
-        pytest.param({"stall_ms": 8_000}, id="late blocks", marks=pytest.mark.long),
-        pytest.param({"stall_ms": ENDLESS_MS}, id="no blocks", marks=pytest.mark.long),
+        pytest.param({"stall_ms": 8_000}, id="late blocks", marks=pytest.mark.release),
+        pytest.param({"stall_ms": ENDLESS_MS}, id="no blocks", marks=pytest.mark.release),
     ],
 )
 def test_malicious_proposer_wastes_at_most_one_view_with_a_slow_transaction(abuse: dict[str, int]) -> None:

@@ -14,7 +14,7 @@ from tests.simulation.test_pruning import height, wait
 from tests.simulation.test_recovery import SHARD, from_state_sync, lag, leave_behind, run, started
 
 RECEIVER, WEI = b"\xab" * 20, 12345
-EXECUTORS = ["stand-in", pytest.param("reference", marks=pytest.mark.long)]
+EXECUTORS = ["stand-in", pytest.param("reference", marks=pytest.mark.release)]
 
 
 def left_behind(executors="stand-in"):

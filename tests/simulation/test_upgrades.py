@@ -197,7 +197,7 @@ def test_drawn_networks_start_from_all_rules_and_reach_every_version():
     assert {network.executors for network in networks if network.upgrades} >= {"stand-in", "both"}
 
 
-@pytest.mark.parametrize("executors", ["stand-in", pytest.param("both", marks=pytest.mark.long)])
+@pytest.mark.parametrize("executors", ["stand-in", pytest.param("both", marks=pytest.mark.release)])
 def test_users_are_served_through_two_upgrades_and_pools_drop_what_the_fork_invalidates(executors):
     plan = UpgradePlan(2, {}, (21, AMSTERDAM))
     parameters = plan.apply_to(newest_parameters(2, 8, Committees.EVERYONE))

@@ -4,7 +4,7 @@ import pytest
 
 from shardnet.simulator import run
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.release
 
 
 @pytest.mark.parametrize("seed", range(1, 21))

@@ -61,7 +61,7 @@ def test_page_has_every_description_of_every_declaration_file() -> None:
     assert [each for each in comments if " ".join(each.replace(" * ", " ").split()) not in page] == []
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_import_lines_run_and_the_page_has_the_exports_and_network_members_that_node_finds() -> None:
     require_installed("viem", PACKAGES / "viem")
     imports = "\n".join(re.findall(r'import (?:\{\s[^}]*\}|\w+) from "[^;]*;', PAGE))

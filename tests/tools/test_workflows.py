@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 # The gate has no actionlint, so these tests belong to the area `deploy`, which installs it.
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.release
 
 ROOT = Path(__file__).parents[2]
 PATH = f"{ROOT / '.venv-actionlint/bin'}{os.pathsep}{os.environ['PATH']}"

@@ -14,7 +14,7 @@ from tests.shard.engine.support import Shard
 CONTRACT = b"\xa0" * 20
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_every_loop_succeeds_and_reports_its_gas():
     helpers = {address.to_bytes(20): code for address, code in HELPERS.items()}
     for fork, loops in plan(()).items():

@@ -209,7 +209,7 @@ def test_anvil_reset_returns_the_chain_to_genesis(solo):
     require_sound(solo)
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_acknowledged_transactions_survive_a_kill_unless_they_were_dropped_or_reverted(solo):
     client, sender = solo.client(), known_account(7).address
     client.call("anvil_impersonateAccount", sender)

@@ -10,7 +10,7 @@ from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.e2e.serving.test_wallet_pages import SECONDS_MAX, forge_environment, transcript
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.release
 
 SCRIPTS = ("web3_transfer.py", "ethers.mjs", "viem.mjs", "cast.sh", "forge/flow.sh", "solo_web3.py", "solo.mjs", "forge/unlocked.sh")
 INTERPRETERS = {".py": [sys.executable], ".mjs": ["node"], ".sh": []}

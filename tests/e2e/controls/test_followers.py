@@ -60,7 +60,7 @@ def health(guest):
         return None
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_revert_halts_an_observer_but_a_new_observer_can_join(solo, tmp_path):
     client = solo.client()
     id = client.call("evm_snapshot")

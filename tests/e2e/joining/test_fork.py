@@ -41,7 +41,7 @@ def mine_probes(cluster: NodeCluster, nonce: int) -> list[dict[str, Any]]:
     return [wait_for("receipt", lambda sent=sent: client.call("eth_getTransactionReceipt", sent)) for sent in hashes]
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(400)
 def test_node_that_joins_after_osaka_activates_replays_blocks_from_before_and_after_the_fork(
     tmp_path: Path, shift_clocks: Callable[[int], None]

@@ -60,7 +60,7 @@ def beacon_blocks(folder: Path, genesis_root: bytes, beacon: int, last: int) -> 
         store.close()
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(700)
 def test_observer_catches_up_under_load_and_resumes_after_a_kill(cluster: NodeCluster, tmp_path: Path) -> None:
     with Load.on(cluster) as load:

@@ -13,7 +13,7 @@ from tests.e2e.joining.guest import joining
 SOMEBODY = "0x" + "5e" * 20
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(900)
 def test_validator_joins_one_node_restores_its_lost_shard_and_leaves(tmp_path: Path) -> None:
     keys = tmp_path / "second.json"

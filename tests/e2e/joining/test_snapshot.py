@@ -56,7 +56,7 @@ def same_answers(cluster: NodeCluster, guest: Guest, first: dict[int, int]) -> N
                 assert client.call(method, *arguments) == cluster.client(0, shard).call(method, *arguments)
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(800)
 def test_validator_whose_databases_are_deleted_resyncs_and_votes_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SHARDNET_REPLAY_BLOCKS_MAX", str(REPLAY_BLOCKS_MAX))

@@ -27,7 +27,7 @@ def lines(log: Path) -> list[str]:
     return [line for path in (*reversed(rotated(log)), log) for line in path.read_text().splitlines()]
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_every_log_line_is_json_across_an_executor_crash_and_rotation(talkative: NodeCluster) -> None:
     log = talkative.layout.log(0)
     executor = psutil.Process(talkative.processes[0].pid).children()[0]
@@ -47,7 +47,7 @@ def test_every_log_line_is_json_across_an_executor_crash_and_rotation(talkative:
     assert talkative.layout.output(0).read_text() == ""
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_logs_command_reads_across_rotated_files(talkative: NodeCluster) -> None:
     log = talkative.layout.log(0)
     wait_for("parts", lambda: len(rotated(log)) == 2)

@@ -20,7 +20,7 @@ from tests.e2e.joining.guest import Guest, joining
 from tests.e2e.joining.test_observer_joins import wait_past
 from tests.e2e.pruning.network import heights
 
-pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.release, pytest.mark.timeout(900)]
 
 MAJOR, OTHER, ABSENT = range(3)
 GROWTH_SECONDS = 300

@@ -33,7 +33,7 @@ CALL_STEPS = ["sent", "included", "safe", "crosslinked", "received", "called", "
 FAILED_STEPS = ["sent", "included", "safe", "crosslinked", "received", "failed", "crosslinked", "received", "credited", "finalized"]
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_swap_example_runs_to_completion_despite_a_proxy(cluster: NodeCluster) -> None:
     environment = os.environ | {"http_proxy": f"http://127.0.0.1:{reserve_port()}", "no_proxy": "", "NO_PROXY": ""}
     command = [sys.executable, str(ROOT / "docs" / "examples" / "swap" / "swap.py"), "--rpc", cluster.options.url(1)]
@@ -234,7 +234,7 @@ def test_contract_receives_the_outcome_of_its_call_in_a_callback(cluster: NodeCl
     source.close()
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(450)
 def test_slowest_possible_cross_shard_call_does_not_stop_the_shard(cluster: NodeCluster) -> None:
     """The call uses a million gas on slow code. It is delivered, and the shard continues."""
@@ -253,7 +253,7 @@ def test_slowest_possible_cross_shard_call_does_not_stop_the_shard(cluster: Node
         client.close()
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_send_rejects_invalid_call_gas_before_sending(cluster: NodeCluster) -> None:
     client = cluster.client(0, 0)
     before = next_nonce(client, known_account(8))

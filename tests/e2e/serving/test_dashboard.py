@@ -59,7 +59,7 @@ def prometheus(cluster: NodeCluster, tmp_path: Path) -> Iterator[Callable[[str],
         yield server.query
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_prometheus_finds_data_for_every_query_and_legend(cluster: NodeCluster, prometheus: Callable[[str], list[dict[str, Any]]]) -> None:
     def values(query: str) -> list[float]:
         return [number for series in prometheus(query) if math.isfinite(number := float(series["value"][1]))]

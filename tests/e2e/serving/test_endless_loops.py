@@ -120,7 +120,7 @@ def send_loops(cluster: NodeCluster, shard: int, loop: str, senders: list[LocalA
     return taken
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.timeout(480)
 def test_endless_loops_stall_no_chain_and_other_users_are_still_served(cluster: NodeCluster) -> None:
     senders = [new_account() for _ in range(LOOPING_SENDERS)]

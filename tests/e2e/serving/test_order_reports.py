@@ -11,7 +11,7 @@ from tests.shardnet.kit.test_orders import FEE, Case, network, project, shared
 from tests.shardnet.kit.test_project import run
 
 __all__ = ["network", "project", "shared"]
-pytestmark = [pytest.mark.long, pytest.mark.e2e]
+pytestmark = [pytest.mark.release, pytest.mark.e2e]
 
 
 def eight_steps(network: Network) -> Case:

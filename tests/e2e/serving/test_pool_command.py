@@ -13,7 +13,7 @@ GAP_NONCE = 5
 """Transactions behind a nonce gap stay in the pools."""
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_transactions_dropped_by_the_operator_leave_all_nodes_permanently(tmp_path: Path) -> None:
     with running(tmp_path, make_options(2)) as cluster:
 

@@ -64,7 +64,7 @@ def hurried(tmp_path):
         cluster.stop()
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_reads_at_latest_succeed_while_forced_handovers_undo_blocks(hurried):
     done = Event()
     random = Random(0)

@@ -44,7 +44,7 @@ def test_token_is_deployed_on_all_shards_and_keeps_its_supply_after_a_transfer(c
     assert "there is no token at" in nothing.stderr
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_interrupted_token_deployment_can_be_resumed(cluster: NodeCluster) -> None:
     arguments = ("token", "deploy", "--from", "5", "--name", "Halt", "--symbol", "HLT", "--supply", "7", "--json")
     with cluster.background(*arguments) as stopped:
@@ -60,7 +60,7 @@ def test_interrupted_token_deployment_can_be_resumed(cluster: NodeCluster) -> No
     assert another != address
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_minted_nft_exists_only_once_after_moving_across_shards(cluster: NodeCluster) -> None:
     done = cluster.command("token", "deploy", "--nft", "--from", "5", "--shard", "1", "--json")
     assert done.returncode == 0, done.stdout + done.stderr

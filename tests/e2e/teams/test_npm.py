@@ -13,7 +13,7 @@ from tests.e2e.clients import require_npm
 from tests.e2e.harness import ROOT
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.release
 
 
 def packed(folder: Path, name: str, **fields: object) -> str:

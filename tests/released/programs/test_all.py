@@ -8,7 +8,7 @@ from tests.released.kept import ROOT, VERSIONS
 from tests.released.programs import archive, catalog, scripts
 from tests.released.programs.stage import Stage
 
-pytestmark = [pytest.mark.e2e, pytest.mark.long]
+pytestmark = [pytest.mark.e2e, pytest.mark.release]
 
 RUNS = [
     pytest.param(release, run, id=f"{version}-{run.name}")
