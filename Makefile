@@ -17,7 +17,7 @@ PYTEST = $(PYTHON) -m pytest $(if $(REPORTS),--reports="$(REPORTS)" --junitxml="
 PARALLEL = $(PYTEST) -n $(TEST_JOBS) --dist loadgroup
 WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 
-.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install test-arm up test test-long test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint types imports source timeouts contracts example bench seeds mutations receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install test-arm up test test-long test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -125,11 +125,14 @@ differential-dev: setup ## Compare dev with anvil and Hardhat's node; needs make
 fuzz: setup ## Call every JSON-RPC method with random arguments; EXAMPLES=50 batches of each
 	FUZZ_EXAMPLES=$(or $(EXAMPLES),50) $(PYTHON) -m pytest -n $(TEST_JOBS) --hypothesis-profile=random tests/node/rpc/fuzzing $(ARGS)
 
-check: setup-checks lint types imports source timeouts contracts references-check ## Check lint, types, import layers, tests' timeouts, contract artefacts and generated pages
+check: setup-checks lint javascript types imports source timeouts contracts references-check ## Check lint, types, import layers, tests' timeouts, contract artefacts and generated pages
 
 lint: setup
 	$(PYTHON) -m ruff check .
 	$(PYTHON) -m ruff format --check .
+
+javascript: ## Lint the JavaScript and check its format; ARGS=--write corrects it
+	@tools/check_javascript.sh $(ARGS)
 
 types: setup
 	$(PYTHON) -m mypy $(HAVE)
@@ -185,4 +188,4 @@ lock: ## Rewrite the lock files from requirements/*.in
 	@tools/lock.sh $(ARGS)
 
 clean: ## Remove environments, caches and builds
-	rm -rf .venv .venv-vyper .venv-ape .venv-wake .venv-uv .venv-kubernetes .venv-actionlint .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
+	rm -rf .venv .venv-vyper .venv-ape .venv-wake .venv-uv .venv-kubernetes .venv-actionlint .venv-biome .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache

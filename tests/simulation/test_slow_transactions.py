@@ -265,7 +265,9 @@ def test_shard_keeps_normal_service_during_a_flood_of_slow_transactions(cpu_ms: 
     ("module", "name", "broken"),
     [
         pytest.param(long_views, "is_scheduled", lambda *_: True, id="every view is long"),
-        pytest.param(slow_pass, "cpu_allowance_ms", lambda limit_ms: 4 * limit_ms, id="the allowance is too large", marks=pytest.mark.release),
+        pytest.param(
+            slow_pass, "cpu_allowance_ms", lambda limit_ms: 4 * limit_ms, id="the allowance is too large", marks=pytest.mark.release
+        ),
     ],
 )
 def test_disabling_any_flood_defense_lets_slow_transactions_degrade_service(

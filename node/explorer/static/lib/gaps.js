@@ -5,8 +5,9 @@ import { count, int } from "./format.js";
 import { transactionLink } from "./parts.js";
 import { orNull } from "./rpc.js";
 
-const RESET = "A wallet keeps its old nonce when the network is reset. "
-  + "In MetaMask, use Settings, Advanced, “Clear activity tab data”; in Rabby, “Clear Pending”. Then send again.";
+const RESET =
+  "A wallet keeps its old nonce when the network is reset. " +
+  "In MetaMask, use Settings, Advanced, “Clear activity tab data”; in Rabby, “Clear Pending”. Then send again.";
 
 const notice = (title, ...sentences) => h("div", { class: "notice" }, h("strong", null, title), h("p", null, sentences));
 
@@ -25,16 +26,21 @@ export async function gapOf({ rpc, network }, shard, address) {
 }
 
 /** Render the cause and the remedy of a gap. */
-export const gapNotice = ({ shard, hash, nonce, missing }) => notice(
-  ["Transaction ", transactionLink(shard, hash), " waits behind a nonce gap."],
-  `Its nonce is ${count(nonce)}, but shard ${shard} expects ${count(missing)} from its sender. ${RESET} `,
-  "The waiting transaction still runs if the missing nonces are used while it is in the pool.");
+export const gapNotice = ({ shard, hash, nonce, missing }) =>
+  notice(
+    ["Transaction ", transactionLink(shard, hash), " waits behind a nonce gap."],
+    `Its nonce is ${count(nonce)}, but shard ${shard} expects ${count(missing)} from its sender. ${RESET} `,
+    "The waiting transaction still runs if the missing nonces are used while it is in the pool.",
+  );
 
 /** Return the shards whose pools hold only queued transactions. In a busy pool, short gaps are normal. */
 export const shardsWithGaps = ({ shards }) =>
   shards.filter(({ pool }) => pool && int(pool.queued) && !int(pool.pending)).map((entry) => int(entry.shard));
 
 /** Render the remedy for the result of `shardsWithGaps`. */
-export const poolGapNotice = (shards) => shards.length > 0 && notice(
-  `Transactions wait behind a nonce gap on shard${shards.length > 1 ? "s" : ""} ${shards.join(", ")}.`,
-  `Search for your address to see whether they are yours. ${RESET}`);
+export const poolGapNotice = (shards) =>
+  shards.length > 0 &&
+  notice(
+    `Transactions wait behind a nonce gap on shard${shards.length > 1 ? "s" : ""} ${shards.join(", ")}.`,
+    `Search for your address to see whether they are yours. ${RESET}`,
+  );
