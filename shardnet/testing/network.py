@@ -187,14 +187,26 @@ class Network:
         self._session.declared[deployed.address.lower()] = compiled
         return deployed
 
-    def adapter(self, standard: str, *, address: str | None = None, ids: Sequence[int] | None = None) -> Adapter:
+    def adapter(
+        self,
+        standard: str,
+        *,
+        address: str | None = None,
+        ids: Sequence[int] | None = None,
+        strict: bool = False,
+        gas: int | None = None,
+        contracts: Mapping[str, str | Sequence[str]] | None = None,
+    ) -> Adapter:
         """Return the network's adapter for `layerzero`, `hyperlane` or `erc7786`. If there is none, account 0 deploys and funds it.
 
-        `address` and `ids` (one endpoint id or domain for each shard) place it as an application has hard-coded them. That needs
-        development controls.
+        With `strict`, it is the adapter that behaves as the published contracts do. A network can have both kinds.
+
+        The other options need development controls. `address` and `ids` (one endpoint id or domain for each shard) place the adapter
+        as an application has hard-coded them. `contracts` does that for a strict adapter's further contracts, with addresses by role.
+        `gas` sets the gas of a strict ERC-7786 gateway's jobs from now on.
         """
         __tracebackhide__ = True
-        return provide_adapter(self._session, self.shards, Placement(standard, address, ids))
+        return provide_adapter(self._session, self.shards, Placement(standard, address, ids, strict, gas, contracts))
 
     def wait_for_messages(
         self,
@@ -342,8 +354,8 @@ def start_network(
 ) -> Network:
     """Start `shardnet dev` on a free port for the project in `folder`, and return the network. `args` are further options of `dev`.
 
-    `fork` is one `[SHARD=]URL[@BLOCK]` or several, as for `--fork-url`. `adapters` is one `STANDARD[@ADDRESS][=IDS]` or several, as for
-    `--adapter`.
+    `fork` is one `[SHARD=]URL[@BLOCK]` or several, as for `--fork-url`. `adapters` is one `STANDARD[@ADDRESS][=IDS][:OPTION]` or
+    several, as for `--adapter`.
     """
     __tracebackhide__ = True  # pytest would print the arguments, and a URL may contain a key.
     check_python_release()

@@ -9,18 +9,19 @@ import click
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.options import COINS, SENDER, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
-from shardnet.client.adapters.placements import POOL_COINS, STANDARDS, adapter_line
+from shardnet.client.adapters.placements import POOL_COINS, STANDARDS, adapter_text
 
 
-@click.command(epilog="Example: shardnet adapter layerzero")
+@click.command(epilog="Example: shardnet adapter layerzero --strict")
 @click.argument("standard", type=click.Choice(STANDARDS, case_sensitive=False))
+@click.option("--strict", is_flag=True, help="Deploy the strict adapter, which behaves as the published contracts do.")
 @click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account, that pays.")
 @click.option("--pool", type=COINS, default=str(POOL_COINS), show_default=True, help="Coins that each shard's pool is filled up to.")
 @click.option("--quiet", "-q", is_flag=True, help="Print only the address, for scripts.")
 @timeout_option
 @on_network
 def adapter(
-    standard: str, key: str, pool: int, quiet: bool, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
+    standard: str, strict: bool, key: str, pool: int, quiet: bool, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
     """Deploy an adapter at the same address on every shard, and print its address and ids.
 
@@ -28,14 +29,16 @@ def adapter(
 
     The adapter's balance is a pool that pays for its messages. If the network has the adapter already, this only refills its pools.
     """
-    from shardnet.client.adapters.deploying import adapter_address, deploy_adapter, ids_of, shards_of
+    from shardnet.client.abis.adapters import adapter_build
+    from shardnet.client.adapters.deploying import adapter_address, deploy_adapter, describe_adapter, ids_of, shards_of
 
+    build = adapter_build(standard, strict)
     client = open_client(data_dir, node, rpc)
-    print_steps((step for step in deploy_adapter(client, standard, key, pool, timeout) if not quiet), client.place, as_json)
+    print_steps((step for step in deploy_adapter(client, build, key, pool, timeout) if not quiet), client.place, as_json)
     shards = shards_of(client)
-    address = adapter_address(shards, standard)
-    ids = ids_of(shards[0], address, len(shards))
+    address = adapter_address(shards, build)
+    description = describe_adapter(build, address, ids_of(shards[0], address, len(shards)))
     if as_json:
-        print_json({"step": "done", "standard": standard, "address": address, "ids": ids})
+        print_json({"step": "done", **description})
     else:
-        click.echo(address if quiet else adapter_line(standard, address, ids))
+        click.echo(address if quiet else adapter_text(description))

@@ -18,7 +18,7 @@ from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, print_json, stacked
 from shardnet.cli.warnings import check_abis, warn_if_exposed
-from shardnet.client.adapters.placements import adapter_line, parse_placement
+from shardnet.client.adapters.placements import adapter_text, parse_placement
 from shardnet.cluster.fork_options import fork_title
 from shardnet.cluster.layout import SHARDS_MAX
 from shardnet.dev import settings as defaults
@@ -127,9 +127,10 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
     "--adapter",
     "adapters",
     multiple=True,
-    metavar="STANDARD[@ADDRESS][=IDS]",
+    metavar="STANDARD[@ADDRESS][=IDS][:OPTION]...",
     callback=lambda context, option, texts: tuple(map(parse_placement, texts)),
-    help="Start with an adapter for layerzero, hyperlane or erc7786. IDS are its ids for all shards, with commas between them.",
+    help="Start with an adapter for layerzero, hyperlane or erc7786. IDS are its ids for all shards, with commas between them. "
+    "The options are strict, gas=NUMBER for the jobs of erc7786, and ROLE=ADDRESS,ADDRESS for a hard-coded library or hook.",
 )
 @click.option("-q", "--quiet", "is_quiet", is_flag=True, help="Do not print transactions.")
 @click.option("--silent", "is_silent", is_flag=True, help="Print only the address.")
@@ -151,7 +152,7 @@ def accounts_text(settings: Settings, description: Description) -> list[str]:
         lines.append(f"shard {fork['shard']} continues block {fork['block']} of chain {fork['chainId']} at {fork['url']}")
         if fork["chainId"] != description["shards"][fork["shard"]]["chainId"]:
             lines.append("  its chain id differs, so signatures and contracts that depend on it behave differently")
-    lines += [adapter_line(**each) for each in description.get("adapters", ())]
+    lines += [adapter_text(each) for each in description.get("adapters", ())]
     lines += [f"the shards run {fork_title(each)}" for each in FORKS if each.name == description["hardFork"] and each.is_provisional]
     return [*lines, f"explorer  {description['explorer']}", ""]
 

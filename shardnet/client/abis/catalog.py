@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import cached_property, lru_cache
 from pathlib import Path
 
-from shardnet.client.abis.adapters import ADAPTER_NAMES, is_own_build, kit_contract, kit_contracts
+from shardnet.client.abis.adapters import ADAPTER_NAMES, adapter_builds, is_own_build, kit_contracts
 from shardnet.client.abis.contracts import Contract, starts_with
 from shardnet.client.abis.files import read_contracts
 from shardnet.client.abis.system import STANDARD, Entry, system_contracts
@@ -41,8 +41,8 @@ class Abis:
     def adapters(self) -> dict[bytes, str]:
         """The standard of each known adapter by its exact runtime code: the bundled ones, and the project's builds of their sources."""
         standards = {name: standard for standard, name in ADAPTER_NAMES.items()}
-        builds = [*map(kit_contract, standards), *filter(is_own_build, self.contracts)]
-        return {contract.runtime_code: standards[contract.name] for contract in builds}
+        own = {contract.runtime_code: standards[contract.name] for contract in filter(is_own_build, self.contracts)}
+        return {build.contract.runtime_code: build.standard for build in adapter_builds()} | own
 
     def creation(self, data: bytes) -> tuple[Contract, Decoded | None] | None:
         """Return the contract that the init code `data` deploys and its decoded constructor arguments, or None if it is unknown."""

@@ -11,7 +11,7 @@ from functools import lru_cache
 from typing import Any
 
 from primitives.hashing import keccak256
-from shardnet.client.abis.adapters import ADAPTER_NAMES, DIRECTORY_NAME, kit_contract
+from shardnet.client.abis.adapters import ADAPTER_NAMES, adapter_parts, kit_contracts
 from shardnet.client.abis.catalog import Abis
 from shardnet.client.abis.console import console_signatures
 from shardnet.client.abis.functions import Function
@@ -46,11 +46,13 @@ def abi_document(abis: Abis) -> bytes:
 
 
 def _kit(abis: Abis) -> list[dict[str, Any]]:
-    """Return the name, size and code hash of each adapter and of their directory. An imitator could match a fingerprint's checksum."""
+    """Return the name, size and code hash of each contract of the adapters. An imitator could match a fingerprint's checksum."""
     names = {code: ADAPTER_NAMES[standard] for code, standard in abis.adapters.items()}
-    names[kit_contract(DIRECTORY_NAME).runtime_code] = DIRECTORY_NAME
+    names |= {contract.runtime_code: contract.name for contract in kit_contracts()}
+    parts = {part.runtime_code for part in adapter_parts()}
     return [
         {"name": name, "size": len(code), "hash": "0x" + keccak256(code).hex(), "isAdapter": code in abis.adapters}
+        | ({"isPart": True} if code in parts else {})
         for code, name in names.items()
     ]
 

@@ -5,12 +5,13 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Sequence
 from functools import partial
+from typing import Any
 
 from primitives.errors import UserError
 from shard.contracts import INBOX, INBOX_CONTRACT
 from shardnet.client.abis import Abis
-from shardnet.client.abis.adapters import ADAPTER_NAMES, kit_contract
-from shardnet.client.adapters.directory import default_address, find_adapters, read
+from shardnet.client.abis.adapters import AdapterBuild
+from shardnet.client.adapters.directory import default_address, find_adapters, read, satellite_addresses
 from shardnet.client.advice import funding_advice
 from shardnet.client.calls import call_object, submit
 from shardnet.client.deployment import Deployment, deploy_everywhere
@@ -25,24 +26,24 @@ def shards_of(client: Client) -> list[ShardClient]:
     return [ShardClient(client, shard) for shard in range(int(client.call("shard_getNetwork")["shardCount"], 16))]
 
 
-def existing_adapters(shards: Sequence[ShardClient], standard: str) -> list[str]:
-    """Return the addresses that have the standard's bundled adapter on all shards, oldest first."""
-    code = "0x" + kit_contract(ADAPTER_NAMES[standard]).runtime_code.hex()
-    listed = [each.address for each in find_adapters(shards[0]) if each.standard == standard]
+def existing_adapters(shards: Sequence[ShardClient], build: AdapterBuild) -> list[str]:
+    """Return the addresses that have this adapter's code on all shards, oldest first."""
+    code = "0x" + build.contract.runtime_code.hex()
+    listed = [each.address for each in find_adapters(shards[0]) if each.standard == build.standard]
     return [address for address in listed if all(rpc.call("eth_getCode", address, "latest") == code for rpc in shards)]
 
 
-def adapter_address(shards: Sequence[ShardClient], standard: str) -> str:
-    """Return the address of the network's adapter for a standard. If it has none, return the address at which one is deployed."""
-    return with_checksum(next(iter(existing_adapters(shards, standard)), default_address(kit_contract(ADAPTER_NAMES[standard]))))
+def adapter_address(shards: Sequence[ShardClient], build: AdapterBuild) -> str:
+    """Return the address of the network's adapter with this code. If it has none, return the address at which one is deployed."""
+    return with_checksum(next(iter(existing_adapters(shards, build)), default_address(build.contract)))
 
 
-def deploy_adapter(client: Client, standard: str, sender: str, pool_wei: int, timeout: float) -> Iterator[Step]:
+def deploy_adapter(client: Client, build: AdapterBuild, sender: str, pool_wei: int, timeout: float) -> Iterator[Step]:
     """Deploy an adapter unless the network has one, and fill each of its pools up to `pool_wei`. Yield progress."""
     shards = shards_of(client)
     _require_rules_3(client, shards[0])
-    deployment = Deployment(kit_contract(ADAPTER_NAMES[standard]), b"", 0, 0)
-    address = adapter_address(shards, standard)
+    deployment = Deployment(build.contract, b"", 0, 0, tuple(Deployment(module, b"", 0, 0) for module in build.modules))
+    address = adapter_address(shards, build)
     if address == deployment.address:
         yield from deploy_everywhere(client, deployment, sender, Abis([deployment.contract]), timeout)
     deadline = time.monotonic() + timeout
@@ -60,6 +61,12 @@ def deploy_adapter(client: Client, standard: str, sender: str, pool_wei: int, ti
 def ids_of(rpc: ShardClient, address: str, shard_count: int) -> list[int]:
     """Return the id by which an adapter's standard names each shard."""
     return [read(rpc, address, "idOf", shard) for shard in range(shard_count)]
+
+
+def describe_adapter(build: AdapterBuild, address: str, ids: list[int]) -> dict[str, Any]:
+    """Return an adapter as commands print it in JSON."""
+    fields = {"standard": build.standard, "address": with_checksum(address), "ids": ids}
+    return {**fields, "strict": True, "contracts": satellite_addresses(build, address)} if build.is_strict else fields
 
 
 def _require_rules_3(client: Client, rpc: ShardClient) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache
 from typing import Any
@@ -10,13 +11,17 @@ from eth_abi.exceptions import DecodingError
 
 from primitives.errors import UserError
 from shard.contracts.artefacts import Artefact, created_address
+from shard.transactions.rlp import creation_address
 from shardnet.client.abis import Contract
-from shardnet.client.abis.adapters import ADAPTER_NAMES, DIRECTORY_NAME, kit_contract
+from shardnet.client.abis.adapters import ADAPTER_NAMES, DIRECTORY_NAME, AdapterBuild, adapter_builds, kit_contract
+from shardnet.client.format import with_checksum
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, ShardClient
 
 HOLD_SLOT = 0
 LIST_SLOT = 1
 """The storage slots of the directory's two variables."""
+LISTED_MAX = 64
+"""Number of entries that the directory shows."""
 READ_GAS = 10_000_000
 """Gas for reading an adapter. A page of jobs needs less than a third."""
 PROBE_GAS = 100_000
@@ -37,8 +42,20 @@ class Listed:
 
 
 def default_address(contract: Contract) -> str:
-    """Return the address, in lower case, at which the deterministic deployer creates an adapter or the directory."""
+    """Return the address, in lower case, at which the deterministic deployer creates an adapter, a module or the directory."""
     return created_address(bytes(32), contract.creation_code)
+
+
+def satellite_addresses(build: AdapterBuild, adapter: str) -> dict[str, str]:
+    """Return the address, with its checksum, of each satellite of the adapter at `adapter`, by role."""
+    creator = bytes.fromhex(adapter[2:])
+    return {role: with_checksum("0x" + creation_address(creator, nonce).hex()) for nonce, role in enumerate(build.satellites, 1)}
+
+
+def with_defaults(listed: Sequence[str]) -> list[str]:
+    """Return a directory's entries. If it is full, and so may hide an adapter, add the default addresses."""
+    builds = adapter_builds() if len(listed) >= LISTED_MAX else []
+    return list(dict.fromkeys([*listed, *(default_address(build.contract) for build in builds)]))
 
 
 @cache
@@ -85,10 +102,7 @@ def registered(rpc: ShardClient) -> list[str]:
 
 def find_adapters(rpc: ShardClient) -> list[Listed]:
     """Return the adapters of a shard, oldest first."""
-    addresses = registered(rpc)
-    # Other contracts may have filled the directory.
-    defaults = [default_address(kit_contract(name)) for name in ADAPTER_NAMES.values()] if addresses else []
-    found = {address: standard_of(rpc, address) for address in dict.fromkeys([*addresses, *defaults])}
+    found = {address: standard_of(rpc, address) for address in with_defaults(registered(rpc))}
     return [Listed(standard, address) for address, standard in found.items() if standard]
 
 

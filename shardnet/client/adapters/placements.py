@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
@@ -13,40 +14,56 @@ STANDARDS = ("layerzero", "hyperlane", "erc7786")
 ID_NAMES = {"layerzero": "endpoint ids", "hyperlane": "domains", "erc7786": "chain ids"}
 POOL_COINS = 100
 """Coins that a new adapter's pool gets on each shard. A message costs about 0.0005."""
+JOB_GAS_MAX = 10_000_000
+COPIES_MAX = 64
+"""Maximum number of hard-coded addresses for one role."""
 _ID_MAX = 2**32 - 1
 _RESERVED_ADDRESS_MAX = 0xFFFF
 """Precompiles and system contracts have addresses up to this one."""
 
 
 class BadPlacement(UserError):
-    """Raised when an adapter cannot have the requested standard, address or ids. Nothing was changed."""
+    """Raised when an adapter cannot have the requested standard, addresses or settings. Nothing was changed."""
 
     exit_code = 2
 
 
 @dataclass(frozen=True, slots=True)
 class Placement:
-    """An adapter's standard, and the address and ids that an application has hard-coded. Wrong values raise BadPlacement."""
+    """An adapter's standard and kind, and the addresses and ids that an application has hard-coded. Wrong values raise BadPlacement."""
 
     standard: str
     address: str | None = None
     ids: Sequence[int] | None = None
     """One id for each shard."""
+    is_strict: bool = False
+    gas: int | None = None
+    """The gas of an ERC-7786 gateway's jobs."""
+    contracts: Mapping[str, str | Sequence[str]] | None = None
+    """The addresses that get a copy of a satellite, by its role."""
 
     def __post_init__(self) -> None:
         if self.standard not in STANDARDS:
             raise BadPlacement(printable(f"there is no adapter for {self.standard!r}: choose one of {', '.join(STANDARDS)}"))
         if self.address is not None:
-            if not isinstance(self.address, str) or not re.fullmatch(r"0x[0-9a-fA-F]{40}", self.address):
-                raise BadPlacement(printable(f"{self.address!r} is not an address for an adapter: write 0x and 40 hex digits"))
-            if int(self.address, 16) <= _RESERVED_ADDRESS_MAX:
-                raise BadPlacement(f"{self.address} is reserved for the protocol: choose another address for the adapter")
+            _check_address(self.address)
         if self.ids is not None:
             if self.standard == "erc7786":
                 raise BadPlacement("ERC-7786 names shards by their chain ids: leave out the ids, and start dev with --chain-id instead")
             is_valid = isinstance(self.ids, (list, tuple)) and all(type(each) is int and 0 < each <= _ID_MAX for each in self.ids)
             if not is_valid or len(set(self.ids)) != len(self.ids):
                 raise BadPlacement(f"the {ID_NAMES[self.standard]} must be a list of different numbers from 1 to {_ID_MAX}: correct them")
+        if not isinstance(self.is_strict, bool):
+            raise BadPlacement(printable(f"strict is {self.is_strict!r}: pass True or False"))
+        if self.gas is not None:
+            self._check_gas()
+        if self.contracts is not None:
+            self._check_contracts()
+
+    def copies_of(self, role: str) -> Sequence[str]:
+        """Return the hard-coded addresses of a satellite."""
+        addresses = (self.contracts or {}).get(role, ())
+        return [addresses] if isinstance(addresses, str) else addresses
 
     def check_shards(self, count: int) -> None:
         """Raise BadPlacement unless there is one id for each of `count` shards."""
@@ -54,17 +71,65 @@ class Placement:
             problem = f"the number of {ID_NAMES[self.standard]} is {len(self.ids)}, but that of shards is {count}"
             raise BadPlacement(f"{problem}: give one for each shard, or change --shards")
 
+    def _check_gas(self) -> None:
+        if self.standard != "erc7786":
+            raise BadPlacement(f"a {self.standard} message names its own gas: leave out the adapter's gas")
+        if not self.is_strict:
+            raise BadPlacement("only a strict gateway lets you choose the gas of jobs: add strict")
+        if type(self.gas) is not int or not 0 < self.gas <= JOB_GAS_MAX:
+            raise BadPlacement(f"the gas of jobs must be a whole number from 1 to {JOB_GAS_MAX}: correct it")
+
+    def _check_contracts(self) -> None:
+        from shardnet.client.abis.adapters import adapter_build
+
+        if not isinstance(self.contracts, Mapping):
+            raise BadPlacement("contracts has the wrong type: pass a dict with a list of addresses for each role")
+        roles = adapter_build(self.standard, True).satellites
+        for role in self.contracts:
+            if role not in roles:
+                remedy = f"choose one of {', '.join(roles)}" if roles else "leave it out"
+                raise BadPlacement(printable(f"the {self.standard} adapter has no contract with the role {role!r}: {remedy}"))
+            if not self.is_strict:
+                raise BadPlacement(f"only a strict adapter has the contract {role}: add strict")
+            addresses = self.copies_of(role)
+            if not isinstance(addresses, (list, tuple)) or len(addresses) > COPIES_MAX:
+                raise BadPlacement(f"{role} must be an address, or a list of up to {COPIES_MAX}: correct it")
+            for address in addresses:
+                _check_address(address)
+
 
 def parse_placement(text: str) -> Placement:
-    """Parse `STANDARD[@ADDRESS][=ID,ID,...]`."""
-    found = re.fullmatch(r"([^@=]*)(?:@([^=]*))?(?:=(\d{1,20}(?:,\d{1,20})*))?", text, re.ASCII)
+    """Parse `STANDARD[@ADDRESS][=ID,ID][:strict][:gas=N][:ROLE=ADDRESS,ADDRESS]`. The options after colons may have any order."""
+    head, *options = text.split(":")
+    found = re.fullmatch(r"([^@=]*)(?:@([^=]*))?(?:=(\d{1,20}(?:,\d{1,20})*))?", head, re.ASCII)
     if found is None:
         raise BadPlacement(
             printable(f"{text!r} does not describe an adapter: write STANDARD[@ADDRESS][=ID,ID], such as layerzero=30101,30110")
         )
-    return Placement(found[1].lower(), found[2], None if found[3] is None else tuple(map(int, found[3].split(","))))
+    gas = None
+    contracts: dict[str, list[str]] = {}
+    for option in options:
+        if re.fullmatch(r"gas=[0-9]{1,20}", option):
+            gas = int(option.removeprefix("gas="))
+        elif copies := re.fullmatch(r"(?!gas=|strict=)(\w+)=(.*)", option):
+            contracts.setdefault(copies[1], []).extend(copies[2].split(","))
+        elif option != "strict":
+            remedy = "write :strict, :gas=NUMBER or :ROLE=ADDRESS,ADDRESS after the address and ids"
+            raise BadPlacement(printable(f"{option!r} is not an option of an adapter: {remedy}"))
+    ids = None if found[3] is None else tuple(map(int, found[3].split(",")))
+    return Placement(found[1].lower(), found[2], ids, "strict" in options, gas, contracts or None)
 
 
-def adapter_line(standard: str, address: str, ids: list[int]) -> str:
-    """Return the line that tells an adapter's address and ids."""
-    return f"the {standard} adapter is at {address}, and the shards have the {ID_NAMES[standard]} {', '.join(map(str, ids))}"
+def adapter_text(adapter: Mapping[str, Any]) -> str:
+    """Return the lines that give an adapter's address, ids and satellites, from its description in JSON."""
+    name = ("strict " if adapter.get("strict") else "") + adapter["standard"]
+    ids = f"{ID_NAMES[adapter['standard']]} {', '.join(map(str, adapter['ids']))}"
+    satellites = [f"  its {role} is at {address}" for role, address in adapter.get("contracts", {}).items()]
+    return "\n".join([f"the {name} adapter is at {adapter['address']}, and the shards have the {ids}", *satellites])
+
+
+def _check_address(address: object) -> None:
+    if not isinstance(address, str) or not re.fullmatch(r"0x[0-9a-fA-F]{40}", address):
+        raise BadPlacement(printable(f"{address!r} is not an address for an adapter: write 0x and 40 hex digits"))
+    if int(address, 16) <= _RESERVED_ADDRESS_MAX:
+        raise BadPlacement(f"{address} is reserved for the protocol: choose another address for the adapter")

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from shardnet.client.abis import Abis, Argument, Decoded
+from shardnet.client.abis.adapters import adapter_parts
 from shardnet.client.abis.catalog import REASON_CHARACTERS_MAX, Owners
 from shardnet.client.abis.console import CONSOLE, console_text
 from shardnet.client.abis.proxies import PROXY_DEPTH_MAX, ContractFinder
@@ -117,6 +118,7 @@ class CallDecoder:
         }
         fields |= {"outcome": outcome.to_json()} if outcome else {}
         fields |= {"adapter": standard} if standard else {}
+        fields |= {"adapter_part": True} if contract in adapter_parts() else {}
         return Node(text, fields | ({"line": frame["line"]} if "line" in frame else {}))
 
     def event(self, log: Json, frame: Json | None = None) -> Node:
@@ -130,8 +132,11 @@ class CallDecoder:
         fields = {"type": "event", "address": log["address"], "contract": contract and contract.name, "topics": topics, "data": log["data"]}
         text = f"{event.name}({self._values(event)}){event.remark}" if event else f"of {self._name(log['address'])}: {unknown}"
         # The code that creates an adapter may be anybody's.
-        if not (frame and frame["type"].startswith("CREATE")) and (standard := self._finder.standard(log["address"])):
-            fields["adapter"] = standard
+        if not (frame and frame["type"].startswith("CREATE")):
+            if standard := self._finder.standard(log["address"]):
+                fields["adapter"] = standard
+            elif contract in adapter_parts():
+                fields["adapter_part"] = True
         is_order = log["address"] == _STAKING and event is not None and event.name in ("Delegated", "Undelegated")
         return Node(f"event {text}", fields | {"event": event and event.to_json()}, [remark(_ORDER_WAITS)] if is_order else [])
 

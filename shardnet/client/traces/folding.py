@@ -1,6 +1,7 @@
 """Folds the inner work of adapters out of a call tree, and optionally the calls to Inbox. Only the text form is folded.
 
 node/explorer/static/lib/folding.js has the same rules. A call that can change the state of any other contract is never hidden.
+A strict adapter's *parts*, which are its modules and satellites, count as the adapter.
 """
 
 from __future__ import annotations
@@ -44,6 +45,11 @@ def _is_carrier(node: Node) -> bool:
     return node.fields["type"] == "message" and "job" in node.fields
 
 
+def _is_of_adapter(node: Node) -> bool:
+    """Return whether an adapter or one of its parts has emitted an event, or receives a call. Anybody may delegate to a part's code."""
+    return "adapter" in node.fields or ("adapter_part" in node.fields and node.fields.get("kind") not in ("DELEGATECALL", "CALLCODE"))
+
+
 class _Folder:
     def __init__(self, tree: Node) -> None:
         repeated = {node.fields["hash"] for node in tree.walk() if node.fields.get("repeated")}
@@ -61,8 +67,8 @@ class _Folder:
         return replace(node, children=children)
 
     def _children(self, parent: Node, is_adapter_code: bool = False) -> list[Node]:
-        """Return the folded children of a node. `is_adapter_code` is true for a creation by an adapter."""
-        is_adapter_code |= parent.fields["type"] == "call" and "adapter" in parent.fields
+        """Return the folded children of a node. `is_adapter_code` is true for an adapter's creation or call of a part."""
+        is_adapter_code |= parent.fields["type"] == "call" and _is_of_adapter(parent)
         return [shown for child in parent.children for shown in self._shown(child, parent, is_adapter_code)]
 
     def _shown(self, node: Node, parent: Node, is_by_adapter: bool) -> list[Node]:
@@ -73,7 +79,7 @@ class _Folder:
             return self._call_by_adapter(node, parent)
         if kind == "call" and _is_carrier(parent) and "adapter" in fields and not fields["error"] and not fields["no_code"]:
             return self._children(node)
-        is_own_event = kind == "event" and "adapter" in fields
+        is_own_event = kind == "event" and _is_of_adapter(node)
         is_pool_refund = kind == "message" and _is_carrier(parent) and fields["kind"] == "refund" and fields["to"] == parent.fields["to"]
         # The application's call already shows a job that succeeded at once.
         is_plain_job = kind == "job" and fields["state"] == "done" and fields.get("failures") == 0 and not node.children
@@ -87,6 +93,10 @@ class _Folder:
             return []
         if call["kind"].startswith("CREATE") or (call["to"] == OUTBOX and not call["error"]):
             return self._children(node, is_adapter_code=call["to"] != OUTBOX)
+        if "adapter_part" in call or ("adapter" in call and "adapter_part" in parent.fields):
+            inner = self._children(node, is_adapter_code=True)
+            is_passed_on = parent.fields["error"] and parent.fields["output"] == call["output"]
+            return inner if not call["error"] or is_passed_on else [replace(node, children=inner)]
         if call["to"] != parent.fields["to"]:
             return [self.fold(node)]
         # The adapter has undone this frame, because the job is blocked or its own gas ran out. That is no attempt.

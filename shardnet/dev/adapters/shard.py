@@ -18,12 +18,12 @@ from shard.contracts.artefacts import Artefact
 from shard.operations import Operation, OperationKind
 from shard.views import CallRequest, big, small
 from shardnet.client.abis import Abis
-from shardnet.client.abis.adapters import ADAPTER_NAMES, DIRECTORY_NAME, kit_contract
-from shardnet.client.adapters.directory import HOLD_SLOT, LIST_SLOT, READ_GAS, adapter_interface, default_address, directory_address
+from shardnet.client.abis.adapters import DIRECTORY_NAME, kit_contract
+from shardnet.client.adapters.deploying import describe_adapter
+from shardnet.client.adapters.directory import HOLD_SLOT, READ_GAS, adapter_interface, directory_address, with_defaults
 from shardnet.client.adapters.jobs import JOBS_LISTED_MAX, PAGE_JOBS, RUNNER, RUNNER_WEI, JobRecord, decode_job, default_gas, execute_data
 from shardnet.client.adapters.placements import Placement
-from shardnet.client.adapters.placing import Site, address_of, edits_for
-from shardnet.client.format import with_checksum
+from shardnet.client.adapters.placing import SiteAccount, address_of, build_of, edits_for, site_slots
 from shardnet.dev.network import DevNetwork
 
 _RUNNER = Address(bytes.fromhex(RUNNER[2:]))
@@ -42,24 +42,18 @@ class AdapterShard:
 
     async def plan(self, placement: Placement) -> list[Operation]:
         """Return the edits that place an adapter here. Raise BadPlacement if that is impossible."""
-        count = len(self._network.executors)
-        placement.check_shards(count)
-        address = address_of(placement)
-        account = bytes.fromhex(address[2:])
-        code = await self._backend.request(Code("latest", account)) or b""
-        state = await latest_account(self._backend, account)
-        ids = [await self._word(address, shard) for shard in range(count)]
-        return edits_for(placement, Site(code, state.nonce, small(state.balance), ids, await self._word(directory_address(), LIST_SLOT)))
+        placement.check_shards(len(self._network.executors))
+        return edits_for(placement, {address: await self._account(address, slots) for address, slots in site_slots(placement).items()})
 
     async def edit(self, edits: Sequence[Operation]) -> None:
         for edit in edits:
             await self._network.backend.controls.operate(self._shard, edit)
 
     async def describe(self, placement: Placement) -> dict[str, Any]:
-        """Return the standard, address and ids of a placed adapter."""
+        """Return the JSON description of a placed adapter."""
         address = address_of(placement)
         ids = [await self._read(adapter_interface(), address, "idOf", shard) for shard in self._network.executors]
-        return {"standard": placement.standard, "address": with_checksum(address), "ids": ids}
+        return describe_adapter(build_of(placement), address, ids)
 
     async def has_pooled_jobs(self) -> bool:
         """Return whether a transaction for a job waits to be mined."""
@@ -74,8 +68,7 @@ class AdapterShard:
         if await self._word(directory_address(), HOLD_SLOT):
             return
         listed = await self._read(kit_contract(DIRECTORY_NAME).artefact(), directory_address(), "list") or ()
-        defaults = [default_address(kit_contract(name)) for name in ADAPTER_NAMES.values()] if listed else []
-        for adapter in dict.fromkeys([*listed, *defaults]):
+        for adapter in with_defaults(listed):
             for job in await self._waiting(adapter) if await self._is_adapter(adapter, abis) else ():
                 if not self._network.driver.is_paused:
                     await self._execute(job)
@@ -107,6 +100,12 @@ class AdapterShard:
             await self.edit([Operation(OperationKind.BALANCE, _RUNNER, RUNNER_WEI + gas * fee)])
         wanted = UnsignedTransaction(sender=_RUNNER, to=to, value=0, data=data, gas=gas, fee=fee, tip=0, nonce=None, access_list=())
         await self._network.backend.controls.send(self._shard, wanted, impersonates=True)
+
+    async def _account(self, address: str, slots: Sequence[int]) -> SiteAccount:
+        account = bytes.fromhex(address[2:])
+        code = await self._backend.request(Code("latest", account)) or b""
+        state = await latest_account(self._backend, account)
+        return SiteAccount(code, state.nonce, small(state.balance), [await self._word(address, slot) for slot in slots])
 
     async def _word(self, address: str, slot: int) -> int:
         word = await self._backend.request(Storage("latest", bytes.fromhex(address[2:]), big(slot)))

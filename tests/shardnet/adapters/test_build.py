@@ -7,14 +7,26 @@ from shardnet.client.abis.adapters import ADAPTER_NAMES, kit_contract, kit_contr
 from shardnet.client.adapters.directory import default_address, directory_address
 from shardnet.client.adapters.placements import STANDARDS
 from tests.e2e.clients import PACKAGES, require_installed
-from tools import build_adapters
+from tools.adapters import strict
+from tools.adapters.table import STRICT
+from tools.build_adapters import generate_basic
+
+
+def stale(files):
+    return [path.name for path, text in files.items() if path.read_text() != text]
 
 
 @pytest.mark.long
 def test_the_generated_files_are_up_to_date():
     require_installed("solc", PACKAGES / "solc")
-    stale = [path.name for path, text in build_adapters.generate().items() if path.read_text() != text]
-    assert stale == [], "run python -m tools.build_adapters"
+    assert stale(generate_basic()) == [], "run python -m tools.build_adapters"
+
+
+@pytest.mark.parametrize("standard", STRICT)
+def test_a_strict_adapter_was_built_from_its_current_sources(standard, monkeypatch):
+    remedy = f"run python -m tools.build_adapters {standard}"
+    monkeypatch.setattr(strict, "compile_contracts", lambda paths, _: pytest.fail(f"{paths[0]} or an import has changed: {remedy}"))
+    assert stale(strict.generate_strict(standard)) == [], remedy
 
 
 def test_every_standard_has_an_adapter_that_fits_the_size_limit():
