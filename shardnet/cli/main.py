@@ -11,7 +11,15 @@ if _is_interruptible:
 
 import os
 
-from primitives.support.hash_backend import ETH_HASH_BACKEND
+from shardnet.hidden_packages import naming_hidden_packages
+
+
+def _early_exit(message: str) -> SystemExit:
+    return SystemExit(f"error: {message}")
+
+
+with naming_hidden_packages(_early_exit):
+    from primitives.support.hash_backend import ETH_HASH_BACKEND
 
 # eth_hash picks its backend on first import, and every process must get the fast one.
 os.environ.setdefault("ETH_HASH_BACKEND", ETH_HASH_BACKEND)
@@ -25,14 +33,15 @@ from typing import NoReturn
 
 import click
 
-from node.emulation import emulated_release
-from node.open_files import raise_open_files_limit
-from primitives.errors import StartupRefused, UserError
-from primitives.settings.phrases import resembles_phrase
-from primitives.support.disks import describe_full_disk, is_disk_full
-from primitives.support.python_release import check_python_release
-from primitives.support.texts import printable
-from shardnet.client.hints import NAME, own_command
+with naming_hidden_packages(_early_exit):
+    from node.emulation import emulated_release
+    from node.open_files import raise_open_files_limit
+    from primitives.errors import StartupRefused, UserError
+    from primitives.settings.phrases import resembles_phrase
+    from primitives.support.disks import describe_full_disk, is_disk_full
+    from primitives.support.python_release import check_python_release
+    from primitives.support.texts import printable
+    from shardnet.client.hints import NAME, own_command
 
 _SECTIONS = {
     "Develop an application": {
@@ -137,7 +146,9 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
 
 def anvil(arguments: Sequence[str] | None = None) -> NoReturn:
     """Run the `shardnet-anvil` command line and exit."""
-    run_and_exit(importlib.import_module("shardnet.cli.develop.anvil").anvil, _ANVIL_NAME, sys.argv[1:] if arguments is None else arguments)
+    with naming_hidden_packages(_early_exit):
+        command = importlib.import_module("shardnet.cli.develop.anvil").anvil
+    run_and_exit(command, _ANVIL_NAME, sys.argv[1:] if arguments is None else arguments)
 
 
 def run_and_exit(command: click.Command, name: str, arguments: Sequence[str]) -> NoReturn:
@@ -168,7 +179,8 @@ def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
     try:
         emulated_release()  # A wrong value is refused before the command changes anything.
         # A command that returns an integer has printed its own output, and the integer is its exit code.
-        code = _with_whole_summaries(command).main(args=list(arguments), prog_name=name, standalone_mode=False)
+        with naming_hidden_packages(UserError):
+            code = _with_whole_summaries(command).main(args=list(arguments), prog_name=name, standalone_mode=False)
     except click.exceptions.NoArgsIsHelpError as error:
         error.show()
         return error.exit_code

@@ -61,6 +61,9 @@ _MODULES = ("builds", "network", "adapters", "contracts", "messages", "orders", 
 
 def __getattr__(name: str) -> object:
     for module in _MODULES if name in __all__ else ():
-        if found := getattr(importlib.import_module(f"{__name__}.{module}"), name, None):
-            return found
+        from shardnet.hidden_packages import naming_hidden_packages
+
+        with naming_hidden_packages(ImportError):
+            if found := getattr(importlib.import_module(f"{__name__}.{module}"), name, None):
+                return found
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -55,8 +55,11 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
 @pytest.fixture(scope="session")
 def shardnet(pytestconfig: pytest.Config) -> Iterator[Network]:
     """Provide a development network. Changes that a test or fixture makes to it are reverted when that test or fixture ends."""
-    from primitives.errors import UserError
-    from shardnet.testing.network import start_network
+    from shardnet.hidden_packages import naming_hidden_packages
+
+    with naming_hidden_packages(lambda message: pytest.fail.Exception(message, pytrace=False)):
+        from primitives.errors import UserError
+        from shardnet.testing.network import start_network
 
     fork = [os.path.expandvars(each) for each in pytestconfig.getini("shardnet_fork")]
     if unset := next(filter(None, map(_VARIABLE.search, fork)), None):
