@@ -28,8 +28,8 @@ def run_beside(module, arguments, folder):
     [
         ("primitives.py", USES_FIXTURE),
         ("primitives.py", IMPORTS),
-        ("shard/__init__.py", IMPORTS),
-        *((f"{package}.py", ("-m", "shardnet", "up", "--help")) for package in PACKAGES),
+        ("shard.py", IMPORTS),
+        *((f"{package}.py", ("-m", "shardnet", "simulate", "--help")) for package in PACKAGES),
     ],
 )
 def test_error_names_the_module(module, arguments, tmp_path):

@@ -12,6 +12,8 @@ interface IMailbox {
 /// An application on shards 0 and 1. Functions that start with `on` handle messages, and trust their callers.
 abstract contract Application {
     uint64 private constant GAS = 3_000_000;
+    /// An address without code gets its refund on the destination, which saves a message.
+    address private constant REFUNDS = address(0xFEE00);
     IMailbox private mailbox;
     mapping(address => bool) private isMember;
 
@@ -44,7 +46,7 @@ abstract contract Application {
     function send(bytes memory data) internal {
         uint32 other = 1 - INBOX.thisShard();
         if (address(mailbox) == address(0)) {
-            OUTBOX.send{value: 0.01 ether}(other, address(this), 0, 1_000_000, address(this), data);
+            OUTBOX.send{value: 0.01 ether}(other, address(this), 0, 1_000_000, REFUNDS, data);
         } else {
             bytes memory metadata = abi.encodePacked(uint16(1), uint256(0), uint256(GAS), address(this));
             mailbox.dispatch(uint32(mailbox.idOf(other)), bytes32(uint256(uint160(address(this)))), data, metadata);
