@@ -25,4 +25,14 @@ class StrictAdapter:
     """The contract of each role, in the order in which the adapter's constructor creates them."""
 
 
-STRICT = {"erc7786": StrictAdapter("StrictErc7786Gateway")}
+STRICT = {
+    "erc7786": StrictAdapter("StrictErc7786Gateway"),
+    "hyperlane": StrictAdapter(
+        "StrictHyperlaneMailbox",
+        satellites={
+            "gas_paymaster": "HyperlaneGasPaymaster",
+            "merkle_tree_hook": "HyperlaneTreeHook",
+            "security_module": "HyperlaneDefaultModule",
+        },
+    ),
+}

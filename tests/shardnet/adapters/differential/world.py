@@ -26,7 +26,7 @@ class Observation:
     is_success: bool
     output: bytes = b""
     """The return data or the revert data."""
-    events: Sequence[tuple[str, ...]] = ()
+    events: list[tuple[str, ...]] = field(default_factory=list)
     """The address, topics and data of each log, in hex."""
     coins: dict[str, int] = field(default_factory=dict)
     """The result of `World.coins`."""
