@@ -26,6 +26,17 @@ class StrictAdapter:
 
 
 STRICT = {
+    "layerzero": StrictAdapter(
+        "StrictLayerZeroEndpoint",
+        modules=(Module("LayerZeroProtocol"),),
+        satellites={
+            "blocked_library": "LayerZeroBlockedLibrary",
+            "send_library": "LayerZeroSendLibrary",
+            "receive_library": "LayerZeroReceiveLibrary",
+            "executor": "LayerZeroExecutor",
+            "verifier": "LayerZeroVerifier",
+        },
+    ),
     "erc7786": StrictAdapter("StrictErc7786Gateway"),
     "hyperlane": StrictAdapter(
         "StrictHyperlaneMailbox",
