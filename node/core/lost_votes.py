@@ -20,7 +20,7 @@ WITNESSES_MIN = 2
 
 
 class LostVotes:
-    """Stops and resumes the voting on all chains after a loss (docs/reference/protocol/beacon.md#sync-and-restart)."""
+    """Stops and resumes the voting on all chains after a loss (docs/reference/protocol/beacon.md#lost-votes)."""
 
     def __init__(
         self, context: Context, beacon: BeaconChain, shards: Mapping[int, ShardChain], *, is_sole_producer: Callable[[], bool]

@@ -4,6 +4,9 @@
 `discovery` exchanges the peer addresses that `addresses` keeps. `forwarding` sends JSON-RPC calls for shards hosted
 elsewhere to a peer, and serves such calls for others.
 
+`greeter` greets each new peer before the core hears of it. `restores` decides whether that peer shares this node's history, from the facts
+in `peer_history`. `key_check` keeps a starting node from voting while another node uses its keys.
+
 Invariants:
 
 - An empty response means "not available here", and the requester tries another peer.

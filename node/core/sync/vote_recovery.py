@@ -1,4 +1,4 @@
-"""Prevents double votes after a restart without the vote log (docs/reference/protocol/beacon.md#sync-and-restart).
+"""Prevents double votes after a restart without the vote log (docs/reference/protocol/beacon.md#lost-votes).
 
 A node with an empty store may be on a new network, or may have lost its data. It asks its peers and catches up before it votes.
 After data loss, it casts only skip votes until the chain is past every view in which it might already have voted.

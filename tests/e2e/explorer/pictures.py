@@ -5,6 +5,7 @@ from __future__ import annotations
 import subprocess
 import tempfile
 import time
+from functools import partial
 from pathlib import Path
 
 from coincurve import PrivateKey
@@ -115,6 +116,17 @@ def picture_down_to(page: Page, selector: str, name: str) -> None:
     page.picture(IMAGES / f"explorer-{name}.jpg", quality=80)
 
 
+def draw_messages_in_flight(page: Page, cluster: NodeCluster) -> None:
+    """Save the README's picture: the top of the open overview, while some messages have arrived and others have not."""
+    senders = [Sender(cluster, 5 + shard, shard) for shard in range(2)]
+    for turn in range(8):
+        sender = senders[turn % 2]
+        sent = sender.cross(COIN // 4 * (turn + 1))
+        wait_for("message", partial(sender.client.call, "eth_getTransactionReceipt", sent))
+    page.wait_text("coins on the way", "Balanced")
+    picture_down_to(page, ".panel:has(.weave-frame)", "live")
+
+
 def draw_ticket_shop() -> None:
     with tempfile.TemporaryDirectory() as name, running_dev(Path(name), subprocess.DEVNULL) as dev, browsing(Path(name)) as page:
         dev.write_artifact("Tickets", TICKETS)
@@ -136,17 +148,20 @@ def main() -> None:
     IMAGES.mkdir(exist_ok=True)
     draw_ticket_shop()
     options = make_options(block_time_ms=1000, epoch_length=10)
-    with tempfile.TemporaryDirectory() as name, running(Path(name) / "network", options) as cluster:
+    with tempfile.TemporaryDirectory() as name, running(Path(name) / "network", options) as cluster, browsing(Path(name)) as page:
+        home = f"http://127.0.0.1:{cluster.options.metrics_port}/"
+        page.resize(NARROW_WIDTH, DESKTOP[1], scale=NARROW_SCALE)
+        page.open(home)
         data = "0x" + STAKING_CONTRACT.encode_call("delegate", 1).hex()
         Sender(cluster, 8, 0).send(to="0x" + STAKING.hex(), value=500 * COIN, gas=300_000, data=data)
         refunded = make_traffic(cluster)
+        draw_messages_in_flight(page, cluster)
         client = cluster.client()
         logs = client.call("eth_getLogs", {"address": OUTBOX, "fromBlock": "0x1", "topics": ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex()]})
         credited = next(log["topics"][1] for log in logs if log["topics"][1] != refunded)
         target, payer = running_network(cluster.options.url(0, 0), cluster.options.chain_id_base, 2), FAUCET_ACCOUNT.key
         play(Profile.DEFI, target, PrivateKey(bytes.fromhex(payer.removeprefix("0x"))), 240, 24, lambda sent: None)
-        with browsing(Path(name)) as page:
-            draw(page, f"http://127.0.0.1:{cluster.options.metrics_port}/", refunded, credited)
+        draw(page, home, refunded, credited)
 
 
 if __name__ == "__main__":
