@@ -12,6 +12,7 @@ from shard.contracts import INBOX_CONTRACT, OUTBOX_CONTRACT
 from shard.inbound import PRICE_FLOOR_QUOTIENT
 from shardnet.client.adapters.jobs import RUNNER
 from shardnet.client.adapters.placements import POOL_COINS
+from tools import build_pinned_kit
 
 ROOT = Path(__file__).parents[3]
 KIT = ROOT / "shardnet" / "kit"
@@ -45,6 +46,15 @@ def test_forge_adapters_use_the_values_of_the_client_and_the_errors_of_the_contr
     assert [error for error in re.findall(r"error (\w+\(.*\));", source) if error not in contracts] == [
         "MessageUndelivered(bytes32 id, bytes output)"
     ]
+
+
+def test_the_copy_for_pinned_compilers_is_up_to_date_and_accepts_them() -> None:
+    files = {path: path.read_text() for path in build_pinned_kit.COPY.rglob("*.sol")}
+    assert files == build_pinned_kit.generate(), "run `python -m tools.build_pinned_kit`"
+    for path in KIT.glob("contracts/**/*.sol"):
+        if path in files or "solidity ^0.8.22;" in path.read_text():
+            imports = [path.parent / name for name in re.findall(r'^import [^"]*"(.+)";', path.read_text(), re.MULTILINE)]
+            assert [each for each in (path, *imports) if "solidity ^0.8.22;" not in each.read_text()] == []
 
 
 def test_typescript_declarations_list_the_same_addresses_and_abis_as_the_code() -> None:

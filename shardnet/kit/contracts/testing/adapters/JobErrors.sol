@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-pragma solidity ^0.8.24;
+pragma solidity ^0.8.22;
 
 /// The reasons of failed jobs that `IAdapter` does not declare. Forge decodes only the errors that it has compiled.
 interface JobErrors {

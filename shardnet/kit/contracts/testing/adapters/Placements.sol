@@ -23,10 +23,13 @@ library Placements {
 
     /// Create an adapter on all shards that lack it, and return `at`. Unless `hasIds`, `ids` is empty.
     function place(string memory standard, address at, uint32[] memory ids, bool hasIds) internal returns (address) {
+        return placeCode(standard, creationCode(standard), at, ids, hasIds);
+    }
+
+    /// Create an adapter from the creation code `code`, as `place` does.
+    function placeCode(string memory standard, bytes memory code, address at, uint32[] memory ids, bool hasIds) internal returns (address) {
         Network memory network = Shards.open();
         network.collect();
-        bytes memory code = creationCode(standard);
-        require(at > LAST_RESERVED, "this address is reserved for the protocol: choose another address for the adapter");
         if (hasIds) checkIds(standard, ids, network.shards.length);
         uint32 selected = network.selected;
         for (uint32 shard; shard < network.shards.length; shard++) {
@@ -42,15 +45,21 @@ library Placements {
         return at;
     }
 
-    function create(bytes memory code, address at, uint32[] memory ids) private {
+    /// Revert unless code may be placed at `at` on the selected shard.
+    function requireFree(address at) internal view {
+        require(at > LAST_RESERVED, "this address is reserved for the protocol: choose another address for the adapter");
         bool isFree = at.code.length == 0 && cheats.getNonce(at) == 0 && at.balance == 0 && at != address(DIRECTORY);
         require(isFree, "this address is in use, and an adapter cannot replace a contract or an account: choose another address");
+    }
+
+    function create(bytes memory code, address at, uint32[] memory ids) private {
+        requireFree(at);
         // The constructor runs at the chosen address, so it registers that address with the directory.
         cheats.etch(at, code);
+        cheats.setNonce(at, 1);
         (bool success, bytes memory runtimeCode) = at.call("");
         require(success, "the adapter's constructor reverted: set evm_version in foundry.toml to cancun or later");
         cheats.etch(at, runtimeCode);
-        cheats.setNonce(at, 1);
         cheats.deal(at, POOL_WEI);
         for (uint256 shard; shard < ids.length; shard++) cheats.store(at, bytes32(shard), bytes32(uint256(ids[shard])));
     }

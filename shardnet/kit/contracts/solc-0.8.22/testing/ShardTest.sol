@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.22;
+
+// Generated from contracts/testing/ShardTest.sol by `python -m tools.build_pinned_kit`. Do not edit.
+
+import {IShardNft} from "../IShardNft.sol";
+import {IShardToken} from "../IShardToken.sol";
+import {Log, cheats} from "../../testing/Cheats.sol";
+import {Deliveries, Delivery, MessageKind} from "./Deliveries.sol";
+import {Forge} from "../../testing/Forge.sol";
+import {Genesis} from "./Genesis.sol";
+import {Network, Shards} from "./Shards.sol";
+import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "../../testing/tokens/TokenCode.sol";
+
+/// Base contract for `forge test` on several shards, without a node. It works alone or beside forge-std's `Test`.
+///
+/// Each shard has the real Outbox and Inbox, and its own code, storage, balances, block number and base fee (1 gwei).
+/// Cheatcodes such as `deal` change the selected shard. The clock and the test contract's variables are shared.
+///
+/// A call to a contract of another shard fails with "EvmError: Revert", or under `-vvv` with "call to non-contract address".
+/// Call `selectShard` first. Nonces are per shard too, so the first `new` on each shard returns the same address, and such a call
+/// reaches the wrong contract. `new Vault{salt: 0}()` gives different contracts different addresses.
+///
+/// Differences from a network:
+/// - Each delivery pays for cold storage and accounts. Its gas is still an estimate, and transient storage outlives it, because forge
+///   runs a test as one transaction. With `--isolate` or `--gas-report`, each delivery is a transaction, and callbacks cost no fee.
+/// - Without those options, a delivery that reaches a second contract, or nears its gas limit, is undone and run again with cold storage.
+///   `console.log` and `expectCall` see every run. A trace shows the first, and a later one only if it ends differently.
+///   Deliveries then also restart `startStateDiffRecording`, which forge never ends: the test's later calls pay nothing for cold storage.
+/// - Traces show the deliveries, and hide the relay's own calls between `pauseTracing` and `resumeTracing`.
+/// - Staking and Mover are absent. Channels never close. A shard's block ends only with `roll`, and holds 500 messages.
+/// - Invariant tests cannot change the shard, and neither can calls from another contract.
+/// - The relay relies on `recordLogs`, so read logs with `takeLogs` or from a `Delivery`.
+/// - It also relies on `record`, which forge-std's `stdstore` and `deal` of tokens restart. Entries that the test added to its own
+///   arrays or mappings between the last call of the relay and such a restart stay on one shard.
+abstract contract ShardTest {
+    using Shards for Network;
+
+    uint256 private constant DELIVERIES_MAX = 1000;
+
+    /// Create `count` shards and select shard 0. Call it first in `setUp`. Contracts deployed earlier are copied to every shard.
+    function startShards(uint32 count) internal {
+        Shards.start(count);
+    }
+
+    /// Run the following calls on `shard`.
+    function selectShard(uint32 shard) internal {
+        Network memory network = Shards.open();
+        network.collect();
+        network.select(shard);
+        network.close();
+    }
+
+    /// Deploy a new standard ERC-20 token on all shards. `holder` gets the whole `supply` on the selected shard.
+    function deployToken(string memory name, string memory symbol, uint256 supply, address holder) internal returns (IShardToken) {
+        Network memory network = Shards.open();
+        network.close();
+        bytes memory arguments = abi.encode(name, symbol, supply, holder, network.selected, Genesis.CHAIN_ID_BASE);
+        return IShardToken(Forge.labeled(deployEverywhere(bytes.concat(SHARD_TOKEN_CODE, arguments)), symbol));
+    }
+
+    /// Deploy a new standard ERC-721 token on all shards. Only `minter` can call `mint`, and only on the selected shard.
+    function deployNft(string memory name, string memory symbol, address minter) internal returns (IShardNft) {
+        Network memory network = Shards.open();
+        network.close();
+        bytes memory arguments = abi.encode(name, symbol, minter, network.selected, Genesis.CHAIN_ID_BASE);
+        return IShardNft(Forge.labeled(deployEverywhere(bytes.concat(SHARD_NFT_CODE, arguments)), symbol));
+    }
+
+    /// Deploy a new contract at one address on all shards, with the first unused salt. Return the address.
+    /// Append constructor arguments to `creationCode` with `abi.encode`. The constructor's `msg.sender` is the deterministic deployer.
+    function deployEverywhere(bytes memory creationCode) internal returns (address) {
+        uint256 salt;
+        while (Genesis.createdAddress(creationCode, bytes32(salt)).code.length != 0) salt++;
+        return deployEverywhere(creationCode, bytes32(salt));
+    }
+
+    /// Deploy with `salt` on all shards that lack the contract. Return the address, which is the same as on a network.
+    /// A constructor that fails runs a second time, and the test reverts with its reason.
+    function deployEverywhere(bytes memory creationCode, bytes32 salt) internal returns (address created) {
+        Network memory network = Shards.open();
+        network.collect();
+        uint32 selected = network.selected;
+        created = Genesis.createdAddress(creationCode, salt);
+        for (uint32 shard; shard < network.shards.length; shard++) {
+            network.select(shard);
+            if (created.code.length != 0) continue;
+            Forge.showCalls(true);
+            (bool success,) = Genesis.DEPLOYER.call(bytes.concat(salt, creationCode));
+            Forge.showCalls(false);
+            if (!success) Genesis.revertLikeConstructor(creationCode, salt);
+            network.collect();
+        }
+        network.select(selected);
+        network.close();
+    }
+
+    /// Deliver all pending messages and all that follow from them, oldest first. Return the outcomes in that order.
+    /// A failed delivery does not fail the test, so check `success`. The selected shard stays selected.
+    function relay() internal virtual returns (Delivery[] memory deliveries) {
+        deliveries = relay(DELIVERIES_MAX + 1);
+        require(deliveries.length <= DELIVERIES_MAX, "more than 1000 messages: if they are meant to go on, use relay(count)");
+    }
+
+    /// Deliver at most `count` messages, to test the states in between. Return the outcomes.
+    function relay(uint256 count) internal virtual returns (Delivery[] memory deliveries) {
+        Network memory network = Shards.open();
+        network.collect();
+        uint32 selected = network.selected;
+        uint256 done;
+        for (; done < count && network.queue.length != 0; done++) {
+            if (done == deliveries.length) {
+                Delivery[] memory earlier = deliveries;
+                deliveries = new Delivery[](2 * done + 2);
+                for (uint256 i; i < done; i++) deliveries[i] = earlier[i];
+            }
+            network.select(network.queue[0].destination);
+            deliveries[done] = Deliveries.deliver(network.dequeue(), network.shards[network.selected].baseFee);
+            deliveries[done].logs = network.collect();
+        }
+        assembly ("memory-safe") { mstore(deliveries, done) }
+        network.select(selected);
+        network.close();
+    }
+
+    /// Return the logs emitted since the last call of any function of this base contract.
+    function takeLogs() internal returns (Log[] memory logs) {
+        Network memory network = Shards.open();
+        logs = network.collect();
+        network.close();
+    }
+}

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.22;
+
+// Generated from contracts/testing/adapters/JobRelay.sol by `python -m tools.build_pinned_kit`. Do not edit.
+
+import {DIRECTORY} from "../../adapters/DirectoryCode.sol";
+import {IAdapter, JobState} from "../../adapters/IAdapter.sol";
+import {cheats} from "../../../testing/Cheats.sol";
+import {Deliveries, Delivery, MessageKind} from "../Deliveries.sol";
+import {Message, Messages} from "../Messages.sol";
+import {Network, Shards} from "../Shards.sol";
+import {JobErrors} from "../../../testing/adapters/JobErrors.sol";
+import {Entry, JobList, JobLists, JobStatus, PendingJob} from "./JobList.sol";
+import {JobRuns, Run} from "./JobRuns.sol";
+
+/// Delivers Outbox's messages, and replaces those between adapters with their jobs. It runs waiting jobs as `shardnet dev` does.
+library JobRelay {
+    using JobLists for JobList;
+    using JobRuns for Run;
+    using Shards for Network;
+
+    bytes4 private constant ARRIVE = bytes4(keccak256("arrive(bytes32,uint64,uint8,uint8,bytes)"));
+    /// The hash of the creation code from which an adapter derives the address of a message's coins.
+    bytes32 private constant ESCROW_HASH = keccak256(hex"33ff");
+
+    /// The first arguments of `arrive`.
+    struct Part { bytes32 id; uint64 number; uint8 index; uint8 count; }
+
+    /// Run the waiting jobs, and deliver at most `limit` messages. Return their number.
+    function deliver(Run memory run, uint256 limit) internal returns (uint256 count) {
+        runWaiting(run);
+        while (count < limit && run.network.queue.length != 0) if (deliverNext(run)) count++;
+        for (uint256 i; i < run.list.entries.length; i++) {
+            Entry memory entry = run.list.entries[i];
+            if (entry.job.status != JobStatus.Blocked || entry.isReported || isHeld(run, entry.job)) continue;
+            entry.isReported = true;
+            run.addBlocked(entry.job);
+        }
+    }
+
+    /// Send all lost parts of a job's message again.
+    function resend(Run memory run, PendingJob memory job) internal {
+        uint256 index = run.list.find(job);
+        bool isLost = index < run.list.entries.length && run.list.entries[index].job.status == JobStatus.Undelivered;
+        require(isLost, "this job is not undelivered: call pendingJobs again, and use runJob for one that has arrived");
+        run.network.select(job.source);
+        for (; index < run.list.entries.length; index = run.list.find(job)) {
+            cheats.prank(JobRuns.RUNNER, JobRuns.RUNNER);
+            IAdapter(job.adapter).resend(job.destination, run.list.entries[index].part);
+            run.list.remove(index);
+        }
+        run.network.collect();
+    }
+
+    /// Deliver the oldest Outbox message. Return whether it counts: of an adapter's own, only the one that ends a message does.
+    function deliverNext(Run memory run) private returns (bool counts) {
+        Network memory network = run.network;
+        Message memory message = network.dequeue();
+        network.select(message.destination);
+        Delivery memory delivery = Deliveries.deliver(message, network.shards[message.destination].baseFee);
+        delivery.logs = network.collect();
+        if (!isInternal(run, delivery)) {
+            run.add(delivery);
+            counts = true;
+        } else if (bytes4(message.payload.data) == ARRIVE) {
+            counts = notePart(run, delivery, message.payload.data);
+        }
+        if (!delivery.success || delivery.logs.length == 0) return counts;
+        run.addAttempts(delivery.logs);
+        runWaiting(run);
+    }
+
+    /// Give each job that may run its first attempt, oldest first. An attempt may add jobs, or free blocked ones.
+    function runWaiting(Run memory run) private {
+        for (uint256 i; i < run.list.entries.length;) {
+            PendingJob memory job = run.list.entries[i++].job;
+            if (job.status != JobStatus.Waiting || isHeld(run, job)) continue;
+            run.execute(job, job.gas);
+            i = 0;
+        }
+    }
+
+    /// Record whether a part with the call data `data` is lost. Return whether it is the last part, or has completed its message.
+    function notePart(Run memory run, Delivery memory delivery, bytes memory data) private view returns (bool) {
+        Part memory part = partIn(data);
+        PendingJob memory job;
+        job.id = part.id;
+        job.status = JobStatus.Undelivered;
+        job.source = delivery.source;
+        job.destination = delivery.destination;
+        job.adapter = delivery.to;
+        job.reason = abi.encodeWithSelector(JobErrors.MessageUndelivered.selector, part.id, delivery.output);
+        // The test may have called the adapter's `resend` itself.
+        for (uint256 i = run.list.entries.length; i > 0; i--) {
+            Entry memory entry = run.list.entries[i - 1];
+            if (entry.job.adapter == job.adapter && keccak256(entry.part) == keccak256(data)) run.list.remove(i - 1);
+        }
+        IAdapter adapter = IAdapter(job.adapter);
+        if (job.adapter.code.length != 0 && adapter.missingParts(job.source, part.number, part.number + 1).length == 0) {
+            return part.index + 1 == part.count || adapter.getJob(job.id).state != JobState.Unknown;
+        }
+        run.list.add(job, data);
+        if (!hasOutcome(run, job)) run.addJob(job, false, job.reason);
+        return part.index + 1 == part.count;
+    }
+
+    /// Return whether a delivery is a call between two adapters, its refund, or the coins of a job. A native drop is none of these.
+    function isInternal(Run memory run, Delivery memory delivery) private pure returns (bool) {
+        if (delivery.kind == MessageKind.Refund) return run.list.hasAdapter(delivery.to);
+        if (!run.list.hasAdapter(delivery.sender)) return false;
+        if (delivery.kind != MessageKind.Transfer) return true;
+        // The first part of a message directly follows its coins.
+        if (run.network.queue.length == 0 || bytes4(run.network.queue[0].payload.data) != ARRIVE) return false;
+        bytes32 id = partIn(run.network.queue[0].payload.data).id;
+        return delivery.to == address(uint160(uint256(keccak256(abi.encodePacked(hex"ff", delivery.sender, id, ESCROW_HASH)))));
+    }
+
+    function hasOutcome(Run memory run, PendingJob memory job) private pure returns (bool) {
+        for (uint256 i; i < run.outcomes.length; i++) {
+            if (run.outcomes[i].id == job.id && run.outcomes[i].sender == job.adapter) return true;
+        }
+        return false;
+    }
+
+    function isHeld(Run memory run, PendingJob memory job) private returns (bool) {
+        run.network.select(job.destination);
+        return DIRECTORY.holdsJobs();
+    }
+
+    function partIn(bytes memory data) private pure returns (Part memory) {
+        return abi.decode(Messages.slice(data, 4, 132), (Part));
+    }
+}
