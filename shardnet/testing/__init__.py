@@ -9,6 +9,7 @@
 The entry point is `network.Network`, which builds on the `shards`, `contracts` and `messages` modules. `process` runs `shardnet dev`.
 `values` converts between Python and ABI values. `orders` tests different interleavings of user actions and message deliveries.
 `following` waits for messages, and `call_trees` traces them. `adapters` and `jobs` serve LayerZero, Hyperlane and ERC-7786.
+`scripts` runs forge scripts.
 
 `plugin` is an automatically registered pytest plugin. Its `shardnet` fixture provides one network per test process, and `isolation` undoes
 each test's changes. Only these two modules need pytest. Every pytest run in the environment imports them and this module, so all three
@@ -25,6 +26,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from shardnet.client.abis.lookup import read_artifact
     from shardnet.client.adapters.pending import Job
+    from shardnet.client.scripts.forge import ScriptFailed
     from shardnet.testing.adapters import Adapter
     from shardnet.testing.builds import StaleBuildWarning
     from shardnet.testing.call_trees import CallTree
@@ -33,6 +35,7 @@ if TYPE_CHECKING:
     from shardnet.testing.messages import HeldMessage, Message
     from shardnet.testing.network import Network, connect, start_network
     from shardnet.testing.orders import Exploration, OrderFailed, Step
+    from shardnet.testing.scripts import ScriptRun
     from shardnet.testing.shards import Reverted, Shard, Transaction
 
 __all__ = [
@@ -48,6 +51,8 @@ __all__ = [
     "OrderFailed",
     "Progress",
     "Reverted",
+    "ScriptFailed",
+    "ScriptRun",
     "Shard",
     "StaleBuildWarning",
     "Step",
@@ -56,7 +61,7 @@ __all__ = [
     "read_artifact",
     "start_network",
 ]
-_MODULES = ("builds", "network", "adapters", "contracts", "messages", "orders", "shards")
+_MODULES = ("builds", "network", "adapters", "contracts", "messages", "orders", "scripts", "shards")
 
 
 def __getattr__(name: str) -> object:

@@ -21,6 +21,8 @@ from shardnet.client.adapters.placements import Placement
 from shardnet.client.deployment import Deployment, constructor_inputs, deploy_everywhere, free_salt, link
 from shardnet.client.endpoints import public_url
 from shardnet.client.rpc import Client
+from shardnet.client.scripts.forge import ForgeScript
+from shardnet.client.scripts.running import SCRIPT_TIMEOUT_SECONDS
 from shardnet.client.tracker import run_steps
 from shardnet.testing.adapters import Adapter, provide_adapter
 from shardnet.testing.builds import warn_if_stale
@@ -32,6 +34,7 @@ from shardnet.testing.messages import HeldMessage, Message, deliver_message, hel
 from shardnet.testing.orders import ORDERS_MAX, Check, Exploration, Step, explore
 from shardnet.testing.parameters import check_integers, check_wei, salt_number
 from shardnet.testing.process import DevProcess
+from shardnet.testing.scripts import ScriptRun, run_on_shard, script_call, script_variables
 from shardnet.testing.shards import TIMEOUT_SECONDS, Session, Shard, Transaction, client_of
 from shardnet.testing.tokens import owner_address, place_arguments, supply_argument, text_arguments
 from shardnet.testing.values import encode_values
@@ -103,14 +106,43 @@ class Network:
         Unlike with `deploy`, the constructor sees `sender` as `msg.sender`, and the address depends only on that account and its nonce.
         """
         __tracebackhide__ = True
-        check_integers(shard=shard)
-        if shard not in range(len(self.shards)):
-            raise NotDeployable(f"there is no shard {shard}: choose one from 0 to {len(self.shards) - 1}")
+        self._require_shard(shard)
         compiled, deployment = self._prepare(artifact, args, value)
         for library in deployment.libraries:
             self._run(replace(library, shard=shard), sender)
         created = self.shards[shard].send(None, deployment.creation, value=value, sender=sender)
         return self._declare(compiled, created.receipt["contractAddress"]).on[shard]
+
+    def run_script(
+        self,
+        script: str | Path,
+        args: Sequence[object] = (),
+        *,
+        shard: int,
+        chain_id: int,
+        signature: str = "run()",
+        env: Mapping[str, object] | None = None,
+        sender: str | None = None,
+        timeout: float = SCRIPT_TIMEOUT_SECONDS,
+    ) -> ScriptRun:
+        """Run a forge script on one shard, and return its contracts by name. Raise ScriptFailed if it fails or exceeds `timeout` seconds.
+
+        `script` is a path, a contract's name or `PATH:NAME`. Its function `signature` gets `args`, and `env` adds environment variables.
+        The script sees `chain_id` as `block.chainid`, but its contracts see the shard's own. `sender` sends unless the script names
+        another account. The project's broadcast records are not changed.
+        """
+        __tracebackhide__ = True
+        self._require_shard(shard)
+        check_integers(chain_id=chain_id)
+        call = script_call(signature, args)
+        described = ForgeScript(str(script), self._folder, chain_id, timeout, call, script_variables(env or {}))
+        return run_on_shard(self._session, self.shards[shard], described, sender)
+
+    def _require_shard(self, shard: int) -> None:
+        __tracebackhide__ = True
+        check_integers(shard=shard)
+        if shard not in range(len(self.shards)):
+            raise NotDeployable(f"there is no shard {shard}: choose one from 0 to {len(self.shards) - 1}")
 
     def deploy_token(
         self,

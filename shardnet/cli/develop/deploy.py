@@ -9,7 +9,7 @@ import click
 
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.develop.function_calls import CommandWithValues
-from shardnet.cli.options import COINS, SENDER, on_network, open_client, print_json
+from shardnet.cli.options import ADDRESS, COINS, SENDER, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
 from shardnet.cli.warnings import warn_if_stale
 from shardnet.client.tracker import ADVICE
@@ -29,6 +29,10 @@ def _salt(context: click.Context, parameter: click.Parameter, text: str) -> int:
 @click.option("--salt", default="0", callback=_salt, show_default=True, help="Number or hex. Another salt gives another address.")
 @click.option("--shard", type=click.IntRange(min=0), help="Deploy only on this shard.")
 @click.option("--quiet", "-q", is_flag=True, help="Print only the address, for scripts. Warnings and errors go to stderr.")
+@click.option("--script", "is_script", is_flag=True, help="Run ARTIFACT as a forge script. It needs --shard and --chain-id.")
+@click.option("--chain-id", type=click.IntRange(1, 2**64 - 1), metavar="ID", help="Chain id that the script expects.")
+@click.option("--sig", help="The script's function, which gets ARGS in forge's notation, or call data. The default is run().")
+@click.option("--sender", type=ADDRESS, help="The script's sender in place of --from. On dev, it needs no key.")
 @timeout_option
 @on_network
 def deploy(
@@ -39,6 +43,10 @@ def deploy(
     salt: int,
     shard: int | None,
     quiet: bool,
+    is_script: bool,
+    chain_id: int | None,
+    sig: str | None,
+    sender: str | None,
     timeout: float,
     data_dir: Path,
     node: int,
@@ -57,7 +65,23 @@ def deploy(
 
     In the constructor, msg.sender is the deterministic deployer contract and not your account, so pass an owner as an argument. A
     warning says if the deployer contract is left with ownership, roles or tokens.
+
+    With --script, forge simulates the script under --chain-id, and its transactions are sent to one shard.
     """
+    if is_script:
+        from shardnet.cli.develop.deploy_script import deploy_script
+        from shardnet.client.scripts.forge import ForgeScript
+
+        if shard is None or chain_id is None:
+            raise click.UsageError("--script needs --shard, and as --chain-id the chain id that the script expects")
+        if value or salt or quiet:
+            raise click.UsageError("--value, --salt and --quiet do not apply to a script: leave them out")
+        script = ForgeScript(artifact, Path.cwd(), chain_id, timeout, (sig or "run()", *arguments), {})
+        deploy_script(open_client(data_dir, node, rpc), shard, script, sender or key, as_json)
+        return
+    if chain_id or sig or sender:
+        raise click.UsageError("--chain-id, --sig and --sender apply only to a forge script: add --script, or leave them out")
+
     from shardnet.cli.develop.abi_arguments import encode_arguments
     from shardnet.cli.develop.stranded import with_warnings
     from shardnet.client.abis import Abis, load_abis

@@ -27,14 +27,14 @@ export async function create(clients, artifact, { shard, args, value, account, l
   }
 }
 
-function requireShard(clients, shard) {
+export function requireShard(clients, shard) {
   if (!Number.isInteger(shard) || !clients[shard]) {
     throw new Error(`There is no shard ${shard}: pass \`shard\`, a number from 0 to ${clients.length - 1}.`);
   }
 }
 
 /** Return the errors that a contract may pass on from others, such as Outbox's FeeShort, but that its own ABI lacks. */
-function passedOnErrors(errors) {
+export function passedOnErrors(errors) {
   return [...kitErrors, ...errors].filter(({ type }) => type === "error");
 }
 

@@ -34,6 +34,11 @@ export interface Network {
   ): Promise<Deployed<abi, ShardClient>["on"][number]>;
   /** Deploy a contract at one address on all shards. `waitForMessages` knows its errors, and those in `out/` and `artifacts/`. */
   deployEverywhere<const abi extends Abi>(artifact: Artifact<abi>, options?: DeployOptions): Promise<Deployed<abi, ShardClient>>;
+  /**
+   * Run a forge script of the project in the working directory on one shard, and return its contracts by name.
+   * `script` is a path, a contract's name or `PATH:NAME`. The project's broadcast records are not changed.
+   */
+  runScript(script: string, options: ScriptOptions): Promise<ScriptRun>;
   /** Wait for a transaction's messages and all that follow from them. A failed delivery throws nothing, so check `success`. */
   waitForMessages(hash: Hash, options?: WaitOptions): Promise<Message[]>;
   /**
@@ -88,6 +93,41 @@ export interface StartOptions {
   command?: string;
 }
 
+/** The options of `Network.runScript`. */
+export interface ScriptOptions {
+  /** The shard that gets the script's transactions. */
+  shard: number;
+  /** The chain id that the script expects, and sees as `block.chainid`. Its contracts see the shard's own. */
+  chainId: number | bigint;
+  /** The script's function, such as `"run(address,uint256)"`. The default is `"run()"`. */
+  signature?: string;
+  /** The function's arguments. */
+  args?: readonly unknown[];
+  /** Further environment variables. A contract counts as its address. */
+  env?: Record<string, string | number | bigint | boolean | { address: Hex }>;
+  /** The sender, unless the script names another. The default is the first account. Any but a test account needs `shardnet dev`. */
+  account?: Account | Hex;
+  /** The timeout for compiling, simulating and sending, in milliseconds. The default is five minutes. */
+  timeoutMs?: number;
+}
+
+/**
+ * The contracts that a script has created. A name may start with its source, as in `src/Token.sol:Token`.
+ * If `Token` is behind a proxy, the name stands for the proxy with the token's ABI, and `Token_Implementation` for the implementation.
+ */
+export interface ScriptRun {
+  /** The contracts' names, in the order of creation. A contract without an artifact is named `Unknown`. */
+  names: string[];
+  /** The hashes of the script's transactions, in order. */
+  transactions: Hash[];
+  /** Forge's output, with the script's logs and return values. */
+  output: string;
+  /** Return the only contract of this name. Throw if there is none, or more than one. */
+  get<abi extends Abi = Abi>(name: string): Deployed<abi, ShardClient>["on"][number];
+  /** Return all contracts of this name, in the order of creation. */
+  all<abi extends Abi = Abi>(name: string): Deployed<abi, ShardClient>["on"][number][];
+}
+
 /** A viem client of one shard, with the public, wallet and test actions. It sends from the network's first account by default. */
 export type ShardClient = Client<
   HttpTransport, Chain, Account, TestRpcSchema<"anvil">,
@@ -125,7 +165,7 @@ export function startNetwork(options?: StartOptions): Promise<Network>;
 
 /**
  * Return the running network at `url`, of `shardnet dev` or `shardnet up`. The default is `http://127.0.0.1:8545`.
- * The default `accounts` are the ten test accounts. `command` is the program that prints call trees.
+ * The default `accounts` are the ten test accounts. `command` is the program that prints call trees and runs scripts.
  */
 export function connect(url?: string, options?: { accounts?: Account[] } & Pick<StartOptions, "command">): Promise<Network>;
 

@@ -13,6 +13,7 @@ import { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";
 import { explore } from "./orders.js";
 import { startDev } from "./process.js";
 import { projectErrors } from "./project.js";
+import { deployScript, scriptRun } from "./scripts.js";
 import { deployNft, deployToken } from "./tokens.js";
 
 const TEST_MNEMONIC = "test test test test test test test test test test test junk";
@@ -100,6 +101,14 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
     create: (artifact, options) => deployWith(create, artifact, options),
     deploy: (artifact, options) => deployWith(deploy, artifact, options),
     deployEverywhere: (artifact, options) => deployWith(deployEverywhere, artifact, options),
+    async runScript(script, options) {
+      const outcome = await deployScript(command, url, shards, script, options);
+      for (const { address, abi } of outcome.contracts) {
+        learnErrors(abi);
+        abis.set(address, abi);
+      }
+      return scriptRun(shards, options.shard, outcome, [...errors.values()]);
+    },
     waitForMessages: (hash, options) => waitForMessages(shards, hash, withAbis(options)),
     trace: (subject, options) => callTree(command, url, subject, options),
     holdMessages: () => holdMessages(shards),
