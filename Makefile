@@ -9,15 +9,15 @@ override PYTHON := .venv/bin/python
 unexport PYTHON
 PACKAGES := primitives consensus shard p2p node shardnet benchmarks
 HAVE := $(wildcard $(PACKAGES))
-# Two workers run networks of real nodes, which mostly wait. The third only computes (tests/scheduling.py).
-TEST_JOBS ?= 3
+# The number of workers. By default, it follows the cores and the memory (tests/workers.py).
+TEST_JOBS ?= auto
 # tools/run_steps.sh names a folder for the JUnit XML and the logs of failed tests.
 REPORTS ?=
 PYTEST = $(PYTHON) -m pytest $(if $(REPORTS),--reports="$(REPORTS)" --junitxml="$(REPORTS)/junit.xml" --durations=15)
 PARALLEL = $(PYTEST) -n $(TEST_JOBS) --dist loadgroup
 WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 
-.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install test-arm up test test-long test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install test-arm up test test-long test-gate durations test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -47,6 +47,12 @@ test: setup-checks ## Run the quick tests
 
 test-long: setup-checks ## Run the long tests that a slow machine can only make slower
 	$(PARALLEL) --suite=long $(ARGS)
+
+test-gate: setup-checks ## Run the tests of both targets above, with one collection
+	$(PARALLEL) --suite=gate $(ARGS)
+
+durations: setup ## Divide the tests between test and test-long by their durations in the last .ci/run
+	$(PYTHON) -m tests.durations build/reports/ci/test-gate/durations.json
 
 test-release: setup ## Run all other tests, one network at a time; as root; AREA="faults apps" selects areas
 	@set -eo pipefail; \

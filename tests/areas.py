@@ -1,10 +1,14 @@
 """Assigns every test to a suite: `quick` or `long`, which form the gate, or one area of `make test-release`."""
 
+import tomllib
 from collections.abc import Collection
 from dataclasses import dataclass
+from pathlib import Path
 
 QUICK = "quick"
 LONG = "long"
+GATE = "gate"
+"""Selects the quick and the long tests in one run."""
 
 
 @dataclass(frozen=True)
@@ -137,7 +141,7 @@ AREAS = {
         sources=("benchmarks/",),
     ),
 }
-SUITES = (QUICK, LONG, *AREAS)
+SUITES = (QUICK, LONG, GATE, *AREAS)
 
 RELEASE_MARKERS = ("release", "real_time")
 RELEASE_PATHS = (
@@ -195,17 +199,25 @@ RELEASE_PATHS = (
 )
 """Folders and files in which every test belongs to the release suite."""
 
-LONG_PATHS = (
-    "tests/docker/test_alerts.py",
-    "tests/shardnet/apps/payments/test_following.py",
-    "tests/shardnet/apps/placement/test_limits.py",
-    "tests/shardnet/apps/zk/rules/test_circuit.py",
-    "tests/shardnet/dev/test_anvil_flags.py",
-    "tests/shardnet/dev/test_replay.py",
-    "tests/shardnet/dev/test_rollback.py",
-    "tests/simulation/test_lost_votes.py",
+DURATIONS = Path(__file__).with_name("durations.toml")
+MEASURED = tomllib.loads(DURATIONS.read_text())
+MEASURED_LONG = frozenset(MEASURED["long"])
+"""Files and test functions that are long without a marker. `make durations` selects them."""
+ALWAYS_QUICK = (
+    "tests/e2e/serving/test_commands.py::test_cross_shard_send_prints_json_steps_and_credits_the_exact_amount",
+    "tests/test_docs.py",
+    "tests/test_tidy.py",
 )
-"""Files in which every test is long."""
+"""Tests that `make durations` never selects: a message between shards on four real nodes, and checks that any change can fail."""
+
+
+def file_of(test: str) -> str:
+    return test.partition("::")[0]
+
+
+def function_of(test: str) -> str:
+    """Return a test's id without its parameters."""
+    return test.partition("[")[0]
 
 
 def area_of(test: str) -> str | None:
@@ -218,7 +230,7 @@ def suite_of(test: str, markers: Collection[str]) -> str | None:
     """Return the suite of a test with the given id and markers, or None if it needs an area and has none."""
     if test.startswith(RELEASE_PATHS) or any(marker in markers for marker in RELEASE_MARKERS):
         return area_of(test)
-    return LONG if "long" in markers or test.startswith(LONG_PATHS) else QUICK
+    return LONG if "long" in markers or {file_of(test), function_of(test)} & MEASURED_LONG else QUICK
 
 
 def may_hold_gate_tests(path: str) -> bool:

@@ -18,9 +18,11 @@ from primitives.support.hash_backend import ETH_HASH_BACKEND
 from shard.engine.native.loading.cache import installed_folder
 from shard.engine.native.loading.compiling import COMMAND
 from shard.engine.native.loading.key import ROOT, current_key
-from tests.areas import AREAS, SUITES, suite_of
+from tests.areas import AREAS, GATE, LONG, QUICK, SUITES, function_of, suite_of
 from tests.reports import Reports
 from tests.scheduling import Scheduler
+from tests.stopwatch import Stopwatch
+from tests.workers import workers_of_this_machine
 
 # Chosen before anything imports eth_hash, which falls back to a slow implementation without it.
 os.environ["ETH_HASH_BACKEND"] = ETH_HASH_BACKEND
@@ -50,15 +52,12 @@ SUITE_OF_TEST = pytest.StashKey[dict[str, str | None]]()
 """The suite of every collected test, including those that this run leaves out."""
 
 
-def _is_announced(name: str, message: str) -> bool:
+def _is_announced(config: pytest.Config, name: str, message: str) -> bool:
     """Return whether the list of skips names a test, or a part of the message with which it was skipped."""
     entries = tomllib.loads(SKIPS.read_text()).get("skip", [])
+    if os.geteuid() == 0 or config.getoption("suite") in AREAS:
+        entries = [entry for entry in entries if not entry.get("only_without_root")]
     return any(entry["test"] == name if "test" in entry else entry["message"] in message for entry in entries)
-
-
-def _name(item: pytest.Item) -> str:
-    """Return a test's id without its parameters."""
-    return item.nodeid.split("[")[0]
 
 
 def _forbids_skips(config: pytest.Config) -> bool:
@@ -72,7 +71,7 @@ def _install_interpreter() -> None:
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--suite", choices=SUITES, help="run one part of the gate, or one area of the release suite (tests/areas.py)")
+    parser.addoption("--suite", choices=SUITES, help="run the gate, one part of it, or one area of the release suite (tests/areas.py)")
     parser.addoption("--reports", metavar="FOLDER", help="save the report and the logs of each failed test in this folder")
 
 
@@ -82,6 +81,14 @@ def pytest_configure(config: pytest.Config) -> None:
         _install_interpreter()
     if folder := config.getoption("reports"):
         config.pluginmanager.register(Reports(config, Path(folder).absolute()))
+        config.pluginmanager.register(Stopwatch(Path(folder).absolute() / "durations.json"))
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Spare `make test` the import of files without quick tests. The gate imports all, so it notices a broken import in any area."""
+    if config.getoption("suite") != QUICK or not collection_path.is_relative_to(config.rootpath):
+        return None
+    return suite_of(collection_path.relative_to(config.rootpath).as_posix(), ()) != QUICK or None
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -89,8 +96,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     suites = {item.nodeid: suite_of(item.nodeid, {marker.name for marker in item.iter_markers()}) for item in items}
     config.stash[SUITE_OF_TEST] = suites
     if chosen := config.getoption("suite"):
-        config.hook.pytest_deselected(items=[item for item in items if suites[item.nodeid] != chosen])
-        items[:] = [item for item in items if suites[item.nodeid] == chosen]
+        wanted = (QUICK, LONG) if chosen == GATE else (chosen,)
+        config.hook.pytest_deselected(items=[item for item in items if suites[item.nodeid] not in wanted])
+        items[:] = [item for item in items if suites[item.nodeid] in wanted]
 
 
 @pytest.fixture
@@ -110,6 +118,11 @@ def pytest_collection_finish() -> None:
 
 
 @pytest.hookimpl(optionalhook=True)
+def pytest_xdist_auto_num_workers() -> int:
+    return workers_of_this_machine()
+
+
+@pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Scheduler | None:
     """Use our scheduler for `--dist loadgroup`, and the default one for other modes."""
     return Scheduler(config, log) if config.getoption("dist") == "loadgroup" else None
@@ -119,7 +132,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Scheduler | 
 def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
     report = yield
     is_skipped = report.skipped and not hasattr(report, "wasxfail")
-    if is_skipped and _forbids_skips(item.config) and not _is_announced(_name(item), str(report.longrepr)):
+    if is_skipped and _forbids_skips(item.config) and not _is_announced(item.config, function_of(item.nodeid), str(report.longrepr)):
         report.outcome = "failed"
         report.longrepr = f"{item.nodeid} was skipped, and tests/skips.toml does not name it: {report.longrepr}"
     return report
@@ -128,7 +141,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector: pytest.Collector) -> Iterator[None]:
     report = yield
-    if report.skipped and _forbids_skips(collector.config) and not _is_announced(collector.nodeid, str(report.longrepr)):
+    if report.skipped and _forbids_skips(collector.config) and not _is_announced(collector.config, collector.nodeid, str(report.longrepr)):
         report.outcome = "failed"
         report.longrepr = f"{collector.nodeid} was skipped, and tests/skips.toml does not name it"
     return report

@@ -1,4 +1,4 @@
-"""Skips a test if the machine lacks what it needs, and names the remedy. CI and the release suite count that as a failure."""
+"""Skips a test if the machine lacks what it needs, and names the remedy. `tests/skips.toml` says where a skip is allowed."""
 
 import shutil
 import socket
@@ -12,7 +12,7 @@ def need_program(names: tuple[str, ...], debian: str, macos: str) -> str:
     for name in names:
         if found := shutil.which(name):
             return found
-    pytest.skip(f"{names[0]} is missing: run {macos if sys.platform == 'darwin' else f'sudo apt-get install {debian}'}")
+    pytest.skip(f"{names[0]} is not on the PATH: run {macos if sys.platform == 'darwin' else f'sudo apt-get install {debian}'}")
 
 
 def need_linux(what: str) -> None:

@@ -10,29 +10,20 @@ from pathlib import Path
 from xdist.scheduler import LoadScopeScheduling
 from xdist.workermanage import WorkerController
 
+from tests.areas import MEASURED, file_of
+
 NETWORK_WORKERS_MAX = 2
 NETWORKS = ("tests/e2e/", "tests/network/", "tests/released/test_network.py")
 """Tests that start node processes."""
 SHARED_NETWORKS = ("tests/e2e/controls", "tests/e2e/serving", "tests/e2e/explorer", "tests/network/faults")
 """Folders whose tests share one network."""
-SLOWEST = (
-    "tests/e2e/serving",
-    "tests/e2e/controls",
-    "tests/released/programs/test_last.py",
-    "tests/simulation/test_recovery.py",
-    "tests/node/rpc/fuzzing/test_methods.py",
-    "tests/shardnet/apps/scenarios/test_playing.py",
-    "tests/simulation/test_forks.py",
-    "tests/simulation/test_simulator.py",
-    "tests/simulation/test_personas.py",
-    "tests/node/executors/test_executors.py",
-)
-"""Groups to start first, in this order. `make test ARGS=--durations=30` shows candidates."""
+SLOWEST = MEASURED["slowest"]
+"""Groups to start first, in this order. `make durations` selects them."""
 
 
 def group_of(test: str) -> str:
     """Return the name of the group of tests that one worker runs in a row, because they may share fixtures."""
-    file = test.split("::")[0]
+    file = file_of(test)
     folder = Path(file).parent.as_posix()
     return folder if folder in SHARED_NETWORKS else file
 

@@ -4,8 +4,9 @@ import subprocess
 from pathlib import Path
 
 import pytest
+import yaml
 
-from tests.areas import AREAS, LONG_PATHS, RELEASE_PATHS, suite_of
+from tests.areas import ALWAYS_QUICK, AREAS, MEASURED_LONG, RELEASE_PATHS, file_of, suite_of
 from tests.test_tidy import PACKAGES, TRACKED, name
 from tests.touched import changed_files, suites_of_file, touched_areas
 
@@ -34,7 +35,7 @@ def test_no_path_is_listed_in_two_areas():
 
 def test_every_listed_path_exists():
     listed = [prefix for area in AREAS.values() for prefix in (*area.tests, *area.sources)]
-    listed += [*LONG_PATHS, *RELEASE_PATHS]
+    listed += [*map(file_of, ALWAYS_QUICK), *RELEASE_PATHS]
     assert not [prefix for prefix in listed if not any(file.startswith(prefix) for file in FILES)]
 
 
@@ -43,6 +44,23 @@ def test_every_source_file_touches_an_area():
     assert sources
     listed = tuple(prefix for area in AREAS.values() for prefix in area.sources)
     assert not [file for file in sources if not file.startswith(listed)]
+
+
+def test_measured_list_moves_all_cases_of_a_test_within_the_gate():
+    tests = [f"{name}[1]" if "::" in name else f"{name}::test_a" for name in MEASURED_LONG if not name.startswith(RELEASE_PATHS)]
+    assert {suite_of(test, ()) for test in tests} == {"long"}
+
+
+def test_quick_tests_include_a_message_between_shards_on_real_nodes(suite_of_test):
+    test = ALWAYS_QUICK[0]
+    file, function = test.split("::")
+    assert f"def {function}(" in (ROOT / file).read_text()
+    assert suite_of_test.get(test, suite_of(test, ())) == "quick"
+
+
+def test_nightly_workflow_runs_the_long_tests_and_every_area():
+    job = yaml.safe_load((ROOT / ".github/workflows/nightly.yml").read_text())["jobs"]["tests"]
+    assert job["strategy"]["matrix"]["arguments"] == ["clients test-long", *(f"test-release AREA={area}" for area in AREAS)]
 
 
 def test_manual_lists_every_area():

@@ -13,6 +13,7 @@ PATH = re.compile(rf"(?<![\w/.-])(?:{_TOP})/[\w/]+\.py\b")
 QUOTED = re.compile(rf"""(?:["`]|-m )((?:{_TOP})(?:\.\w+){{2,}})""")
 IMPORT = re.compile(rf"^ *from ((?:{_TOP})[\w.]*) import (\([^)]*\)|[\w, ]+)", re.MULTILINE)
 EXEMPT = (
+    "tests/durations.toml",
     "CHANGELOG.md",
     "tests/released/record/",
     "tests/released/data/",

@@ -11,7 +11,7 @@ ROOT = Path(__file__).parents[1]
 
 
 def test_every_path_in_the_scheduling_lists_exists() -> None:
-    assert [path for path in (*NETWORKS, *SHARED_NETWORKS, *SLOWEST) if not (ROOT / path).exists()] == []
+    assert [path for path in (*NETWORKS, *SHARED_NETWORKS) if not (ROOT / path).exists()] == []
 
 
 def test_tests_that_share_a_network_are_scheduled_as_one_group() -> None:
@@ -26,6 +26,11 @@ def test_network_tests_start_first_and_only_on_workers_that_may_run_them() -> No
     assert next_group(groups, may_run_networks=False) == groups[0]
     assert next_group(groups[2:], may_run_networks=False) is None
     assert next_group(groups[:1], may_run_networks=True) == groups[0]
+
+
+def test_slowest_group_starts_first() -> None:
+    slowest = [group for group in SLOWEST if not group.startswith(NETWORKS)]
+    assert next_group(["tests/p2p/test_a.py", *reversed(slowest)], may_run_networks=True) == slowest[0]
 
 
 def test_remaining_network_tests_run_after_a_worker_has_crashed(tmp_path: Path) -> None:

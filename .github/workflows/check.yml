@@ -11,7 +11,7 @@ permissions:
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
         with:
@@ -19,9 +19,10 @@ jobs:
       - uses: actions/setup-python@v7
         with:
           python-version: "3.11"
-      - run: make check
-      # With CI=true, a skipped test fails. This job does not install the optional clients and system packages, as .ci/run does.
-      - run: CI=false make test
+      - uses: actions/setup-node@v7
+        with:
+          node-version: "22"
+      - run: PYTHON=python3.11 .ci/run
 
   install:
     strategy:

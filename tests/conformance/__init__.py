@@ -1,4 +1,4 @@
-"""Public test vectors, run against our code. `make conformance` counts them, and `make test` asserts that they pass.
+"""Public test vectors, run against our code. `make conformance` counts them, and the gate asserts that they pass.
 
 A suite is a list of named cases. A case that cannot pass is listed in exclusions.toml with the reason, and must fail while it is listed.
 """

@@ -21,6 +21,8 @@ from tests.docker.dockerfile import ROOT
 from tests.needs import need_program
 from tests.node.support import make_core, solo_genesis
 
+pytestmark = pytest.mark.long
+
 RULES = ROOT / "docker" / "alerts.yml"
 STEP_SECONDS, END_SECONDS = 30, 1200
 NODES = 4

@@ -10,6 +10,8 @@ from primitives.parameters import Parameters
 from shardnet.simulator.storage import SimulatedStore
 from shardnet.simulator.world import World, newest_parameters
 
+pytestmark = pytest.mark.long
+
 LOST_AT_HEIGHT = 3
 DEAF_MS = 3000
 LATE_MS = 15_000
@@ -23,7 +25,7 @@ def lose_all(world, node):
         world.checks.on_release(node, chain)
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in (1, 2, 3))])
+@pytest.mark.parametrize("seed", [0, 1, 2, 3])
 def test_node_that_lost_its_vote_log_resumes_voting_without_double_voting(seed):
     world = World(seed, 4, 2, "light", parameters=Parameters(shard_count=2, idle_block_time_ms=1000))
     node = world.nodes[seed % 4]
@@ -96,7 +98,7 @@ def lose_shard_in_a_later_instance(seed):
     return world, node, instance
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in (1, 2))])
+@pytest.mark.parametrize("seed", [0, 1, 2])
 def test_lost_shard_database_is_rebuilt_by_replaying_blocks_across_committee_changes(seed):
     world, node, _ = lose_shard_in_a_later_instance(seed)
     height = max(other.core.shards[0].tree.head.info.height for other in world.nodes if other.is_alive)

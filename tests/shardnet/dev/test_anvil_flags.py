@@ -32,6 +32,8 @@ from tests.shardnet.dev.support import ANVIL, ENDLESS, RECEIVER, SENDER, running
 from tests.shardnet.dev.test_time import HOUR
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
+pytestmark = pytest.mark.long
+
 MNEMONIC = "abandon " * 11 + "about"
 FIRST_OF_MNEMONIC = "0x9858EfFD232B4033E47d90003D41EC34EcaEda94"
 WHALE, CONTRACT = "0x" + "5c" * 20, "0x" + "c0" * 20
@@ -175,7 +177,6 @@ def test_base_fee_of_zero_lets_an_empty_account_send_even_after_a_full_block() -
         assert dev.balance(RECEIVER, 1) == 5
 
 
-@pytest.mark.long
 def test_state_file_round_trips_accounts_between_anvil_and_shardnet_anvil(tmp_path: Path) -> None:
     for number, program in enumerate((real_anvil(), ANVIL, real_anvil(), ANVIL)):
         with running_anvil("--state", str(tmp_path), program=program) as url:
@@ -190,7 +191,6 @@ def test_state_file_round_trips_accounts_between_anvil_and_shardnet_anvil(tmp_pa
     assert json.loads((tmp_path / "state.json.bak").read_text())["blocks"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("text", ["my notes", json.dumps({"accounts": {WHALE: {"nonce": 0, "balance": hex(2**200)}}})])
 def test_unloadable_state_file_is_refused_and_left_unchanged(text: str, tmp_path: Path) -> None:
     (path := tmp_path / "dump").write_text(text)

@@ -27,6 +27,8 @@ from shardnet.dev.settings import Settings
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import RECEIVER, Dev, running
 
+pytestmark = pytest.mark.long
+
 TURNS_MAX = 2000
 
 

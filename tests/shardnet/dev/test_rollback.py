@@ -9,6 +9,8 @@ from shardnet.client.rpc import CallRefused
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import RECEIVER, SENDER, Dev
 
+pytestmark = pytest.mark.long
+
 TO = "0x" + RECEIVER.hex()
 
 

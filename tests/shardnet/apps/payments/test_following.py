@@ -28,6 +28,8 @@ from tests.shardnet.apps.following.provider import providing
 from tests.shardnet.apps.payments.users import BANK, Users
 from tests.shardnet.dev.support import running, wait_until
 
+pytestmark = pytest.mark.long
+
 GUARD = TEST_ACCOUNTS[5]
 UNBACKED = "deposit of this payment channel is not on the node's chain"
 

@@ -17,6 +17,8 @@ from tests.shardnet.apps.placement.test_dependencies import OWNED, deploy, put, 
 from tests.shardnet.dev.support import SENDER, Dev, running
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
+pytestmark = pytest.mark.long
+
 TOKENS = [f"0x{0xC0C0C0 + number:040x}" for number in range(8)]
 TOKEN = "600435545f5260205ff3"
 """Returns the slot that its first argument names, so `balanceOf` and `quoteTo` both succeed."""

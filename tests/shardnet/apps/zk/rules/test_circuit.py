@@ -19,6 +19,8 @@ from shardnet.apps.zk.rules.tree import LEVELS, TOP_LEVELS, Opening
 from shardnet.apps.zk.rules.versions import NONCES_AHEAD_MAX, VOIDED_NONCES
 from tests.shardnet.apps.zk.rules.accounts import ACCOUNTS, ALICE, BALANCE, KEYLESS, MALLORY, NEUTRAL, ROLLUP, SIGNERS, funded, signed
 
+pytestmark = pytest.mark.long
+
 FINGERPRINTS = {1: "348fe6bb372ef84c", 2: "c6214b28e0fd63fd"}
 RICH = {MALLORY: ACCOUNTS[MALLORY]._replace(balance=9 * BALANCE)}
 OVERDRAFT = signed(WITHDRAWAL, MALLORY, amount=2 * BALANCE)
