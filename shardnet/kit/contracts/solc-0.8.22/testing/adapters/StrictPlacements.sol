@@ -8,7 +8,9 @@ import {cheats} from "../../../testing/Cheats.sol";
 import {Genesis} from "../Genesis.sol";
 import {Network, Shards} from "../Shards.sol";
 import {Placements} from "./Placements.sol";
-import {StrictErc7786GatewayCode} from "../../../testing/adapters/StrictErc7786GatewayCode.sol";
+import {StrictErc7786GatewayCode as Gateway} from "../../../testing/adapters/StrictErc7786GatewayCode.sol";
+import {StrictHyperlaneMailboxCode as Mailbox} from "../../../testing/adapters/StrictHyperlaneMailboxCode.sol";
+import {StrictLayerZeroEndpointCode as Endpoint} from "../../../testing/adapters/StrictLayerZeroEndpointCode.sol";
 
 /// Creates a strict adapter with its modules, which hold a part of its code, and its satellites, which its constructor creates.
 library StrictPlacements {
@@ -118,9 +120,9 @@ library StrictPlacements {
 
     function buildOf(string memory standard) private pure returns (Build memory) {
         bytes32 name = keccak256(bytes(standard));
-        if (name == keccak256("erc7786")) {
-            return Build(StrictErc7786GatewayCode.creationCode(), StrictErc7786GatewayCode.modules(), StrictErc7786GatewayCode.roles());
-        }
+        if (name == keccak256("layerzero")) return Build(Endpoint.creationCode(), Endpoint.modules(), Endpoint.roles());
+        if (name == keccak256("hyperlane")) return Build(Mailbox.creationCode(), Mailbox.modules(), Mailbox.roles());
+        if (name == keccak256("erc7786")) return Build(Gateway.creationCode(), Gateway.modules(), Gateway.roles());
         revert(string.concat("there is no adapter for '", standard, "': choose one of layerzero, hyperlane, erc7786"));
     }
 }
