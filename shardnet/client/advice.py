@@ -29,8 +29,10 @@ _ADVICE = {
     "NotTwin(uint32,address)": "the function trusts only its own address, but {1} on shard {0} called: deploy one contract on both shards",
     "NotTrusted(uint32,address)": "the function does not trust {1} on shard {0}: check the shard and the address that onlyRemote gets",
     "NoRefundAddress(address)": "a message that is sent from a callback or a remote call needs a refund address: override refundAddress()",
-    "PoolEmpty(uint256,uint256)": "the adapter cannot pay for the message: send coins to it, or refill it with `shardnet adapter STANDARD`",
-    "UnknownDestination(uint256)": "no other shard has the id {0}: `shardnet adapter STANDARD` prints the ids",
+    "PoolEmpty(uint256,uint256)": (
+        "the adapter cannot pay for the message: send coins to it, or refill it with `shardnet adapter STANDARD [--strict]`"
+    ),
+    "UnknownDestination(uint256)": "no other shard has the id {0}: `shardnet adapter STANDARD [--strict]` prints the ids",
 }
 
 

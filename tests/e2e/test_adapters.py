@@ -1,5 +1,7 @@
 """LayerZero's published OFT runs on four real nodes, while one of them is killed."""
 
+from functools import partial
+
 import pytest
 
 from shardnet.testing import connect
@@ -11,14 +13,19 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 pytestmark = pytest.mark.e2e
 
 
-def test_an_oft_goes_there_and_back_while_a_node_is_killed(tmp_path):
+@pytest.mark.parametrize("strict", [False, True], ids=["basic", "strict"])
+def test_an_oft_goes_there_and_back_while_a_node_is_killed(tmp_path, strict):
     project = built_project()
     with running(tmp_path / "network", make_options(shards=3)) as cluster:
-        deployed = cluster.command("adapter", "layerzero", "--json", "--timeout", str(HANG_TIMEOUT_SECONDS))
+        deployed = cluster.command("adapter", "layerzero", *["--strict"] * strict, "--json", "--timeout", str(HANG_TIMEOUT_SECONDS))
         assert deployed.returncode == 0, deployed.stderr
         with connect(cluster.options.url(0, 0), project) as network:
+            network.adapter = partial(network.adapter, strict=strict)
             endpoint = network.adapter("layerzero")
-            assert lines_of(deployed)[-1] == {"step": "done", "standard": "layerzero", "address": endpoint.address, "ids": [1, 2, 3]}
+            expected = {"step": "done", "standard": "layerzero", "address": endpoint.address, "ids": [1, 2, 3]}
+            if strict:
+                expected |= {"strict": True, "contracts": {role: each.address for role, each in endpoint.contracts.items()}}
+            assert lines_of(deployed)[-1] == expected
             oft_round_trip(network, after_first_send=lambda: cluster.kill(3))
 
             recorder = network.deploy("Recorder", shard=1)

@@ -56,8 +56,7 @@ def adapter_build(standard: str, is_strict: bool) -> AdapterBuild:
 
 def adapter_builds() -> list[AdapterBuild]:
     """Return the basic adapters, and then the strict ones."""
-    strict = [standard for standard, name in ADAPTER_NAMES.items() if (_FOLDER / f"Strict{name}.json").exists()]
-    return [*(adapter_build(each, False) for each in ADAPTER_NAMES), *(adapter_build(each, True) for each in strict)]
+    return [adapter_build(standard, is_strict) for is_strict in (False, True) for standard in ADAPTER_NAMES]
 
 
 @cache

@@ -35,7 +35,7 @@ class Job:
     state: str
     """`waiting` to be run, `blocked` by an earlier message, `failed`, or `undelivered` if Outbox skipped or failed its delivery."""
     function: str | None
-    """`lzReceive`, `lzCompose`, `handle` or `receiveMessage`. None if undelivered."""
+    """`lzReceive`, `lzCompose`, `nativeDrop`, `handle` or `receiveMessage`. None if undelivered."""
     source: int
     destination: int
     reason: str | None
@@ -54,7 +54,7 @@ class Job:
 
 def function_of(job: JobRecord) -> str:
     """Return the name of the application's function that a job calls."""
-    names = {"13137d65": "lzReceive", "d0a10260": "lzCompose", "56d5d475": "handle", "2432ef26": "receiveMessage"}
+    names = {"13137d65": "lzReceive", "d0a10260": "lzCompose", "475b6d9e": "nativeDrop", "56d5d475": "handle", "2432ef26": "receiveMessage"}
     return names.get(job.selector.hex(), "0x" + job.selector.hex())
 
 

@@ -9,7 +9,7 @@ from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
 from shard.operations import Operation, OperationKind
 from shardnet.client.abis import Contract
-from shardnet.client.abis.adapters import DIRECTORY_NAME, AdapterBuild, adapter_build, adapter_builds, kit_contract
+from shardnet.client.abis.adapters import DIRECTORY_NAME, AdapterBuild, adapter_build, kit_contract
 from shardnet.client.adapters.directory import LIST_SLOT, default_address, directory_address, satellite_addresses
 from shardnet.client.adapters.placements import ID_NAMES, POOL_COINS, BadPlacement, Placement
 from shardnet.client.format import with_checksum
@@ -60,8 +60,7 @@ def site_slots(placement: Placement) -> dict[str, list[int]]:
 
 def check_kind(placement: Placement, code: bytes) -> None:
     """Raise BadPlacement if the code at a placement's address is the other kind of its standard's adapter."""
-    found = next((build for build in adapter_builds() if build.contract.runtime_code == code), None)
-    if found and found.standard == placement.standard and found.is_strict != placement.is_strict:
+    if code == adapter_build(placement.standard, not placement.is_strict).contract.runtime_code:
         problem = "is not strict: leave out strict" if placement.is_strict else "is strict: request a strict one"
         raise BadPlacement(f"the adapter at {with_checksum(address_of(placement))} {problem}, or choose another address")
 

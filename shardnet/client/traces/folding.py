@@ -99,9 +99,10 @@ class _Folder:
             return inner if not call["error"] or is_passed_on else [replace(node, children=inner)]
         if call["to"] != parent.fields["to"]:
             return [self.fold(node)]
-        # The adapter has undone this frame, because the job is blocked or its own gas ran out. That is no attempt.
+        # Within a failed job, this frame shows the cause, such as a security module. Elsewhere the adapter has undone it, because the
+        # job is blocked or its own gas ran out. That is no attempt.
         if call["error"] and not call["output"].startswith(APP_FAILED):
-            return []
+            return self._children(node) if parent.fields["output"].startswith(APP_FAILED) else []
         inner = self._children(node)
         # A job's frame stays if its failure shows nowhere else.
         is_explained = bool(inner and inner[-1].fields.get("error"))

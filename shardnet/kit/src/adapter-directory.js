@@ -1,8 +1,10 @@
 // Calls adapters, and finds those of a shard through the directory contract, with which each of them registers.
 import { decodeFunctionResult, encodeFunctionData, toHex } from "viem";
-import { ADAPTERS, DIRECTORY, HOLD_SLOT, adapterAbi, defaultAddress, directoryArtifact } from "./adapter-code.js";
+import { ADAPTERS, DIRECTORY, HOLD_SLOT, adapterAbi, adapterArtifacts, defaultAddress, directoryArtifact } from "./adapter-code.js";
 import { isRevert, rpc } from "./rpc.js";
 
+/** The number of entries that the directory shows. */
+const LISTED_MAX = 64;
 /** Gas for reading an adapter. A page of jobs needs less than a third. */
 const READ_GAS = 10_000_000;
 /** Gas for checking whether a contract is an adapter. It may be an endless loop. */
@@ -44,7 +46,7 @@ export async function registered(client) {
 export async function findAdapters(client) {
   const listed = await registered(client);
   // Other contracts may have filled the directory.
-  const addresses = listed.length ? [...new Set([...listed, ...[...ADAPTERS.values()].map(defaultAddress)])] : [];
+  const addresses = [...new Set([...listed, ...(listed.length < LISTED_MAX ? [] : adapterArtifacts.map(defaultAddress))])];
   const found = await Promise.all(addresses.map(async (address) => ({ address, standard: await standardOf(client, address) })));
   return found.filter(({ standard }) => standard);
 }

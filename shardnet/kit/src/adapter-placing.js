@@ -1,79 +1,109 @@
-// Places an adapter with development controls, which can choose its address and ids. Mirrors shardnet.client.adapters.placing.
-import { isAddress, keccak256, parseEther, toHex } from "viem";
-import { ADAPTERS, DIRECTORY, LIST_SLOT, directoryArtifact } from "./adapter-code.js";
+// Places an adapter with development controls, which can choose its address, ids and gas, and copy its satellites.
+// Mirrors shardnet.client.adapters.placing.
+import { keccak256, parseEther, toHex } from "viem";
+import { adapterArtifact, DIRECTORY, defaultAddress, directoryArtifact, LIST_SLOT, satellitesOf } from "./adapter-code.js";
 import { setStorage } from "./adapter-directory.js";
-import { printable } from "./errors.js";
-import { requireControls, rpc } from "./rpc.js";
+import { ID_NAMES } from "./adapter-options.js";
+import { rpc } from "./rpc.js";
 
 /** The wei that a new adapter's pool gets on each shard. */
 export const POOL_WEI = parseEther("100");
-const ID_NAMES = { layerzero: "endpoint ids", hyperlane: "domains" };
-const ID_MAX = 2 ** 32 - 1;
-/** Precompiles and system contracts have addresses up to this one. */
-const RESERVED_ADDRESS_MAX = 0xffffn;
 const FIRST_ENTRY_SLOT = BigInt(keccak256(toHex(LIST_SLOT, { size: 32 })));
+const JOB_GAS_SLOT = BigInt(keccak256(toHex("shardnet.erc7786.jobGas")));
+/** The slot in which a satellite has its adapter's address. */
+const ADAPTER_SLOT = 0;
 
-/** Throw unless an adapter can have this standard, address and ids. The last two may be undefined. */
-export function checkPlacement(shardCount, standard, address, ids) {
-  if (!ADAPTERS.has(standard)) {
-    throw new RangeError(printable(`There is no adapter for "${standard}": choose one of ${[...ADAPTERS.keys()].join(", ")}.`));
-  }
-  if (address !== undefined) {
-    if (typeof address !== "string" || !isAddress(address, { strict: false })) {
-      throw new RangeError(printable(`"${address}" is not an address for an adapter: write 0x and 40 hex digits.`));
-    }
-    if (BigInt(address) <= RESERVED_ADDRESS_MAX) {
-      throw new RangeError(`${address} is reserved for the protocol: choose another address for the adapter.`);
-    }
-  }
-  if (ids === undefined) return;
-  if (standard === "erc7786") {
-    throw new RangeError("ERC-7786 names shards by their chain ids: leave out the ids, and start dev with --chain-id instead.");
-  }
-  const isValid = Array.isArray(ids) && [...ids].every((id) => Number.isInteger(id) && id > 0 && id <= ID_MAX);
-  if (!isValid || new Set(ids).size !== ids.length) {
-    throw new RangeError(`The ${ID_NAMES[standard]} must be an array of different numbers from 1 to ${ID_MAX}: correct them.`);
-  }
-  if (ids.length !== shardCount) {
-    throw new RangeError(`The number of ${ID_NAMES[standard]} is ${ids.length}, but that of shards is ${shardCount}: give one for each shard.`);
-  }
+export const codeAt = (client, address) => rpc(client, "eth_getCode", address, "latest");
+
+/** Throw if the code at a placement's address is the other kind of its standard's adapter. */
+export function checkKind({ standard, strict, address }, code) {
+  if (code !== adapterArtifact(standard, !strict).deployedBytecode) return;
+  const problem = strict ? "is not strict: leave out `strict`" : "is strict: add `strict: true`";
+  throw new Error(`The adapter at ${address} ${problem}, or choose another address.`);
 }
 
-/** Place an adapter on all shards. Change nothing unless that is possible on all of them. `address` has its checksum. */
-export async function place(clients, standard, address, ids) {
-  await requireControls(clients[0], "choose an adapter's address or ids");
-  const isPlaced = await Promise.all(clients.map((client) => hasAdapter(client, standard, address, ids)));
-  for (const client of clients.filter((_, shard) => !isPlaced[shard])) {
-    const count = await storageAt(client, DIRECTORY, LIST_SLOT);
-    if (!count) await create(client, DIRECTORY, directoryArtifact);
-    for (const [shard, id] of (ids ?? []).entries()) await setStorage(client, address, shard, id);
-    await rpc(client, "anvil_setBalance", address, toHex(POOL_WEI));
-    await setStorage(client, DIRECTORY, FIRST_ENTRY_SLOT + count, address);
-    await setStorage(client, DIRECTORY, LIST_SLOT, count + 1n);
-    await create(client, address, ADAPTERS.get(standard));
+/** Complete a placement, which has an address, on all shards. Change nothing unless that is possible on all of them. */
+export async function place(clients, placement) {
+  const satellites = satellitesByAddress(placement);
+  const planned = await Promise.all(clients.map((client) => editsFor(client, placement, satellites)));
+  for (const edit of planned.flat()) await edit();
+}
+
+/** Return the artifact of each satellite and of each copy. Throw if two contracts have one address. */
+function satellitesByAddress(placement) {
+  const fixed = [DIRECTORY, ...placement.artifact.modules.map(defaultAddress)];
+  if (fixed.includes(placement.address)) throw inUse(placement.address);
+  const found = new Map();
+  for (const { address, artifact } of [...satellitesOf(placement.artifact, placement.address), ...placement.copies]) {
+    if (address === placement.address || fixed.includes(address) || (found.get(address) ?? artifact) !== artifact) {
+      throw new RangeError(`Two of the adapter's contracts would be at ${address}: give each its own address.`);
+    }
+    found.set(address, artifact);
   }
+  return found;
+}
+
+/** Return the functions that complete a placement on one shard. Throw if an address is taken. */
+async function editsFor(client, placement, satellites) {
+  const { address: adapter, gas } = placement;
+  const isPlaced = await hasAdapter(client, placement);
+  const edits = [];
+  for (const module of placement.artifact.modules) {
+    const address = defaultAddress(module);
+    if ((await codeAt(client, address)) !== module.deployedBytecode) edits.push(() => create(client, address, module));
+  }
+  for (const [address, artifact] of satellites) {
+    const code = await codeAt(client, address);
+    if (code === artifact.deployedBytecode && (await storageAt(client, address, ADAPTER_SLOT)) === BigInt(adapter)) continue;
+    await requireUnused(client, address, code);
+    edits.push(() => setStorage(client, address, ADAPTER_SLOT, adapter));
+    edits.push(() => create(client, address, artifact));
+  }
+  if (gas && BigInt(gas) !== (await storageAt(client, adapter, JOB_GAS_SLOT))) {
+    edits.push(() => setStorage(client, adapter, JOB_GAS_SLOT, gas));
+  }
+  // The adapter comes last, so that no tool finds an incomplete one.
+  return isPlaced ? edits : [...edits, () => createAdapter(client, placement)];
 }
 
 /** Return whether a shard already has this adapter. Throw if its address is taken. */
-async function hasAdapter(client, standard, address, ids = []) {
-  const code = await rpc(client, "eth_getCode", address, "latest");
-  if (code === ADAPTERS.get(standard).deployedBytecode) {
+async function hasAdapter(client, placement) {
+  const { standard, artifact, address, ids = [] } = placement;
+  const code = await codeAt(client, address);
+  if (code === artifact.deployedBytecode) {
     const chosen = await Promise.all(ids.map((_, shard) => storageAt(client, address, shard)));
     if (String(chosen) === String(ids)) return true;
     throw new Error(`The adapter at ${address} has other ${ID_NAMES[standard]}: choose another address for a second one.`);
   }
-  const amounts = await Promise.all(["eth_getTransactionCount", "eth_getBalance"].map((method) => rpc(client, method, address, "latest")));
-  if (code !== "0x" || address === DIRECTORY || amounts.some(Number)) {
-    throw new Error(`${address} is in use, and an adapter cannot replace a contract or an account: choose another address.`);
-  }
+  checkKind(placement, code);
+  await requireUnused(client, address, code);
   return false;
+}
+
+async function requireUnused(client, address, code) {
+  const amounts = await Promise.all(["eth_getTransactionCount", "eth_getBalance"].map((method) => rpc(client, method, address, "latest")));
+  if (code !== "0x" || amounts.some(Number)) throw inUse(address);
+}
+
+function inUse(address) {
+  return new Error(`${address} is in use, and an adapter cannot replace a contract or an account: choose another address.`);
+}
+
+async function createAdapter(client, { artifact, address, ids = [] }) {
+  const count = await storageAt(client, DIRECTORY, LIST_SLOT);
+  if (!count) await create(client, DIRECTORY, directoryArtifact);
+  for (const [shard, id] of ids.entries()) await setStorage(client, address, shard, id);
+  await rpc(client, "anvil_setBalance", address, toHex(POOL_WEI));
+  await setStorage(client, DIRECTORY, FIRST_ENTRY_SLOT + count, address);
+  await setStorage(client, DIRECTORY, LIST_SLOT, count + 1n);
+  await create(client, address, artifact, 1 + artifact.satellites.length);
 }
 
 async function storageAt(client, address, slot) {
   return BigInt(await rpc(client, "eth_getStorageAt", address, toHex(slot), "latest"));
 }
 
-async function create(client, address, { deployedBytecode }) {
+async function create(client, address, { deployedBytecode }, nonce = 1) {
   await rpc(client, "anvil_setCode", address, deployedBytecode);
-  await rpc(client, "anvil_setNonce", address, "0x1");
+  await rpc(client, "anvil_setNonce", address, toHex(nonce));
 }

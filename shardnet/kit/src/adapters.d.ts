@@ -10,6 +10,10 @@ export interface Adapter<client extends Client = Client> extends Deployed<Abi, c
   standard: Standard;
   /** The endpoint id, domain or chain id of each shard. */
   ids: number[];
+  /** True if it behaves as the standard's published contracts do. */
+  strict: boolean;
+  /** The further contracts of a strict adapter by role, such as `sendLibrary`. */
+  contracts: Record<string, Deployed<Abi, client>>;
 }
 
 /** The options of `adapter`. */
@@ -18,6 +22,12 @@ export interface AdapterOptions {
   address?: Address;
   /** The endpoint id or domain of each shard, as an application has hard-coded them. This needs `shardnet dev`. */
   ids?: readonly number[];
+  /** Choose the adapter that behaves as the published contracts do. A network can have both kinds. The default is false. */
+  strict?: boolean;
+  /** The gas of a strict ERC-7786 gateway's jobs from now on. This needs `shardnet dev`. */
+  gas?: bigint | number;
+  /** The hard-coded addresses of a strict adapter's further contracts, by role. This needs `shardnet dev`. */
+  contracts?: Readonly<Record<string, Address | readonly Address[]>>;
   /** The payer of a deployment. The default is each client's account. */
   account?: Account | Address;
 }
@@ -33,7 +43,7 @@ export interface Job {
   id: Hash;
   /** A blocked job waits for an earlier message. A job is undelivered if Outbox skipped or failed the delivery of its message. */
   state: "waiting" | "blocked" | "failed" | "undelivered";
-  /** The function that it calls: `lzReceive`, `lzCompose`, `handle` or `receiveMessage`. Null if undelivered. */
+  /** The function that it calls: `lzReceive`, `lzCompose`, `nativeDrop`, `handle` or `receiveMessage`. Null if undelivered. */
   functionName: string | null;
   /** The shard that sent the message. */
   source: number;

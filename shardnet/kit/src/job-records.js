@@ -13,7 +13,8 @@ const PRUNED_CODE = 4444;
 const AMSTERDAM_GAS_FACTOR = 8n;
 /** Limit of the raised gas, which leaves room in a transaction under the gas cap. */
 const RAISED_GAS_MAX = 12_000_000n;
-const FUNCTIONS = { "0x13137d65": "lzReceive", "0xd0a10260": "lzCompose", "0x56d5d475": "handle", "0x2432ef26": "receiveMessage" };
+const FUNCTIONS = { "0x13137d65": "lzReceive", "0xd0a10260": "lzCompose", "0x56d5d475": "handle", "0x2432ef26": "receiveMessage",
+  "0x475b6d9e": "nativeDrop" };
 const [JOB_QUEUED, JOB_DONE, JOB_FAILED] = ["JobQueued", "JobDone", "JobFailed"].map((name) => toEventSelector(getAbiItem({ abi: adapterAbi, name })));
 
 /** Convert IAdapter's struct `Job` to a record, whose `state` is "done", "failed", "blocked" or "waiting". */

@@ -4,7 +4,7 @@ import json
 import subprocess
 from collections import Counter
 from collections.abc import Iterator
-from inspect import cleandoc
+from functools import partial
 
 import pytest
 
@@ -13,7 +13,7 @@ from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.test_dev import row_of
 from tests.shardnet.adapters import trees
 from tests.shardnet.adapters.applications import built_project
-from tests.shardnet.adapters.support import STANDARDS, Mode
+from tests.shardnet.adapters.support import ON_BOTH_KINDS, STANDARDS, Mode
 from tests.shardnet.adapters.trees import SCENARIOS
 from tests.shardnet.dev.output.support import Dev, running_dev
 
@@ -42,11 +42,13 @@ def connected(dev: Dev) -> Iterator[Network]:
     with connect(dev.description["url"], dev.folder) as network:
         for standard in STANDARDS:
             network.adapter(standard)
+            network.adapter(standard, strict=True)
         yield network
 
 
 @pytest.fixture
-def network(connected: Network) -> Iterator[Network]:
+def network(connected: Network, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[Network]:
+    monkeypatch.setattr(connected, "adapter", partial(connected.adapter, strict=getattr(request, "param", None) == "strict"))
     snapshot = connected.snapshot()
     yield connected
     connected.revert(snapshot)
@@ -66,6 +68,7 @@ def header_is(text: str) -> str:
     return f"document.querySelector('.heading .pill')?.textContent === {json.dumps(text)}"
 
 
+@ON_BOTH_KINDS
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_the_tree_has_the_lines_of_the_command(page: Page, network: Network, home: str, name: str) -> None:
     hash = SCENARIOS[name](network)
@@ -74,7 +77,7 @@ def test_the_tree_has_the_lines_of_the_command(page: Page, network: Network, hom
     page.wait(TREE)
     # The explorer lists a transaction's messages after its calls, so the order differs.
     text = (
-        cleandoc(SCENARIOS[name].__doc__ or "").replace(" ✗", "\n✗").replace("call to", "message to").replace("transfer to", "message to")
+        trees.expected_outline(name, network).replace(" ✗", "\n✗").replace("call to", "message to").replace("transfer to", "message to")
     )
     shown = [line.replace("Job ", "job ").replace("Sent again", "job sent again") for line in page.evaluate(OUTLINE)]
     assert Counter(shown) == Counter(line.strip() for line in text.splitlines())

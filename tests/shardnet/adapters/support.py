@@ -2,6 +2,8 @@
 
 from enum import IntEnum
 
+import pytest
+
 from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
 from shardnet.testing import Adapter, Contract, Deployed, Network, Transaction
@@ -11,6 +13,8 @@ STANDARDS = ("layerzero", "hyperlane", "erc7786")
 NOBODY = "0x" + "00" * 20
 PROXY_ADMIN = "0x" + "ad" * 20
 JOB_GAS = 200_000
+ON_BOTH_KINDS = pytest.mark.parametrize("network", ["basic", pytest.param("strict", marks=pytest.mark.release)], indirect=True)
+"""Runs a test again with strict adapters, in the release suite."""
 
 
 class Mode(IntEnum):
@@ -48,7 +52,8 @@ def send(adapter: Adapter, source: int, destination: int, to: str, payload: byte
     here = adapter.on[source]
     id = adapter.ids[destination]
     if adapter.standard == "hyperlane":
-        return here.write.dispatch(id, padded(to), payload, hyperlane_metadata(gas))
+        message = (id, padded(to), payload, hyperlane_metadata(gas))
+        return here.write.dispatch(*message, value=here.read.quoteDispatch(*message) if adapter.strict else 0)
     if adapter.standard == "erc7786":
         return here.write.sendMessage(interoperable(id, to), payload, [], value=value)
     params = (id, padded(to), payload, lz_options(gas, value, **options), False)

@@ -7,9 +7,9 @@ from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
 from shardnet.testing import read_artifact
 from tests.shardnet.adapters.applications import PUBLISHED
-from tests.shardnet.adapters.support import enroll, hyperlane_router, interoperable, oft_round_trip, padded
+from tests.shardnet.adapters.support import ON_BOTH_KINDS, enroll, hyperlane_router, interoperable, oft_round_trip, padded
 
-pytestmark = [pytest.mark.long, pytest.mark.e2e]
+pytestmark = [pytest.mark.long, pytest.mark.e2e, ON_BOTH_KINDS]
 
 
 def test_layerzero_oft_with_compose(network):

@@ -29,8 +29,16 @@ def test_a_strict_adapter_was_built_from_its_current_sources(standard, monkeypat
     assert stale(strict.generate_strict(standard)) == [], remedy
 
 
+@pytest.mark.release
+@pytest.mark.parametrize("standard", STRICT)
+def test_compiling_a_strict_adapter_again_gives_the_same_files(standard):
+    require_installed("solc", PACKAGES / "solc")
+    assert stale(strict.generate_strict(standard, reuses=False)) == [], "run python -m tools.build_adapters"
+
+
 def test_every_standard_has_an_adapter_that_fits_the_size_limit():
     assert tuple(ADAPTER_NAMES) == STANDARDS
+    assert len({each.name for each in kit_contracts()}) == len(kit_contracts()), "the explorer finds ABIs by name"
     assert [each.name for each in kit_contracts() if len(each.runtime_code) > CODE_BYTES_MAX] == []
 
 

@@ -9,6 +9,7 @@ from shardnet.testing import Adapter, OrderFailed, Step
 from tests.readme import FAILING_ORDER
 from tests.shardnet.adapters.support import (
     NOBODY,
+    ON_BOTH_KINDS,
     STANDARDS,
     Mode,
     count,
@@ -22,7 +23,7 @@ from tests.shardnet.adapters.support import (
     wired_oapp,
 )
 
-pytestmark = [pytest.mark.long, pytest.mark.e2e]
+pytestmark = [pytest.mark.long, pytest.mark.e2e, ON_BOTH_KINDS]
 
 
 def rebasing_vault(network, version):

@@ -7,9 +7,9 @@ from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.adapters.directory import adapter_interface
 from shardnet.testing import Reverted
-from tests.shardnet.adapters.support import STANDARDS, Mode, count, deliver_all, send, skip_next_delivery
+from tests.shardnet.adapters.support import ON_BOTH_KINDS, STANDARDS, Mode, count, deliver_all, send, skip_next_delivery
 
-pytestmark = [pytest.mark.long, pytest.mark.e2e]
+pytestmark = [pytest.mark.long, pytest.mark.e2e, ON_BOTH_KINDS]
 
 
 @pytest.fixture(params=STANDARDS)

@@ -5,7 +5,7 @@ from eth_abi import encode
 
 from primitives.hashing import keccak256
 from shardnet.testing import Reverted
-from tests.shardnet.adapters.support import hyperlane_metadata, interoperable, padded, send
+from tests.shardnet.adapters.support import ON_BOTH_KINDS, hyperlane_metadata, interoperable, padded, send
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
@@ -56,6 +56,7 @@ def test_the_mailbox_has_hyperlanes_message_format_and_process_retries(network, 
         there.write.process(b"", message)
 
 
+@ON_BOTH_KINDS
 def test_the_gateway_names_the_sender_and_forwards_coins(network, recorder):
     gateway = network.adapter("erc7786")
     (job,) = network.wait_for_messages(send(gateway, 0, 1, recorder.address, b"", value=8))
@@ -63,6 +64,7 @@ def test_the_gateway_names_the_sender_and_forwards_coins(network, recorder):
     assert (received["origin"], received["value"]) == (interoperable(gateway.ids[0], network.accounts[0]), 8)
 
 
+@ON_BOTH_KINDS
 def test_the_gateway_rejects_attributes_and_malformed_recipients(network, recorder):
     gateway = network.adapter("erc7786")
     recipient = interoperable(gateway.ids[1], recorder.address)
@@ -73,6 +75,7 @@ def test_the_gateway_rejects_attributes_and_malformed_recipients(network, record
             gateway.on[0].write.sendMessage(wrong, b"", [])
 
 
+@ON_BOTH_KINDS
 def test_a_recipient_must_return_the_selector(network):
     network.shards[1].rpc("anvil_setCode", STRANGER, "0x60015f55")
     (job,) = network.wait_for_messages(send(network.adapter("erc7786"), 0, 1, STRANGER, b""))

@@ -12,9 +12,9 @@ import pytest
 from primitives.hashing import keccak256
 from shardnet.client.adapters.carriers import carried_id, is_part
 from shardnet.testing import Reverted
-from tests.shardnet.adapters.support import STANDARDS, Mode, deliver_all, send, skip_next_delivery
+from tests.shardnet.adapters.support import ON_BOTH_KINDS, STANDARDS, Mode, deliver_all, send, skip_next_delivery
 
-pytestmark = [pytest.mark.long, pytest.mark.e2e]
+pytestmark = [pytest.mark.long, pytest.mark.e2e, ON_BOTH_KINDS]
 
 STEPS = 100
 ENDLESS_LOOP = "0x5b5f56"

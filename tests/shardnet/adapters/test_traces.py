@@ -19,7 +19,7 @@ from shardnet.client.traces.job_watch import JobWatch
 from shardnet.client.traces.waiting import MessageWaiter
 from tests.shardnet.adapters import trees
 from tests.shardnet.adapters.applications import PROJECT
-from tests.shardnet.adapters.support import Mode, hyperlane_metadata, padded, send
+from tests.shardnet.adapters.support import ON_BOTH_KINDS, Mode, hyperlane_metadata, padded, send
 from tests.shardnet.adapters.trees import SCENARIOS, outline, recorder
 from tests.shardnet.cli.test_commands import run
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -58,9 +58,10 @@ def nodes(tree):
         yield from nodes(child)
 
 
+@ON_BOTH_KINDS
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_folded_tree(network, command, name):
-    assert outline(command("trace", SCENARIOS[name](network)).out) == cleandoc(SCENARIOS[name].__doc__)
+    assert outline(command("trace", SCENARIOS[name](network)).out) == trees.expected_outline(name, network)
 
 
 def test_full_tree_and_json_have_every_call(network, command):

@@ -41,6 +41,10 @@ def test_adapters_are_deployed_and_placed(project):
     assert_passes(project, "setup", 4)
 
 
+def test_strict_adapters_are_deployed_and_placed(project):
+    assert_passes(project, "kinds", 5)
+
+
 def test_jobs_are_awaited_held_and_run(project):
     assert_passes(project, "jobs", 10)
 

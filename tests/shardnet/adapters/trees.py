@@ -1,6 +1,7 @@
 """Scenarios for call trees. Each returns the hash to trace. The tests of the commands and of the explorer share them."""
 
 import re
+from inspect import cleandoc
 
 from primitives.dev_accounts import COIN
 from shardnet.testing import Network
@@ -13,6 +14,14 @@ SCENARIOS = {}
 def scenario(function):
     SCENARIOS[function.__name__] = function
     return function
+
+
+def expected_outline(name: str, network: Network) -> str:
+    """Return the outline of a scenario's tree for the kind of adapters that the network provides."""
+    text = cleandoc(SCENARIOS[name].__doc__)
+    if not network.adapter("erc7786").strict:
+        return text
+    return re.sub(r"\b(LayerZeroEndpoint|HyperlaneMailbox|Erc7786Gateway)\b", r"Strict\1", text)
 
 
 def recorder(network: Network, mode: Mode = Mode.ACCEPT):

@@ -27,7 +27,7 @@ export async function refreshAbis(isUrgent = false) {
 
 export const knowsCode = () => abis.fingerprints?.length > 0;
 
-/** Return the `name`, `size`, code `hash` and `isAdapter` of each adapter and of their directory. */
+/** Return the `name`, `size`, code `hash`, `isAdapter` and `isPart` of each contract of the adapters. */
 export const kitContracts = () => abis.kit ?? [];
 
 export const systemName = (address) => abis.system?.[address] ?? null;

@@ -18,7 +18,7 @@ const ARRIVE = selectorOf("arrive(bytes32,uint64,uint8,uint8,bytes)"), PROCEED =
 export const codeAt = (rpc, shard, address, blockNumber) =>
   codes(`${shard} ${address} ${blockNumber}`, () => orNull(rpc.shard(shard, "eth_getCode", address, blockNumber)));
 
-/** Return the `name` of the adapter or directory that has exactly this code, and whether it `isAdapter`. Return null for other code. */
+/** Return the entry of `kitContracts` that has exactly this code, or null. */
 export async function kitContractOf(rpc, shard, code) {
   const candidates = code ? kitContracts().filter(({ size }) => size === sizeOf(code)) : [];
   // The node hashes much faster than this page.

@@ -34,7 +34,8 @@ async function storedImplementation(rpc, shard, address, blockNumber) {
 }
 
 /**
- * Return the `name` of the account at `address` after a block, whether it `isAdapter`, and whether it `lacksCode`. All are unset if that state is pruned.
+ * Return the `name` of the account at `address` after a block, whether it `isAdapter` or `isPart` of one, and whether it `lacksCode`.
+ * All are unset if that state is pruned.
  * `owners` are the names of the contracts whose ABIs describe it: its own, and those of the implementations behind it.
  */
 export async function accountAt(rpc, shard, address, blockNumber, proxies = []) {
@@ -47,7 +48,8 @@ export async function accountAt(rpc, shard, address, blockNumber, proxies = []) 
   const stored = () => implementations(`${shard} ${chain[0]} ${blockNumber}`, () => storedImplementation(rpc, shard, chain[0], blockNumber));
   const next = mayBeProxy && (fixed ? `0x${fixed[1] ?? fixed[2]}` : await stored());
   const behind = next && !chain.includes(next) ? (await accountAt(rpc, shard, next, blockNumber, chain)).owners ?? [] : [];
-  return { address, name, owners: [name, ...behind], isAdapter: Boolean(kit?.isAdapter), hasCode: Boolean(code) && code !== "0x", lacksCode: code === "0x" && address !== DEVELOPER };
+  return { address, name, owners: [name, ...behind], isAdapter: Boolean(kit?.isAdapter), isPart: Boolean(kit?.isPart),
+    hasCode: Boolean(code) && code !== "0x", lacksCode: code === "0x" && address !== DEVELOPER };
 }
 
 /** Return the result of `accountAt` for a shard's newest block. It always has `owners`. */

@@ -1,6 +1,7 @@
 // Folds the inner work of adapters out of a call tree, and the calls to Inbox that authenticate a sender.
 //
 // shardnet/client/traces/folding.py has the same rules. A call that can change the state of any other contract is never hidden.
+// A strict adapter's parts, which are its modules and satellites, count as the adapter.
 
 import { selectorOf } from "./adapters.js";
 import { OUTBOX } from "./decode.js";
@@ -16,22 +17,30 @@ const authenticates = (frame) => frame.to === INBOX && isCall(frame) && !frame.e
 
 /**
  * Return the steps that remain of a leg's trace. A step has its `frame`, and either a `log` or its `inner` steps. `stepsOf(frame)` returns
- * a frame's direct steps, without `inner`. `adapters` has the addresses of adapters, and `isCarrier` is true for a delivery from a twin.
+ * a frame's direct steps, without `inner`. `accounts` has results of `accountAt` by address. `isCarrier` marks a delivery from a twin.
  */
-export function foldedSteps(trace, stepsOf, adapters, isCarrier) {
-  const runsAdapter = (frame) => isCall(frame) && adapters.has(frame.to);
+export function foldedSteps(trace, stepsOf, accounts, isCarrier) {
+  const isPart = (address) => Boolean(accounts.get(address)?.isPart);
+  const isOfAdapter = (address) => accounts.get(address)?.isAdapter || isPart(address);
+  const runsAdapter = (frame) => isCall(frame) && isOfAdapter(frame.to);
   const innerOf = (frame, depth, isAdapterCode = runsAdapter(frame)) =>
     (depth > DEPTH_MAX ? stepsOf(frame) : stepsOf(frame).flatMap((step) => shown(step, frame, depth + 1, isAdapterCode)));
   const shown = (step, parent, depth, isByAdapter) => {
     const { frame, log } = step;
     // The code that creates an adapter may be anybody's.
-    if (log) return adapters.has(log.address) && !parent.type.startsWith("CREATE") ? [] : [step];
+    if (log) return isOfAdapter(log.address) && !parent.type.startsWith("CREATE") ? [] : [step];
     if (isByAdapter ? frame.type === "STATICCALL" || frame.type === "SELFDESTRUCT" : authenticates(frame)) return [];
     if (isByAdapter && frame.type.startsWith("CREATE")) return innerOf(frame, depth, true);
+    if (isByAdapter && (isPart(frame.to) || (runsAdapter(frame) && isPart(parent.to)))) {
+      const steps = innerOf(frame, depth, true);
+      const isPassedOn = parent.error && parent.output === frame.output;
+      return !frame.error || isPassedOn ? steps : [{ frame, inner: steps }];
+    }
     const inner = innerOf(frame, depth);
     if (!isByAdapter || (frame.to === OUTBOX ? frame.error : frame.to !== parent.to)) return [{ frame, inner }];
-    // The adapter has undone this frame, because the job is blocked or its own gas ran out. That is no attempt.
-    if (frame.error && !frame.output?.startsWith(APP_FAILED)) return [];
+    // Within a failed job, this frame shows the cause, such as a security module. Elsewhere the adapter has undone it, because the
+    // job is blocked or its own gas ran out. That is no attempt.
+    if (frame.error && !frame.output?.startsWith(APP_FAILED)) return parent.output?.startsWith(APP_FAILED) ? inner : [];
     // A job's frame stays if its failure shows nowhere else.
     const isExplained = inner.length && !inner.at(-1).log && inner.at(-1).frame.error;
     return !frame.error || isExplained ? inner : [{ frame, inner }];

@@ -42,8 +42,7 @@ async function accountsOf(rpc, { shard, receipt }, steps) {
 export async function topSteps(rpc, leg, isFull) {
   const whole = [{ frame: leg.trace }];
   if (isFull) return whole;
-  const accounts = [...(await accountsOf(rpc, leg, flatten(whole).steps)).values()];
-  return foldedSteps(leg.trace, stepsOf, new Set(accounts.filter((one) => one.isAdapter).map((one) => one.address)), Boolean(leg.carrier));
+  return foldedSteps(leg.trace, stepsOf, await accountsOf(rpc, leg, flatten(whole).steps), Boolean(leg.carrier));
 }
 
 /** Return the addresses whose code handled a call. If it passed its input on by DELEGATECALL, the innermost comes first. */

@@ -15,7 +15,8 @@ const JOB_WORDS = 12, DONE = 2;
 const [QUEUED, SUCCEEDED, FAILED, RESENT] = ["JobQueued(bytes32,address,bytes4)", "JobDone(bytes32)", "JobFailed(bytes32,bytes)", "Resent(bytes32,uint32,uint64)"]
   .map((signature) => `0x${keccak(signature)}`);
 const [GET_JOB, JOBS_OF, CARRIER_OF, MISSING_PARTS] = ["getJob(bytes32)", "jobsOf(bytes32)", "carrierOf(uint32,uint64)", "missingParts(uint32,uint64,uint64)"].map(selectorOf);
-const FUNCTIONS = { "13137d65": "lzReceive", d0a10260: "lzCompose", "56d5d475": "handle", "2432ef26": "receiveMessage" };
+const FUNCTIONS = { "13137d65": "lzReceive", d0a10260: "lzCompose", "56d5d475": "handle", "2432ef26": "receiveMessage",
+  "475b6d9e": "nativeDrop" };
 const finished = chainMap(), searches = cached(CACHED_MAX);
 
 const hex = (number) => `0x${number.toString(16)}`;

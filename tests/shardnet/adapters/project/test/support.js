@@ -38,7 +38,10 @@ export async function send(adapter, to, text, { gas = JOB_GAS, value = 0n, ...op
   const { read, write } = adapter.on[0];
   const id = adapter.ids[1];
   const payload = stringToHex(text);
-  if (adapter.standard === "hyperlane") return write.dispatch([id, pad(to), payload, concat(["0x0001", sized(0, 32), sized(gas, 32), zeroAddress])]);
+  if (adapter.standard === "hyperlane") {
+    const message = [id, pad(to), payload, concat(["0x0001", sized(0, 32), sized(gas, 32), zeroAddress])];
+    return write.dispatch(message, { value: adapter.strict ? await read.quoteDispatch(message) : 0n });
+  }
   if (adapter.standard === "erc7786") return write.sendMessage([interoperable(id, to), payload, []], { value });
   const args = [[id, pad(to), payload, lzOptions({ gas, value, ...options }), false], zeroAddress];
   return write.send(args, { value: (await read.quote(args)).nativeFee });

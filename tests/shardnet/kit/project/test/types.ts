@@ -41,6 +41,8 @@ const pending: Job[] = await network.jobs();
 const isJob: boolean = (await network.runJob(pending[0], { gas: 2n * pending[0].gas, account: network.accounts[1] })).kind === "job";
 await network.releaseJobs();
 await adapter(own, "hyperlane");
+await adapter(own, "erc7786", { strict: true, gas: 1_000_000 });
+await adapter(own, "layerzero", { strict: true, contracts: { executor: [endpoint.contracts.executor.address] } });
 await holdJobs(own);
 for (const job of await jobs(own, { abi: artifact.abi })) if (isJob && job.state !== "blocked") await runJob(own, job);
 await releaseJobs(own);
