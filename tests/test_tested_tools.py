@@ -31,8 +31,8 @@ PACKAGES = {
     "Kubernetes": "kubernetes-server",
 }
 """The package that is pinned for each row."""
-UNPINNED = {"Linux x86-64", "Python", "Node", "Docker", "Compose", "Prometheus"}
-"""Rows whose version is that of the machine, or of its Debian packages."""
+UNPINNED = {"Linux x86-64", "Python", "Node", "Docker", "Compose", "Prometheus", "Hyperlane CLI"}
+"""Rows whose version is that of the machine, of its Debian packages, or of a run outside the test suite."""
 VERSION = r"\d+(?:\.\d+)*"
 
 
