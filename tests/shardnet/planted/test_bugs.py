@@ -26,7 +26,7 @@ def network(folder):
 @pytest.mark.parametrize("name", BUGS)
 def test_one_order_fails_and_the_serial_order_passes(network, folder, name):
     users, invariant = deploy(network, folder, name)
-    with pytest.raises(OrderFailed, match="Then: .* returned False"):
+    with pytest.raises(OrderFailed, match=r"Then: .* returned False"):
         network.explore(users, invariant, replay=BUGS[name].replay)
     for steps in users.values():
         for step in steps:
