@@ -18,6 +18,7 @@ from primitives.support.hash_backend import ETH_HASH_BACKEND
 from shard.engine.native.loading.cache import installed_folder
 from shard.engine.native.loading.compiling import COMMAND
 from shard.engine.native.loading.key import ROOT, current_key
+from tests import solc_cache
 from tests.areas import AREAS, GATE, LONG, QUICK, SUITES, function_of, suite_of
 from tests.reports import Reports
 from tests.scheduling import Scheduler
@@ -79,6 +80,8 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.import_plugin("tests.leaks")
     if not hasattr(config, "workerinput"):
         _install_interpreter()
+        solc_cache.evict_oldest(solc_cache.FOLDER)
+        os.environ.update(solc_cache.cache_variables(solc_cache.FOLDER))
     if folder := config.getoption("reports"):
         config.pluginmanager.register(Reports(config, Path(folder).absolute()))
         config.pluginmanager.register(Stopwatch(Path(folder).absolute() / "durations.json"))

@@ -156,9 +156,9 @@ def test_validator_reports_a_remedy_when_a_referenced_beacon_block_is_missing():
     assert run(world, 60, lambda: lag(world, world.nodes[3]) <= 2)
 
 
-def catch_up_ms(world, fault):
-    """Start the absent validator, and return the time that it needs. The observer with `fault` connects three seconds before the rest."""
-    *honest, returning, faulty = world.nodes
+def catch_up_ms(world, fault, nodes=None):
+    """Start the absent node, and return the time that it needs. The observer with `fault` connects three seconds before the rest."""
+    *honest, returning, faulty = nodes or world.nodes
     faulty.peer_fault = fault
     returning.start()
     world.checks.after_restart(returning, world.now_ms)
@@ -179,13 +179,17 @@ def test_returning_validator_catches_up_although_a_faulty_peer_connects_first(fa
 
 
 @pytest.mark.long
-@pytest.mark.timeout(3600)  # It computes for minutes, so a busy machine can exceed the default.
 def test_slow_peer_increases_sync_time_of_2000_blocks_by_at_most_half():
-    times = []
-    for fault in (None, "drips"):
-        world = started(epoch_length=10_000, observers=1)
-        leave_behind(world, world.nodes[3], 2005)
-        times.append(catch_up_ms(world, fault))
+    """One validator makes the blocks alone, and both measurements share them. Consensus costs far more than syncing."""
+    world = started(epoch_length=10_000, nodes=1, observers=3)
+    validator, *returning, faulty = world.nodes
+    for node in returning:
+        world.stop(node)
+    leave_behind(world, faulty, 2005)
+    world.start(faulty)
+    assert run(world, 200, lambda: lag(world, faulty) <= 0)
+    times = [catch_up_ms(world, fault, [validator, node, faulty]) for node, fault in zip(returning, (None, "drips"), strict=True)]
+    assert all(node.executors[SHARD].begins() == 0 for node in returning), "they fetched blocks, and no state"
     print(f"without a dripping peer: {times[0]} ms, with one: {times[1]} ms")
     assert times[1] <= 1.5 * times[0]
 

@@ -99,11 +99,11 @@ def check_rollup(dev: Dev) -> None:
             process.terminate()
 
 
-@pytest.mark.long
-@pytest.mark.timeout(600)
-def test_dev_network_still_works_after_ten_thousand_blocks_advance_its_timestamps(tmp_path: Path) -> None:
+def check_after_ten_thousand_blocks(tmp_path: Path, transactions: int) -> None:
+    """Mine empty blocks and then one block per transaction. Check messages, a rollup and a restart."""
     with running("--state", str(tmp_path / "state")) as dev:
-        for nonce in range(10_000):
+        dev("anvil_mine", hex(10_001 - transactions))
+        for nonce in range(transactions):
             dev("eth_sendRawTransaction", "0x" + sign(KEY, dev.info["shards"][0]["chainId"], nonce, 21_000, RECEIVER, 1, b"").hex())
         assert time_of(dev) >= time_of(dev, "0x1") + 10_000
         dev.send_across()
@@ -117,3 +117,14 @@ def test_dev_network_still_works_after_ten_thousand_blocks_advance_its_timestamp
         dev.send_across()
         assert dev.balance(RECEIVER, 1) == 3
         assert time_of(dev, shard=1) >= time_of(dev) > last
+
+
+@pytest.mark.long
+def test_dev_network_still_works_after_ten_thousand_blocks_advance_its_timestamps(tmp_path: Path) -> None:
+    """The transactions alone outrun every allowance for clock drift, and span several crosslinks and the reach of BLOCKHASH."""
+    check_after_ten_thousand_blocks(tmp_path, transactions=600)
+
+
+@pytest.mark.release
+def test_dev_network_still_works_after_ten_thousand_transactions(tmp_path: Path) -> None:
+    check_after_ten_thousand_blocks(tmp_path, transactions=10_000)

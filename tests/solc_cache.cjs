@@ -1,0 +1,41 @@
+// Loaded into every Node.js process of the tests (tests/solc_cache.py). In a solc.cjs, it caches the results of npm's compiler.
+const { basename, dirname, join } = require("node:path");
+
+// V8 optimizes a function of the compiler after about this many executed bytes. With its default, optimizing costs more than it saves.
+const TIERING_BUDGET_BYTES = 200_000_000;
+
+function cacheCompiler(entry, folder) {
+  const { createHash } = require("node:crypto");
+  const fs = require("node:fs");
+  const compiler = fs.readFileSync(join(dirname(entry), "soljson.js"));
+
+  function cached(method, ...parameters) {
+    const file = join(
+      folder,
+      createHash("sha256")
+        .update(compiler)
+        .update(JSON.stringify([method, parameters]))
+        .digest("hex"),
+    );
+    // A callback may read further sources, which the key does not cover.
+    if (parameters.length <= 1 && fs.existsSync(file)) return fs.readFileSync(file, "utf8");
+    require("node:v8").setFlagsFromString(`--wasm-tiering-budget=${TIERING_BUDGET_BYTES}`);
+    delete require.cache[entry];
+    const result = require(entry)[method](...parameters);
+    fs.writeFileSync(`${file}.${process.pid}`, result);
+    fs.renameSync(`${file}.${process.pid}`, file);
+    return result;
+  }
+
+  const exports = { version: () => cached("version"), compile: (...parameters) => cached("compile", ...parameters) };
+  require.cache[entry] = { id: entry, filename: entry, loaded: true, exports };
+}
+
+if (basename(process.argv[1] ?? "") === "solc.cjs" && process.env.TEST_SOLC_CACHE) {
+  try {
+    cacheCompiler(require.resolve("solc", { paths: [process.cwd(), dirname(process.argv[1])] }), process.env.TEST_SOLC_CACHE);
+  } catch (error) {
+    // The script reports a missing compiler itself.
+    if (error.code !== "MODULE_NOT_FOUND") throw error;
+  }
+}
