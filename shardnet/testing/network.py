@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Self
+from typing import Literal, Self
 from urllib.parse import urlsplit
 
 from eth_utils import to_checksum_address
@@ -309,8 +309,9 @@ class Network:
     def explore(
         self,
         users: Mapping[str, Sequence[Step]],
-        invariant: Check,
+        invariant: Check | None,
         *,
+        search: Literal["random", "delays"] = "random",
         always: Check | None = None,
         orders_max: int = ORDERS_MAX,
         seed: int = 0,
@@ -322,8 +323,12 @@ class Network:
     ) -> Exploration:
         """Test every interleaving of the users' steps and message deliveries. Print and return the count, or raise OrderFailed.
 
-        `always` is checked after each step and delivery, and `invariant` at the end of each interleaving. At most `orders_max`
-        interleavings run, sampled with `seed`. To rerun a failed one, pass its name from the error as `replay`.
+        `always` is checked after each step and delivery, and `invariant` at the end of each interleaving. Beside `always`, it may be None.
+        At most `orders_max` interleavings run. Prefer `search="delays"`, which starts with the serial order, then delays one message,
+        then two, and says which bound it has covered. It raises UserError for a mistake in the test, such as a check that never runs.
+        The default search draws each move at random, and only cautions. `seed` chooses the sample of either.
+
+        To rerun a failed interleaving, pass its name from the error as `replay`.
         `fail_fast` stops at the first failure. `shrink` leaves out of a failing order the steps that do not matter, which takes at most
         100 more runs. A terminal shows the progress. The reported order runs once more, for its call trees.
 
@@ -338,6 +343,7 @@ class Network:
             self.shards,
             users,
             invariant,
+            search=search,
             always=always,
             orders_max=orders_max,
             seed=seed,

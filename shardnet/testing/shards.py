@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import time
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
@@ -15,7 +16,7 @@ from shardnet.client.calls import CALL_TRACER, call_object, cause_of, explain_de
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import with_checksum
 from shardnet.client.logs import is_coin_transfer
-from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
+from shardnet.client.rpc import REVERTED_CODE, CallRefused, Calls, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender
 from shardnet.testing.parameters import address_in, check_account, check_integers, check_wei
 from shardnet.testing.values import ContractError, Event, python_values
@@ -72,6 +73,28 @@ class Session:
         return contract
 
 
+class ShardRequest(NamedTuple):
+    """A JSON-RPC request that a test has sent."""
+
+    shard: int
+    method: str
+    params: tuple[Any, ...]
+
+
+class _RecordingClient(ShardClient):
+    """Appends its requests to `requests`, while that is a list."""
+
+    def __init__(self, client: Client, shard: int) -> None:
+        super().__init__(client, shard)
+        self._shard = shard
+        self.requests: list[ShardRequest] | None = None
+
+    def batch(self, calls: Calls) -> list[Any]:
+        if self.requests is not None:
+            self.requests += [ShardRequest(self._shard, method, tuple(params)) for method, params in calls]
+        return super().batch(calls)
+
+
 class Shard:
     """A shard of a network. A `sender` argument is one of the node's accounts or a secret key. It defaults to account 0."""
 
@@ -80,7 +103,7 @@ class Shard:
         self.url = url
         """The shard's JSON-RPC URL, for web3.py or other clients."""
         self._session = session
-        self._rpc = ShardClient(session.client, number)
+        self._rpc = _RecordingClient(session.client, number)
 
     def __repr__(self) -> str:
         return f"<shard {self.number} at {public_url(self.url)}>"
@@ -153,7 +176,9 @@ class Shard:
                 continue
             topics = [bytes.fromhex(topic[2:]) for topic in log["topics"]]
             data = bytes.fromhex(log["data"][2:])
-            decoded = self._session.abis.event(topics, data, self._owners(finder, log["address"]))
+            # The emitter's own ABI has precedence, and spares the requests that look for a proxy.
+            own = self._session.abis.event(topics, data, [finder.contract(log["address"])], tries_others=False)
+            decoded = own or self._session.abis.event(topics, data, self._owners(finder, log["address"]))
             if decoded is not None and not decoded.is_ambiguous:
                 names = [argument.name or str(at) for at, argument in enumerate(decoded.arguments)]
                 args = dict(zip(names, python_values(decoded), strict=True))
@@ -189,3 +214,16 @@ class Shard:
 def client_of(shard: Shard) -> ShardClient:
     """Return a shard's connection, in the form that `shardnet.client` takes."""
     return shard._rpc
+
+
+@contextmanager
+def recorded_requests(shards: Sequence[Shard]) -> Iterator[list[ShardRequest]]:
+    """Yield a list that collects the requests to `shards` during the `with` block."""
+    requests: list[ShardRequest] = []
+    for shard in shards:
+        shard._rpc.requests = requests
+    try:
+        yield requests
+    finally:
+        for shard in shards:
+            shard._rpc.requests = None

@@ -83,9 +83,11 @@ class Abis:
             return decoded.shortened(REASON_CHARACTERS_MAX)
         return shortened("0x" + output.hex()) if output else ""
 
-    def event(self, topics: Sequence[bytes], data: bytes, owners: Owners = ()) -> Decoded | None:
-        """Decode a log. An indexed string, array or tuple appears as its hash."""
-        return self._best("event", topics[0], owners, lambda entry: _event(entry, topics, data)) if topics else None
+    def event(self, topics: Sequence[bytes], data: bytes, owners: Owners = (), *, tries_others: bool = True) -> Decoded | None:
+        """Decode a log. An indexed string, array or tuple appears as its hash. Without `tries_others`, use only the ABIs of `owners`."""
+        if not topics:
+            return None
+        return self._best("event", topics[0], owners, lambda entry: _event(entry, topics, data), tries_others=tries_others)
 
     def _best(
         self, kind: str, key: bytes, owners: Owners, decode: Callable[[Entry], Decoded | None], *, tries_others: bool = True

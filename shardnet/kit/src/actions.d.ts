@@ -161,7 +161,12 @@ export type Check = () => unknown;
 
 /** The options of `explore`. */
 export interface ExploreOptions extends DecodeOptions {
-  /** A check that runs after each step, delivery and job. */
+  /**
+   * Prefer "delays", which starts with the serial order, then delays one message, then two, and says which bound it has covered.
+   * It throws for a mistake in the test, such as a check that never runs. The default, "random", draws each move, and only cautions.
+   */
+  search?: "delays" | "random";
+  /** A check that runs after each step, delivery and job. Beside it, the invariant may be null. */
   always?: Check;
   /** The maximum number of orders. If there are more, a sample runs. The default is 100. */
   ordersMax?: number;
@@ -185,10 +190,12 @@ export interface Exploration {
   orders: number;
   /** Whether these were all distinct orders. */
   isComplete: boolean;
-  /** The printed summary. It names the steps and messages that never succeeded, and the steps that never sent a transaction. */
+  /** The printed summary. It names mistakes in the test, and the steps and messages that never succeeded or never sent anything. */
   summary: string;
-  /** If `ordersMax` ended the search after ten orders or more, a rough estimate of the number of distinct orders. */
+  /** If `ordersMax` ended a random search after ten orders or more, a rough estimate of the number of distinct orders. */
   ordersEstimate: number | null;
+  /** After an incomplete `search: "delays"`: every order ran that has the steps as listed, and at most this many delayed messages. */
+  delayBound?: number | null;
 }
 
 /**
@@ -215,5 +222,5 @@ export class OrderFailed extends Error {
  * A terminal shows the progress, from Node.js 20.16.
  */
 export function explore(
-  clients: readonly Client[], users: Record<string, readonly Step[]>, invariant: Check, options?: ExploreOptions,
+  clients: readonly Client[], users: Record<string, readonly Step[]>, invariant: Check | null, options?: ExploreOptions,
 ): Promise<Exploration>;

@@ -68,7 +68,7 @@ export interface Network {
    * Run the users' steps and their messages in every distinct order, and check `invariant` after each. This needs `shardnet dev`.
    * If an order fails, throw `OrderFailed`, whose report ends with that order's call trees.
    */
-  explore(users: Record<string, readonly Step[]>, invariant: Check, options?: ExploreOptions): Promise<Exploration>;
+  explore(users: Record<string, readonly Step[]>, invariant: Check | null, options?: ExploreOptions): Promise<Exploration>;
   /** Snapshot all shards, the messages between them and the clock, and return the id. This needs `shardnet dev` or a single node. */
   snapshot(): Promise<Hex>;
   /** Return to a snapshot. This deletes it and all later ones. Throw if it was already deleted. */

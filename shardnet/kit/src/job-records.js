@@ -74,8 +74,12 @@ export function failureIn({ topics, data }) {
 }
 
 /** Return the gas that makes a transaction on this shard run a job as a delivery would. */
-export async function runGas(client, { gas }) {
-  const block = await rpc(client, "eth_getBlockByNumber", "latest", false);
+export async function runGas(client, job) {
+  return runGasAfter(await rpc(client, "eth_getBlockByNumber", "latest", false), job);
+}
+
+/** Return the same as `runGas`, for a shard whose latest JSON-RPC block is `block`. */
+export function runGasAfter(block, { gas }) {
   // Only blocks since Amsterdam have a slot number.
   if (!(block.slotNumber ?? block.evmSlotNumber) || gas >= RAISED_GAS_MAX) return gas;
   const raised = AMSTERDAM_GAS_FACTOR * gas;

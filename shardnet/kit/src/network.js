@@ -10,6 +10,7 @@ import { waitForMessages } from "./following.js";
 import { warnIfStale } from "./freshness.js";
 import { deliverMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
 import { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";
+import { recording } from "./order-requests.js";
 import { explore } from "./orders.js";
 import { startDev } from "./process.js";
 import { projectErrors } from "./project.js";
@@ -76,7 +77,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
       mode: "anvil",
       chain: shardChain(shard, { url, chainIdBase }),
       account: accounts[0],
-      transport: explainingReverts(http(undefined, { timeout: REQUEST_MS_MAX })),
+      transport: recording(explainingReverts(http(undefined, { timeout: REQUEST_MS_MAX }))),
       pollingInterval: POLL_MS,
       cacheTime: 0, // A cached block number would be wrong after a send or a revert.
     }).extend(publicActions).extend(walletActions),
@@ -122,6 +123,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
     releaseJobs: () => releaseJobs(shards),
     explore: (users, invariant, options) => explore(shards, users, invariant, {
       trace: (hash) => runTrace(command, url, hash, "--fold-inbox"), explorer, ...withAbis(options),
+      hasStrayCheck: typeof options === "function",
     }),
     snapshot: () => shards[0].snapshot(),
     async revert(id) {

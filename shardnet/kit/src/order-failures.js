@@ -1,5 +1,5 @@
 // Describes the errors of the steps and checks of an order.
-import { isHex } from "viem";
+import { isHex, stringify } from "viem";
 import { decodeError, formatError, printable } from "./errors.js";
 
 /**
@@ -7,20 +7,26 @@ import { decodeError, formatError, printable } from "./errors.js";
  * `assertion` is like `kind`, but the same whichever step ran last. `location` is the file name and line in the test.
  */
 export function asFailure(thrown, place, cause) {
-  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
-  const frames = String(error.stack).split("\n").filter((frame) => /:\d+:\d+\)?$/.test(frame) && !/[( ]node:/.test(frame));
+  const error = asError(thrown);
+  const frames = String(error.stack)
+    .split("\n")
+    .filter((frame) => /:\d+:\d+\)?$/.test(frame) && !/[( ]node:/.test(frame));
   // The frames from the kit's own files outwards differ between a search and a rerun.
-  const end = frames.findIndex((frame) => /order-(run|failures)\.js:/.test(frame));
-  const own = end < 0 ? frames : frames.slice(0, end), assertion = [place, error.name, ...own].join("\n");
+  const end = frames.findIndex((frame) => /order-(run|failures|requests)\.js:/.test(frame));
+  const own = end < 0 ? frames : frames.slice(0, end),
+    assertion = [place, error.name, ...own].join("\n");
   const location = own.find((frame) => !frame.includes("node_modules"))?.match(/([^/\\( ]+:\d+):\d+\)?$/)?.[1];
   return { error, kind: `${cause} ${assertion}`, assertion, location };
 }
 
-export async function failureOf(check, place, cause) {
+/** Return an Error with a text as its message. JavaScript can throw any value. */
+export function asError(thrown) {
+  if (thrown instanceof Error && typeof thrown.message === "string") return thrown;
   try {
-    return await check?.() === false ? { error: new Error("the check returned false"), kind: `${cause} ${place}`, assertion: place } : null;
-  } catch (error) {
-    return asFailure(error, place, cause);
+    const isPlain = typeof thrown === "object" && [undefined, Object.prototype.toString].includes(thrown?.toString);
+    return new Error(isPlain ? stringify(thrown) : String(thrown), { cause: thrown });
+  } catch {
+    return new Error("a value that cannot be printed", { cause: thrown });
   }
 }
 
@@ -32,5 +38,5 @@ export function revertReason(error, abi = []) {
   const output = revert.raw ?? error.walk((cause) => isHex(cause?.data))?.data;
   const decoded = revert.data?.errorName ? { name: revert.data.errorName, args: revert.data.args ?? [] } : decodeError(abi, output);
   if (decoded) return printable(formatError(decoded));
-  return printable(output?.length >= 10 ? `the unknown error ${output.slice(0, 10)}` : revert.details ?? "no reason");
+  return printable(output?.length >= 10 ? `the unknown error ${output.slice(0, 10)}` : (revert.details ?? "no reason"));
 }

@@ -2,8 +2,10 @@
 import { decodeFunctionData } from "viem";
 import { deliverMessage } from "./holding.js";
 import { runsAndWaits, watchStep } from "./order-activity.js";
-import { asFailure, failureOf, revertReason } from "./order-failures.js";
-import { Scheduler } from "./order-jobs.js";
+import { asFailure, revertReason } from "./order-failures.js";
+import { jobsFrom, Scheduler } from "./order-jobs.js";
+import { brokenPromise, ignoredVerdict, ownDelivery, unfinishedWork } from "./order-mistakes.js";
+import { recordRequests } from "./order-requests.js";
 
 const MOVES_MAX = 200;
 /** Position of the flag's last digit in a hex call of `onCrossShardResult(id, success, returnData)`. */
@@ -13,18 +15,23 @@ const SUCCESS_DIGIT = 137;
 export const stepIds = (user, steps) => steps.map((_, index) => `${user}:${index + 1}`);
 
 /** Return the id and the words of each step. */
-export const allSteps = (users) => [...users].flatMap(([user, own]) => stepIds(user, own).map((id, at) => ({ id, line: `${user} ${own[at].name}` })));
+export const allSteps = (users) =>
+  [...users].flatMap(([user, own]) => stepIds(user, own).map((id, at) => ({ id, line: `${user} ${own[at].name}` })));
 
 export class OrderRun {
   /** For each step that has run, its line if it has always reverted. Otherwise null. */
   reverts = new Map();
   /** Like `reverts`, for the steps that have always sent nothing. */
   idle = new Map();
+  /** A sentence for each way in which the test checks less than it seems to. */
+  mistakes = new Set();
+  /** The `name` and `line` of a move that has begun, but is not yet part of `order`. */
+  running = null;
 
   /** `users` is a Map from names to steps. Call `start` before any other method. */
   constructor(clients, users, { invariant, always, abi, abiAt, retries = true }) {
     Object.assign(this, { clients, users, invariant, always, decoding: { abi, abiAt } });
-    this.scheduler = new Scheduler(clients, retries, this.decoding);
+    this.scheduler = new Scheduler(clients, retries, this.decoding, (subject, mistake) => this.#note(subject, mistake));
   }
 
   async start() {
@@ -41,9 +48,41 @@ export class OrderRun {
     const steps = [...this.users].map(([user, own]) => [user, own[this.#position(user)]]).filter(([, step]) => step);
     const { held, jobs } = this.order.backlog;
     const deliveries = held.map(({ source, destination }) => [`${source}>${destination}`, destination]);
-    const moves = [...steps.map(([user, step]) => [user, step.shard ?? null]), ...deliveries, ...[...jobs].map(([name, job]) => [name, job.shard])];
+    const moves = [
+      ...steps.map(([user, step]) => [user, step.shard ?? null]),
+      ...deliveries,
+      ...[...jobs].map(([name, job]) => [name, job.shard]),
+    ];
     // `always` sees the state between two moves, so with it even the order of moves on different shards matters.
     return new Map(this.always ? moves.map(([move]) => [move, null]) : moves);
+  }
+
+  /** Return USER>STEP for a ready move, followed by .N for the Nth message of each move on the way. */
+  originOf(move) {
+    if (this.users.has(move)) return `${move}>${this.#position(move) + 1}`;
+    const { jobs, origins } = this.order.backlog;
+    return jobs.has(move) ? move : origins.get(this.#headOf(move).id).name;
+  }
+
+  /** Return the users who have a message in flight. */
+  waitingUsers() {
+    const { jobs, held, origins } = this.order.backlog;
+    const names = [...jobs.keys(), ...held.flatMap(({ id }) => origins.get(id)?.name ?? [])];
+    return new Set(names.map((name) => name.split(">")[0]));
+  }
+
+  hasBlockedJobs() {
+    return this.order.backlog.blocked.size > 0;
+  }
+
+  /** Return a line for each job that was still blocked at the end of all `orders`. */
+  blockedJobs(orders) {
+    const [{ backlog, moves }] = orders;
+    const stuck = [...backlog.blocked].filter(([name]) => orders.every((order) => order.backlog.blocked.has(name) && !order.failure));
+    return stuck.map(([, job]) => {
+      const origin = this.#describe(moves[job.origin.line - 1]?.cause, job.source);
+      return `the job of ${job.functionName} from ${origin} never runs, because an earlier message blocks it`;
+    });
   }
 
   /** Run a move. Return the users with a step on a shard to which it has sent a job. Such a step could notice the arrival. */
@@ -53,8 +92,9 @@ export class OrderRun {
     if (moves.length === MOVES_MAX) {
       throw new Error(`A run of explore() exceeded ${MOVES_MAX} steps and message deliveries: check the contracts for a message loop.`);
     }
+    this.running = { name: move, line: this.#lineOf(move) };
     const { cause, success, line, origin, failure, delivery, activity } = await this.#perform(move);
-    const backlog = await this.scheduler.collect(before, { name: origin.name, line: lines.length + 1 });
+    const backlog = await this.scheduler.collect(before, { name: origin.name, line: lines.length + 1 }, ready.get(move));
     this.order = {
       moves: [...moves, { name: move, cause, success }],
       choices: [...choices, { options: ready.size, shard: ready.get(move), after: origin.line }],
@@ -62,15 +102,21 @@ export class OrderRun {
       deliveries: [...deliveries, delivery],
       activities: [...activities, activity],
       backlog,
-      failure: failure ?? await failureOf(this.always, "always", cause),
+      failure: null,
       leftOut,
     };
+    this.running = null;
+    this.order = { ...this.order, failure: failure ?? (await this.#check(this.always, "always", cause)) };
     return [...this.users.keys()].filter((user) => this.users.get(user).some(({ shard }) => backlog.reached.has(shard)));
+  }
+
+  leaveOut(leftOut) {
+    this.order = { ...this.order, leftOut };
   }
 
   /** Run those of `moves` that can run, then all remaining ones, but never the steps in `leftOut`. Return the finished order. */
   async follow(moves, leftOut) {
-    this.order = { ...this.order, leftOut };
+    this.leaveOut(leftOut);
     for (const move of moves) if (this.ready().has(move)) await this.run(move);
     while (this.ready().size) await this.run([...this.ready().keys()][0]);
     return this.finish();
@@ -78,7 +124,8 @@ export class OrderRun {
 
   /** Run one user after another, and deliver all messages before each step, as an ordinary test does. Return the finished order. */
   async serially(users) {
-    for (let ready; (ready = [...this.ready().keys()]).length;) {
+    while (this.ready().size) {
+      const ready = [...this.ready().keys()];
       await this.run(ready.find((move) => !this.users.has(move)) ?? users.find((user) => ready.includes(user)));
     }
     return this.finish();
@@ -86,7 +133,7 @@ export class OrderRun {
 
   /** Check the invariant, unless the order has failed already. Return the order. */
   async finish() {
-    return { ...this.order, failure: this.order.failure ?? await failureOf(this.invariant, "invariant") };
+    return { ...this.order, failure: this.order.failure ?? (await this.#check(this.invariant, "invariant")) };
   }
 
   async save() {
@@ -94,9 +141,44 @@ export class OrderRun {
   }
 
   async restore({ id, order }) {
+    if (!(await this.clients[0].request({ method: "evm_revert", params: [id] }))) {
+      throw new Error("explore() cannot restore its snapshot: remove any evm_revert or network reset from the steps.");
+    }
     this.order = order;
-    if (await this.clients[0].request({ method: "evm_revert", params: [id] })) return;
-    throw new Error("explore() cannot restore its snapshot: remove any evm_revert or network reset from the steps.");
+    this.running = null;
+  }
+
+  #note(subject, mistake) {
+    if (mistake) this.mistakes.add(`${subject} ${mistake}.`);
+  }
+
+  async #check(check, place, cause) {
+    if (!check) return null;
+    const requests = [];
+    let result;
+    try {
+      result = await recordRequests(this.clients, requests, check);
+    } catch (error) {
+      return asFailure(error, place, cause);
+    }
+    const subject = place === "always" ? "The check `always`" : "The invariant";
+    this.#note(subject, unfinishedWork(result, requests) ?? ignoredVerdict(result));
+    if (place === "always") this.#note(subject, ownDelivery(requests));
+    return result === false ? { error: new Error("the check returned false"), kind: `${cause} ${place}`, assertion: place } : null;
+  }
+
+  #headOf(channel) {
+    return this.order.backlog.held.find(({ source, destination }) => `${source}>${destination}` === channel);
+  }
+
+  /** Return the report line of a ready move, without an outcome. */
+  #lineOf(move) {
+    if (this.users.has(move)) return `${move} ${this.users.get(move)[this.#position(move)].name}`;
+    const { jobs, origins } = this.order.backlog;
+    const job = jobs.get(move);
+    if (job) return `shard ${job.shard} ${job.failures ? "retries" : "runs"} the job from ${placeOf(job.origin, job.source)}`;
+    const { id, kind, source, destination } = this.#headOf(move);
+    return `shard ${destination} receives the ${kind} from ${placeOf(origins.get(id), source)}`;
   }
 
   /** Return the index of the user's next step, or -1 if none is left. */
@@ -112,12 +194,21 @@ export class OrderRun {
   }
 
   async #step(user) {
-    const position = this.#position(user), step = this.users.get(user)[position], cause = stepIds(user, this.users.get(user))[position];
-    const origin = { name: `${user}>${position + 1}`, line: this.order.moves.findLastIndex(({ name }) => name === user) + 1 };
+    const position = this.#position(user),
+      step = this.users.get(user)[position],
+      cause = stepIds(user, this.users.get(user))[position];
+    const origin = { name: this.originOf(user), line: this.order.moves.findLastIndex(({ name }) => name === user) + 1 };
     const finish = await watchStep(this.clients, (step.shard ?? null) === null);
-    let line = `${user} ${step.name}`, success = false, hasWaited = true;
+    let { line } = this.running;
+    let success = false;
+    let hasWaited = true;
+    const subject = `The step "${line}"`;
+    const requests = [];
     try {
-      hasWaited = await runsAndWaits(() => step.run());
+      hasWaited = await runsAndWaits(async () => {
+        const result = await recordRequests(this.clients, requests, () => step.run());
+        this.#note(subject, unfinishedWork(result, requests));
+      });
       success = true;
       this.reverts.set(cause, null);
     } catch (error) {
@@ -127,6 +218,9 @@ export class OrderRun {
       line += `, which reverts: ${reason}`;
       if (!this.reverts.has(cause)) this.reverts.set(cause, line);
     }
+    this.#note(subject, ownDelivery(requests));
+    // With `always`, no order is skipped.
+    if (Number.isInteger(step.shard) && !this.always) this.#note(subject, brokenPromise(requests, step.shard, this.order.backlog.adapters));
     const activity = await finish(success);
     // A step that did not wait for its transaction may see the one that it sent in an earlier order.
     activity.isIdle ||= !hasWaited && Boolean(this.idle.get(cause));
@@ -139,21 +233,23 @@ export class OrderRun {
   }
 
   async #deliver(source, destination) {
-    const { id, kind, success, reason } = await deliverMessage(this.clients, source, destination, this.decoding);
+    const { id, success, reason } = await deliverMessage(this.clients, source, destination, this.decoding);
     const held = this.order.backlog.held.find((message) => message.id === id);
     const origin = this.order.backlog.origins.get(id);
     const cause = this.#cause(origin);
-    const line = withReason(`shard ${destination} receives the ${kind} from ${placeOf(origin, source)}`, reason);
+    const line = withReason(this.running.line, reason);
     return { cause, success, line, origin, delivery: this.#details(held, cause, success, reason), activity: origin.line ? {} : { id } };
   }
 
   async #runJob(job) {
-    const { origin, shard, source, functionName: label } = job;
+    const { origin, shard, source, functionName: name } = job;
+    const siblings = jobsFrom(this.order.backlog, origin.line);
+    const label = siblings.length > 1 ? `${name}, job ${siblings.indexOf(origin.name) + 1} of ${siblings.length}` : name;
     const reason = await this.scheduler.run(job);
     const success = reason === null;
     const cause = this.#cause(origin);
-    const line = withReason(`shard ${shard} ${job.failures ? "retries" : "runs"} the job from ${placeOf(origin, source)}`, reason);
-    const caution = success ? null : `the job of ${label} from ${this.#describe(cause, source)} fails on shard ${shard}: ${reason}`;
+    const line = withReason(this.running.line, reason);
+    const caution = success ? null : `the job of ${name} from ${this.#describe(cause, source)} fails on shard ${shard}: ${reason}`;
     return { cause, success, line, origin, delivery: { key: origin.name, label, caution }, activity: origin.line ? {} : { id: job.id } };
   }
 
@@ -170,8 +266,9 @@ export class OrderRun {
    * or says that a result's call failed. `caution` names the message and its failure without line numbers, or is null after a success.
    */
   #details({ kind, source, destination, to, data }, cause, success, reason) {
-    const { abi, abiAt } = this.decoding, hasCallFailed = kind === "result" && data[SUCCESS_DIGIT] === "0";
-    const name = kind === "call" ? functionName(abiAt?.(to), data) ?? functionName(abi, data) : null;
+    const { abi, abiAt } = this.decoding,
+      hasCallFailed = kind === "result" && data[SUCCESS_DIGIT] === "0";
+    const name = kind === "call" ? (functionName(abiAt?.(to), data) ?? functionName(abi, data)) : null;
     const origin = this.#describe(cause, source);
     return {
       key: JSON.stringify([cause, kind, destination, to, data.slice(0, 10), hasCallFailed]),

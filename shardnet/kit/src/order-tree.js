@@ -1,4 +1,4 @@
-// Chooses the orders that `explore` runs, as shardnet.testing.orders.tree does in Python.
+// Chooses the orders of the random search, as shardnet.testing.orders.tree does in Python.
 // A move is a user's step, a delivery or a job. Moves on different shards commute, and sleep sets skip orders that differ only in such moves.
 // Each order is drawn at random from those that have not run yet. So a small budget gives a sample, and a large one gives every order.
 import { hexToNumber, keccak256, slice, stringToHex } from "viem";
@@ -7,6 +7,12 @@ import { hexToNumber, keccak256, slice, stringToHex } from "viem";
 export function chooser(seed) {
   let draws = 0;
   return (choices) => choices[hexToNumber(slice(keccak256(stringToHex(`${seed} ${draws++}`)), 0, 4)) % choices.length];
+}
+
+/** Throw unless the same moves are ready as after the same beginning of an earlier order. */
+export function requireSameMoves(earlier, ready) {
+  if (String([...earlier]) === String([...ready])) return;
+  throw new Error("The steps sent different messages when explore() repeated them: make each step depend only on chain state.");
 }
 
 /** The orders that continue one sequence of moves. Maps of moves give each move's shard, or null if it commutes with nothing. */
@@ -27,13 +33,13 @@ export class OrderTree {
   /** Run moves until a new order is complete, and return true. Return false if no order was left. */
   async runNext(world, choose) {
     const ready = world.ready();
-    if (this.ready && String([...this.ready]) !== String([...ready])) {
-      throw new Error("The steps sent different messages when explore() repeated them: make each step depend only on chain state.");
-    }
+    if (this.ready) requireSameMoves(this.ready, ready);
     this.ready = ready;
     let isFound = !ready.size;
     for (let choices; !isFound && (choices = this.#choices()).length;) {
-      const move = choose(choices), saved = choices.length > 1 ? await world.save() : null;
+      const move = choose(choices);
+      // Only sleeping moves lead to a dead end, and none can follow a new node's first choice unless it sleeps already.
+      const saved = choices.length > 1 && (this.asleep.size || this.children.size) ? await world.save() : null;
       this.conflicts.set(move, await world.run(move) ?? []);
       isFound = await this.#child(move).runNext(world, choose);
       if (!isFound && saved) await world.restore(saved);

@@ -37,5 +37,6 @@ test("retries a message after a pause", async () => {
 
 test("keeps the newest rate in any order", async () => {
   const publishes = (rate) => ({ name: `publishes ${rate}`, run: () => publish(rate), shard: 0 });
-  await network.explore({ owner: [publishes(5n), publishes(6n)] }, async () => assert.equal(await mirroredRate(), 6n));
+  const newestRateWins = async () => assert.equal(await mirroredRate(), 6n);
+  await network.explore({ owner: [publishes(5n), publishes(6n)] }, newestRateWins, { search: "delays" });
 });

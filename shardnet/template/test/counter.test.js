@@ -25,5 +25,6 @@ test("fails over the limit", async () => {
 
 test("loses no addition in any order", async () => {
   const adds = (amount) => ({ name: `adds ${amount}`, run: () => counter.on[0].write.addOn([1, amount], fee), shard: 0 });
-  await network.explore({ alice: [adds(2n)], bob: [adds(3n)] }, async () => assert.equal(await counter.on[1].read.total(), 5n));
+  const nothingIsLost = async () => assert.equal(await counter.on[1].read.total(), 5n);
+  await network.explore({ alice: [adds(2n)], bob: [adds(3n)] }, nothingIsLost, { search: "delays" });
 });

@@ -1,6 +1,10 @@
 """Runs users' steps and their messages in different orders, for `Network.explore`. The entry point is `exploration.explore`.
 
-Every pytest run imports this package for `cautions`, so its names are imported lazily.
+`search` chooses the orders: at random with `tree`, or likely bugs first with `delays` and `varied`. `run` runs one order, and `jobs` finds
+its next moves. `mistakes`, `ordered` and `cautions` find what stayed untested. `shrink` shortens a failing order, and `report` prints it.
+
+The kit's order*.js files mirror these modules, and both run tests/shardnet/orders/cases.json. Every pytest run imports this package for
+`cautions`, so its names are imported lazily.
 """
 
 from __future__ import annotations
@@ -9,8 +13,9 @@ import importlib
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from shardnet.testing.orders.exploration import FAILURES_MAX, ORDERS_MAX, Exploration, OrderFailed, explore
-    from shardnet.testing.orders.run import Check, Step
+    from shardnet.testing.orders.exploration import FAILURES_MAX, ORDERS_MAX, explore
+    from shardnet.testing.orders.records import Check, Step
+    from shardnet.testing.orders.report import Exploration, OrderFailed
 
 __all__ = ["FAILURES_MAX", "ORDERS_MAX", "Check", "Exploration", "OrderFailed", "Step", "explore"]
 

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
-from primitives.errors import UserError
 from shardnet.testing.shards import Shard
 
 TREES_MAX = 10
@@ -71,7 +70,7 @@ def describe_trees(shards: Sequence[Shard], lines: Sequence[str], activities: Se
                 report += [f"Call tree of line {number} ({lines[number - 1]}):", *(f"  {line}" for line in _shortened(tree))]
         if next(sent, None):
             report.append(f"Only the first {TREES_MAX} call trees are shown: use keep=True, and trace the others.")
-    except UserError as error:
+    except Exception as error:
         # This must not hide the failure that the search found.
         report.append(f"A call tree is missing: {error}")
     return report

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from shardnet.testing.orders.run import Delivery, Order
+    from shardnet.testing.orders.records import Delivery, Order
 
 _UNREPORTED_MAX = 100
 unreported = deque[str](maxlen=_UNREPORTED_MAX)

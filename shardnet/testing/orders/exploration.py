@@ -2,90 +2,35 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
-from random import Random
-from typing import Literal
 
 from primitives.errors import UserError
 from shardnet.testing.orders.activity import describe_trees
-from shardnet.testing.orders.cautions import failing_messages, unreported
-from shardnet.testing.orders.count import describe_estimate, estimate_orders
+from shardnet.testing.orders.cautions import unreported
 from shardnet.testing.orders.progress import Show, progress_line
-from shardnet.testing.orders.run import Check, Order, OrderRun, Step, StepId
+from shardnet.testing.orders.records import Check, Order, Step
+from shardnet.testing.orders.replays import run_replay
+from shardnet.testing.orders.report import Ending, Exploration, OrderFailed, describe_interruption, other_failures, summarize
+from shardnet.testing.orders.run import OrderRun
+from shardnet.testing.orders.search import DelaySearch, RandomSearch
 from shardnet.testing.orders.shrink import Shrinker
-from shardnet.testing.orders.tree import OrderTree
 from shardnet.testing.shards import Shard
 
 ORDERS_MAX = 100
 """Default budget of a search."""
 FAILURES_MAX = 4
 """Maximum number of distinct failures that a report names."""
-Ending = Literal["complete", "sample", "failure", "replay"]
 _NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order."
 _NOT_REPEATED = "The order did not fail when it ran again, so it has no call trees: keep no state outside the chains in steps and checks."
-
-
-@dataclass(frozen=True, slots=True)
-class Exploration:
-    """The outcome of `Network.explore`, which runs user actions and messages in different orders."""
-
-    orders: int
-    """Number of orders that ran."""
-    is_complete: bool
-    """Whether these were all distinct orders."""
-    summary: str
-    orders_estimate: int | None = None
-    """If `orders_max` ended the search after ten orders or more, a rough estimate of the number of distinct orders."""
-
-
-class OrderFailed(AssertionError):
-    """Raised when `Network.explore` finds a failing order of events. `__cause__` is the error from the shortest one found.
-
-    `left_out` names the steps that this order omits because they do not matter. `replay` omits them too.
-    """
-
-    def __init__(
-        self, exploration: Exploration, order: Order, users: Mapping[str, Sequence[Step]], notes: Sequence[str], others: Sequence[str] = ()
-    ) -> None:
-        skipped = _skipped(order, users)
-        self.exploration = exploration
-        self.lines = order.lines
-        self.left_out = tuple(f"{user} {users[user][index].name}" for user, index in skipped)
-        self.replay = _replay(order, users)
-        heading = "Shortest failing order:" if exploration.is_complete else "Shortest failing order found:"
-        labels = [f"  [{delivery.label}]" if delivery and delivery.label else "" for delivery in order.deliveries]
-        labels = [
-            "  [sent no transaction]" if activity.is_idle else label for activity, label in zip(order.activities, labels, strict=True)
-        ]
-        numbered = [f"  {at + 1}. {line}{labels[at]}" for at, line in enumerate(order.lines)]
-        outcome = f"Then: {_error_line(order)}"
-        total = sum(map(len, users.values()))
-        omission = [f"Left out {len(skipped)} of {total} steps: {', '.join(self.left_out)}."] if skipped else []
-        repeat = f"Repeat it with replay={self.replay!r}"
-        super().__init__("\n".join([exploration.summary, heading, *numbered, outcome, *omission, *notes, repeat, *others]))
-
-
-def _skipped(order: Order, users: Mapping[str, Sequence[Step]]) -> list[StepId]:
-    return [(user, index) for user, own in users.items() for index in range(len(own)) if (user, index) in order.left_out]
-
-
-def _replay(order: Order, users: Mapping[str, Sequence[Step]]) -> str:
-    return ",".join([*(move.name for move in order.moves), *(f"skip>{user}:{index + 1}" for user, index in _skipped(order, users))])
-
-
-def _error_line(order: Order) -> str:
-    error = order.failure.error if order.failure else None
-    return f"{type(error).__name__}: {error}".splitlines()[0].removesuffix(": ")
 
 
 def explore(
     shards: Sequence[Shard],
     users: Mapping[str, Sequence[Step]],
-    invariant: Check,
+    invariant: Check | None,
     *,
+    search: str = "random",
     always: Check | None,
     orders_max: int,
     seed: int,
@@ -100,21 +45,29 @@ def explore(
     """Implement `Network.explore`. `trace` returns the call tree of a hash as text, and `explorer` is a URL for the report."""
     __tracebackhide__ = True
     _validate(len(shards), users, orders_max)
+    _validate_options(search, invariant, always)
+    is_strict = search == "delays"
+    orders: list[Order] = []
     # A search would bury its report under thousands of transactions, so only a replay prints them.
-    with _holding(shards[0], is_quiet=replay is None) as keep_state, progress_line() as show:
+    with _holding(shards[0], is_quiet=replay is None) as keep_state, progress_line() as show, ExitStack() as stack:
         run = OrderRun(shards, users, invariant, always, retries=retries)
+        stack.enter_context(_noting_order(run, users, orders))
+        run.mistakes |= dict.fromkeys(_missing_parts(run, users, has_check=invariant is not None or always is not None))
         if replay is None:
-            orders, ending = _search(run, orders_max, seed, fail_fast, show)
+            step_counts = {user: len(own) for user, own in users.items()}
+            chosen = DelaySearch(step_counts, orders_max, seed) if is_strict else RandomSearch(orders_max, seed)
+            ending = _search(run, chosen, orders, orders_max, show, fail_fast=fail_fast, is_strict=is_strict)
+            exploration = summarize(run, orders, ending, seed, None if chosen.is_done else chosen.bound, ())
         else:
-            orders = [run.follow(*_parse_replay(users, replay))]
-            ending = "replay"
-        exploration = _summarize(orders, ending, seed, [*run.reverts.values(), *run.idle.values()])
+            order, cautions = run_replay(run, users, replay, may_end_early=always is not None)
+            orders.append(order)
+            exploration = summarize(run, orders, "replay", seed, None, cautions)
         groups = _by_assertion(orders)
         shrinker = Shrinker(run, users, show)
         shrunk = [shrinker.shrink(group[0], orders) if shrink and replay is None else group[0] for group in groups[:FAILURES_MAX]]
         found = sorted(((order or groups[at][0], len(groups[at])) for at, order in enumerate(shrunk)), key=lambda each: len(each[0].moves))
         if found and (failure := (first := found[0][0]).failure):
-            others = _other_failures(found[1:], len(groups) - len(found), users)
+            others = other_failures(found[1:], len(groups) - len(found), users)
             show("explore: tracing the failing order")
             again = _run_again(run, first) if replay is None else first
             others += describe_trees(shards, again.lines, again.activities, trace) if again else [_NOT_REPEATED]
@@ -122,10 +75,37 @@ def explore(
                 keep_state()
                 others.append(_kept(explorer))
             raise OrderFailed(exploration, first, users, [] if shrunk[0] else [_NONE_PASSED], others) from failure.error
+    if is_strict and run.mistakes:
+        raise UserError("\n".join(["explore() cannot check what this test describes.", *run.mistakes]))
     print(exploration.summary)
     if not exploration.is_complete or "\n" in exploration.summary:
         unreported.append(exploration.summary)
     return exploration
+
+
+@contextmanager
+def _noting_order(run: OrderRun, users: Mapping[str, Sequence[Step]], orders: Sequence[Order]) -> Iterator[None]:
+    """Add the current order to any error that ends the search. It keeps its type: `pytest.fail` looks like a timeout, which must stop."""
+    __tracebackhide__ = True
+    try:
+        yield
+    except BaseException as error:
+        if not isinstance(error, OrderFailed) and (note := describe_interruption(run, users, orders)):
+            error.add_note(note)
+            if not getattr(error, "pytrace", True) or any(order.failure for order in orders):
+                # pytest shows no notes for a skipped test, or after `pytrace=False`.
+                unreported.append(note)
+        raise
+
+
+def _missing_parts(run: OrderRun, users: Mapping[str, Sequence[Step]], *, has_check: bool) -> Iterator[str]:
+    if not has_check:
+        yield "The invariant is missing, so nothing was checked: pass the function itself, without calling it."
+    if not users and not run.ready():
+        yield "There are no steps and no messages, so there is nothing to order: give a list of steps for each user."
+    for user, own in users.items():
+        if not own:
+            yield f"The user {user} has no steps: add some, or remove the user."
 
 
 def _run_again(run: OrderRun, order: Order) -> Order | None:
@@ -152,36 +132,12 @@ def _by_assertion(orders: Sequence[Order]) -> list[list[Order]]:
     return list(groups.values())
 
 
-def _other_failures(found: Sequence[tuple[Order, int]], unnamed: int, users: Mapping[str, Sequence[Step]]) -> list[str]:
-    """Return the lines about further failures. `found` has an example of each, and the number of orders that failed like it."""
-    lines = ["Other failures:"] if found else []
-    for order, count in found:
-        location = f" at {order.failure.location}" if order.failure and order.failure.location else ""
-        lines += [f"  {_counted(count, 'order')}{location}: {_error_line(order)}", f"    replay={_replay(order, users)!r}"]
-    return [*lines, f"  And {unnamed} more."] if unnamed else lines
-
-
-def _summarize(orders: Sequence[Order], ending: Ending, seed: int, futile_steps: Iterable[str | None]) -> Exploration:
-    count = len(orders)
-    scopes = {
-        "complete": "all that are distinct",
-        "sample": f"not all: raise orders_max or change seed={seed}",
-        "failure": "stopped at the first failure",
-        "replay": f"a replay that skips {_counted(len(orders[0].left_out), 'step')}" if orders[0].left_out else "a replay",
-    }
-    failed = sum(order.failure is not None for order in orders)
-    lines = [f"Ran {_counted(count, 'order')} ({scopes[ending]}), and {failed or 'none'} failed."]
-    estimate = estimate_orders([order.choices for order in orders]) if ending == "sample" else None
-    if estimate is not None:
-        lines.append(describe_estimate(estimate, count))
-    if ending != "replay":
-        lines += failing_messages(orders)
-    lines += [f"In every order, {line}" for line in dict.fromkeys(futile_steps) if line]
-    return Exploration(orders=count, is_complete=ending == "complete", summary="\n".join(lines), orders_estimate=estimate)
-
-
-def _counted(count: int, noun: str) -> str:
-    return f"{count} {noun}{'s' * (count != 1)}"
+def _validate_options(search: str, invariant: object, always: object) -> None:
+    if search not in ("random", "delays"):
+        raise ValueError(f'`search` is unknown: use "delays" or "random", not {search!r}')
+    for name, check in {"invariant": invariant, "always": always}.items():
+        if check is not None and not callable(check):
+            raise TypeError(f"`{name}` is not a function: pass the function itself, without calling it")
 
 
 def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max: int) -> None:
@@ -213,37 +169,21 @@ def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[Callable[[], object]]:
         yield reverting.pop_all
 
 
-def _search(run: OrderRun, orders_max: int, seed: int, fail_fast: bool, show: Show) -> tuple[list[Order], Ending]:
-    """Try up to `orders_max` distinct orders, and restore the network after each. Return those tried, and why the search ended."""
-    tree = OrderTree()
-    random = Random(seed)
-    orders = list[Order]()
+def _search(
+    run: OrderRun, search: RandomSearch | DelaySearch, orders: list[Order], orders_max: int, show: Show, *, fail_fast: bool, is_strict: bool
+) -> Ending:
+    """Append distinct orders to `orders`, and restore the network after each. Return why the search ended."""
     failed = 0
-    while not tree.is_done:
+    while not search.is_done:
         if fail_fast and failed:
-            return orders, "failure"
+            return "failure"
+        # A mistake will fail the test, so more orders would only cost time.
+        if search.is_spent or (is_strict and run.mistakes and orders and not failed):
+            return "sample"
         show(f"explore: ran {len(orders)} of at most {orders_max} orders, {failed} failed")
         start = run.save()
-        is_found = tree.run_next(run, random)
-        # Only finding one more order proves that the budget was too small.
-        is_surplus = is_found and len(orders) >= orders_max
-        if is_found and not is_surplus:
+        if search.run_next(run):
             orders.append(run.finish())
             failed += orders[-1].failure is not None
         run.restore(start)
-        if is_surplus:
-            return orders, "sample"
-    return orders, "complete"
-
-
-def _parse_replay(users: Mapping[str, Sequence[Step]], replay: str) -> tuple[list[str], frozenset[StepId]]:
-    """Return the moves in `replay`, and the steps that it leaves out as `skip>USER:NUMBER`."""
-    skips = {f"skip>{user}:{index + 1}": (user, index) for user, own in users.items() for index in range(len(own))}
-    words = list(filter(None, replay.split(",")))
-    moves = [word for word in words if word not in skips]
-    for move in moves:
-        job = re.fullmatch(r"([^>]*)>\d+(\.\d+)+", move)
-        if move not in users and not re.fullmatch(r"\d+>\d+", move) and not (job and job[1] in ("", *users)):
-            unknown = f"step {move.removeprefix('skip>')!r}" if move.startswith("skip>") else f"user {job[1] if job else move!r}"
-            raise ValueError(f"`replay` names the unknown {unknown}: copy `replay` from a failed explore() with the same `users`")
-    return moves, frozenset(skips[word] for word in words if word in skips)
+    return "complete"

@@ -5,22 +5,33 @@ An adapter's own messages run no application, because its jobs are held. So they
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import count
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from primitives.errors import UserError
 from shardnet.client.abis import Abis
 from shardnet.client.adapters.carriers import carried_id, escrow_of, is_part
 from shardnet.client.adapters.directory import NotAnAdapter, find_adapters, standard_of
-from shardnet.client.adapters.jobs import RUNNER, RUNNER_WEI, JobRecord, execute_data, failure_in, pending_jobs
+from shardnet.client.adapters.jobs import RUNNER, RUNNER_WEI, JobRecord, default_gas, execute_data, failure_in, pending_jobs
 from shardnet.client.adapters.pending import NO_REASON, list_jobs, run_gas
 from shardnet.client.calls import call_object
+from shardnet.client.gas import latest_rules
+from shardnet.client.rpc import CallRefused
 from shardnet.testing.jobs import hold_jobs
 from shardnet.testing.messages import HeldMessage, held_messages
+from shardnet.testing.orders.ordered import lacks_next_nonce, ordered_jobs
 from shardnet.testing.shards import Shard, client_of
+
+_TRANSACTION_GAS_MAX = 2**24
+"""The gas cap of EIP-7825."""
+_OVERHEAD_GAS = 5_000_000
+"""Room for an adapter's own work around a job, including a security module."""
+_HELD_LISTED_MAX = 256
+"""`dev_heldMessages` lists at most this many messages of a channel."""
+_UNENFORCED = "has no nextNonce above 0, so LayerZero may reorder what this search kept in order: implement it, or drop the ordered option"
 
 
 class Origin(NamedTuple):
@@ -32,8 +43,8 @@ class Origin(NamedTuple):
     """The number of the move's report line, or 0 for something that was sent before the order began."""
 
 
-class ReadyJob(NamedTuple):
-    """A job that may run."""
+class ArrivedJob(NamedTuple):
+    """A job that has arrived."""
 
     shard: int
     record: JobRecord
@@ -45,7 +56,7 @@ class Backlog:
     """The messages and jobs that wait at one point of an order."""
 
     held: tuple[HeldMessage, ...] = ()
-    jobs: Mapping[str, ReadyJob] = field(default_factory=dict)
+    jobs: Mapping[str, ArrivedJob] = field(default_factory=dict)
     """The jobs that may run, by the name of their origin."""
     origins: Mapping[object, Origin] = field(default_factory=dict)
     """The origin of each message by its id, and of each job by its adapter and id."""
@@ -53,12 +64,23 @@ class Backlog:
     """The adapters whose jobs are held, in lower case."""
     reached: frozenset[int] = frozenset()
     """The shards to which the latest move has sent an adapter's message."""
+    pending: Mapping[tuple[int, str], Sequence[JobRecord]] = field(default_factory=dict)
+    """All jobs that have not succeeded, by shard and adapter."""
+    blocked: Mapping[str, ArrivedJob] = field(default_factory=dict)
+    """The jobs that wait for an earlier message, by the name of their origin."""
+
+    def jobs_from(self, line: int) -> list[str]:
+        """Return the names of all jobs that the move in a line has caused."""
+        return [origin.name for key, origin in self.origins.items() if isinstance(key, tuple) and origin.line == line]
 
 
 class Scheduler:
     """Updates the backlog after each move. The network must hold its messages."""
 
-    def __init__(self, shards: Sequence[Shard], *, retries: bool) -> None:
+    def __init__(self, shards: Sequence[Shard], note_mistake: Callable[[str, str], None], *, retries: bool) -> None:
+        """`note_mistake` takes the subject and the rest of a sentence."""
+        self._note_mistake = note_mistake
+        self._ordered_paths: set[tuple[int, int, str]] = set()
         self._shards = shards
         self._retries = retries
 
@@ -68,10 +90,10 @@ class Scheduler:
         if adapters:
             self._require_no_loss()
             self._hold()
-        return self.collect(Backlog(adapters=adapters), Origin(">0", 0))
+        return self.collect(Backlog(adapters=adapters), Origin(">0", 0), None)
 
-    def collect(self, before: Backlog, move: Origin) -> Backlog:
-        """Deliver the adapters' messages, and return the backlog. Everything new in it stems from `move`."""
+    def collect(self, before: Backlog, move: Origin, shard: int | None) -> Backlog:
+        """Deliver the adapters' messages, and return the backlog. Everything new in it stems from `move`, on `shard` if given."""
         origins = dict(before.origins)
         numbers = count(1)
 
@@ -83,6 +105,7 @@ class Scheduler:
         held = held_messages(self._shards)
         adapters = before.adapters | self._new_adapters(held, before.adapters)
         reached = set()
+        calls = []
         while True:
             internal = _internal(held, adapters)
             for message in held:
@@ -91,31 +114,80 @@ class Scheduler:
                 elif id := internal[message.id]:
                     if note((message.to.lower(), id)).line == move.line:
                         reached.add(message.destination)
-            if not self._deliver_leading(held, internal):
+            delivered = self._deliver_leading(held, internal)
+            calls += [message for message in delivered if internal[message.id]]
+            # Coins run no code, so their delivery sends nothing.
+            if not delivered or (len(held) < _HELD_LISTED_MAX and not any(internal[message.id] for message in delivered)):
+                held = [message for message in held if message not in delivered]
                 break
             held = held_messages(self._shards)
-        pending = [ReadyJob(shard.number, job, note((job.adapter, job.id))) for shard in self._shards for job in _jobs_on(shard, adapters)]
-        return Backlog(tuple(held), {job.origin.name: job for job in pending if self._may_run(job)}, origins, adapters, frozenset(reached))
+        pending = self._read_pending(before, adapters, shard, calls)
+        arrived = [ArrivedJob(at, job, note((adapter, job.id))) for (at, adapter), jobs in pending.items() for job in jobs]
+        return Backlog(
+            held=tuple(held),
+            jobs={job.origin.name: job for job in arrived if self._may_run(job)},
+            origins=origins,
+            adapters=adapters,
+            reached=frozenset(reached),
+            pending=pending,
+            blocked={job.origin.name: job for job in arrived if job.record.is_blocked},
+        )
 
-    def run(self, job: ReadyJob) -> str | None:
+    def run(self, job: ArrivedJob) -> str | None:
         """Run a job. Return the reason of its failure, or None if it succeeds."""
         shard = self._shards[job.shard]
-        call = self._call(job)
-        hash = shard.rpc("eth_sendUnsignedTransaction", call | {"gas": shard.rpc("eth_estimateGas", call)})
-        logs = shard.rpc("eth_getTransactionReceipt", hash)["logs"]
+        rules = latest_rules(client_of(shard))
+        gas = default_gas(job.record, is_amsterdam=rules.prices.has_state_gas)
+        call = _execute_call(job.record, gas)
+        receipt = None
+        # An estimate would run the job several times. The application gets the same gas under any sufficient limit.
+        if gas + _OVERHEAD_GAS <= (limit := min(rules.block_gas // 2, _TRANSACTION_GAS_MAX)):
+            with suppress(CallRefused):  # A step may have lowered the gas limit of the next block.
+                receipt = _send(shard, call, hex(limit))
+        if receipt is None or receipt["status"] != "0x1":
+            receipt = _send(shard, call, shard.rpc("eth_estimateGas", call))
+        logs = receipt["logs"]
         # The adapter logs the outcome last.
         output = failure_in(logs[-1]) if logs else b""
         return None if output is None else shard.reverted(output, NO_REASON, job.record.app).reason
 
-    def _may_run(self, job: ReadyJob) -> bool:
+    def _may_run(self, job: ArrivedJob) -> bool:
         """Return whether a job is a move. A retry that fails changes nothing, so it is none."""
         if job.record.is_blocked or not job.record.failures:
             return not job.record.is_blocked
-        return self._retries and int(self._shards[job.shard].rpc("eth_call", self._call(job), "pending"), 16) == 1
+        if not self._retries:
+            return False
+        shard = self._shards[job.shard]
+        return int(shard.rpc("eth_call", _execute_call(job.record, run_gas(client_of(shard), job.record)), "pending"), 16) == 1
 
-    def _call(self, job: ReadyJob) -> dict[str, str]:
-        gas = run_gas(client_of(self._shards[job.shard]), job.record)
-        return call_object(RUNNER, job.record.adapter, 0, execute_data(job.record.id, gas))
+    def _read_pending(
+        self, before: Backlog, adapters: frozenset[str], moved: int | None, calls: Sequence[HeldMessage]
+    ) -> dict[tuple[int, str], Sequence[JobRecord]]:
+        """Return the pending jobs. Read only those that a move on the shard `moved`, or the delivered `calls`, may have changed."""
+        called = {(call.destination, call.to.lower()) for call in calls}
+        pending = {}
+        for shard in self._shards:
+            for adapter in sorted(adapters):
+                key = (shard.number, adapter)
+                is_current = key in before.pending and key not in called and moved not in (None, shard.number)
+                pending[key] = before.pending[key] if is_current else self._read_jobs(shard, adapter)
+        for call in calls:
+            id = carried_id(call.sender, call.to, call.data)
+            if is_part(call.data) and all(job.id != id for job in pending[call.destination, call.to.lower()]):
+                self._require_arrival(call)
+        return pending
+
+    def _read_jobs(self, shard: Shard, adapter: str) -> list[JobRecord]:
+        try:
+            jobs = pending_jobs(client_of(shard), adapter)
+        except NotAnAdapter:  # An adapter may be deployed on only some shards.
+            return []
+        for job in ordered_jobs(jobs):
+            if (path := (job.source, shard.number, job.app)) not in self._ordered_paths:
+                self._ordered_paths.add(path)
+                if lacks_next_nonce(shard, job):
+                    self._note_mistake(f"The receiver {job.app} on shard {shard.number}", _UNENFORCED)
+        return jobs
 
     def _new_adapters(self, held: Sequence[HeldMessage], known: frozenset[str]) -> set[str]:
         """Return the adapters that a step has deployed and used, after holding their jobs."""
@@ -136,20 +208,18 @@ class Scheduler:
         for shard in self._shards:
             shard.rpc("anvil_setBalance", RUNNER, hex(RUNNER_WEI))
 
-    def _deliver_leading(self, held: Sequence[HeldMessage], internal: Mapping[str, str | None]) -> bool:
-        """Deliver the adapters' messages that no other message of their channel precedes. Return whether there were any."""
+    def _deliver_leading(self, held: Sequence[HeldMessage], internal: Mapping[str, str | None]) -> list[HeldMessage]:
+        """Deliver the adapters' messages that no other message of their channel precedes, and return them."""
         stopped = set()
-        has_delivered = False
+        delivered = []
         for message in held:
             if message.id not in internal:
                 stopped.add((message.source, message.destination))
             if (message.source, message.destination) in stopped:
                 continue
             self._shards[0].rpc("dev_deliverMessage", message.source, message.destination)
-            has_delivered = True
-            if internal[message.id] and is_part(message.data):
-                self._require_arrival(message)
-        return has_delivered
+            delivered.append(message)
+        return delivered
 
     def _require_arrival(self, part: HeldMessage) -> None:
         """Raise UserError if a part was delivered without effect. The search would miss its job."""
@@ -172,9 +242,9 @@ def _internal(held: Sequence[HeldMessage], adapters: frozenset[str]) -> dict[str
     return {each.id: None for each in coins} | {each.id: id for each, id in calls.items()}
 
 
-def _jobs_on(shard: Shard, adapters: frozenset[str]) -> list[JobRecord]:
-    jobs = []
-    for adapter in sorted(adapters):
-        with suppress(NotAnAdapter):  # An adapter may be deployed on only some shards.
-            jobs += pending_jobs(client_of(shard), adapter)
-    return jobs
+def _execute_call(job: JobRecord, gas: int) -> dict[str, str]:
+    return call_object(RUNNER, job.adapter, 0, execute_data(job.id, gas))
+
+
+def _send(shard: Shard, call: dict[str, str], gas: str) -> Any:
+    return shard.rpc("eth_getTransactionReceipt", shard.rpc("eth_sendUnsignedTransaction", call | {"gas": gas}))

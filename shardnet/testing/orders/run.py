@@ -2,106 +2,50 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from pathlib import Path
-from traceback import walk_tb
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from primitives.errors import UserError
+from shardnet.client.adapters.carriers import carried_id
 from shardnet.client.adapters.pending import function_of
-from shardnet.testing.messages import HeldMessage, deliver_message
+from shardnet.testing.messages import HeldMessage, delivered_message
 from shardnet.testing.orders.activity import Activity, StepWatch
 from shardnet.testing.orders.count import Choice
 from shardnet.testing.orders.jobs import Backlog, Origin, Scheduler
+from shardnet.testing.orders.mistakes import broken_promise, ignored_verdict, own_delivery, removed_asserts, unfinished_work
+from shardnet.testing.orders.records import Check, Delivery, Failure, Move, Order, Step, StepId, as_failure
 from shardnet.testing.orders.tree import Moves
-from shardnet.testing.shards import Reverted, Shard
+from shardnet.testing.shards import Reverted, Shard, recorded_requests
 
 MOVES_MAX = 200
 """Maximum number of steps and deliveries in one order. Contracts can send each other messages without end."""
-Check = Callable[[], object]
-"""A function that raises an exception or returns False if the state is wrong."""
-StepId = tuple[str, int]
-"""A user, and the index of one of that user's steps."""
 _SUCCESS_BYTE = 67
 """Position of the flag in a call of `onCrossShardResult(id, success, returnData)`."""
-
-
-@dataclass(frozen=True, slots=True)
-class Step:
-    """One action of a user, usually a transaction, which may revert. It is run many times, so it must not keep state outside the chains."""
-
-    name: str
-    """Words that follow the user's name in a report, such as "withdraws"."""
-    run: Callable[[], object]
-    shard: int | None = None
-    """The only shard that the step reads or changes, which spares equivalent orders. Leave it out if the step moves the clock."""
-
-
-@dataclass(frozen=True, slots=True)
-class Move:
-    """A step, delivery or job that has run."""
-
-    name: str
-    """For a step, the user's name. For a delivery, `SOURCE>DESTINATION`. For a job, the name in its `Origin`."""
-    cause: StepId | None
-    """The step itself, or the step that the message stems from. None if it stems from before the order."""
-    success: bool
-
-
-@dataclass(frozen=True, slots=True)
-class Delivery:
-    """Details of a delivered message that its report line lacks."""
-
-    key: object
-    """Equal for messages that stem from one step and call the same function of the same contract."""
-    label: str | None
-    """The function of a call, if it is known. For a result, whether its call failed."""
-    caution: str | None
-    """Words that name the message and its failure without line numbers. None if it succeeded."""
-
-
-@dataclass(frozen=True, slots=True)
-class Failure:
-    """An error that ended an order."""
-
-    error: Exception
-    kind: object
-    """Equal for errors of one type, from the same line of the same check or step. The values in their texts may differ."""
-    assertion: object
-    """Like `kind`, but the same whichever step ran last."""
-    location: str | None
-    """The file name and line in the test."""
-
-
-@dataclass(frozen=True, slots=True)
-class Order:
-    """The record of one test run so far: the user actions and message deliveries in the order they ran, and any failure."""
-
-    moves: tuple[Move, ...] = ()
-    choices: tuple[Choice, ...] = ()
-    lines: tuple[str, ...] = ()
-    deliveries: tuple[Delivery | None, ...] = ()
-    """One entry for each line, which is None for a step."""
-    activities: tuple[Activity, ...] = ()
-    """One entry for each line."""
-    backlog: Backlog = field(default_factory=Backlog)
-    failure: Failure | None = None
-    left_out: frozenset[StepId] = frozenset()
 
 
 class OrderRun:
     """Runs user actions and message deliveries one by one, so that `Network.explore` can test different orders."""
 
     def __init__(
-        self, shards: Sequence[Shard], users: Mapping[str, Sequence[Step]], invariant: Check, always: Check | None, *, retries: bool = True
+        self,
+        shards: Sequence[Shard],
+        users: Mapping[str, Sequence[Step]],
+        invariant: Check | None,
+        always: Check | None,
+        *,
+        retries: bool = True,
     ) -> None:
         self._shards = shards
         self._users = users
         self._invariant = invariant
         self._always = always
         self._functions: dict[tuple[int, str, bytes], str | None] = {}
-        self._scheduler = Scheduler(shards, retries=retries)
+        self.mistakes: dict[str, None] = {}
+        """A sentence for each way in which the test checks less than it seems to, in the order of discovery."""
+        self.running: tuple[str, str] | None = None
+        """The name and report line of a move that has begun, but is not yet part of `order`."""
+        self._scheduler = Scheduler(shards, self._note, retries=retries)
         self.order = Order(backlog=self._scheduler.start())
         self.reverts: dict[StepId, str | None] = {}
         """Maps (user, step index) to the step's report line if it has reverted in every run so far, and otherwise to None."""
@@ -118,22 +62,48 @@ class OrderRun:
         # `always` sees the state between two moves, so with it even the order of moves on different shards matters.
         return moves if self._always is None else dict.fromkeys(moves)
 
+    def origin_of(self, move: str) -> str:
+        if move in self._users:
+            return f"{move}>{self._next_index(move) + 1}"
+        backlog = self.order.backlog
+        return move if move in backlog.jobs else backlog.origins[_id_of(move, backlog)].name
+
+    def waiting_users(self) -> set[str]:
+        backlog = self.order.backlog
+        names = [*backlog.jobs, *(backlog.origins[held.id].name for held in backlog.held if held.id in backlog.origins)]
+        return {name.partition(">")[0] for name in names}
+
+    def has_blocked_jobs(self) -> bool:
+        return bool(self.order.backlog.blocked)
+
+    def blocked_jobs(self, orders: Sequence[Order]) -> list[str]:
+        """Return a line for each job that was still blocked at the end of all `orders`."""
+        first = orders[0]
+        lines = []
+        for name, job in first.backlog.blocked.items():
+            if all(name in order.backlog.blocked and not order.failure for order in orders):
+                origin = self._describe(first.moves[job.origin.line - 1].cause if job.origin.line else None, job.record.source)
+                lines.append(f"the job of {function_of(job.record)} from {origin} never runs, because an earlier message blocks it")
+        return lines
+
     def run(self, move: str) -> frozenset[str]:
         """Run a move. Return the users with a step on a shard to which it has sent a job. Such a step could notice the arrival."""
         before = self.order
         if len(before.moves) == MOVES_MAX:
             raise UserError(f"a run of explore() exceeded {MOVES_MAX} steps and message deliveries: check the contracts for a message loop")
         ready = self.ready()
+        line = self._line_of(move)
+        self.running = (move, line)
         if move in self._users:
             after = max((number for number, earlier in enumerate(before.moves, 1) if earlier.name == move), default=0)
-            origin = Origin(f"{move}>{self._next_index(move) + 1}", after)
-            done, line, activity, failure = self._step(move)
+            origin = Origin(self.origin_of(move), after)
+            done, line, activity, failure = self._step(move, line)
             delivery = None
         else:
-            done, line, origin, delivery = self._run_job(move) if move in before.backlog.jobs else self._deliver(move)
+            done, line, origin, delivery = self._run_job(move, line) if move in before.backlog.jobs else self._deliver(move, line)
             activity = Activity(id=None if origin.line else _id_of(move, before.backlog))
             failure = None
-        backlog = self._scheduler.collect(before.backlog, Origin(origin.name, len(before.lines) + 1))
+        backlog = self._scheduler.collect(before.backlog, Origin(origin.name, len(before.lines) + 1), ready[move])
         self.order = replace(
             before,
             moves=(*before.moves, done),
@@ -142,13 +112,17 @@ class OrderRun:
             deliveries=(*before.deliveries, delivery),
             activities=(*before.activities, activity),
             backlog=backlog,
-            failure=failure or _failure_of(self._always, "always", done.cause),
         )
+        self.running = None
+        self.order = replace(self.order, failure=failure or self._check(self._always, "always", done.cause))
         return frozenset(user for user, own in self._users.items() if any(step.shard in backlog.reached for step in own))
+
+    def leave_out(self, steps: frozenset[StepId]) -> None:
+        self.order = replace(self.order, left_out=steps)
 
     def follow(self, moves: Iterable[str], left_out: frozenset[StepId]) -> Order:
         """Run those of `moves` that can run, then all remaining ones, but never the steps in `left_out`. Return the finished order."""
-        self.order = replace(self.order, left_out=left_out)
+        self.leave_out(left_out)
         for move in moves:
             if move in self.ready():
                 self.run(move)
@@ -166,15 +140,47 @@ class OrderRun:
 
     def finish(self) -> Order:
         """End the run: check the invariant, unless a step has already failed. Return the steps that ran and the failure, if any."""
-        return replace(self.order, failure=self.order.failure or _failure_of(self._invariant, "invariant"))
+        return replace(self.order, failure=self.order.failure or self._check(self._invariant, "invariant"))
 
     def save(self) -> object:
         return self._shards[0].rpc("evm_snapshot"), self.order
 
     def restore(self, saved: Any) -> None:
-        snapshot, self.order = saved
+        snapshot, order = saved
         if not self._shards[0].rpc("evm_revert", snapshot):
             raise UserError("explore() cannot restore its snapshot: remove any evm_revert or network reset from the steps")
+        self.order = order
+        self.running = None
+
+    def _note(self, subject: str, mistake: str | None) -> None:
+        if mistake:
+            self.mistakes[f"{subject} {mistake}."] = None
+
+    def _check(self, check: Check | None, place: str, cause: StepId | None = None) -> Failure | None:
+        if check is None:
+            return None
+        with recorded_requests(self._shards) as requests:
+            try:
+                result = check()
+            except Exception as error:
+                return as_failure(error, place, cause)
+        subject = "The check `always`" if place == "always" else "The invariant"
+        self._note(subject, unfinished_work(result) or ignored_verdict(result) or removed_asserts(check, result))
+        if place == "always":
+            self._note(subject, own_delivery(requests))
+        return as_failure(AssertionError("the check returned False after this order of steps"), place, cause) if result is False else None
+
+    def _line_of(self, move: str) -> str:
+        """Return the report line of a ready move, without an outcome."""
+        backlog = self.order.backlog
+        if move in self._users:
+            step = self._users[move][self._next_index(move)]
+            return f"{move} {step.name}"
+        if job := backlog.jobs.get(move):
+            verb = "retries" if job.record.failures else "runs"
+            return f"shard {job.shard} {verb} the job from {_place(job.origin, job.record.source)}"
+        held = _head_of(move, backlog)
+        return f"shard {held.destination} receives the {held.kind} from {_place(backlog.origins[held.id], held.source)}"
 
     def _next_index(self, user: str) -> int:
         """Return the index of the user's next step, or the number of the user's steps if none is left."""
@@ -182,23 +188,29 @@ class OrderRun:
         count = len(self._users[user])
         return next((index for index in range(count) if (user, index) not in past), count)
 
-    def _step(self, user: str) -> tuple[Move, str, Activity, Failure | None]:
+    def _step(self, user: str, line: str) -> tuple[Move, str, Activity, Failure | None]:
         position = self._next_index(user)
         move = Move(user, (user, position), success=False)
         step = self._users[user][position]
-        line = f"{user} {step.name}"
+        subject = f'The step "{line}"'
         watch = StepWatch(self._shards, may_move_clock=step.shard is None)
         try:
-            step.run()
+            with recorded_requests(self._shards) as requests:
+                result = step.run()
         except Reverted as error:
             line += f", which reverts: {error.reason}"
             self.reverts.setdefault((user, position), line)
         except Exception as error:
             self.idle[user, position] = None
-            return move, line, watch.finish(success=False), _failure(error, "step", move.cause)
+            return move, line, watch.finish(success=False), as_failure(error, "step", move.cause)
         else:
             move = replace(move, success=True)
             self.reverts[user, position] = None
+            self._note(subject, unfinished_work(result))
+        self._note(subject, own_delivery(requests))
+        # With `always`, no order is skipped.
+        if step.shard is not None and self._always is None:
+            self._note(subject, broken_promise(requests, step.shard, self.order.backlog.adapters))
         activity = watch.finish(success=move.success)
         if any(each.start != each.stop and step.shard not in (None, shard) for shard, each in enumerate(activity.blocks)):
             raise UserError(f'the step "{user} {step.name}" changed a shard other than {step.shard}: correct or omit its shard argument')
@@ -208,25 +220,29 @@ class OrderRun:
             self.idle[user, position] = None
         return move, line, activity, None
 
-    def _deliver(self, name: str) -> tuple[Move, str, Origin, Delivery]:
+    def _deliver(self, name: str, line: str) -> tuple[Move, str, Origin, Delivery]:
         """Deliver a message. Return the move, its line, the message's origin, and further details."""
-        source, destination = map(int, name.split(">"))
-        message = deliver_message(self._shards, source, destination)
-        held = next(held for held in self.order.backlog.held if held.id == message.id)
-        origin = self.order.backlog.origins[message.id]
-        move = Move(name, self._cause(origin), message.success)
-        line = f"shard {destination} receives the {message.kind} from {_place(origin, source)}"
-        return move, _with_reason(line, message.reason), origin, self._details(held, move, message.reason)
+        held = _head_of(name, self.order.backlog)
+        destination = self._shards[held.destination]
+        id = destination.rpc("dev_deliverMessage", held.source, held.destination)["id"]
+        receipt = destination.rpc("eth_getTransactionReceipt", id)
+        reason = None
+        if receipt["status"] != "0x1" or carried_id(held.sender, held.to, held.data):
+            reason = delivered_message(id, self._shards[held.source], destination, receipt).reason
+        origin = self.order.backlog.origins[held.id]
+        move = Move(name, self._cause(origin), reason is None)
+        return move, _with_reason(line, reason), origin, self._details(held, move, reason)
 
-    def _run_job(self, name: str) -> tuple[Move, str, Origin, Delivery]:
+    def _run_job(self, name: str, line: str) -> tuple[Move, str, Origin, Delivery]:
         """Run or retry a job. Return the same as `_deliver`."""
         job = self.order.backlog.jobs[name]
         reason = self._scheduler.run(job)
         move = Move(name, self._cause(job.origin), reason is None)
         function = function_of(job.record)
-        line = f"shard {job.shard} {'retries' if job.record.failures else 'runs'} the job from {_place(job.origin, job.record.source)}"
+        siblings = self.order.backlog.jobs_from(job.origin.line)
+        label = f"{function}, job {siblings.index(name) + 1} of {len(siblings)}" if len(siblings) > 1 else function
         caution = f"the job of {function} from {self._describe(move.cause, job.record.source)} fails on shard {job.shard}: {reason}"
-        return move, _with_reason(line, reason), job.origin, Delivery(name, function, None if move.success else caution)
+        return move, _with_reason(line, reason), job.origin, Delivery(name, label, None if move.success else caution)
 
     def _cause(self, origin: Origin) -> StepId | None:
         return self.order.moves[origin.line - 1].cause if origin.line else None
@@ -248,9 +264,11 @@ class OrderRun:
 
 def _id_of(move: str, backlog: Backlog) -> str:
     """Return the id of the job or message that `move` runs next."""
-    if move in backlog.jobs:
-        return backlog.jobs[move].record.id
-    return next(held.id for held in backlog.held if f"{held.source}>{held.destination}" == move)
+    return backlog.jobs[move].record.id if move in backlog.jobs else _head_of(move, backlog).id
+
+
+def _head_of(channel: str, backlog: Backlog) -> HeldMessage:
+    return next(held for held in backlog.held if f"{held.source}>{held.destination}" == channel)
 
 
 def _place(origin: Origin, source: int) -> str:
@@ -259,19 +277,3 @@ def _place(origin: Origin, source: int) -> str:
 
 def _with_reason(line: str, reason: str | None) -> str:
     return line if reason is None else f"{line}, which fails: {reason}"
-
-
-def _failure_of(check: Check | None, place: str, cause: StepId | None = None) -> Failure | None:
-    try:
-        is_false = check is not None and check() is False
-    except Exception as error:
-        return _failure(error, place, cause)
-    return _failure(AssertionError("the check returned False after this order of steps"), place, cause) if is_false else None
-
-
-def _failure(error: Exception, place: str, cause: StepId | None) -> Failure:
-    lines = tuple((frame.f_code.co_filename, number) for frame, number in walk_tb(error.__traceback__))
-    # The first frame is in this file, and the second is the check or step.
-    own = [f"{Path(file).name}:{number}" for file, number in lines[1:] if file == lines[1][0]]
-    assertion = (place, type(error), lines)
-    return Failure(error, (cause, assertion), assertion, own[-1] if own else None)

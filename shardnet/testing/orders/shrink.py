@@ -12,7 +12,8 @@ from itertools import combinations
 
 from primitives.errors import UserError
 from shardnet.testing.orders.progress import Show
-from shardnet.testing.orders.run import Order, OrderRun, Step, StepId
+from shardnet.testing.orders.records import Order, Step, StepId
+from shardnet.testing.orders.run import OrderRun
 
 SHRINK_RUNS_MAX = 100
 """Maximum number of orders that run to shrink a failing one."""

@@ -1,4 +1,4 @@
-"""Chooses the interleavings that `orders.explore` tests (docs/decisions/0034-message-orders.md). Mirrors shardnet-kit's order-tree.js.
+"""Chooses the interleavings of the random search (docs/decisions/0034-message-orders.md). Mirrors shardnet-kit's order-tree.js.
 
 A "move" is a user action or a message delivery. Moves on different shards commute, so equivalent interleavings are skipped (sleep-set
 partial-order reduction). Each run picks an untested interleaving at random, so stopping early tests a random sample.
@@ -32,6 +32,12 @@ class World(Protocol):
         """Return to a saved state."""
 
 
+def require_same_moves(earlier: Moves, ready: Moves) -> None:
+    """Raise UserError unless the same moves are ready as after the same beginning of an earlier order."""
+    if earlier != ready:
+        raise UserError("the steps sent different messages when explore() repeated them: make each step depend only on chain state")
+
+
 @dataclass(slots=True)
 class OrderTree:
     """A node in the search tree of event orderings. It stands for all orderings that share one prefix."""
@@ -47,13 +53,14 @@ class OrderTree:
     def run_next(self, world: World, random: Random) -> bool:
         """Run the user actions and message deliveries in a new order, and return True. Return False if no order is left to try."""
         ready = world.ready()
-        if self.ready not in (None, ready):
-            raise UserError("the steps sent different messages when explore() repeated them: make each step depend only on chain state")
+        if self.ready is not None:
+            require_same_moves(self.ready, ready)
         self.ready = ready
         is_found = not ready
         while not is_found and (choices := self._choices()):
             move = random.choice(choices)
-            saved = world.save() if len(choices) > 1 else None
+            # Only sleeping moves lead to a dead end, and none can follow a new node's first choice unless it sleeps already.
+            saved = world.save() if len(choices) > 1 and (self.asleep or self.children) else None
             self.conflicts[move] = world.run(move) or frozenset()
             is_found = self._child(move, ready).run_next(world, random)
             if not is_found and saved is not None:

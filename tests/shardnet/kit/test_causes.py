@@ -108,7 +108,10 @@ def test_only_a_step_that_never_sends_gets_a_caution(network: Network) -> None:
         "clock": [Step("moves a day", lambda: home.rpc("evm_increaseTime", DAY))],
     }
     cautions = network.explore(users, lambda: True).summary.splitlines()[1:]
-    assert cautions == ["In every order, alice pays, which sends no transaction: check that the step calls its function"]
+    assert cautions == [
+        "In every order, alice pays, which sends no transaction: check that the step calls its function",
+        'The step "alice pays" returns a function, which never runs: call that function.',
+    ]
     assert "  1. dave waits  [sent no transaction]\n" in report_of(network, {"dave": [Step("waits", lambda: None)]}, lambda: False)
 
 

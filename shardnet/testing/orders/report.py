@@ -1,0 +1,124 @@
+"""The summary of a search, and the report of a failing order. Mirrors shardnet-kit's order-report.js."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+from shardnet.testing.orders.cautions import failing_messages
+from shardnet.testing.orders.count import describe_estimate, estimate_orders
+from shardnet.testing.orders.records import Order, Step
+from shardnet.testing.orders.replays import replay_of, skipped_steps
+from shardnet.testing.orders.run import OrderRun
+
+Ending = Literal["complete", "sample", "failure", "replay"]
+_RECOMMENDATION = 'A random sample can miss even the serial order: use search="delays", which tries the likely bugs first.'
+_COVERAGE = (
+    "Covered the serial order. Orders with delayed messages or other turns were at most sampled.",
+    "Covered every order with at most 1 delayed message and the steps in their listed sequence. Others were at most sampled.",
+    "Covered every order with at most 2 delayed messages and the steps in their listed sequence. Others were at most sampled.",
+)
+"""The claim for each bound."""
+
+
+@dataclass(frozen=True, slots=True)
+class Exploration:
+    """The outcome of `Network.explore`, which runs user actions and messages in different orders."""
+
+    orders: int
+    """Number of orders that ran."""
+    is_complete: bool
+    """Whether these were all distinct orders."""
+    summary: str
+    orders_estimate: int | None = None
+    """If `orders_max` ended a random search after ten orders or more, a rough estimate of the number of distinct orders."""
+    delay_bound: int | None = None
+    """After an incomplete `search="delays"`: every order ran that has the steps as listed, and at most this many delayed messages."""
+
+
+class OrderFailed(AssertionError):
+    """Raised when `Network.explore` finds a failing order of events. `__cause__` is the error from the shortest one found.
+
+    `left_out` names the steps that this order omits because they do not matter. `replay` omits them too.
+    """
+
+    def __init__(
+        self, exploration: Exploration, order: Order, users: Mapping[str, Sequence[Step]], notes: Sequence[str], others: Sequence[str] = ()
+    ) -> None:
+        skipped = skipped_steps(order, users)
+        self.exploration = exploration
+        self.lines = order.lines
+        self.left_out = tuple(f"{user} {users[user][index].name}" for user, index in skipped)
+        self.replay = replay_of(order, users)
+        heading = "Shortest failing order:" if exploration.is_complete else "Shortest failing order found:"
+        outcome = f"Then: {_error_line(order)}"
+        total = sum(map(len, users.values()))
+        omission = [f"Left out {len(skipped)} of {total} steps: {', '.join(self.left_out)}."] if skipped else []
+        repeat = f"Repeat it with replay={self.replay!r}"
+        super().__init__("\n".join([exploration.summary, heading, *_numbered(order), outcome, *omission, *notes, repeat, *others]))
+
+
+def _numbered(order: Order) -> list[str]:
+    labels = [f"  [{delivery.label}]" if delivery and delivery.label else "" for delivery in order.deliveries]
+    labels = ["  [sent no transaction]" if activity.is_idle else label for activity, label in zip(order.activities, labels, strict=True)]
+    return [f"  {at + 1}. {line}{labels[at]}" for at, line in enumerate(order.lines)]
+
+
+def describe_interruption(run: OrderRun, users: Mapping[str, Sequence[Step]], orders: Sequence[Order]) -> str:
+    """Return the order during which an error has ended the search, and the first failure among the earlier `orders`. It may be empty."""
+    lines = _numbered(run.order)
+    further = []
+    if run.running:
+        name, line = run.running
+        further.append(name)
+        lines.append(f"  {len(lines) + 1}. {line}")
+    if lines:
+        lines = ["explore() stopped in this order:", *lines, f"Repeat it with replay={replay_of(run.order, users, *further)!r}"]
+    if failed := next((order for order in orders if order.failure), None):
+        lines += [f"An earlier order failed: {_error_line(failed)}", f"  replay={replay_of(failed, users)!r}"]
+    return "\n".join(lines)
+
+
+def _error_line(order: Order) -> str:
+    error = order.failure.error if order.failure else None
+    return f"{type(error).__name__}: {error}".splitlines()[0].removesuffix(": ")
+
+
+def other_failures(found: Sequence[tuple[Order, int]], unnamed: int, users: Mapping[str, Sequence[Step]]) -> list[str]:
+    """Return the lines about further failures. `found` has an example of each, and the number of orders that failed like it."""
+    lines = ["Other failures:"] if found else []
+    for order, count in found:
+        location = f" at {order.failure.location}" if order.failure and order.failure.location else ""
+        lines += [f"  {_counted(count, 'order')}{location}: {_error_line(order)}", f"    replay={replay_of(order, users)!r}"]
+    return [*lines, f"  And {unnamed} more."] if unnamed else lines
+
+
+def summarize(run: OrderRun, orders: Sequence[Order], ending: Ending, seed: int, bound: int | None, cautions: Sequence[str]) -> Exploration:
+    """Return the outcome of a search. `bound` is its `delay_bound`."""
+    count = len(orders)
+    scopes = {
+        "complete": "all that are distinct",
+        "sample": f"not all: raise orders_max or change seed={seed}" if bound is None else "limited by orders_max",
+        "failure": "stopped at the first failure",
+        "replay": f"a replay that skips {_counted(len(orders[0].left_out), 'step')}" if orders[0].left_out else "a replay",
+    }
+    failed = sum(order.failure is not None for order in orders)
+    lines = [f"Ran {_counted(count, 'order')} ({scopes[ending]}), and {failed or 'none'} failed."]
+    estimate = estimate_orders([order.choices for order in orders]) if ending == "sample" and bound is None else None
+    if estimate is not None:
+        lines.append(describe_estimate(estimate, count))
+    if ending == "sample":
+        lines.append(_RECOMMENDATION if bound is None else _COVERAGE[bound])
+    if ending != "replay":
+        lines += failing_messages(orders)
+    futile = [*run.blocked_jobs(orders), *run.reverts.values(), *run.idle.values()]
+    lines += [f"In every order, {line}" for line in dict.fromkeys(futile) if line]
+    lines += [*cautions, *run.mistakes]
+    return Exploration(
+        orders=count, is_complete=ending == "complete", summary="\n".join(lines), orders_estimate=estimate, delay_bound=bound
+    )
+
+
+def _counted(count: int, noun: str) -> str:
+    return f"{count} {noun}{'s' * (count != 1)}"

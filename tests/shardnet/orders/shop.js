@@ -1,0 +1,85 @@
+// The steps and checks that cases.json names. shop.py has the same ones, and has deployed the contracts.
+import { readArtifact } from "shardnet-kit";
+import { getContract, pad, parseEther } from "viem";
+
+const SINK = `0x${"a7".repeat(20)}`;
+const COUNTING_SINK = `0x${"a8".repeat(20)}`;
+const REJECTING_SINK = `0x${"a9".repeat(20)}`;
+const OPTIONS = `0x000301001101${(200_000).toString(16).padStart(32, "0")}`;
+const ORDERED_OPTIONS = `${OPTIONS}01000104`;
+
+const camelCase = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
+
+/** Return a function that runs a case with further options. */
+export async function openShop(network, artifact, address) {
+  const { abi } = readArtifact(artifact);
+  const on = network.shards.map((client) => getContract({ abi, address, client }));
+  const endpoint = await network.adapter("layerzero");
+
+  function step(name, account, strays) {
+    const buy = () => on[0].write.buy([2n], { value: parseEther("3"), account });
+    const payOn = (shard) => network.shards[shard].sendTransaction({ to: account.address, value: 1n, account });
+    const pay = () => payOn(0);
+    const send = (to, options) =>
+      endpoint.on[0].write.send([[endpoint.ids[1], pad(to), "0x", options, false], account.address], { value: parseEther("1") });
+    function* buyLater() {
+      yield buy();
+    }
+
+    const [run, shard] = {
+      buys: [buy, 0],
+      pays: [pay, 0],
+      "pays on the wrong shard": [() => payOn(1), 0],
+      // Without coins this reverts, so it changes nothing whenever it arrives.
+      "forgets to await": [() => void strays.push(on[0].write.buy([2n]).catch(() => {})), 0],
+      "forgets to call": [() => buy, 0],
+      yields: [buyLater, 0],
+      peeks: [() => on[1].read.sold().then(pay), 0],
+      "waits a day": [() => network.shards[0].increaseTime({ seconds: 86_400 }).then(pay), 0],
+      delivers: [() => buy().then(() => network.deliverMessage(0, 1))],
+      "releases messages": [() => network.releaseMessages().then(pay)],
+      "releases jobs": [() => network.releaseJobs().then(pay)],
+      sends: [() => send(SINK, OPTIONS), 0],
+      "sends two": [() => send(SINK, OPTIONS).then(() => send(SINK, OPTIONS)), 0],
+      "sends in order": [() => send(SINK, ORDERED_OPTIONS), 0],
+      "sends to nextNonce": [() => send(COUNTING_SINK, ORDERED_OPTIONS), 0],
+      "is rejected in order": [() => send(REJECTING_SINK, ORDERED_OPTIONS), 0],
+      "lowers the gas limit": [() => network.shards[1].setBlockGasLimit({ gasLimit: 3_000_000n })],
+    }[name];
+    return { name, run, shard };
+  }
+
+  async function check(name, strays) {
+    const aliceHasTickets = async () => (await on[1].read.ticketsOf([network.accounts[0].address])) === 2n;
+    const snapshot = await network.snapshot();
+    let calls = 0;
+    const checks = {
+      passes: () => true,
+      fails: () => false,
+      "alice has tickets": aliceHasTickets,
+      "a value": true,
+      "forgets to await": () => void strays.push(aliceHasTickets().catch(() => {})),
+      "forgets to call": () => aliceHasTickets,
+      *yields() {
+        yield false;
+      },
+      zero: () => 0n,
+      "a list": () => [false, "a reason"],
+      "a list of promises": () => [Promise.resolve(false)],
+      "throws no Error": () => Promise.reject(Object.assign(Object.create(null), { total: 2n })),
+      async "fails, then reverts the network"() {
+        if (calls++) await network.revert(snapshot);
+        return false;
+      },
+    };
+    return name ? checks[name] : null;
+  }
+
+  return async ({ users, invariant = "passes", always, options, third_argument: third }, further) => {
+    const strays = [];
+    const steps = Object.entries(users).map(([user, names], at) => [user, names.map((name) => step(name, network.accounts[at], strays))]);
+    const given = Object.entries({ ...further, ...options }).map(([name, value]) => [camelCase(name), value]);
+    const last = third ? await check(third) : { abi, always: await check(always, strays), ...Object.fromEntries(given) };
+    return network.explore(Object.fromEntries(steps), await check(invariant, strays), last).finally(() => Promise.all(strays));
+  };
+}

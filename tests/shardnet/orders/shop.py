@@ -1,0 +1,100 @@
+"""The steps and checks that cases.json names. shop.js has the same ones."""
+
+import json
+from itertools import count
+from pathlib import Path
+
+from primitives.dev_accounts import COIN
+from shardnet.testing import Network, Step
+from tests.e2e.harness import ROOT
+
+CASES = json.loads(Path(__file__).with_name("cases.json").read_text())
+TICKETS = ROOT / "docs" / "examples" / "tickets" / "Tickets.json"
+SINK = "0x" + "a7" * 20
+"""An application that returns 1, except from a call with two arguments, such as `nextNonce`."""
+COUNTING_SINK = "0x" + "a8" * 20
+"""An application that returns 1 from every call, including `nextNonce`."""
+REJECTING_SINK = "0x" + "a9" * 20
+ORDERED_OPTIONS = bytes.fromhex(f"000301001101{200_000:032x}01000104")
+
+
+class Shop:
+    """A shop with three tickets on shard 1, and applications for the adapters."""
+
+    def __init__(self, network: Network) -> None:
+        self.network = network
+        self.on = network.deploy_everywhere(TICKETS).on
+        self.endpoint = network.adapter("layerzero")
+        self.eid = self.endpoint.ids[1]
+        for address, code in {SINK: "0x60443614155f5260205ff3", COUNTING_SINK: "0x60015f5260205ff3", REJECTING_SINK: "0x5f5ffd"}.items():
+            network.shards[1].rpc("anvil_setCode", address, code)
+
+    def step(self, name: str, user: int) -> Step:
+        network = self.network
+        sender = network.accounts[user]
+
+        def buy():
+            return self.on[0].write.buy(2, value=3 * COIN, sender=sender)
+
+        async def buy_later():
+            buy()
+
+        def pay(shard=0):
+            return network.shards[shard].send(sender, value=1, sender=sender)
+
+        def send(to, options):
+            return self.endpoint.on[0].write.send((self.eid, bytes(12) + bytes.fromhex(to[2:]), b"", options, False), sender, value=COIN)
+
+        actions = {
+            "buys": (buy, 0),
+            "pays": (pay, 0),
+            "pays on the wrong shard": (lambda: pay(1), 0),
+            "forgets to await": (buy_later, 0),
+            "forgets to call": (lambda: buy, 0),
+            "yields": (lambda: (buy() for _ in "x"), 0),
+            "peeks": (lambda: (self.on[1].read.sold(), pay()), 0),
+            "waits a day": (lambda: (network.shards[0].rpc("evm_increaseTime", 86_400), pay()), 0),
+            "delivers": (lambda: (buy(), network.deliver_message(0, 1)), None),
+            "releases messages": (lambda: (network.release_messages(), pay()), None),
+            "releases jobs": (lambda: (network.release_jobs(), pay()), None),
+            "sends": (lambda: send(SINK, ORDERED_OPTIONS[:-4]), 0),
+            "sends two": (lambda: [send(SINK, ORDERED_OPTIONS[:-4]) for _ in "12"], 0),
+            "sends in order": (lambda: send(SINK, ORDERED_OPTIONS), 0),
+            "sends to nextNonce": (lambda: send(COUNTING_SINK, ORDERED_OPTIONS), 0),
+            "is rejected in order": (lambda: send(REJECTING_SINK, ORDERED_OPTIONS), 0),
+            "lowers the gas limit": (lambda: network.shards[1].rpc("evm_setBlockGasLimit", hex(3_000_000)), None),
+        }
+        return Step(name, *actions[name])
+
+    def check(self, name: str | None):
+        def alice_has_tickets():
+            return self.on[1].read.ticketsOf(self.network.accounts[0]) == 2
+
+        async def check_later():
+            return alice_has_tickets()
+
+        def fail_then_revert():
+            if next(calls):
+                self.network.revert(snapshot)
+            return False
+
+        calls = count()
+        snapshot = self.network.snapshot()
+        return {
+            None: None,
+            "passes": lambda: True,
+            "fails": lambda: False,
+            "alice has tickets": alice_has_tickets,
+            "a value": True,
+            "forgets to await": check_later,
+            "forgets to call": lambda: alice_has_tickets,
+            "yields": lambda: (False for _ in "x"),
+            "zero": lambda: 0,
+            "a list": lambda: (False, "a reason"),
+            "fails, then reverts the network": fail_then_revert,
+        }[name]
+
+    def explore(self, case: dict, **options):
+        users = {user: [self.step(name, at) for name in names] for at, (user, names) in enumerate(case["users"].items())}
+        invariant = self.check(case.get("invariant", "passes"))
+        return self.network.explore(users, invariant, always=self.check(case.get("always")), **options | case.get("options", {}))
