@@ -26,6 +26,7 @@ EXEMPT = (
 )
 """Files that describe earlier releases or contain wrong names on purpose."""
 NOT_MODULES = (
+    "shardnet.erc7786.jobGas",
     "node.scenarios.",
     "node.cli.main",
     "node.rpc.subscriptions.live",

@@ -75,12 +75,10 @@ def test_the_tree_has_the_lines_of_the_command(page: Page, network: Network, hom
     shard = next(each.number for each in network.shards if each.rpc("eth_getTransactionByHash", hash))
     page.open(f"{home}#/shard/{shard}/tx/{hash}")
     page.wait(TREE)
-    # The explorer lists a transaction's messages after its calls, so the order differs.
-    text = (
-        trees.expected_outline(name, network).replace(" ✗", "\n✗").replace("call to", "message to").replace("transfer to", "message to")
-    )
+    # The explorer lists a transaction's messages after its calls, so the order differs. `OUTLINE` has only the calls of named contracts.
+    text = trees.expected_outline(name, network).replace(" ✗", "\n✗").replace("call to", "message to").replace("transfer to", "message to")
     shown = [line.replace("Job ", "job ").replace("Sent again", "job sent again") for line in page.evaluate(OUTLINE)]
-    assert Counter(shown) == Counter(line.strip() for line in text.splitlines())
+    assert Counter(shown) == Counter(line.strip() for line in text.splitlines() if line.strip() != "ADDRESS")
 
 
 def test_the_toggle_shows_all_calls(page: Page, network: Network, home: str) -> None:

@@ -12,6 +12,8 @@ from tests.shardnet.adapters.applications import PUBLISHED
 STANDARDS = ("layerzero", "hyperlane", "erc7786")
 NOBODY = "0x" + "00" * 20
 PROXY_ADMIN = "0x" + "ad" * 20
+SENDER = "0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266"
+"""Account 0, whose configuration a strict endpoint's quote reads."""
 JOB_GAS = 200_000
 ON_BOTH_KINDS = pytest.mark.parametrize("network", ["basic", pytest.param("strict", marks=pytest.mark.release)], indirect=True)
 """Runs a test again with strict adapters, in the release suite."""
@@ -57,7 +59,7 @@ def send(adapter: Adapter, source: int, destination: int, to: str, payload: byte
     if adapter.standard == "erc7786":
         return here.write.sendMessage(interoperable(id, to), payload, [], value=value)
     params = (id, padded(to), payload, lz_options(gas, value, **options), False)
-    return here.write.send(params, NOBODY, value=here.read.quote(params, NOBODY)[0])
+    return here.write.send(params, NOBODY, value=here.read.quote(params, SENDER)[0])
 
 
 def count(recorder: Contract, payload: bytes) -> int:

@@ -9,7 +9,7 @@ from shardnet.client.adapters.directory import directory_address, registered
 from shardnet.testing.shards import client_of
 from tests.e2e.harness import run_command
 from tests.shardnet.adapters.applications import PROJECT
-from tests.shardnet.adapters.support import Mode, count, send, skip_next_delivery
+from tests.shardnet.adapters.support import ON_BOTH_KINDS, Mode, count, send, skip_next_delivery
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
@@ -29,6 +29,7 @@ def test_adapter_prints_its_address_and_ids_and_refills_the_pools(network):
     assert (refused.returncode, "choose a smaller pool" in refused.stderr) == (1, True)
 
 
+@ON_BOTH_KINDS
 def test_jobs_lists_a_failed_job_and_retries_it_with_more_gas(network):
     recorder = network.deploy("Recorder", shard=1)
     recorder.write.setMode(Mode.REVERT, b"")
@@ -59,6 +60,7 @@ def test_jobs_lists_a_failed_job_and_retries_it_with_more_gas(network):
     assert "it may have succeeded" in jobs(network, first.id).stderr
 
 
+@ON_BOTH_KINDS
 def test_one_retry_resends_a_message_and_runs_all_that_waited_for_it(network):
     recorder = network.deploy("Recorder", shard=1)
     endpoint = network.adapter("layerzero")

@@ -1,5 +1,7 @@
 """`dev` places adapters, and runs the jobs that had to wait."""
 
+from functools import partial
+
 import pytest
 
 from primitives.dev_accounts import COIN
@@ -9,7 +11,7 @@ from shardnet.client.adapters.jobs import RUNNER
 from shardnet.testing import start_network
 from tests.e2e.harness import run_command
 from tests.shardnet.adapters.applications import built_project
-from tests.shardnet.adapters.support import STANDARDS, count, lz_options, oft_round_trip, send, send_oft, wired_oapp
+from tests.shardnet.adapters.support import ON_BOTH_KINDS, STANDARDS, count, lz_options, oft_round_trip, send, send_oft, wired_oapp
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
@@ -18,6 +20,7 @@ ENDPOINT = "0x1a44076050125825900e736c501f859c50fE728c"
 LARGE_GAS = 3_000_000
 
 
+@ON_BOTH_KINDS
 def test_a_send_returns_after_a_job_that_is_too_large_for_a_delivery(network):
     recorder = network.deploy("Recorder", shard=1)
     nonce = network.shards[1].rpc("eth_getTransactionCount", network.accounts[0], "latest")
@@ -90,12 +93,14 @@ def test_placed_adapters_survive_a_reset_and_waiting_jobs_a_restart(tmp_path):
         assert [job.success for job in network.wait_for_messages(held.hash, HANG_TIMEOUT_SECONDS)] == [True]
 
 
+@ON_BOTH_KINDS
 def test_without_the_option_there_is_no_adapter_and_deployed_ones_have_the_same_addresses(network):
     with start_network(shards=3, args=["--quiet", "--hardfork", "amsterdam"], folder=built_project()) as plain:
         assert "adapters" not in plain._process.ready
         assert plain.shards[0].rpc("eth_getCode", directory_address(), "latest") == "0x"
         with pytest.raises(UserError, match=r"call adapter\(\) first"):
             plain.hold_jobs()
+        plain.adapter = partial(plain.adapter, strict=network.adapter("erc7786").strict)
         for standard in STANDARDS:
             deployed, placed = plain.adapter(standard), network.adapter(standard)
             assert (deployed.address, deployed.ids, deployed.on[2].read.pool()) == (placed.address, placed.ids, placed.on[2].read.pool())

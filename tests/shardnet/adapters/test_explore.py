@@ -23,7 +23,7 @@ from tests.shardnet.adapters.support import (
     wired_oapp,
 )
 
-pytestmark = [pytest.mark.long, pytest.mark.e2e, ON_BOTH_KINDS]
+pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
 
 def rebasing_vault(network, version):
@@ -36,22 +36,25 @@ def rebasing_vault(network, version):
     synthetic = hyperlane_router(network, version, "HypERC4626", 1, [18, mailbox, mailbox.ids[0]], [0, "Yield", "YLD"])
     enroll(mailbox, [collateral, synthetic])
     asset.write.approve(collateral, 100 * COIN)
-    collateral.write.transferRemote(mailbox.ids[1], padded(owner), 10 * COIN)
+    fee = collateral.read.quoteGasPayment(mailbox.ids[1])
+    collateral.write.transferRemote(mailbox.ids[1], padded(owner), 10 * COIN, value=fee)
+    rebase_fee = mailbox.on[0].read.quoteDispatch(mailbox.ids[1], padded(synthetic.address), b"")
 
     def rebase():
         asset.write.transfer(vault, COIN)
-        collateral.write.rebase(mailbox.ids[1], *([] if version == "5.3.0" else [b"", NOBODY]))
+        collateral.write.rebase(mailbox.ids[1], *([] if version == "5.3.0" else [b"", NOBODY]), value=rebase_fee)
 
     def rate_is_current():
         assert abs(synthetic.read.exchangeRate() - vault.read.convertToAssets(10**10)) <= 1, "shard 1 has an outdated rate"
 
     users = {
-        "alice": [Step("bridges 10", lambda: collateral.write.transferRemote(mailbox.ids[1], padded(bob), 10 * COIN), shard=0)],
+        "alice": [Step("bridges 10", lambda: collateral.write.transferRemote(mailbox.ids[1], padded(bob), 10 * COIN, value=fee), shard=0)],
         "keeper": [Step("adds yield and rebases", rebase, shard=0)],
     }
     return users, rate_is_current
 
 
+@ON_BOTH_KINDS
 def test_hyperlane_5_3_0_lets_an_old_exchange_rate_overwrite_a_new_one(network):
     users, invariant = rebasing_vault(network, "5.3.0")
     with pytest.raises(OrderFailed) as failed:
@@ -65,6 +68,7 @@ def test_hyperlane_5_3_0_lets_an_old_exchange_rate_overwrite_a_new_one(network):
         network.explore(users, invariant, replay=failed.value.replay)
 
 
+@ON_BOTH_KINDS
 def test_hyperlane_5_8_0_passes_in_every_order(network):
     exploration = network.explore(*rebasing_vault(network, "5.8.0"))
     assert exploration.summary == "Ran 4 orders (all that are distinct), and none failed."
@@ -85,6 +89,7 @@ def test_the_ordered_option_leaves_one_order(network):
     assert network.explore({"owner": [publishes(mirror, rate, is_ordered=True) for rate in (1, 2)]}, newest_wins).orders == 1
 
 
+@ON_BOTH_KINDS
 def test_a_failed_job_is_retried_once_it_can_succeed(network):
     mirror = wired_oapp(network, "RateMirror", True)
     admin = [
@@ -100,6 +105,7 @@ def test_a_failed_job_is_retried_once_it_can_succeed(network):
         network.explore(users, rate_has_arrived, retries=False)
 
 
+@ON_BOTH_KINDS
 def test_a_bug_that_needs_a_retry_is_found(network):
     mirror = wired_oapp(network, "RateMirror", False)
     mirror.on[1].write.pause(True)
@@ -113,6 +119,7 @@ def test_a_bug_that_needs_a_retry_is_found(network):
         network.explore({"owner": [publishes(mirror, 2)]}, lambda: mirror.on[1].read.rate() == 2, replay=failed.value.replay)
 
 
+@ON_BOTH_KINDS
 def test_a_compose_call_is_a_move_of_its_own(network):
     token = wired_oapp(network, "OmniToken")
     alice, bob = network.accounts[:2]
@@ -129,6 +136,7 @@ def test_a_compose_call_is_a_move_of_its_own(network):
 
 
 @pytest.mark.parametrize("standard", STANDARDS)
+@ON_BOTH_KINDS
 def test_every_permutation_of_jobs_runs_and_the_network_is_restored(network, standard):
     adapter = network.adapter(standard)
     recorder = network.deploy("Recorder", shard=1)
@@ -150,6 +158,7 @@ def test_every_permutation_of_jobs_runs_and_the_network_is_restored(network, sta
     assert (count(recorder, b"a"), count(recorder, b"after")) == (0, 1)
 
 
+@ON_BOTH_KINDS
 def test_a_job_that_never_succeeds_gets_a_caution(network):
     recorder = network.deploy("Recorder", shard=1)
     recorder.write.setMode(Mode.REVERT, b"")
@@ -180,6 +189,7 @@ def test_the_jobs_of_an_adapter_that_a_step_deploys_are_searched(network):
 
 
 @pytest.mark.parametrize("seed", range(3))
+@ON_BOTH_KINDS
 def test_the_reduced_search_sees_every_outcome_of_a_step_that_notices_an_arrival(network, seed):
     endpoint = network.adapter("layerzero")
     mirror = wired_oapp(network, "RateMirror", False)
@@ -194,6 +204,7 @@ def test_the_reduced_search_sees_every_outcome_of_a_step_that_notices_an_arrival
     assert sorted(rates) == [0, 7, 7]
 
 
+@ON_BOTH_KINDS
 def test_a_search_refuses_to_start_behind_an_undelivered_message(network):
     network.hold_messages()
     send(network.adapter("layerzero"), 0, 1, network.accounts[1], b"")

@@ -1,13 +1,14 @@
 """The rules that all adapters share: limits, failures, retries, lost deliveries and authentication."""
 
 import pytest
+from eth_abi import encode
 
 from primitives.dev_accounts import COIN
 from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.adapters.directory import adapter_interface
 from shardnet.testing import Reverted
-from tests.shardnet.adapters.support import ON_BOTH_KINDS, STANDARDS, Mode, count, deliver_all, send, skip_next_delivery
+from tests.shardnet.adapters.support import NOBODY, ON_BOTH_KINDS, STANDARDS, Mode, count, deliver_all, send, skip_next_delivery
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e, ON_BOTH_KINDS]
 
@@ -22,6 +23,13 @@ def recorder(network):
     return network.deploy("Recorder", shard=1)
 
 
+def allow_long_payloads(network, adapter):
+    """Raise LayerZero's own limit of 10,000 bytes for account 0, so that the adapter's limit applies."""
+    if adapter.strict and adapter.standard == "layerzero":
+        config = (adapter.ids[1], 1, encode(["uint32", "address"], [20_000, NOBODY]))
+        adapter.on[0].write.setConfig(network.accounts[0], adapter.contracts["send_library"], [config])
+
+
 def is_delivery(network, message):
     """Return whether a job ran within a delivery, as it would on a network that has no runner."""
     return (
@@ -32,6 +40,7 @@ def is_delivery(network, message):
 
 @pytest.mark.parametrize("size", [0, 600, 1_900, 2_048, 10_000, 16_384])
 def test_a_payload_up_to_the_limit_runs_within_a_delivery(network, adapter, recorder, size):
+    allow_long_payloads(network, adapter)
     payload = b"\xff" * size
     (job,) = network.wait_for_messages(send(adapter, 0, 1, recorder.address, payload, gas=450_000, value=3))
     assert (job.kind, job.success, job.to) == ("job", True, recorder.address)
@@ -59,11 +68,13 @@ def test_a_job_of_up_to_750_000_gas_needs_no_runner(network, adapter, recorder, 
 
 
 def test_a_send_beyond_a_limit_reverts_with_a_named_error(network, adapter, recorder):
+    allow_long_payloads(network, adapter)
     with pytest.raises(Reverted, match=r"PayloadTooLong\(16385, 16384\)"):
         send(adapter, 0, 1, recorder.address, bytes(16_385))
+    published = {"layerzero": "LZ_DefaultSendLibUnavailable", "hyperlane": "IGP doesn't support domain"} if adapter.strict else {}
     for unknown in (adapter.ids[0], adapter.ids[2] + 1, 2**32 - 1, 0):
         adapter.ids[1] = unknown
-        with pytest.raises(Reverted, match=r"UnknownDestination|InvalidRecipient"):
+        with pytest.raises(Reverted, match=published.get(adapter.standard, "UnknownDestination|InvalidRecipient")):
             send(adapter, 0, 1, recorder.address, b"")
 
 

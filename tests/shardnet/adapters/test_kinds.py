@@ -83,6 +83,14 @@ def test_a_satellite_is_copied_to_hard_coded_addresses(network):
     assert [endpoint.on[1].read.isRegisteredLibrary(each) for each in (FIRST, SECOND, taken)] == [True, True, False]
 
 
+def test_the_search_runs_a_strict_native_drop_as_a_job_before_its_message(network):
+    endpoint = network.adapter("layerzero", strict=True)
+    recorder = network.deploy("Recorder", shard=1)
+    step = Step("sends", lambda: send(endpoint, 0, 1, recorder.address, b"", drops=[(FIRST, 5)]), shard=0)
+    with pytest.raises(OrderFailed, match=r"Ran 1 order (.*\n)+.*\[nativeDrop.*\n.*\[lzReceive"):
+        network.explore({"alice": [step]}, lambda: False, shrink=False)
+
+
 def test_with_more_gas_the_search_finds_the_bug_of_a_heavy_recipient(network):
     gateway = network.adapter("erc7786", strict=True)
     there = network.shards[1]

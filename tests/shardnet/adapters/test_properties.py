@@ -27,7 +27,7 @@ class Machine:
     def __init__(self, network, standard, seed):
         self.network = network
         self.adapter = network.adapter(standard)
-        self.recorder = network.deploy_everywhere("Recorder")
+        self.recorder = network.deploy_everywhere("OrderedRecorder" if self.adapter.strict else "Recorder")
         self.random = Random(seed)
         self.payloads = [[] for _ in network.shards]
         self.coins = [0 for _ in network.shards]

@@ -25,7 +25,7 @@ from tests.shardnet.cli.test_commands import run
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
-ARTIFACTS = [word for name in ("Recorder.sol", "Tokens.sol") for word in ("--abi", PROJECT / "out" / name)]
+ARTIFACTS = [word for name in ("Recorder.sol", "StrictRecorders.sol", "Tokens.sol") for word in ("--abi", PROJECT / "out" / name)]
 
 
 @pytest.fixture

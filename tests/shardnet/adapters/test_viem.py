@@ -41,6 +41,7 @@ def test_adapters_are_deployed_and_placed(project):
     assert_passes(project, "setup", 4)
 
 
+@pytest.mark.release
 def test_strict_adapters_are_deployed_and_placed(project):
     assert_passes(project, "kinds", 5)
 

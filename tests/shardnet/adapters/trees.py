@@ -21,11 +21,13 @@ def expected_outline(name: str, network: Network) -> str:
     text = cleandoc(SCENARIOS[name].__doc__)
     if not network.adapter("erc7786").strict:
         return text
+    # A native drop is a job, which calls the recipient.
+    text = text.replace(" transfer to shard 1", " call to shard 1\n  ADDRESS")
     return re.sub(r"\b(LayerZeroEndpoint|HyperlaneMailbox|Erc7786Gateway)\b", r"Strict\1", text)
 
 
-def recorder(network: Network, mode: Mode = Mode.ACCEPT):
-    found = network.deploy("Recorder", shard=1)
+def recorder(network: Network, mode: Mode = Mode.ACCEPT, name: str = "Recorder"):
+    found = network.deploy(name, shard=1)
     if mode != Mode.ACCEPT:
         found.write.setMode(mode, b"")
     return found
@@ -190,7 +192,7 @@ def blocked_job(network):
       job blocked
        (command)
     """
-    app = recorder(network, Mode.REVERT)
+    app = recorder(network, Mode.REVERT, "OrderedRecorder")
     return [send(network.adapter("layerzero"), 0, 1, app.address, b"a", is_ordered=True) for _ in range(2)][1].hash
 
 
@@ -240,6 +242,26 @@ def resent_message(network):
     hash = undelivered_message(network)
     network.run_job(*network.jobs())
     return hash
+
+
+@scenario
+def security_module_that_rejects_and_then_accepts(network):
+    """
+    StrictHyperlaneMailbox.dispatch
+     call to shard 1
+      GuardedRecorder.verify ✗
+      job done
+       later, transaction
+        StrictHyperlaneMailbox.execute
+         GuardedRecorder.verify
+         GuardedRecorder.handle
+          event Received
+    """
+    app = recorder(network, Mode.REVERT, "GuardedRecorder")
+    sent = send(network.adapter("hyperlane", strict=True), 0, 1, app.address, b"a")
+    app.write.setMode(Mode.ACCEPT, b"")
+    network.run_job(*network.jobs())
+    return sent.hash
 
 
 def imitated_send(network: Network) -> str:

@@ -47,7 +47,7 @@ contract Recorder {
     }
 
     /// A payload that starts with "compose" causes a compose call with the rest, and so does the payload of that call.
-    function lzReceive(Origin calldata origin, bytes32 guid, bytes calldata message, address, bytes calldata) external payable {
+    function lzReceive(Origin calldata origin, bytes32 guid, bytes calldata message, address, bytes calldata) public payable virtual {
         record(message, abi.encode(origin));
         if (address(helper) != address(0)) helper.compose(guid);
         if (bytes7(message) == "compose") ILayerZeroEndpointV2(msg.sender).sendCompose(address(this), guid, 0, message[7:]);
