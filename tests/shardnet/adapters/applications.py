@@ -15,7 +15,13 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 PROJECT = Path(__file__).parent / "project"
 PUBLISHED = PROJECT / "published"
 HYPERLANE_VERSIONS = ("5.3.0", "5.8.0")
-_HYPERLANE_CONTRACTS = ("HypERC20", "HypERC20Collateral", "HypERC4626", "HypERC4626Collateral", "TransparentUpgradeableProxy")
+_ROUTE_CONTRACTS = ("HypERC20", "HypERC20Collateral", "HypERC4626", "HypERC4626Collateral", "TransparentUpgradeableProxy")
+_CORE_CONTRACTS = (
+    "Mailbox", "InterchainGasPaymaster", "StorageGasOracle", "MerkleTreeHook", "ProtocolFee", "PausableHook", "RateLimitedHook",
+    "FallbackDomainRoutingHook", "StaticAggregationHookFactory", "PausableIsm", "RateLimitedIsm", "TrustedRelayerIsm",
+    "DomainRoutingIsm", "DefaultFallbackRoutingIsm", "StaticAggregationIsmFactory", "StaticMessageIdMultisigIsmFactory",
+)  # fmt: skip
+_HYPERLANE_CONTRACTS = {"5.3.0": _ROUTE_CONTRACTS, "5.8.0": _ROUTE_CONTRACTS + _CORE_CONTRACTS}
 
 
 @cache
@@ -30,7 +36,7 @@ def built_project() -> Path:
         # npm's wrapper of forge always exits with 0.
         assert re.search("Compiler run successful|No files changed", done.stdout), done.stdout + done.stderr
         for version, tarball in tarballs.items():
-            if not all((PUBLISHED / version / f"{name}.json").exists() for name in _HYPERLANE_CONTRACTS):
+            if not all((PUBLISHED / version / f"{name}.json").exists() for name in _HYPERLANE_CONTRACTS[version]):
                 _extract(tarball, PUBLISHED / version)
     return PROJECT
 
@@ -41,7 +47,7 @@ def _extract(tarball: Path, folder: Path) -> None:
     with tarfile.open(tarball) as archive:
         for member in archive:
             name = Path(member.name).name.removesuffix("__factory.js")
-            if name in _HYPERLANE_CONTRACTS:
+            if name in _HYPERLANE_CONTRACTS[folder.name]:
                 text = archive.extractfile(member).read().decode()
                 literal = re.search(r"const _abi = (\[.*?\n\]);", text, re.DOTALL)[1]
                 abi = json.loads(re.sub(r",(\s*[\]}])", r"\1", re.sub(r"(?m)^(\s*)(\w+):", r'\1"\2":', literal)))
