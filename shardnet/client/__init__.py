@@ -3,7 +3,7 @@
 `rpc.Client` holds one connection to a node, and `rpc.ShardClient` addresses one shard through it. `sender.TransactionSender` signs, sends
 and waits for receipts. `tracker.TransactionTracker` builds on both: it builds a transaction (`outbox`), sends it, and reports each stage up
 to finality, including the delivery of a message on another shard. `fees` explains and outbids stuck transactions, `staking`
-signs validators' staking and governance requests, and `format` and `hints` produce text for users.
+signs validators' staking and governance requests, and `format` and `hints` produce text for users. `scripts` runs forge scripts.
 
 Four modules serve long-running applications: `blocks` finds final blocks, `binding` detects resets and reorgs, `logs` queries logs, and
 `submitter` gets transactions mined despite rising fees and restarts.

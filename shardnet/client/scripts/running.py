@@ -107,4 +107,5 @@ def _is_as_simulated(entry: dict[str, Any], created: Mapping[str, bytes], undone
 
 
 def _reverted(abis: Abis, output: bytes, fallback: str) -> ScriptFailed:
-    return ScriptFailed(f"passes in forge but fails on the shard ({abis.reason(output) or fallback}): {_SHARD_ID_ADVICE}")
+    remedy = "check whether it needs the script's chain id, or state that only a cheatcode has changed"
+    return ScriptFailed(f"passes in forge but fails on the shard ({abis.reason(output) or fallback}): {remedy}")

@@ -1,24 +1,43 @@
-"""The test file of docs/guide/standards.md passes as it stands."""
+"""The script and the tests of docs/guide/standards.md pass as they stand."""
 
 import re
-import subprocess
+import shutil
 import sys
 
 import pytest
 
 from tests.e2e.harness import ROOT
-from tests.shardnet.adapters.applications import built_project
-from tests.waiting import HANG_TIMEOUT_SECONDS
+from tests.shardnet.adapters.applications import PROJECT
+from tests.shardnet.adapters.forge_projects import link_project, output_of
 
-pytestmark = [pytest.mark.long, pytest.mark.e2e]
+pytestmark = [pytest.mark.release, pytest.mark.e2e]
+
+SCRIPT_HEADER = """// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.26;
+import {OmniToken} from "../src/Tokens.sol";
+interface Vm { function broadcast() external; }
+abstract contract Script { Vm constant vm = Vm(address(uint160(uint256(keccak256("hevm cheat code"))))); }
+"""
+"""The imports that the guide leaves out, with the part of forge-std that the script uses."""
+VIEM_HEADER = """import { startNetwork } from "./lib/shardnet-kit/src/index.js";
+const network = await startNetwork({ adapters: "layerzero@0x1a44076050125825900e736c501f859c50fE728c:strict" });
+"""
 
 
-def test_the_guide_takes_an_oft_to_a_complete_search(tmp_path):
-    blocks = re.findall(r"^```python\n(.*?)^```", (ROOT / "docs/guide/standards.md").read_text(), re.MULTILINE | re.DOTALL)
-    (tmp_path / "test_token.py").write_text("\n\n".join(blocks))
-    (tmp_path / "out").symlink_to(built_project() / "out")
-    command = [sys.executable, "-m", "pytest", "-rP"]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
-    assert "2 passed" in done.stdout, done.stdout + done.stderr
-    assert "(all that are distinct), and none failed" in done.stdout
-    assert "In every order" not in done.stdout
+def blocks(language):
+    start = (ROOT / "docs/guide/standards.md").read_text().partition("\n## Set up an adapter")[0]
+    return "\n\n".join(re.findall(rf"^```{language}\n(.*?)^```", start, re.MULTILINE | re.DOTALL))
+
+
+def test_the_guide_takes_an_oft_from_its_script_to_a_complete_search(tmp_path):
+    link_project(tmp_path, "optimizer = true\n")
+    shutil.copy(PROJECT / "src" / "Tokens.sol", tmp_path / "src")
+    (tmp_path / "script" / "Imports.sol").write_text(SCRIPT_HEADER)
+    (tmp_path / "script" / "Deploy.s.sol").write_text('import "./Imports.sol";\n' + blocks("solidity"))
+    (tmp_path / "test" / "test_token.py").write_text(blocks("python"))
+    output = output_of(tmp_path, sys.executable, "-m", "pytest", "-rP", "test")
+    assert "2 passed" in output, output
+    assert "(all that are distinct), and none failed" in output
+    assert "In every order" not in output
+    (tmp_path / "guide.mjs").write_text(VIEM_HEADER + blocks("js") + "console.log(await token.read.symbol());\nawait network.stop();\n")
+    assert output_of(tmp_path, "node", "guide.mjs") == "OMNI\n"

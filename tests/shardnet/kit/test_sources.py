@@ -11,7 +11,7 @@ from primitives.parameters import Parameters
 from shard.contracts import INBOX_CONTRACT, OUTBOX_CONTRACT
 from shard.inbound import PRICE_FLOOR_QUOTIENT
 from shardnet.client.adapters.jobs import RUNNER
-from shardnet.client.adapters.placements import POOL_COINS
+from shardnet.client.adapters.placements import JOB_GAS_MAX, POOL_COINS
 from tools import build_pinned_kit
 
 ROOT = Path(__file__).parents[3]
@@ -43,6 +43,9 @@ def test_forge_adapters_use_the_values_of_the_client_and_the_errors_of_the_contr
     assert f"POOL_WEI = {POOL_COINS} ether;" in source
     assert f"RUNNER = address({int(RUNNER, 16):#x});" in source
     contracts = "".join(path.read_text() for path in (KIT / "contracts" / "adapters").rglob("*.sol"))
+    assert f"JOB_GAS_MAX = {JOB_GAS_MAX:_};" in source
+    (gas_slot,) = re.findall("GAS_SLOT = .*;", source)
+    assert gas_slot in contracts
     assert [error for error in re.findall(r"error (\w+\(.*\));", source) if error not in contracts] == [
         "MessageUndelivered(bytes32 id, bytes output)"
     ]
