@@ -37,11 +37,12 @@ contract LayerZeroSendLibrary is MessageLibrary {
     receive() external payable {}
 
     function quote(Packet memory packet, bytes memory options, bool) external view returns (MessagingFee memory fee) {
+        (bytes memory forExecutor, bytes memory forVerifiers) = WorkerOptions.split(options);
         UlnConfig memory config = getUlnConfig(packet.sender, packet.dstEid);
-        (bytes memory forExecutor, bytes[] memory forVerifiers) = WorkerOptions.split(options, verifierCount(config));
-        for (uint256 i; i < forVerifiers.length; i++) {
+        bytes[] memory groups = WorkerOptions.byVerifier(forVerifiers, verifierCount(config));
+        for (uint256 i; i < groups.length; i++) {
             ILzVerifier verifier = ILzVerifier(placed(verifierAt(config, i)));
-            fee.nativeFee += verifier.getFee(packet.dstEid, config.confirmations, packet.sender, forVerifiers[i]);
+            fee.nativeFee += verifier.getFee(packet.dstEid, config.confirmations, packet.sender, groups[i]);
         }
         fee.nativeFee += executorOf(packet).getFee(packet.dstEid, packet.sender, packet.message.length, forExecutor);
     }
@@ -49,13 +50,12 @@ contract LayerZeroSendLibrary is MessageLibrary {
     /// Give a message to its workers, and return what they charge. The endpoint then pays this library the payout.
     function assign(Packet memory packet, bytes memory options) external returns (Assignment memory result) {
         require(msg.sender == adapter, LZ_MessageLib_OnlyEndpoint());
-        UlnConfig memory config = getUlnConfig(packet.sender, packet.dstEid);
-        (bytes memory forExecutor, bytes[] memory forVerifiers) = WorkerOptions.split(options, verifierCount(config));
-        assignVerifiers(result, packet, config, forVerifiers);
+        (bytes memory forExecutor, bytes memory forVerifiers) = WorkerOptions.split(options);
         ILzExecutor executor = executorOf(packet);
         uint256 fee = executor.assignJob(packet.dstEid, packet.sender, packet.message.length, forExecutor);
         if (charge(result, address(executor), EXECUTOR, fee)) result.executorOptions = forExecutor;
         emit ExecutorFeePaid(address(executor), fee);
+        assignVerifiers(result, packet, forVerifiers);
     }
 
     function withdrawFee(address to, uint256 amount) external {
@@ -91,7 +91,9 @@ contract LayerZeroSendLibrary is MessageLibrary {
         return abi.encode(config);
     }
 
-    function assignVerifiers(Assignment memory result, Packet memory packet, UlnConfig memory config, bytes[] memory options) private {
+    function assignVerifiers(Assignment memory result, Packet memory packet, bytes memory entries) private {
+        UlnConfig memory config = getUlnConfig(packet.sender, packet.dstEid);
+        bytes[] memory options = WorkerOptions.byVerifier(entries, verifierCount(config));
         bytes32 payloadHash = payloadHashOf(packet.guid, packet.message);
         VerifierJob memory job = VerifierJob(packet.dstEid, headerOf(packet), payloadHash, config.confirmations, packet.sender);
         uint256[] memory charged = new uint256[](options.length);

@@ -21,8 +21,6 @@ contract LayerZeroVerifier is Satellite, ILzVerifier {
     /// Return the fee. No option is supported. An entry is a worker's id, a size in two bytes, the verifier's index and a type.
     function feeFor(bytes calldata options) private pure returns (uint256) {
         if (options.length == 0) return FEE_WEI;
-        uint8 optionType = uint8(options[4]);
-        require(uint16(bytes2(options[1:3])) >= 2);
-        revert DVN_UnsupportedOptionType(optionType);
+        revert DVN_UnsupportedOptionType(uint8(options[4]));
     }
 }

@@ -16,26 +16,38 @@ library WorkerOptions {
     error LZ_ULN_InvalidLegacyType1Option();
     error LZ_ULN_InvalidLegacyType2Option();
     error LZ_ULN_UnsupportedOptionType(uint16 optionType);
+    error DVN_InvalidDVNOptions(uint256 cursor);
     error DVN_InvalidDVNIdx();
 
-    /// Return the entries of the executor, and those of each of `count` verifiers.
-    function split(bytes memory options, uint256 count) internal pure returns (bytes memory executor, bytes[] memory verifiers) {
+    /// Return the entries of the executor, and those of all verifiers.
+    function split(bytes memory options) internal pure returns (bytes memory executor, bytes memory verifiers) {
         require(options.length >= 2, LZ_ULN_InvalidWorkerOptions(0));
-        verifiers = new bytes[](count);
         uint16 format = uint16(options.number(0, 2));
-        if (format != 3) return (fromVersion1(format, options), verifiers);
+        if (format != 3) return (fromVersion1(format, options), "");
         checkFraming(options);
         for (uint256 at = 2; at < options.length;) {
-            bytes memory entry = options.part(at, 3 + options.number(at + 1, 2));
+            bytes memory entry = entryAt(options, at);
+            if (uint8(entry[0]) == EXECUTOR_ID) executor = bytes.concat(executor, entry);
+            else verifiers = bytes.concat(verifiers, entry);
             at += entry.length;
-            if (uint8(entry[0]) == EXECUTOR_ID) {
-                executor = bytes.concat(executor, entry);
-                continue;
-            }
-            uint8 index = uint8(entry[3]);
-            require(index != type(uint8).max, DVN_InvalidDVNIdx());
-            if (index < count) verifiers[index] = bytes.concat(verifiers[index], entry);
         }
+    }
+
+    /// Return the entries of each of `count` verifiers. An entry names its verifier's position after its size.
+    function byVerifier(bytes memory entries, uint256 count) internal pure returns (bytes[] memory groups) {
+        groups = new bytes[](count);
+        for (uint256 at; at < entries.length;) {
+            bytes memory entry = entryAt(entries, at);
+            require(entry.length > 4, DVN_InvalidDVNOptions(at + 3));
+            uint8 position = uint8(entry[3]);
+            require(position != type(uint8).max, DVN_InvalidDVNIdx());
+            if (position < count) groups[position] = bytes.concat(groups[position], entry);
+            at += entry.length;
+        }
+    }
+
+    function entryAt(bytes memory entries, uint256 at) private pure returns (bytes memory) {
+        return entries.part(at, 3 + entries.number(at + 1, 2));
     }
 
     /// Check the ids and sizes. As on LayerZero, an unknown id is reported only after all consecutive entries that have it.
