@@ -19,6 +19,7 @@ TESTS = Path(__file__).with_name("forge_strict") / "Strict.t.sol"
 MISUSES = {
     "unknownStandard": "no adapter for 'ccip'",
     "basicAdapter": "is in use",
+    "strictAdapter": "is strict",
     "otherIds": "has other ids",
     "zeroGas": "from 1 to 10000000",
     "tooMuchGas": "from 1 to 10000000",

@@ -96,6 +96,12 @@ contract StrictTest is StrictAdapterTest {
         assertReceivedOn(1);
     }
 
+    function test_aBasicAdaptersCodeCostsTheTestNoGas() external {
+        uint256 before = gasleft();
+        deployAdapter("layerzero", HARD_CODED);
+        cheats.assertLt(before - gasleft(), 7000);
+    }
+
     function test_theTokenHasTheTypeOfItsInterface() external {
         IShardToken token = deployToken("Pebble", "PBL", 5, BOB);
         cheats.assertEq(token.balanceOf(BOB), 5);
@@ -116,6 +122,7 @@ contract StrictTest is StrictAdapterTest {
 
     function test_misuse_unknownStandard() external { deployStrictAdapter("ccip"); }
     function test_misuse_basicAdapter() external { deployStrictAdapter("erc7786", deployAdapter("erc7786")); }
+    function test_misuse_strictAdapter() external { deployAdapter("erc7786", deployStrictAdapter("erc7786")); }
     function test_misuse_otherIds() external { deployStrictAdapter("hyperlane", deployStrictAdapter("hyperlane"), ids(1, 10)); }
     function test_misuse_zeroGas() external { setJobGas(deployStrictAdapter("erc7786"), 0); }
     function test_misuse_tooMuchGas() external { setJobGas(deployStrictAdapter("erc7786"), 10_000_001); }

@@ -14,6 +14,8 @@ import {Network, Shards} from "../Shards.sol";
 library Placements {
     using Shards for Network;
 
+    /// `StrictPlacements` marks its adapters in this slot, so that this library recognizes them without embedding their code.
+    bytes32 internal constant STRICT_SLOT = keccak256("strict adapter");
     uint256 private constant POOL_WEI = 100 ether;
     /// Precompiles and system contracts have addresses up to this one.
     address private constant LAST_RESERVED = address(0xffff);
@@ -25,21 +27,17 @@ library Placements {
 
     /// Create an adapter on all shards that lack it, and return `at`. Unless `hasIds`, `ids` is empty.
     function place(string memory standard, address at, uint32[] memory ids, bool hasIds) internal returns (address) {
-        return placeCode(standard, creationCode(standard), at, ids, hasIds);
-    }
-
-    /// Create an adapter from the creation code `code`, as `place` does.
-    function placeCode(string memory standard, bytes memory code, address at, uint32[] memory ids, bool hasIds) internal returns (address) {
         Network memory network = Shards.open();
         network.collect();
+        // Gas metering is paused from here on. Any earlier work would change users' gas snapshots.
+        bytes memory code = creationCode(standard);
         if (hasIds) checkIds(standard, ids, network.shards.length);
         uint32 selected = network.selected;
         for (uint32 shard; shard < network.shards.length; shard++) {
             network.select(shard);
             if (!isAdapter(standard, at)) create(code, at, ids);
-            for (uint32 i; i < ids.length; i++) {
-                require(IAdapter(at).idOf(i) == ids[i], "the adapter at this address has other ids: choose another for a second one");
-            }
+            else require(!isStrict(at), "the adapter at this address is strict: use deployStrictAdapter");
+            requireIds(at, ids);
         }
         cheats.label(at, standard);
         network.select(selected);
@@ -54,7 +52,15 @@ library Placements {
         require(isFree, "this address is in use, and an adapter cannot replace a contract or an account: choose another address");
     }
 
-    function create(bytes memory code, address at, uint32[] memory ids) private {
+    /// Revert unless the adapter on the selected shard has these ids.
+    function requireIds(address at, uint32[] memory ids) internal view {
+        for (uint32 i; i < ids.length; i++) {
+            require(IAdapter(at).idOf(i) == ids[i], "the adapter at this address has other ids: choose another for a second one");
+        }
+    }
+
+    /// Create an adapter from its creation code on the selected shard.
+    function create(bytes memory code, address at, uint32[] memory ids) internal {
         requireFree(at);
         // The constructor runs at the chosen address, so it registers that address with the directory.
         cheats.etch(at, code);
@@ -66,7 +72,8 @@ library Placements {
         for (uint256 shard; shard < ids.length; shard++) cheats.store(at, bytes32(shard), bytes32(uint256(ids[shard])));
     }
 
-    function checkIds(string memory standard, uint32[] memory ids, uint256 shardCount) private pure {
+    /// Revert unless `ids` are valid for the standard and the number of shards.
+    function checkIds(string memory standard, uint32[] memory ids, uint256 shardCount) internal pure {
         require(keccak256(bytes(standard)) != keccak256("erc7786"), "ERC-7786 names shards by their chain ids: leave out the ids");
         require(ids.length == shardCount, "the number of ids is not that of the shards: give one for each shard");
         for (uint256 i; i < ids.length; i++) {
@@ -80,6 +87,14 @@ library Placements {
         if (at.code.length == 0) return false;
         (bool success, bytes memory output) = at.staticcall(abi.encodeCall(IAdapter.standard, ()));
         return success && keccak256(output) == keccak256(abi.encode(standard));
+    }
+
+    /// This frees its memory again, because the size of the memory affects the gas of the rest of the test.
+    function isStrict(address at) private view returns (bool isMarked) {
+        uint256 free;
+        assembly ("memory-safe") { free := mload(0x40) }
+        isMarked = cheats.load(at, STRICT_SLOT) != 0;
+        assembly ("memory-safe") { mstore(0x40, free) }
     }
 
     function creationCode(string memory standard) private pure returns (bytes memory) {

@@ -31,18 +31,22 @@ library StrictPlacements {
     function place(string memory standard, address at, uint32[] memory ids, bool hasIds) internal returns (address) {
         (Network memory network, uint32 home) = open();
         Build memory build = buildOf(standard);
+        if (hasIds) Placements.checkIds(standard, ids, network.shards.length);
         for (uint32 shard; shard < network.shards.length; shard++) {
             network.select(shard);
-            if (!isCreatedBy(build.code, at)) Placements.requireFree(at);
             for (uint256 i; i < build.modules.length; i++) {
                 if (Genesis.createdAddress(build.modules[i], 0).code.length != 0) continue;
                 (bool success,) = Genesis.DEPLOYER.call(bytes.concat(bytes32(0), build.modules[i]));
                 require(success, "the adapter's module cannot be created: set evm_version in foundry.toml to cancun or later");
             }
+            if (!isCreatedBy(build.code, at)) Placements.create(build.code, at, ids);
+            cheats.store(at, Placements.STRICT_SLOT, bytes32(uint256(1)));
+            Placements.requireIds(at, ids);
         }
         for (uint256 i; i < build.roles.length; i++) cheats.label(satelliteAt(at, i), build.roles[i]);
+        cheats.label(at, standard);
         close(network, home);
-        return Placements.placeCode(standard, build.code, at, ids, hasIds);
+        return at;
     }
 
     /// Store the gas of a gateway's jobs on all shards.
