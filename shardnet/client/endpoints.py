@@ -55,6 +55,8 @@ class Endpoint:
             raise invalid from None  # the cause may quote a password
         if parts.scheme not in ("http", "https") or not re.fullmatch(r"[!-~]+", self._host):
             raise invalid
+        self.origin = f"{parts.scheme}://{parts.netloc}"
+        """The URL up to its path, with any user and password."""
         self._is_secure = parts.scheme == "https"
         self.headers = {"Content-Type": "application/json", "User-Agent": "shardnet"}
         secrets = [parts.password or parts.username or "", *(pair.split("=", 1)[-1] for pair in parts.query.split("&"))]

@@ -198,6 +198,10 @@ class Client:
             raise Unreachable(f"{self.url} sent a response that is not JSON-RPC: {hint}") from error
         return {i: answer for i, answer in answers.items() if not _is_rate_limit(calls[i][0], answer[1])}
 
+    def secret_url(self, shard: int) -> str:
+        """Return a shard's URL with its credentials, for another program."""
+        return self._endpoint.origin + self._endpoint.target(f"/shard/{shard}")
+
     def close(self) -> None:
         self._connection.close()
 

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from primitives.errors import UserError
 from primitives.support.texts import printable
 from shard.contracts.artefacts import signature_hash
 from shardnet.client.abis.signatures import parse_signature
 from shardnet.client.scripts.forge import ForgeScript, ScriptFailed
-from shardnet.client.scripts.running import CHAIN_ID_MAX, ScriptOutcome, run_script
+from shardnet.client.scripts.running import CHAIN_ID_MAX, TIMEOUT_SECONDS_MAX, ScriptOutcome, run_script
 from shardnet.testing.contracts import Contract
 from shardnet.testing.shards import Session, Shard, client_of
 from shardnet.testing.values import encode_values
+
+__all__ = ["ScriptFailed", "ScriptRun", "run_on_shard", "script_call", "script_variables"]
 
 
 class ScriptRun:
@@ -73,6 +76,8 @@ def script_variables(env: Mapping[str, object]) -> dict[str, str]:
         value = getattr(given, "address", given)
         if not isinstance(value, str | int):
             raise TypeError(printable(f"the variable {name} is {type(value).__name__}: give text, an integer, a boolean or a contract"))
+        if "=" in name or "\0" in f"{name}{value}":
+            raise ValueError('env has "=" in a name, or a null character: write it as in {"NAME": "value"}')
         variables[name] = str(value).lower() if isinstance(value, bool) else str(value)
     return variables
 
@@ -82,9 +87,11 @@ def run_on_shard(session: Session, shard: Shard, script: ForgeScript, sender: st
     __tracebackhide__ = True
     if not 1 <= (script.chain_id or 0) <= CHAIN_ID_MAX:
         raise ValueError(f"{script.chain_id} is not a chain id: give the one that the script expects, such as 1")
+    if not isinstance(script.timeout_seconds, int | float) or not 0 < script.timeout_seconds <= TIMEOUT_SECONDS_MAX:
+        raise ValueError(f"the timeout is {script.timeout_seconds!r}: give a positive number of seconds up to {TIMEOUT_SECONDS_MAX}")
     try:
-        outcome = run_script(client_of(shard), shard.url, script, session.signer(sender))
-    except ScriptFailed as error:
+        outcome = run_script(client_of(shard), session.client.secret_url(shard.number), script, session.signer(sender))
+    except UserError as error:
         raise error.with_traceback(None) from None  # pytest would print the arguments of the inner frames, which may hold keys.
     for each in outcome.contracts:
         session.declared[each.address.lower()] = session.learn(each.compiled)

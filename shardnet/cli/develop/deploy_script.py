@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from urllib.parse import urlsplit
-
 import click
 
 from shardnet.cli.options import print_json
+from shardnet.cli.signals import sigterm_as_interrupt
 from shardnet.client.rpc import Client, ShardClient, check_shards
 from shardnet.client.scripts.forge import ForgeScript
 from shardnet.client.scripts.running import run_script
@@ -15,8 +14,8 @@ from shardnet.client.scripts.running import run_script
 def deploy_script(client: Client, shard: int, script: ForgeScript, sender: str, as_json: bool) -> None:
     """Run a script, and print its contracts."""
     check_shards(client, {"--shard": shard})
-    parts = urlsplit(client.url)
-    outcome = run_script(ShardClient(client, shard), f"{parts.scheme}://{parts.netloc}/shard/{shard}", script, sender)
+    with sigterm_as_interrupt():
+        outcome = run_script(ShardClient(client, shard), client.secret_url(shard), script, sender)
     if as_json:
         contracts = [
             {"name": each.name, "source": each.compiled.source, "address": each.address, "abi": each.compiled.abi}

@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 import json
-import signal
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +10,7 @@ import click
 
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.options import as_json, data_dir, print_json, require_node
+from shardnet.cli.signals import sigterm_as_interrupt
 from shardnet.client.hints import own_command
 from shardnet.cluster.faults.chaos import Fault, Kill, Partition, Pause, Slow, await_progress, finalized_heights, parse_groups
 from shardnet.cluster.layout import Layout, Options, require_options
@@ -127,7 +125,7 @@ def run_fault(fault: Fault, seconds: float, as_json: bool) -> None:
             click.echo(sentence)
 
     before = finalized_heights(fault.layout, fault.options)
-    with _sigterm_as_interrupt():
+    with sigterm_as_interrupt():
         try:
             fault.inject(seconds)
             report("began", f"{fault.sentence}, for {seconds:g} s; Ctrl-C ends it at once", fault=fault.sentence, seconds=seconds)
@@ -156,13 +154,3 @@ def _end(fault: Fault) -> None:
         fault.require_network()
         raise
     fault.require_network()
-
-
-@contextmanager
-def _sigterm_as_interrupt() -> Iterator[None]:
-    """Turn SIGTERM into `KeyboardInterrupt`, so that the command removes its injected fault on SIGTERM as it does on Ctrl-C."""
-    before = signal.signal(signal.SIGTERM, signal.default_int_handler)
-    try:
-        yield
-    finally:
-        signal.signal(signal.SIGTERM, before)

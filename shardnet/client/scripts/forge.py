@@ -18,6 +18,7 @@ from typing import Any
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.client.abis.values import shortened
+from shardnet.client.scripts.secrets import without_secrets
 
 OUTPUT_LINES_MAX = 40
 LINE_CHARACTERS_MAX = 300
@@ -122,6 +123,7 @@ def _forge(script: ForgeScript, words: Sequence[str], deadline: float, **variabl
             if process.returncode is None:
                 with suppress(ProcessLookupError):  # The group includes the compiler, and the child of npm's wrapper.
                     os.killpg(process.pid, signal.SIGKILL)
+                process.wait()
     # npm's wrapper of forge always exits with 0.
     if process.returncode or not output or any(line.startswith("Error:") for line in errors.splitlines()):
         raise _failure(script, output + errors)
@@ -138,6 +140,8 @@ def _find_forge(folder: Path, search_path: str) -> str:
 
 
 def _failure(script: ForgeScript, output: str) -> ScriptFailed:
-    summary = f"{script.target} failed in forge under chain id {script.chain_id}, so nothing was sent: correct what forge reports"
+    output = without_secrets(output, [*os.environ.values(), *script.variables.values()], script.folder)
+    remedy = "first give its sender the coins that it spends" if "[OutOfFunds]" in output else "correct what forge reports"
+    summary = f"{script.target} failed in forge under chain id {script.chain_id}, so nothing was sent: {remedy}"
     lines = [shortened(line, LINE_CHARACTERS_MAX) for line in output.strip().splitlines()[-OUTPUT_LINES_MAX:]]
     return ScriptFailed("\n".join(map(printable, [summary, *lines])))

@@ -18,6 +18,7 @@ from shardnet.client.sender import TransactionSender
 
 SCRIPT_TIMEOUT_SECONDS = 300.0
 """Default time for compiling, simulating and sending."""
+TIMEOUT_SECONDS_MAX = 86_400
 CHAIN_ID_MAX = 2**64 - 1
 GRANT_WEI = 100 * COIN
 """A sender without coins, such as a team's real deployer, gets this much for gas."""

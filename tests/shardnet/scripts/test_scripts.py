@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import signal
 import subprocess
 import sys
 from itertools import product
@@ -11,6 +12,8 @@ import pytest
 
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.client.calls import address_of
+from shardnet.client.rpc import Client
+from shardnet.client.scripts.secrets import without_secrets
 from shardnet.testing import Reverted, ScriptFailed, connect, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
@@ -19,6 +22,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
 SCRIPT = "script/Deploy.s.sol:Deploy"
+REAL_KEY = "0x" + "5e" * 32
 SHARDNET = Path(sys.executable).with_name("shardnet")
 
 
@@ -35,7 +39,7 @@ def project(tmp_path_factory):
     (folder / "version").write_text(output_of(folder, solc, "--version"))
     (folder / "solc").write_text(f"""#!/bin/sh\n[ "$1" = --version ] && exec cat '{folder}/version'\nexec '{solc}' "$@"\n""")
     (folder / "solc").chmod(0o755)
-    (folder / ".env").write_text(f"FOUNDRY_SOLC='{folder}/solc'\nDEPLOYER_KEY=7\nLABEL=file\n")
+    (folder / ".env").write_text(f"FOUNDRY_SOLC='{folder}/solc'\nDEPLOYER_KEY=7\nLABEL=file\nREAL_KEY={REAL_KEY}\n")
     return folder
 
 
@@ -154,6 +158,35 @@ def test_a_script_may_fork_only_its_own_shard(network):
     assert run(network, "forking(string[])", [own]).names == ["Box"]
 
 
+def test_a_failure_shows_no_key(network):
+    with pytest.raises(ScriptFailed, match=r"(?s)give its sender the coins.*toString\(\*\*\*") as caught:
+        run(network, "leaking()")
+    assert str(int(REAL_KEY, 16)) not in str(caught.value)
+
+
+def test_keys_phrases_and_credentials_are_hidden_but_not_amounts(tmp_path):
+    phrase = "test " * 11 + "junk"
+    text = f'f({REAL_KEY}, "{phrase}", "http://localhost/v2/{"k" * 32}", 7)'
+    assert without_secrets(text, [REAL_KEY[2:].upper(), phrase, f"{7:064x}"], tmp_path) == 'f(0x***, "***", "http://localhost/v2/***", 7)'
+
+
+def test_forge_gets_the_whole_url():
+    client = Client("http://user:password@localhost/team/shard/0?key=1")
+    assert client.secret_url(1) == "http://user:password@localhost/team/shard/1?key=1"
+
+
+@pytest.mark.release
+def test_terminating_the_command_ends_forge(network, tmp_path):
+    forge = tmp_path / "forge"
+    # Filling the pipe waits until the command reads from it.
+    forge.write_text(f"#!/bin/sh\necho $$ > pid\nhead -c 1000000 /dev/zero\nkill $PPID\nexec sleep {HANG_TIMEOUT_SECONDS}\n")
+    forge.chmod(0o755)
+    options = ["--script", "--rpc", network.url, "--shard", "0", "--chain-id", "1"]
+    output_of(tmp_path, SHARDNET, "deploy", SCRIPT, *options, PATH=f"{tmp_path}:{os.defpath}")
+    with pytest.raises(ProcessLookupError):
+        os.kill(int((tmp_path / "pid").read_text()), signal.SIGKILL)
+
+
 def test_the_timeout_ends_forge(network):
     with pytest.raises(ScriptFailed, match="did not finish"):
         run(network, "endless()", timeout=2)  # expires: the script never ends
@@ -164,6 +197,11 @@ def test_mistakes_are_explained_without_forge(network, tmp_path):
         run(elsewhere, env={"PATH": str(tmp_path)})
     with pytest.raises(ValueError, match="not a chain id"):
         run(network, chain_id=None)
+    for seconds in (None, float("inf")):
+        with pytest.raises(ValueError, match="positive number of seconds"):
+            run(network, timeout=seconds)
+    with pytest.raises(ValueError, match="in a name"):
+        run(network, env={"A=B": ""})
     with pytest.raises(TypeError, match="one type for each"):
         run(network, "run()", 1)
     with pytest.raises(TypeError, match="KEY is NoneType"):
@@ -186,7 +224,8 @@ def test_viem(network, project):
 
 @pytest.mark.release
 def test_the_command(network, project):
-    command = [SHARDNET, "deploy", SCRIPT, "--rpc", network.url, "--shard", "0", "--sig", "boxes(string[])", "[a,b]"]
+    url = network.url.replace("//", "//user:password@")
+    command = [SHARDNET, "deploy", SCRIPT, "--rpc", url, "--shard", "0", "--sig", "boxes(string[])", "[a,b]"]
     assert "add --script" in output_of(project, *command)
     assert "--script needs" in output_of(project, *command, "--script")
     assert output_of(project, *command, "--script", "--chain-id", "1").count("Box is at 0x") == 2

@@ -13,6 +13,7 @@ interface Vm {
     function sleep(uint256 milliseconds) external;
     function startBroadcast() external;
     function startBroadcast(uint256 key) external;
+    function toString(uint256 value) external returns (string memory);
 }
 
 Vm constant vm = Vm(address(uint160(uint256(keccak256("hevm cheat code")))));
@@ -35,6 +36,12 @@ contract Deploy {
     function withKey() external {
         vm.startBroadcast(vm.envUint("DEPLOYER_KEY"));
         new Box(vm.envString("LABEL"));
+    }
+
+    function leaking() external {
+        vm.toString(vm.envUint("REAL_KEY"));
+        vm.startBroadcast(vm.envUint("REAL_KEY"));
+        new Box{value: 1}("");
     }
 
     function proxied() external broadcasting {
