@@ -30,9 +30,12 @@ _ADVICE = {
     "NotTrusted(uint32,address)": "the function does not trust {1} on shard {0}: check the shard and the address that onlyRemote gets",
     "NoRefundAddress(address)": "a message that is sent from a callback or a remote call needs a refund address: override refundAddress()",
     "PoolEmpty(uint256,uint256)": (
-        "the adapter cannot pay for the message: send coins to it, or refill it with `shardnet adapter STANDARD [--strict]`"
+        "the adapter cannot pay for the message: send coins to it, or refill it with `shardnet adapter STANDARD`"
+        " (add --strict for a strict one)"
     ),
-    "UnknownDestination(uint256)": "no other shard has the id {0}: `shardnet adapter STANDARD [--strict]` prints the ids",
+    "UnknownDestination(uint256)": (
+        "no other shard has the id {0}: `shardnet adapter STANDARD` prints the ids (add --strict for a strict adapter)"
+    ),
 }
 
 

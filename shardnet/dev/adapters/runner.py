@@ -26,6 +26,13 @@ if TYPE_CHECKING:
 
 _EVENTS = (b"JobQueued(bytes32,address,bytes4)", b"JobDone(bytes32)")
 _MASKS = [bloom_bits(keccak256(signature)) for signature in _EVENTS]
+_NONCE_EVENTS = (
+    b"PacketVerified((uint32,bytes32,uint64),address,bytes32)",
+    b"InboundNonceSkipped(uint32,bytes32,address,uint64)",
+    b"PacketNilified(uint32,bytes32,address,uint64,bytes32)",
+)
+"""The events with which the strict endpoint fills a missing nonce. That can unblock a job although no other job ends."""
+_NONCE_MASKS = [bloom_bits(keccak256(signature)) for signature in _NONCE_EVENTS]
 _NO_LOGS = b"\xb9\x01\x00" + bytes(256)
 """An empty bloom filter in an encoded header. Searching for it is faster than decoding."""
 _DELIVERING = ("dev_settle", "dev_deliverMessage", "dev_holdMessages")
@@ -88,6 +95,8 @@ class JobRunner:
                 bloom = int.from_bytes(ShardHeader.decode(event.header).logs_bloom, "big")
                 if any(bloom & mask == mask for mask in _MASKS):
                     self._used.add(event.chain)
+                    self._check({event.chain})
+                elif event.chain in self._used and any(bloom & mask == mask for mask in _NONCE_MASKS):
                     self._check({event.chain})
             case HeadMoved() | TransactionPooled():
                 pass

@@ -7,7 +7,11 @@ import pytest
 from eth_abi import encode
 
 from primitives.dev_accounts import COIN
-from shardnet.testing import start_network
+from primitives.hashing import keccak256
+from shardnet.client.abis.adapters import adapter_build
+from shardnet.client.adapters.directory import default_address
+from shardnet.client.rpc import CallRefused
+from shardnet.testing import Reverted, start_network
 from tests.shardnet.adapters.applications import built_project
 from tests.shardnet.adapters.differential.layerzero.deployment import artifact
 from tests.shardnet.adapters.differential.layerzero.worlds import ULN_CONFIG
@@ -161,3 +165,41 @@ def test_a_receiver_whose_path_check_never_ends_gets_a_failed_job(network, endpo
     network.shards[1].rpc("anvil_setCode", STRANGER, "0xfe")
     send(endpoint, 0, 1, STRANGER, b"", value=1)
     assert [job.state for job in network.jobs()] == ["failed"]
+
+
+def test_the_endpoint_cannot_be_deployed_without_its_module(network):
+    build = adapter_build("layerzero", True)
+    creation = {"data": "0x" + build.contract.bytecode}
+    assert network.shards[0].rpc("eth_call", creation, "latest") == "0x" + build.contract.runtime_code.hex()
+    with pytest.raises(CallRefused, match="module is missing"):
+        network.shards[0].rpc("eth_call", creation, "latest", {default_address(*build.modules): {"code": "0x"}})
+
+
+def test_the_libraries_of_another_endpoint_cannot_be_selected(network, endpoint, probe):
+    other = network.adapter("layerzero", strict=True, address=STRANGER, ids=endpoint.ids)
+    with pytest.raises(Reverted, match="LZ_OnlyRegisteredOrDefaultLib"):
+        endpoint.on[1].write.setReceiveLibrary(probe, endpoint.ids[0], other.contracts["receive_library"], 0)
+    with pytest.raises(Reverted, match="LZ_OnlyRegisteredOrDefaultLib"):
+        endpoint.on[1].write.setSendLibrary(probe, endpoint.ids[0], other.contracts["send_library"])
+
+
+@pytest.mark.parametrize("remedy", ["skip", "nilify", "commitVerification"])
+def test_dev_runs_a_job_that_is_unblocked_while_no_other_job_ends(network, endpoint, probe, remedy):
+    path = (endpoint.ids[0], padded(network.accounts[0]))
+    probe.write.behave(True, False, 0)
+    network.hold_messages()
+    first = send(endpoint, 0, 1, probe.address, b"", gas=200_000)
+    if remedy == "skip":
+        skip_next_delivery(network, 0, 1)
+    network.release_messages()
+    probe.write.behave(False, False, 0)
+    send(endpoint, 0, 1, probe.address, b"")
+    assert "blocked" in [job.state for job in network.jobs()]
+    if remedy == "skip":
+        endpoint.on[1].write.skip(probe, *path, 1)
+    elif remedy == "nilify":
+        endpoint.on[1].write.nilify(probe, *path, 1, bytes(32))
+    else:
+        packet = next(each.args["encodedPayload"] for each in first.events if each.name == "PacketSent")
+        endpoint.contracts["receive_library"].on[1].write.commitVerification(packet[:81], keccak256(packet[81:]))
+    assert endpoint.on[1].read.lazyInboundNonce(probe, *path) == 2

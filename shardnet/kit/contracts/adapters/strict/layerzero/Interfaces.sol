@@ -66,6 +66,7 @@ interface ILzEndpoint {
 }
 
 interface ILzLibrary {
+    function belongsTo(address endpoint) external view returns (bool);
     function isSupportedEid(uint32 eid) external view returns (bool);
     function getConfig(uint32 eid, address oapp, uint32 configType) external view returns (bytes memory);
     function acceptConfigs(address oapp, SetConfigParam[] calldata params) external returns (bytes[] memory);

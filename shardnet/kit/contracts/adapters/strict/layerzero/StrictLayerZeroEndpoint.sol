@@ -7,6 +7,7 @@ import {JobState} from "../../IAdapter.sol";
 import {Attempt} from "../../Jobs.sol";
 import {ILzReceiver, MessagingParams, MessagingReceipt, Origin} from "../../layerzero/Types.sol";
 import {ComposeJobs} from "./ComposeJobs.sol";
+import {LAYER_ZERO_PROTOCOL} from "./Modules.sol";
 import {Contents, dropsIdOf} from "./protocol/Contents.sol";
 import {JobAction, Receiving} from "./protocol/Receiving.sol";
 import {Parcel, Sending} from "./protocol/Sending.sol";
@@ -25,6 +26,8 @@ contract StrictLayerZeroEndpoint is ComposeJobs {
 
     /// Create the satellites in the order of Roles.sol.
     constructor() {
+        // A call to an address without code succeeds, so `lzReceive` would accept any message.
+        require(LAYER_ZERO_PROTOCOL.code.length != 0, "the endpoint's module is missing: run `shardnet adapter layerzero --strict`");
         new LayerZeroBlockedLibrary();
         new LayerZeroSendLibrary();
         new LayerZeroReceiveLibrary();

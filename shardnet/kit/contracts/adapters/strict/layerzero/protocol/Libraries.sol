@@ -167,8 +167,10 @@ abstract contract Libraries is ILzEvents {
         return lib;
     }
 
+    /// Anybody can deploy a library's code for another endpoint. Through such a copy, foreign code would run before a job's coins are paid.
     function serves(address lib, uint8 role) private view returns (bool) {
-        return hasRole(lib, address(this), role) || hasRole(lib, address(this), BLOCKED_LIBRARY);
+        if (hasRole(lib, address(this), role)) return ILzLibrary(lib).belongsTo(address(this));
+        return hasRole(lib, address(this), BLOCKED_LIBRARY);
     }
 
     function defaultFor(uint32 eid, uint8 role) private view returns (address) {

@@ -46,6 +46,10 @@ abstract contract MessageLibrary is Satellite {
         }
     }
 
+    function belongsTo(address endpoint) external view returns (bool) {
+        return endpoint == adapter;
+    }
+
     function version() external pure returns (uint64 major, uint8 minor, uint8 endpointVersion) {
         return (3, 0, 2);
     }
