@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shard.contracts.artefacts import signature_hash
-from shardnet.client.abis.signatures import parse_signature
+from shardnet.client.abis.signatures import NAME, parse_signature
 from shardnet.client.scripts.forge import ForgeScript, ScriptFailed
 from shardnet.client.scripts.running import CHAIN_ID_MAX, TIMEOUT_SECONDS_MAX, ScriptOutcome, run_script
 from shardnet.testing.contracts import Contract
@@ -62,7 +62,7 @@ class ScriptRun:
 def script_call(signature: str, args: Sequence[object]) -> list[str]:
     """Return the call of a script's function as forge takes it. Raise TypeError if `args` do not fit."""
     __tracebackhide__ = True
-    entry = parse_signature(signature)
+    entry = parse_signature(f"{signature}()" if NAME.fullmatch(signature) else signature)
     if len(entry["inputs"]) != len(args):
         raise TypeError(printable(f'args do not fit {signature}: name one type for each, as in signature="run(address,uint256)"'))
     return ["0x" + (signature_hash(entry)[:4] + encode_values(entry["name"], entry["inputs"], args)).hex()]

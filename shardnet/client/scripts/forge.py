@@ -24,6 +24,11 @@ OUTPUT_LINES_MAX = 40
 LINE_CHARACTERS_MAX = 300
 """An error shows this much of the end of forge's output."""
 _COMPILER_CACHE = "solidity-files-cache.json"
+_REMEDIES = {
+    "[OutOfFunds]": "first give its sender the coins that it spends",
+    "contract source info format": "give the path of an existing file, from the project's folder",
+}
+"""Remedies for the texts in forge's output that do not explain themselves."""
 
 
 class ScriptFailed(UserError):
@@ -141,7 +146,7 @@ def _find_forge(folder: Path, search_path: str) -> str:
 
 def _failure(script: ForgeScript, output: str) -> ScriptFailed:
     output = without_secrets(output, [*os.environ.values(), *script.variables.values()], script.folder)
-    remedy = "first give its sender the coins that it spends" if "[OutOfFunds]" in output else "correct what forge reports"
+    remedy = next((advice for text, advice in _REMEDIES.items() if text in output), "correct what forge reports")
     summary = f"{script.target} failed in forge under chain id {script.chain_id}, so nothing was sent: {remedy}"
     lines = [shortened(line, LINE_CHARACTERS_MAX) for line in output.strip().splitlines()[-OUTPUT_LINES_MAX:]]
     return ScriptFailed("\n".join(map(printable, [summary, *lines])))

@@ -55,7 +55,7 @@ export function scriptRun(clients, shard, { contracts, transactions, output }, e
 }
 
 function callData(signature, args) {
-  const entry = parseAbiItem(`function ${signature}`);
+  const entry = parseAbiItem(signature.includes("(") ? `function ${signature}` : `function ${signature}()`);
   if (entry.inputs.length !== args.length) {
     throw new TypeError(`\`args\` do not fit ${signature}: name one type for each, as in \`signature: "run(address,uint256)"\`.`);
   }

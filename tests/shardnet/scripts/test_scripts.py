@@ -158,6 +158,12 @@ def test_a_script_may_fork_only_its_own_shard(network):
     assert run(network, "forking(string[])", [own]).names == ["Box"]
 
 
+@pytest.mark.release
+def test_a_wrong_path_is_explained(network):
+    with pytest.raises(ScriptFailed, match="path of an existing file"):
+        network.run_script("scripts/Deploy.s.sol", shard=0, chain_id=1)
+
+
 def test_a_failure_shows_no_key(network):
     with pytest.raises(ScriptFailed, match=r"(?s)give its sender the coins.*toString\(\*\*\*") as caught:
         run(network, "leaking()")
@@ -202,8 +208,9 @@ def test_mistakes_are_explained_without_forge(network, tmp_path):
             run(network, timeout=seconds)
     with pytest.raises(ValueError, match="in a name"):
         run(network, env={"A=B": ""})
-    with pytest.raises(TypeError, match="one type for each"):
-        run(network, "run()", 1)
+    for signature in ("run()", "run"):
+        with pytest.raises(TypeError, match="one type for each"):
+            run(network, signature, 1)
     with pytest.raises(TypeError, match="KEY is NoneType"):
         run(network, env={"KEY": None})
 

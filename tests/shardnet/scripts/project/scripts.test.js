@@ -25,6 +25,7 @@ test("mistakes are explained", async () => {
   await assert.rejects(run({ chainId: undefined }), /pass as `chainId`/);
   await assert.rejects(run({ shard: 2 }), /no shard 2/);
   await assert.rejects(run({ args: [1] }), /one type for each/);
+  await assert.rejects(run({ signature: "run", args: [1] }), /one type for each/);
   await assert.rejects(run({ env: { KEY: undefined } }), /KEY is undefined/);
   await assert.rejects(run({ signature: "endless()", timeoutMs: 100 }), /did not finish .* in 0.1 s/);
 });
