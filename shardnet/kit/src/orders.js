@@ -79,9 +79,17 @@ export async function explore(clients, users, invariant, options = {}) {
     throw withOrder(error, run, orders);
   }
   await cleanUp();
+  if (isStrict && !isReplay && onlyReverts(run, orders)) {
+    run.mistakes.add(`Every step reverts, so no message was tested: check the setup and the fees.\n  1. ${orders[0].lines[0]}`);
+  }
   if (isStrict && run.mistakes.size) throw new Error(["explore() cannot check what this test describes.", ...run.mistakes].join("\n"));
   console.log(exploration.summary);
   return exploration;
+}
+
+/** Return whether each order consists of steps that revert. The summary of the random search names them one by one. */
+function onlyReverts({ reverts }, orders) {
+  return reverts.size > 0 && [...reverts.values()].every(Boolean) && orders.every(({ moves }) => moves.length === reverts.size);
 }
 
 function* missingParts(run, options) {

@@ -75,6 +75,8 @@ def explore(
                 keep_state()
                 others.append(_kept(explorer))
             raise OrderFailed(exploration, first, users, [] if shrunk[0] else [_NONE_PASSED], others) from failure.error
+    if is_strict and replay is None and _only_reverts(run, orders):
+        run.mistakes[f"Every step reverts, so no message was tested: check the setup and the fees.\n  1. {orders[0].lines[0]}"] = None
     if is_strict and run.mistakes:
         raise UserError("\n".join(["explore() cannot check what this test describes.", *run.mistakes]))
     print(exploration.summary)
@@ -106,6 +108,11 @@ def _missing_parts(run: OrderRun, users: Mapping[str, Sequence[Step]], *, has_ch
     for user, own in users.items():
         if not own:
             yield f"The user {user} has no steps: add some, or remove the user."
+
+
+def _only_reverts(run: OrderRun, orders: Sequence[Order]) -> bool:
+    """Return whether each order consists of steps that revert. The summary of the random search names them one by one."""
+    return bool(run.reverts) and all(run.reverts.values()) and all(len(order.moves) == len(run.reverts) for order in orders)
 
 
 def _run_again(run: OrderRun, order: Order) -> Order | None:

@@ -28,6 +28,7 @@ export async function openShop(network, artifact, address) {
 
     const [run, shard] = {
       buys: [buy, 0],
+      "forgets the fee": [() => on[0].write.buy([2n], { account }), 0],
       pays: [pay, 0],
       "pays on the wrong shard": [() => payOn(1), 0],
       // Without coins this reverts, so it changes nothing whenever it arrives.

@@ -47,6 +47,7 @@ class Shop:
 
         actions = {
             "buys": (buy, 0),
+            "forgets the fee": (lambda: self.on[0].write.buy(2, sender=sender), 0),
             "pays": (pay, 0),
             "pays on the wrong shard": (lambda: pay(1), 0),
             "forgets to await": (buy_later, 0),

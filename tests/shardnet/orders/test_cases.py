@@ -3,6 +3,7 @@
 A case names steps and checks of shop.py and shop.js. It expects the whole `summary`, or lines of a `failure` or an `error`. A `mistake` is
 a line of the summary by default, and of an error with `search="delays"`. `orders` lists the orders that run. Texts have Python's
 spelling. The keys `python` and `javascript` hold one language's differences, or are false if it cannot express the case.
+`passes` accepts any summary.
 """
 
 import json
@@ -41,6 +42,8 @@ def assert_outcome(case: dict, search: str | None, kind: str, text: str, orders:
     if case.get("mistake"):
         assert kind == ("error" if search else "summary"), context
         assert any(line.startswith(*plain([case["mistake"]])) for line in lines), context
+    elif case.get("passes"):
+        assert kind == "summary", context
     elif "orders" not in case or kind in case:
         assert kind in case, context
         expected = plain(case[kind])
@@ -83,7 +86,6 @@ def test_case_in_python(shop, case, search, monkeypatch) -> None:
     assert_outcome(case, search, *outcome, orders)
 
 
-@pytest.mark.release
 def test_cases_in_the_kit(shop, tmp_path) -> None:
     runs = runs_of("javascript")
     argument = {"url": shop.network.url, "artifact": str(TICKETS), "address": shop.on[0].address, "runs": runs}
