@@ -3,7 +3,7 @@
 import pytest
 
 from shard.operations import CODE_BYTES_MAX
-from shardnet.client.abis.adapters import ADAPTER_NAMES, kit_contract, kit_contracts
+from shardnet.client.abis.adapters import ADAPTER_NAMES, adapter_builds, kit_contracts
 from shardnet.client.adapters.directory import default_address, directory_address
 from shardnet.client.adapters.placements import STANDARDS
 from tests.e2e.clients import PACKAGES, require_installed
@@ -49,8 +49,11 @@ def test_the_directory_keeps_its_address():
 
 def test_the_adapters_keep_their_code():
     """Tools recognize an adapter by its code. If a released one changes, they must still know the earlier code."""
-    assert [default_address(kit_contract(name)) for name in ADAPTER_NAMES.values()] == [
+    assert [default_address(build.contract) for build in adapter_builds()] == [
         "0xfa5da88ee1b39774b363561992df21096dc995b9",
         "0x78f1c61f54f80613c64c2afa211b8a7ed736a608",
         "0x338436a706ead29c5e194b9140d97acf27691788",
+        "0x987e1fcdd919e0c07fbaa1901edcee3ed910b0e3",
+        "0xfa15572acf2bf636821c66a5d557607e58f394f7",
+        "0xccc9ec0b5e05cea5e0bd13c3cbb243725d76e7c9",
     ]
