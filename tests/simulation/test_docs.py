@@ -14,6 +14,7 @@ from shardnet.simulator.faults import FAULTS
 
 DOCS = Path(__file__).parents[2] / "docs"
 TEXT = (DOCS / "contributing/testing.md").read_text()
+GUIDE = (DOCS / "guide/simulating.md").read_text()
 
 
 def rows(table: str, text: str = TEXT) -> dict[str, list[str]]:
@@ -28,14 +29,14 @@ def test_fault_injection_guide_lists_every_faulty_node_behaviour() -> None:
 
 
 def test_documented_message_percentages_of_faulty_behaviours_match_the_code() -> None:
-    told = rows("Personas")
+    told = rows("Personas", GUIDE)
     assert f"{1 - BOTH_TO_ALL_SHARE:.0%}".replace("%", " %") in told["equivocating-proposer"][0]
     for name in ("vote-withholder", "block-withholder"):
         assert f"{LEAKED_SHARE:.0%}".replace("%", " %") in told[name][0]
 
 
 def test_documented_fault_profiles_match_the_code() -> None:
-    told = rows("Fault profiles")
+    told = rows("Fault profiles", GUIDE)
     assert list(told) == list(FAULTS)
     for name, faults in FAULTS.items():
         loss, delay, slow, twice, crashes, partitions, cuts, slow_links, skew = told[name]
@@ -47,7 +48,7 @@ def test_documented_fault_profiles_match_the_code() -> None:
 
 
 def test_documented_simulation_constants_match_the_code() -> None:
-    assert f"no more than {VIEWS_WITHOUT_FINALITY_MAX} views" in TEXT
+    assert f"no more than {VIEWS_WITHOUT_FINALITY_MAX} views" in GUIDE
     assert f"epochs of {', '.join(map(str, sorted(set(EPOCHS), reverse=True))).replace(', 8', ' or 8')} blocks" in TEXT
     assert REAL_EVERY_SEEDS == 250
     assert "One in 250 runs on real" in TEXT

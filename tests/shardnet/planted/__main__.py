@@ -11,7 +11,7 @@ import psutil
 from shardnet.testing import OrderFailed, start_network
 from tests.shardnet.planted.bugs import BUGS, compile_into, deploy
 
-SEARCHES = {"sample": {}, "delays": {"search": "delays"}}
+SEARCHES = {"random": {}, "delays": {"search": "delays"}}
 
 
 def processor_seconds():
