@@ -25,13 +25,14 @@ PACKAGES = {
     "OpenZeppelin": "@openzeppelin/contracts",
     "LayerZero OApp": "@layerzerolabs/oapp-evm",
     "LayerZero OFT": "@layerzerolabs/oft-evm",
+    "LayerZero's endpoint and libraries": "@layerzerolabs/lz-evm-protocol-v2",
     "Hyperlane": "@hyperlane-xyz/core",
     "Uniswap v3": "@uniswap/v3-core",
     "Safe": "@safe-global/safe-contracts",
     "Kubernetes": "kubernetes-server",
 }
 """The package that is pinned for each row."""
-UNPINNED = {"Linux x86-64", "Python", "Node", "Docker", "Compose", "Prometheus", "Hyperlane CLI"}
+UNPINNED = {"Linux x86-64", "Python", "Node", "Docker", "Compose", "Prometheus", "Hyperlane CLI", "LayerZero toolbox-hardhat"}
 """Rows whose version is that of the machine, of its Debian packages, or of a run outside the test suite."""
 VERSION = r"\d+(?:\.\d+)*"
 
