@@ -9,7 +9,7 @@ const NEXT_NONCE = toFunctionSelector("nextNonce(uint32,bytes32)");
 /** The hex data of `PacketVerified` begins with two words, which are the arguments of `nextNonce`. */
 const PATH_END = 2 + 2 * 64;
 
-/** Return those of an adapter's pending jobs that the ordered option keeps behind a job that could run. */
+/** Return the pending jobs that wait for a runnable job because of LayerZero's ordered option. */
 export function orderedJobs(pending) {
   const messages = pending.filter(({ functionName }) => functionName === "lzReceive");
   const waiting = messages.filter(({ state }) => state === "waiting");

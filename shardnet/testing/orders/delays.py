@@ -29,7 +29,7 @@ class _Branch:
     delayed: frozenset[str] = frozenset()
     """The origins of the messages and steps that were delayed so far."""
     length: int = 0
-    """The total length of the delays, in rivals."""
+    """The total length of the delays, measured in conflicting moves that run ahead of a delayed one."""
     changes_turns: bool = False
     """Whether a step is among the delayed moves."""
     is_dormant: bool = False

@@ -21,7 +21,7 @@ _PATH_END = 2 + 2 * 64
 
 
 def ordered_jobs(pending: Sequence[JobRecord]) -> list[JobRecord]:
-    """Return those of an adapter's pending jobs that the ordered option keeps behind a job that could run."""
+    """Return the pending jobs that wait for a runnable job because of LayerZero's ordered option."""
     messages = [job for job in pending if function_of(job) == "lzReceive"]
     paths = {(job.source, job.app) for job in messages if job.state == "waiting"}
     return [job for job in messages if job.is_blocked and (job.source, job.app) in paths]

@@ -17,10 +17,23 @@ PUBLISHED = PROJECT / "published"
 HYPERLANE_VERSIONS = ("5.3.0", "5.8.0")
 _ROUTE_CONTRACTS = ("HypERC20", "HypERC20Collateral", "HypERC4626", "HypERC4626Collateral", "TransparentUpgradeableProxy")
 _CORE_CONTRACTS = (
-    "Mailbox", "InterchainGasPaymaster", "StorageGasOracle", "MerkleTreeHook", "ProtocolFee", "PausableHook", "RateLimitedHook",
-    "FallbackDomainRoutingHook", "StaticAggregationHookFactory", "PausableIsm", "RateLimitedIsm", "TrustedRelayerIsm",
-    "DomainRoutingIsm", "DefaultFallbackRoutingIsm", "StaticAggregationIsmFactory", "StaticMessageIdMultisigIsmFactory",
-)  # fmt: skip
+    "Mailbox",
+    "InterchainGasPaymaster",
+    "StorageGasOracle",
+    "MerkleTreeHook",
+    "ProtocolFee",
+    "PausableHook",
+    "RateLimitedHook",
+    "FallbackDomainRoutingHook",
+    "StaticAggregationHookFactory",
+    "PausableIsm",
+    "RateLimitedIsm",
+    "TrustedRelayerIsm",
+    "DomainRoutingIsm",
+    "DefaultFallbackRoutingIsm",
+    "StaticAggregationIsmFactory",
+    "StaticMessageIdMultisigIsmFactory",
+)
 _HYPERLANE_CONTRACTS = {"5.3.0": _ROUTE_CONTRACTS, "5.8.0": _ROUTE_CONTRACTS + _CORE_CONTRACTS}
 
 
