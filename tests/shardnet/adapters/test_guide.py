@@ -10,7 +10,7 @@ from tests.e2e.harness import ROOT
 from tests.shardnet.adapters.applications import PROJECT
 from tests.shardnet.adapters.forge_projects import link_project, output_of
 
-pytestmark = [pytest.mark.release, pytest.mark.e2e]
+pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
 SCRIPT_HEADER = """// SPDX-License-Identifier: MIT
 pragma solidity ^0.8.26;
