@@ -23,13 +23,28 @@ SHARDS = 2
 MANUAL = ROOT / "docs/guide/compose.md"
 
 
+def _shorten(service: dict[str, Any]) -> None:
+    """Rewrite the long syntax that Compose prints since version 2 as the short syntax of version 1."""
+    for index, port in enumerate(service.get("ports", [])):
+        if isinstance(port, dict):
+            service["ports"][index] = f"{port.get('host_ip', '')}:{port['published']}:{port['target']}/{port['protocol']}"
+    for index, volume in enumerate(service.get("volumes", [])):
+        if isinstance(volume, dict):
+            service["volumes"][index] = f"{volume['source']}:{volume['target']}:{'ro' if volume.get('read_only') else 'rw'}"
+    for dependency in service.get("depends_on", {}).values():
+        if dependency.get("required"):
+            del dependency["required"]
+
+
 @pytest.fixture(scope="module")
 def compose() -> dict[str, Any]:
-    """The compose file as parsed by Debian's docker-compose."""
+    """The compose file as parsed by the docker-compose on the PATH."""
     program = need_program(("docker-compose",), "docker-compose", "brew install docker-compose")
     done = subprocess.run([program, "--file", "docker-compose.yml", "config"], cwd=ROOT, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     config: dict[str, Any] = yaml.safe_load(done.stdout)
+    for service in config["services"].values():
+        _shorten(service)
     return config
 
 
