@@ -16,12 +16,16 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+          # The history shows whether a record of a release was replaced.
+          fetch-depth: 0
       - uses: actions/setup-python@v7
         with:
           python-version: "3.11"
       - uses: actions/setup-node@v7
         with:
           node-version: "22"
+      # The runner has Compose only as a plugin of Docker, so its tests would be skipped.
+      - run: sudo install /usr/libexec/docker/cli-plugins/docker-compose /usr/local/bin
       - run: PYTHON=python3.11 .ci/run
 
   install:

@@ -45,6 +45,11 @@ jobs:
         with:
           micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
           init-shell: none
+      # Use the runner's Compose. Ubuntu's package is too old for the runner's Python and Docker.
+      - run: sudo install /usr/libexec/docker/cli-plugins/docker-compose /usr/local/bin
+      # The tests build their images from Debian's packages, whose keys Ubuntu lacks.
+      - if: endsWith(matrix.arguments, '=deploy')
+        run: sudo apt-get update -q && sudo apt-get install -q --yes debian-archive-keyring
       # Root installs the system packages, and creates network namespaces and containers.
       - run: sudo env "PATH=$PATH:$RUNNER_TEMP/bin" CI=true make ${{ matrix.arguments }} REPORTS=build/reports/long
       - if: failure()
