@@ -43,7 +43,13 @@ skips_in() {
         END { for (reason in tests) print "SKIPPED " tests[reason] " of the tests: " reason }' "$1" | sort
 }
 
-for step in "$@"; do rm -rf "${folder:?}/${step%&}"; done
+# The result of an earlier run, such as one by root, must not count for this one.
+for step in "$@"; do
+    if ! rm -rf "${folder:?}/${step%&}"; then
+        echo "$name: cannot delete the reports of an earlier run: delete $folder as its owner" >&2
+        exit 1
+    fi
+done
 run_steps "$@"
 for step in "$@"; do
     target=${step%&}
