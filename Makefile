@@ -17,7 +17,7 @@ PYTEST = $(PYTHON) -m pytest $(if $(REPORTS),--reports="$(REPORTS)" --junitxml="
 PARALLEL = $(PYTEST) -n $(TEST_JOBS) --dist loadgroup
 WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 
-.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install test-arm up test test-long test-gate durations test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy require-root test-install test-arm up test test-long test-gate durations test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -39,13 +39,17 @@ setup-deploy:
 	@$(SETUP) kubernetes
 	@$(SETUP) actionlint
 
+# Without root, the tests of some targets would all be skipped, and so pass.
+require-root:
+	@[ "$$(id -u)" = 0 ] || { echo "these tests create namespaces: run make $(MAKECMDGOALS) as root" >&2; exit 1; }
+
 up: setup ## Start a local network in the foreground; options through ARGS="--nodes 1 --data-dir .shardnet-solo"
 	@.venv/bin/shardnet up $(ARGS)
 
 test: setup-checks ## Run the quick tests
 	$(PARALLEL) --suite=quick $(ARGS)
 
-test-long: setup-checks ## Run the long tests that a slow machine can only make slower
+test-long: setup-checks ## Run the long tests that do not depend on real time
 	$(PARALLEL) --suite=long $(ARGS)
 
 test-gate: setup-checks ## Run the tests of both targets above, with one collection
@@ -79,21 +83,21 @@ test-unit: setup ## Run the tests that start no node process
 	$(PARALLEL) -m "not e2e" $(foreach folder,$(WITH_PROCESSES) tests/simulation,--ignore $(folder)) $(ARGS)
 
 test-simulation: setup ## Run the simulated networks
-	$(PARALLEL) tests/simulation $(ARGS)
+	$(PARALLEL) -o testpaths=tests/simulation $(ARGS)
 
 test-e2e: setup-checks ## Run the tests against real node processes
-	$(PARALLEL) tests/e2e $(ARGS)
+	$(PARALLEL) -o testpaths=tests/e2e $(ARGS)
 
-test-network: setup-checks ## Run the tests with partitions, packet loss and killed processes; as root
-	$(PYTHON) -m pytest tests/network --capture no $(ARGS)
+test-network: require-root setup-checks ## Run the tests with partitions, packet loss and killed processes; as root
+	$(PYTHON) -m pytest -o testpaths=tests/network --capture no $(ARGS)
 
-test-docker: ## Run the compose file on a private Docker engine, building all images; as root
+test-docker: require-root ## Run the compose file on a private Docker engine, building all images; as root
 	@$(SETUP) docker
-	$(PYTHON) -m pytest tests/docker/engine $(ARGS)
+	$(PYTHON) -m pytest -o testpaths=tests/docker/engine $(ARGS)
 
 test-kubernetes: ## Run the manifests of genesis --kubernetes on a private cluster; as root, with micromamba
 	@$(SETUP) kubernetes
-	$(PYTHON) -m pytest tests/kubernetes $(ARGS)
+	$(PYTHON) -m pytest -o testpaths=tests/kubernetes $(ARGS)
 
 test-install: setup-uv setup ## Run a fresh clone on Python 3.13 without a compiler, and check the wheels of all platforms
 	@tools/check_install.sh $(ARGS)
@@ -107,7 +111,7 @@ clients: ## Install the clients that docs/guide/wallets.md names, and what the t
 soak: setup ## Check that memory and restart time stay flat over BLOCKS=100000 blocks per chain; takes an hour; ARGS="--help"
 	$(PYTHON) -m benchmarks soak --blocks $(or $(BLOCKS),100000) $(ARGS)
 
-soak-network: setup-checks ## Kill node processes at random moments under load; SECONDS=120
+soak-network: require-root setup-checks ## Kill node processes at random moments under load; as root; SECONDS=120
 	SOAK_SECONDS=$(or $(SECONDS),120) $(PYTHON) -m pytest tests/network/faults/test_kills.py --capture no $(ARGS)
 
 test-rotation: setup ## Rotate nodes between shards under load, and account for every transaction; EPOCHS=10

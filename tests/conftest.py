@@ -68,6 +68,7 @@ def _forbids_skips(config: pytest.Config) -> bool:
 def _install_interpreter() -> None:
     """Compile the native interpreter once for all workers and child processes, whatever home folder a test gives them."""
     if installed_folder().read(current_key()) is None:
+        print("Compiling the native interpreter, once.", file=sys.stderr)
         subprocess.run([*COMMAND, "install"], cwd=ROOT, env=os.environ | {"PYTHONPATH": str(ROOT)}, check=False)
 
 
@@ -102,6 +103,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         wanted = (QUICK, LONG) if chosen == GATE else (chosen,)
         config.hook.pytest_deselected(items=[item for item in items if suites[item.nodeid] not in wanted])
         items[:] = [item for item in items if suites[item.nodeid] in wanted]
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatus: int, config: pytest.Config) -> None:
+    if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and (suite := config.getoption("suite")):
+        terminalreporter.line(f"The suite {suite} has no such test: run `.venv/bin/python -m pytest PATH`, which looks in all suites.")
 
 
 @pytest.fixture

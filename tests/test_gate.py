@@ -132,6 +132,14 @@ def test_only_the_gate_without_root_may_skip_for_a_missing_system_package(user, 
     assert f"= {result} in " in done.stdout, done.stdout + done.stderr
 
 
+@pytest.mark.long
+def test_run_without_tests_says_how_to_run_those_of_other_suites():
+    command = [sys.executable, "-m", "pytest", "-n", "1", "--suite=faults", __file__]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == pytest.ExitCode.NO_TESTS_COLLECTED
+    assert "The suite faults has no such test" in done.stdout
+
+
 def run_steps(folder, *targets):
     (folder / "tools").mkdir(exist_ok=True)
     shutil.copy(ROOT / "tools/run_steps.sh", folder / "tools")

@@ -17,6 +17,6 @@ if [ "$(cat $folder/.stamp 2>/dev/null)" != $package ]; then
     echo $package >$folder/.stamp
 fi
 if ! $folder/node_modules/.bin/biome check --error-on-warnings "$@"; then
-    echo "Biome rejects the JavaScript above: run \`make javascript ARGS=--write\`, and correct the rest by hand" >&2
+    echo "Biome failed: correct the errors above, and those of format with \`make javascript ARGS=--write\`" >&2
     exit 1
 fi

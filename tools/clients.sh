@@ -22,8 +22,12 @@ install+=(@ethereumjs/{binarytree,block,common,evm,mpt,rlp,statemanager,tx,util,
 # One call installs everything, because npm removes what earlier calls with --no-save have installed. The peer dependencies of Safe
 # are left out: they name ethers 5, and the tests read only its compiled contracts.
 install+=(@uniswap/v3-core@1.0.1 @uniswap/v3-periphery@1.4.4 @safe-global/safe-contracts@1.4.1 --legacy-peer-deps)
+echo "clients: installing the wallets and tools"
 "${install[@]}" --no-audit --no-fund --loglevel error
-install_project() { npm install --prefix "$1" --no-package-lock --no-audit --no-fund --loglevel error; }
+install_project() {
+    echo "clients: installing the packages of $1"
+    npm install --prefix "$1" --no-package-lock --no-audit --no-fund --loglevel error
+}
 install_project docs/wallets/hardhat
 install_project tests/shardnet/dev/projects/hardhat
 

@@ -31,6 +31,8 @@ show_progress() {
     local line newest="" next=$((SECONDS + 5))
     while read -r line; do
         newest=${line:-$newest}
+        # After this line, uv compiles the packages without any output.
+        case $line in "Installed "*" package"*) newest="Compiling the installed packages" ;; esac
         [ "$SECONDS" -ge "$next" ] || continue
         say "$SECONDS s${newest:+: ${newest:0:80}}"
         next=$((SECONDS + 5))

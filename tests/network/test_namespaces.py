@@ -8,13 +8,15 @@ import sys
 import psutil
 
 from tests.e2e.harness import ROOT, wait_for
+from tests.network.namespaces import Namespace
 
 NOBODY = 65534
 UNPRIVILEGED = f"""
 import os
 from tests.network.namespaces import Namespace
-os.setgroups([])
-os.setuid({NOBODY})
+if os.geteuid() == 0:
+    os.setgroups([])
+    os.setuid({NOBODY})
 Namespace()
 """
 KILLED = """
@@ -37,6 +39,7 @@ def test_namespace_setup_without_root_fails_with_advice():
 
 
 def test_killed_test_process_leaves_no_node_running(tmp_path):
+    Namespace().close()  # Skips without root, which the child process cannot do.
     process = subprocess.Popen([sys.executable, "-c", KILLED, tmp_path], cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     assert process.stdout is not None
     pids = [int(word) for word in process.stdout.readline().split()]

@@ -196,6 +196,13 @@ def test_machine_that_cannot_run_kubernetes_fails_with_a_one_line_remedy(linux: 
     assert remedy in done.stderr
 
 
+@pytest.mark.parametrize("target", ["test-docker", "test-kubernetes", "test-network", "soak-network"])
+def test_target_whose_tests_need_root_fails_without_it(linux: Machine, target: str) -> None:
+    done = linux.run(shutil.which("make"), target, USER_ID="1000")
+    assert (done.returncode, done.stdout) == (2, "")
+    assert f"run make {target} " in done.stderr
+
+
 def test_actionlint_is_installed_once_and_only_with_micromamba(linux: Machine) -> None:
     assert [linux.run("tools/setup.sh", "actionlint").returncode for _ in range(2)] == [0, 0]
     (call,) = linux.calls("micromamba create")
