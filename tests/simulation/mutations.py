@@ -51,7 +51,7 @@ class Mutation:
     how: Callable[[], contextlib.AbstractContextManager[Any]]
     scenario: Scenario | Sampled | Pruned | Drawn | Invented = field(default_factory=Scenario)
     seed: int = 1
-    """The first seed that catches it, as `make mutations` counts them. The tests start there."""
+    """A seed that catches it, which `make mutations` finds. The tests start there."""
 
 
 PLAIN = Scenario()
@@ -234,7 +234,7 @@ MUTATIONS: dict[str, Mutation] = {
         "every view between a parent and its child is nullified",
         replaced(certificates.CertificateBook, "missing_nullification", lambda self, above, below: None),
         Scenario(views=24, persona="fork-builder"),
-        seed=248,
+        seed=392,
     ),
     "nothing sent again": Mutation("rule 6: what may be lost is sent again", replaced(voting, "resend", lambda state, turn: None)),
     "state root not compared": Mutation(
@@ -394,16 +394,17 @@ def catch(mutation: Mutation, first: int = 1, seeds_max: int = SEEDS_MAX) -> tup
 def main() -> int:
     """Print the table of mutations."""
     parser = argparse.ArgumentParser(description="How many seeds it takes until a broken rule is noticed.")
-    parser.add_argument("--seeds", type=int, default=SEEDS_MAX, help="seeds to try for each")
+    parser.add_argument("--seeds", type=int, help=f"seeds to try for each (default: up to {SEEDS_MAX} after its recorded seed)")
     parser.add_argument("--only", default="", help="mutations whose name holds this")
     wanted = parser.parse_args()
     print("| broken | rule | seeds until caught | what was found |\n|---|---|---|---|")
     missed = 0
     for name, mutation in MUTATIONS.items():
         if wanted.only in name:
-            caught = catch(mutation, seeds_max=wanted.seeds)
+            seeds_max = wanted.seeds or mutation.seed + SEEDS_MAX
+            caught = catch(mutation, seeds_max=seeds_max)
             missed += caught is None
-            seeds, what = caught or (f"more than {wanted.seeds}", "")
+            seeds, what = caught or (f"more than {seeds_max}", "")
             print(f"| {name} | {mutation.rule} | {seeds} | {what} |", flush=True)
     return 1 if missed else 0
 

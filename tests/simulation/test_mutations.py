@@ -17,10 +17,15 @@ def test_each_mutation_replaces_something_that_exists() -> None:
 @pytest.mark.release
 @pytest.mark.parametrize("name", MUTATIONS)
 def test_simulation_detects_each_mutation_with_its_recorded_seed(name: str) -> None:
-    """The recorded seed catches a mutation. If a change of the rules makes this slow, record the seed that `make mutations` prints."""
-    caught = catch(MUTATIONS[name], first=MUTATIONS[name].seed)
+    """The recorded seed catches a mutation. If a change of the rules makes this slow, record the seed that the test prints."""
+    mutation = MUTATIONS[name]
+    caught = catch(mutation, first=mutation.seed)
     assert caught is not None
-    assert not caught[1].startswith(("AttributeError", "NameError", "TypeError")), "the mutation no longer fits the code"
+    seed, finding = caught
+    assert not finding.startswith(("AttributeError", "NameError", "TypeError")), "the mutation no longer fits the code"
+    if seed != mutation.seed:
+        print(f"{name}: record seed {seed} in place of {mutation.seed}")
+        assert mutation.scenario.run(seed) == [], f"seed {seed} fails without the mutation too"
 
 
 @pytest.mark.release
