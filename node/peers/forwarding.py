@@ -15,20 +15,9 @@ import trio
 from node.admission.queue import SOURCE
 from node.core.core import Core
 from node.core.sync.ranges import is_far
+from node.peers import lagging
 from node.rpc.dispatch import error_response
-from node.rpc.errors import (
-    BUSY,
-    METHOD_NOT_FOUND,
-    PRUNED,
-    RESPONSE_TOO_LARGE,
-    SERVER,
-    TIMEOUT,
-    InnerOutOfGas,
-    RpcError,
-    Unhosted,
-    batch_too_slow,
-    header_not_found,
-)
+from node.rpc.errors import BUSY, RESPONSE_TOO_LARGE, SERVER, TIMEOUT, InnerOutOfGas, RpcError, Unhosted, batch_too_slow
 from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from node.rpc.methods.registry import SLOW
 from node.rpc.nesting import is_deeper
@@ -134,7 +123,7 @@ class Forwarder:
             self._in_flight += 1
             try:
                 await self._await_room(shard, name)
-                found, is_repeated = await self._forward(shard, name, body, count, is_pruned_here)
+                found, is_repeated = await self._forward(shard, name, body, calls[len(results) : len(results) + count], is_pruned_here)
             finally:
                 self._in_flight -= 1
             if is_repeated and name == "eth_sendRawTransaction":
@@ -151,12 +140,16 @@ class Forwarder:
             while (peers := self._hosts(shard)[:PEERS_TRIED_MAX]) and all(self._is_full(peer, name) for peer in peers):
                 await self._waiting[shard, _is_slow(name)].park()
 
-    async def _forward(self, shard: int, name: str, body: bytes, count: int, is_pruned_here: bool) -> tuple[list[object], bool]:
-        """Send `count` calls of method `name` to peers in turn until one responds. Return (results, whether a failure forced a resend)."""
+    async def _forward(
+        self, shard: int, name: str, body: bytes, calls: Sequence[Sequence[object]], is_pruned_here: bool
+    ) -> tuple[list[object], bool]:
+        """Send `body`, which encodes `calls`, to peers in turn until one responds. Return (results, whether a failure forced a resend)."""
         peers = self._hosts(shard)
         if not peers:
             raise Unhosted(f"shard {shard} is not hosted by this node or its peers: use a node that hosts it, or retry once one connects")
         results: list[object] = []
+        crosslinked = self._recorded_height(shard)
+        is_search = lagging.is_search(name, calls)
         is_busy = False
         is_repeated = False
         failed = 0
@@ -167,10 +160,12 @@ class Forwarder:
                 is_busy = True
                 failed = failed + 1
                 continue
-            found = await self._forward_to(peer, shard, name, body, count)
-            if found is not None and is_pruned_here:
-                # A client that is told that the block does not exist would conclude that the chain was reset.
-                found = [RpcError(PRUNED, "the peer is behind") if _denies_block(name, result) else result for result in found]
+            found = await self._forward_to(peer, shard, name, body, len(calls) + is_search)
+            if found is not None:
+                head = lagging.parse_head(found.pop(0)) if is_search else 0
+                for i, arguments in enumerate(calls):
+                    if is_pruned_here or (results and lagging.proves_existence(results[i])):
+                        found[i] = lagging.judge(name, arguments, found[i], head, crosslinked)
             if found is None:
                 is_repeated = True
                 failed = failed + 1
@@ -180,12 +175,10 @@ class Forwarder:
                 # A peer with a longer history may have the missing results. Try the one that had them last time first.
                 peers = sorted(peers, key=lambda other: other != self._longest_history.get(shard))[:HISTORIES_TRIED_MAX]
             else:
-                if any(
-                    _is_unsupported_or_pruned(old) and not _is_unsupported_or_pruned(new) for old, new in zip(results, found, strict=True)
-                ):
+                if any(lagging.is_incomplete(old) and not lagging.is_incomplete(new) for old, new in zip(results, found, strict=True)):
                     self._longest_history[shard] = peer
-                results = [new if _is_unsupported_or_pruned(old) else old for old, new in zip(results, found, strict=True)]
-            if results and not any(map(_is_unsupported_or_pruned, results)):
+                results = [lagging.better(old, new) for old, new in zip(results, found, strict=True)]
+            if results and not any(map(lagging.is_incomplete, results)):
                 break
         if results:
             return results, is_repeated
@@ -211,12 +204,16 @@ class Forwarder:
             for waiting in self._waiting.values():
                 waiting.unpark()
 
+    def _recorded_height(self, chain: int) -> int:
+        """Return a chain's height according to the final beacon state."""
+        state = self._core.beacon.final_state
+        return state.shards[chain].height if chain < len(state.shards) else state.height
+
     def _hosts(self, shard: int) -> list[PeerId]:
         """Return the peers that host a shard, best first. The peer used last time is preferred, unless it is lagging."""
         connected = set(self._network.peers())
         fetcher = self._core.context.fetcher
-        state = self._core.beacon.final_state
-        recorded = state.shards[shard].height if shard < len(state.shards) else state.height
+        recorded = self._recorded_height(shard)
 
         def rank(peer: PeerId) -> tuple[bool, bool, bool]:
             height = fetcher.height_of(peer, shard)
@@ -250,21 +247,6 @@ def _is_slow(name: str) -> bool:
     return name in SLOW and name != "eth_feeHistory"
 
 
-def _is_unsupported_or_pruned(result: object) -> bool:
-    """Return whether a JSON-RPC result is a "pruned" or "method not found" error. Another peer may be able to answer such a call."""
-    return isinstance(result, RpcError) and result.code in (PRUNED, METHOD_NOT_FOUND)
-
-
-def _denies_block(name: str, result: object) -> bool:
-    """Return whether a peer's result for method `name` says that the requested block does not exist.
-
-    A range that ends above the peer's head does not count: the peer may well have its start, so the client must not skip that.
-    """
-    if isinstance(result, RpcError):
-        return result.message == header_not_found().message
-    return result == msgspec.Raw(b"null") and not name.endswith("AndIndex")  # for these methods, the index may be too high
-
-
 def _accepted(arguments: Sequence[object], result: object) -> object:
     """Convert a resent transaction's "already known" error to its hash, because the first send succeeded. Other results pass unchanged."""
     raw = arguments[0]
@@ -274,24 +256,26 @@ def _accepted(arguments: Sequence[object], result: object) -> object:
 
 
 def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterator[tuple[bytes, int]]:
-    """Split calls into JSON-RPC batches. Yield each encoded batch with its number of calls. Call ids restart at 0 in every batch."""
-    group: list[bytes] = []
+    """Split calls into JSON-RPC batches. Yield each encoded batch with its share of `calls`. Call ids restart at 0 in every batch."""
+    prefix = [lagging.HEAD_CALL] if lagging.is_search(name, calls) else []
+    room = RPC_BODY_BYTES_MAX - 64 - sum(map(len, prefix))
+    group = list(prefix)
     size = 0
     for arguments in calls:
         call = b'"jsonrpc":"2.0","method":%b,"params":%b}' % (msgspec.json.encode(name), msgspec.json.encode(arguments))
-        if len(call) + 64 > RPC_BODY_BYTES_MAX:
+        if len(call) > room:
             raise RpcError(
                 SERVER,
                 f"the call is too large to forward to a peer (limit {RPC_BODY_BYTES_MAX} bytes): use a node that hosts shard {shard}",
             )
-        if group and (size + len(call) + 64 > RPC_BODY_BYTES_MAX or len(group) >= CALLS_PER_REQUEST_MAX):
-            yield b"[" + b",".join(group) + b"]", len(group)
-            group = []
+        if size + len(call) > room or len(group) >= CALLS_PER_REQUEST_MAX:
+            yield b"[" + b",".join(group) + b"]", len(group) - len(prefix)
+            group = list(prefix)
             size = 0
         group.append(b'{"id":%d,%b' % (len(group), call))
         size += len(group[-1]) + 1
-    if group:
-        yield b"[" + b",".join(group) + b"]", len(group)
+    if size:
+        yield b"[" + b",".join(group) + b"]", len(group) - len(prefix)
 
 
 async def decode_responses(body: bytes, count: int) -> list[object]:

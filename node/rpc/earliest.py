@@ -34,7 +34,7 @@ async def earliest_height(context: Context, chain: int) -> int:
         return own or 0
     probe = "beacon_getBlock" if is_beacon else "eth_getBlockTransactionCountByNumber"
     try:
-        (response,) = await context.remote.call(chain, probe, [["0x1"]])
+        (response,) = await context.remote.call(chain, probe, [["0x1"]], is_pruned_here=own is not None)
     except Unhosted:
         return own or 0
     if not isinstance(response, RpcError):

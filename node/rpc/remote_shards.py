@@ -50,13 +50,15 @@ class RemoteShards(Protocol):
         ...
 
 
-async def request_remote(remote: RemoteShards, shard: int, request: Request[Result], method: str = ASK) -> Result:
+async def request_remote(
+    remote: RemoteShards, shard: int, request: Request[Result], method: str = ASK, *, is_pruned_here: bool = False
+) -> Result:
     """Run a request on a peer's executor. Raise `InvalidQuery` if the shard rejects it, and `RpcError` if no valid response arrives."""
     requests: list[Request[Any]] = [request]
     if isinstance(request, BlockLogs | OutgoingIn):
         # These return nothing for a block that the peer does not have yet, so check that it has the header.
         requests.append(Header(request.block_hash))
-    responses = await remote.call(shard, method, [(type(one).__name__, _encode(one)) for one in requests])
+    responses = await remote.call(shard, method, [(type(one).__name__, _encode(one)) for one in requests], is_pruned_here=is_pruned_here)
     try:
         results = [result_decoder(type(one)).decode(await _bytes(response)) for one, response in zip(requests, responses, strict=True)]
     except RpcError as error:

@@ -12,7 +12,7 @@ from node.backend.interface import NetworkBackend, ShardBackend
 from node.backend.values import PooledTransaction
 from node.executors.requests.base import ClientRequest, Request, Result
 from node.executors.requests.reads import Header, Receipt, StoredHeights
-from node.rpc.errors import BUSY, RpcError, Unhosted
+from node.rpc.errors import BUSY, PRUNED, RpcError, Unhosted
 from node.rpc.remote_shards import RemoteShards, fetch_pooled, request_remote
 from primitives.errors import InvalidQuery, QueryReason
 from primitives.headers import ShardHeader
@@ -83,9 +83,11 @@ class ShardSource:
                 if error.reason is not QueryReason.HISTORY_BEGINS or self._peers is None:
                     raise
                 try:
-                    return await request_remote(self._peers, self.number, request)
-                except Unhosted:
-                    raise error from None
+                    return await request_remote(self._peers, self.number, request, is_pruned_here=True)
+                except RpcError as refusal:
+                    if isinstance(refusal, Unhosted) or refusal.code == PRUNED:
+                        raise error from None
+                    raise
         return await self._remote_or_local(lambda peers: request_remote(peers, self.number, request), local)
 
     async def pooled(self, age_ms: int) -> tuple[PooledTransaction, ...]:

@@ -28,14 +28,15 @@ class LateShard(FakeShard):
 
 
 class LaggingShard(FakeShard):
-    """A shard that has only the blocks from 0 to 3."""
+    """A shard that has only the blocks from 0 to `head`."""
 
-    def __init__(self) -> None:
+    def __init__(self, head: int = 3) -> None:
         super().__init__()
-        del self.blocks[4:]
+        del self.blocks[head + 1 :]
+        self.receipts = {hash: receipt for hash, receipt in self.receipts.items() if receipt.transaction.block_number <= head}
 
     def heads(self) -> Heads:
-        head = BlockRef(3, self.blocks[3].hash)
+        head = BlockRef(len(self.blocks) - 1, self.blocks[-1].hash)
         return Heads(head, head, head, BASE_FEE, BASE_FEE)
 
 

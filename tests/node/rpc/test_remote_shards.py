@@ -14,7 +14,7 @@ class Peer:
     def __init__(self, told):
         self.told = told
 
-    async def call(self, shard, name, calls):
+    async def call(self, shard, name, calls, *, is_pruned_here=False):
         return [msgspec.Raw(msgspec.json.encode(msgspec.msgpack.encode(self.told)))]
 
 
@@ -31,7 +31,7 @@ async def test_remote_list_of_moving_contracts_is_discarded_if_a_hash_length_is_
 
 
 class NestingPeer(Peer):
-    async def call(self, shard, name, calls):
+    async def call(self, shard, name, calls, *, is_pruned_here=False):
         return [msgspec.Raw(msgspec.json.encode(b"\x91\x81\xa1x" + self.told * 200_000 + b"\0"))]
 
 

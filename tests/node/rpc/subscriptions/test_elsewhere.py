@@ -46,7 +46,7 @@ class Peers:
     def __init__(self, *nodes: Node) -> None:
         self.apps = [RpcRouter(node, version="peer", allowed_hosts=[], observe=Observer()) for node in nodes]
 
-    async def call(self, shard, name, calls):
+    async def call(self, shard, name, calls, *, is_pruned_here=False):
         body = msgspec.json.encode([{"jsonrpc": "2.0", "id": i, "method": name, "params": call} for i, call in enumerate(calls)])
         for app in self.apps:
             answer = await app.handle_peer_request(shard, body)
@@ -345,7 +345,7 @@ async def test_internal_methods_for_peers_are_not_available_to_clients(peer):
 
 async def test_malformed_peer_response_raises_an_rpc_error():
     class Liar:
-        async def call(self, shard, name, calls):
+        async def call(self, shard, name, calls, *, is_pruned_here=False):
             return [msgspec.Raw(b'"kQ=="')] * len(calls)
 
     for question in (Header(3), Block(3)):

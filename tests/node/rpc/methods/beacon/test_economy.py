@@ -76,7 +76,7 @@ async def test_delegations_on_shards_that_this_node_does_not_run_come_from_peers
     told, asked = msgspec.json.encode([mine, mine | {"shard": "0x3"}]), []
 
     class Peers:
-        async def call(self, shard, name, calls):
+        async def call(self, shard, name, calls, *, is_pruned_here=False):
             asked.append((shard, name, calls))
             return [msgspec.Raw(told)]
 

@@ -39,7 +39,7 @@ class Peer:
     def __init__(self, result):
         self.result = result
 
-    async def call(self, shard, name, calls):
+    async def call(self, shard, name, calls, *, is_pruned_here=False):
         if isinstance(self.result, Exception):
             raise self.result
         assert name == METHOD

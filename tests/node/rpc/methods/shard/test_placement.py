@@ -109,7 +109,7 @@ class Peer:
     def __init__(self, answer):
         self._answer = answer
 
-    async def call(self, shard, name, calls):
+    async def call(self, shard, name, calls, *, is_pruned_here=False):
         assert shard == 1
         return [self._answer]
 

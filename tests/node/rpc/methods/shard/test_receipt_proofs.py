@@ -58,7 +58,7 @@ class Elsewhere:
     def __init__(self, told):
         self.told, self.asked = told, []
 
-    async def call(self, shard, name, calls):
+    async def call(self, shard, name, calls, *, is_pruned_here=False):
         self.asked.append((shard, name, calls))
         return [self.told]
 
