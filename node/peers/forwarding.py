@@ -148,7 +148,8 @@ class Forwarder:
         if not peers:
             raise Unhosted(f"shard {shard} is not hosted by this node or its peers: use a node that hosts it, or retry once one connects")
         results: list[object] = []
-        crosslinked = self._recorded_height(shard)
+        hosted = self._core.shards.get(shard)
+        reached = max(self._recorded_height(shard), 0 if hosted is None else hosted.tree.head.info.height)
         is_search = lagging.is_search(name, calls)
         is_busy = False
         is_repeated = False
@@ -165,7 +166,7 @@ class Forwarder:
                 head = lagging.parse_head(found.pop(0)) if is_search else 0
                 for i, arguments in enumerate(calls):
                     if is_pruned_here or (results and lagging.proves_existence(results[i])):
-                        found[i] = lagging.judge(name, arguments, found[i], head, crosslinked)
+                        found[i] = lagging.judge(name, arguments, found[i], head, reached)
             if found is None:
                 is_repeated = True
                 failed = failed + 1

@@ -14,15 +14,18 @@ import msgspec
 from node.core.sync.ranges import is_far
 from node.executors.requests.base import request_decoder
 from node.executors.requests.calls import Logs
+from node.executors.requests.reads import Header
+from node.rpc.earliest import EARLIEST
 from node.rpc.errors import INVALID_PARAMS, METHOD_NOT_FOUND, PRUNED, RpcError, header_not_found
 from node.rpc.history import NOTHING
-from node.rpc.params.forms import parse_number_or_tag
-from node.rpc.remote_shards import ASK
+from node.rpc.remote_shards import ASK, UNDECODABLE
 from primitives.errors import QueryReason
 
 HEAD_CALL = b'{"id":0,"jsonrpc":"2.0","method":"eth_blockNumber","params":[]}'
 """The first call of a forwarded batch of searches."""
 _BEYOND_HEAD = "block range extends beyond current head block"
+_PACKED_NONE = msgspec.Raw(msgspec.json.encode(msgspec.msgpack.encode(None)))
+_QUANTITY = re.compile(r"0x[0-9a-fA-F]{1,64}")
 _HEAD = re.compile(rb'"0x([0-9a-f]{1,16})"')
 
 
@@ -51,19 +54,23 @@ def parse_head(result: object) -> int:
     return 0 if found is None else int(found[1], 16)
 
 
-def judge(name: str, arguments: Sequence[object], result: object, head: int, crosslinked: int) -> object:
+def judge(name: str, arguments: Sequence[object], result: object, head: int, reached: int) -> object:
     """Return a peer's `result` for blocks that are known to exist, or an error if the peer has not reached them.
 
-    For a search, `head` is the peer's height, and `crosslinked` is a height that the shard is known to have reached.
+    For a search, `head` is the peer's height, and `reached` is a height that the shard is known to have reached.
     """
     if not is_search(name, [arguments]):
-        return _LacksStart() if _denies_block(name, result) else result
+        return _LacksStart() if _denies_block(name, arguments, result) else result
     if isinstance(result, RpcError) and result.code != INVALID_PARAMS:
         return result
-    first, last = (block if isinstance(block, int) else None for block in _range(name, arguments))
+    first, last = _range(name, arguments)
     if head < (first or 1):
         return _LacksStart()
-    is_short = is_far(crosslinked, head) if last is None else head < min(last, crosslinked)
+    is_short = is_far(reached, head) if last is None or last > reached else head < last
+    if is_short and name == ASK and is_far(reached, head):
+        return _LacksStart()  # the node's own readers cannot wait for such a peer, and continue with the stored blocks
+    if name == "trace_filter" and is_short and _has_count(arguments, result):
+        return result
     is_refused = isinstance(result, RpcError) and result.message == _BEYOND_HEAD
     return _LacksEnd(name) if is_short or is_refused else result
 
@@ -85,26 +92,45 @@ def better(old: object, new: object) -> object:
     return old if isinstance(old, _LacksEnd) and is_incomplete(new) else new
 
 
-def _denies_block(name: str, result: object) -> bool:
+def _denies_block(name: str, arguments: Sequence[object], result: object) -> bool:
     if isinstance(result, RpcError):
         return result.message == header_not_found().message
-    return result == msgspec.Raw(b"null") and not name.endswith("AndIndex")  # for these methods, the index may be too high
+    match arguments:
+        case ["Header", bytes(packed)] if name == ASK:
+            # A header that is requested by hash vouches for the other results of the same peer, so no other peer may supply it.
+            return result == _PACKED_NONE and isinstance(request_decoder(Header).decode(packed).selector, int)
+        case _:
+            return result == msgspec.Raw(b"null") and not name.endswith("AndIndex")  # for these methods, the index may be too high
 
 
-def _range(name: str, arguments: Sequence[object]) -> tuple[object, object]:
-    """Return the first and last block of a search. Each is a number, a tag, or None if it is missing or malformed."""
+def _has_count(arguments: Sequence[object], result: object) -> bool:
+    """Return whether a search for traces has found as many as its filter asks for."""
+    count = arguments[0].get("count") if arguments and isinstance(arguments[0], dict) else None
+    if count is None or not isinstance(result, msgspec.Raw):
+        return False
+    try:
+        return len(msgspec.json.decode(result, type=list[msgspec.Raw])) == _number(count)
+    except UNDECODABLE:
+        return False
+
+
+def _range(name: str, arguments: Sequence[object]) -> tuple[int | None, int | None]:
+    """Return the first and last block of a search. Each is None if it follows the head, or is malformed."""
     match arguments:
         case [_, bytes(packed)] if name == ASK:
             wanted = request_decoder(Logs).decode(packed).wanted
-            return wanted.first, wanted.last
-        case [dict(fields), *_]:
-            return _block(fields.get("fromBlock")), _block(fields.get("toBlock"))
+            return _number(wanted.first), _number(wanted.last)
+        case [{"blockHash": str()}]:
+            return 0, 0  # a peer that lacks the block says so
+        case [dict(fields)]:
+            return _number(fields.get("fromBlock")), _number(fields.get("toBlock"))
         case _:
             return None, None
 
 
-def _block(value: object) -> int | str | None:
-    try:
-        return parse_number_or_tag(value, "block")
-    except RpcError:
-        return None
+def _number(value: object) -> int | None:
+    if isinstance(value, int):
+        return value
+    if value == EARLIEST:
+        return 0
+    return int(value, 16) if isinstance(value, str) and _QUANTITY.fullmatch(value) else None

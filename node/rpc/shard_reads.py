@@ -68,7 +68,7 @@ async def _request(context: Context, shard: int, request: ClientRead[Result] | C
         if not asks_peers or context.remote is None or error.reason is not QueryReason.HISTORY_BEGINS:
             raise
         with suppress(RpcError, InvalidQuery):
-            return await request_remote(context.remote, shard, request)
+            return await request_remote(context.remote, shard, request, is_pruned_here=True)
         raise
 
 

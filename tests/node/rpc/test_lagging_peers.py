@@ -6,7 +6,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from node.executors.requests.reads import Header
 from node.rpc.earliest import earliest_height
+from node.rpc.remote_shards import request_remote
+from node.rpc.shard_reads import stored_logs
+from shard.views import LogFilter
 from tests.node.peers.test_forwarding import Guest, call, host, saying
 from tests.node.rpc.fake import FakeNode
 from tests.node.rpc.late import LaggingShard, late_node
@@ -67,9 +71,19 @@ async def test_search_that_a_peer_ended_at_its_own_head_is_not_passed_on(method,
     assert json.loads(bytes(await search(a=finding("0x32", ["half"]), b=finding("0x64", ["all"])))) == ["all"]
 
 
-async def test_lagging_peer_serves_a_range_that_it_has():
+@pytest.mark.parametrize(
+    ("method", "wanted"),
+    [
+        ("eth_getLogs", {"fromBlock": "0x1", "toBlock": "0x32"}),
+        ("eth_getLogs", {"fromBlock": "earliest", "toBlock": "earliest"}),
+        ("eth_getLogs", {"blockHash": "0x" + "77" * 32}),
+        ("trace_filter", {"fromBlock": "0x1", "count": 1}),
+    ],
+)
+async def test_lagging_peer_serves_a_search_that_it_can_complete(method, wanted):
     node = with_crosslink(guest(a=finding("0x32", ["all"])), 100)
-    assert await answer(node, "eth_getLogs", {"fromBlock": "0x1", "toBlock": "0x32"}) == ["all"]
+    (found,) = await node.forwarder.call(0, method, [[wanted]], is_pruned_here=True)
+    assert json.loads(bytes(found)) == ["all"]
 
 
 @pytest.mark.parametrize("head", [None, 7, "", "0xg", ["0xa"], "0x" + "f" * 5000], ids=lambda head: str(head)[:8])
@@ -88,7 +102,23 @@ async def test_logs_of_a_filter_are_not_shortened_either():
 
     assert await logs(guest(a=lagging()), "0x5") == PRUNED
     assert await logs(guest(a=lagging(), b=host()), "0x5") == await logs(Guest(), "0x5")
-    assert (await logs(with_crosslink(guest(a=lagging()), 100), "0x1"))["code"] == -32602
+    assert await logs(with_crosslink(guest(a=lagging()), 100), "0x1") == PRUNED
+
+
+async def test_reads_of_the_node_itself_pass_over_a_lagging_peer():
+    async def logs(shard, **peers):
+        node = with_crosslink(guest(**peers), 20)
+        return await stored_logs(SimpleNamespace(backend=node.client.node, remote=node.forwarder), shard, LogFilter(), asks_peers=True)
+
+    assert await logs(0, a=lagging(), b=host()) == await logs(0, a=host()) != ()
+    assert await logs(1, a=host(late_node(5)), b=lagging()) == await logs(1, a=host(late_node(5))) != ()
+    assert await request_remote(guest(a=lagging(), b=host()).forwarder, 0, Header(5), is_pruned_here=True) is not None
+
+
+async def test_own_head_exposes_a_short_search_while_crosslinks_stall():
+    node = guest(a=finding("0x32", ["half"]))
+    node.core.shards[0] = SimpleNamespace(tree=SimpleNamespace(head=SimpleNamespace(info=SimpleNamespace(height=100))))
+    assert (await answer(node, "eth_getLogs", {"fromBlock": "0x1"}))["code"] == -32602
 
 
 async def test_each_search_of_a_split_batch_is_judged_by_its_own_range():
