@@ -114,17 +114,18 @@ def test_web_page_follows_each_message(project: Project, network: Network, tmp_p
                 page.wait("Boolean(document.querySelector('button')?.onclick)")
                 network.hold_messages()
                 page.click("button")
-                assert lines_shown(page, 1) == ["call to shard 1: on its way"]
-                wait_for("held message", lambda: network.held_messages() or None)
+                announced, refused = lines_shown(page, 2)
+                assert announced == "call to shard 1: on its way"
+                assert "is held: call deliverMessage or releaseMessages" in refused
                 network.release_messages()
-                assert lines_shown(page, 4)[1] == "call to shard 1: delivered"
-                for presses in (2, 3, 4):
+                for count in (6, 10, 14):
                     page.click("button")
-                    lines = lines_shown(page, 4 * presses)
+                    lines = lines_shown(page, count)
+                assert lines[3] == "call to shard 1: delivered"
                 assert lines[-4:] == blocks(heading, "text")[0].splitlines()
                 network.shards[0].rpc("anvil_setCode", project.run("shardnet deploy --quiet Counter 10").strip(), "0x")
                 page.click("button")
-                assert lines_shown(page, 17)[-1].startswith("no counter at")
+                assert lines_shown(page, 15)[-1].startswith("no counter at")
                 assert [problem for problem in page.problems if "favicon" not in problem] == []
         finally:
             vite.expect_exit()
