@@ -213,9 +213,9 @@ MUTATIONS: dict[str, Mutation] = {
     "votes not persisted": Mutation(
         "votes are on disk before they are sent", replaced(journal, "persist_vote", forgotten), CRASHING, seed=2
     ),
-    "votes sent before they are synced": Mutation("persisting comes first", replaced(Turns, "_run", send_first), CRASHING, seed=6),
+    "votes sent before they are synced": Mutation("persisting comes first", replaced(Turns, "_run", send_first), CRASHING, seed=14),
     "certificates not persisted": Mutation(
-        "certificates above the newest finalization are on disk", replaced(journal, "persist_certificate", forgotten), CRASHING, seed=7
+        "certificates above the newest finalization are on disk", replaced(journal, "persist_certificate", forgotten), CRASHING, seed=8
     ),
     "finalize after nullify": Mutation(
         "no finalize vote in a view that was nullified", together(unasserted, replaced(voting, "finalize", finalize_always))
@@ -236,7 +236,7 @@ MUTATIONS: dict[str, Mutation] = {
         Scenario(views=24, persona="fork-builder"),
         seed=392,
     ),
-    "nothing sent again": Mutation("rule 6: what may be lost is sent again", replaced(voting, "resend", lambda state, turn: None)),
+    "nothing sent again": Mutation("rule 6: what may be lost is sent again", replaced(voting, "resend", lambda state, turn: None), seed=2),
     "state root not compared": Mutation(
         "a block's state root is what executing it gives",
         replaced(standin, "check_results", lambda header, executed: None),
@@ -249,18 +249,19 @@ MUTATIONS: dict[str, Mutation] = {
             replaced(shard_chain.ShardChain, "ends_instance", lambda self, held: False),
         ),
         HANDOVER,
-        seed=5,
+        seed=6,
     ),
     "build on a boundary": Mutation(
         "above a boundary only the boundary is proposed again",
         replaced(state.State, "is_boundary", lambda self, block: False),
         HANDOVER,
-        seed=5,
+        seed=6,
     ),
     "blocks of a closed instance kept": Mutation(
         "a forced close leaves what was not crosslinked void",
         replaced(shard_chain.ShardChain, "reaches", lambda self, opening: True),
         dataclasses.replace(HANDOVER, parameters={"epoch_length": 6, "handover_blocks": 1}),
+        seed=2,
     ),
     "evidence ignored": Mutation(
         "who contradicts itself is slashed",
@@ -342,7 +343,7 @@ MUTATIONS: dict[str, Mutation] = {
     ),
     "recovery: only pruned blocks skipped": Mutation("any gap is skipped", recovery_faults.skips_only_pruned_blocks, Drawn(), seed=212),
     "sync: root node suffices": Mutation(
-        "a database stays until its replacement is complete", sync_faults.root_node_suffices, Drawn(), seed=10
+        "a database stays until its replacement is complete", sync_faults.root_node_suffices, Drawn(), seed=25
     ),
     "sync: receipts given up": Mutation("a sync fetches the undelivered receipts", sync_faults.receipts_given_up, Drawn(), seed=14),
     "recovery: early checkpoint": Mutation("skipped beacon blocks are fetched", recovery_faults.skipped_for_good, Drawn(), seed=19),
