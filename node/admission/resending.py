@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 import trio
 
 from node.admission.journal_file import Change
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.core import Core
 from node.core.effects import Effect, Observe, Publish
 from node.core.gossip import transaction_batches

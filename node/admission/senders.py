@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 
 from node.admission.head_reads import read_at_head
-from node.core.chains.shard_chain import ShardChain
-from node.core.chains.shard_outcome import ShardOutcome
+from node.core.chains.shard.chain import ShardChain
+from node.core.chains.shard.outcome import ShardOutcome
 from node.executors.executor import Executor
 from node.executors.requests.reads import Accounts
 from primitives.errors import Unavailable

@@ -16,7 +16,7 @@ from node.admission.queue import AdmissionQueue, Outcome, SubmittedBatch
 from node.admission.rollback_gate import RollbackGate
 from node.admission.senders import SenderAccounts
 from node.admission.stateless import StatelessValidator, ValidationJob, ValidationResult
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.core import Core
 from node.core.effects import Admit, Effect, Now, Submission
 from node.core.production.developer.production import DeveloperProduction

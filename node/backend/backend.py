@@ -17,7 +17,7 @@ from node.backend.receipt_proofs import ReceiptProofs
 from node.backend.shard_reads import ShardReads, Submit
 from node.backend.values import BeaconHead, BlockRef, CrosslinkView, ReceiptProgress, SupplyTerms
 from node.backend.versions import versions_of
-from node.core.chains.beacon_records import decode_block
+from node.core.chains.beacon.records import decode_block
 from node.core.core import Core
 from node.core.effects import Effect, Now
 from node.core.production.developer.production import DeveloperProduction

@@ -8,7 +8,7 @@ from consensus.beacon.committees import committee, current_set, epoch_set
 from consensus.beacon.staked import Accounts, CallResult, StakedState
 from consensus.beacon.state import BeaconState
 from node.backend.beacon_interface import BeaconBlockView, CommitteesView, CommitteeView, ValidatorView
-from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.beacon.chain import BeaconChain
 from node.core.history.bounds import beacon_begins
 from node.core.records import accounts_key, answer_key, beacon_block_key, beacon_root_key, crosslink_key
 from node.driver.store import NodeStore

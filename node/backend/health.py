@@ -6,7 +6,7 @@ from typing import Any
 
 from consensus.simplex.pacing import ADVANCE_TIMER_DELTAS, delta_ms
 from node.core.chains.chain import Chain
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.core import Core
 from node.core.effects import Now
 from node.core.history.bounds import beacon_begins

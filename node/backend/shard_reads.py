@@ -13,7 +13,7 @@ from node.admission.head_reads import read_at_head
 from node.admission.rollback_gate import RollbackGate
 from node.backend.pool_preview import PoolPreview, candidates_before, own_transactions
 from node.backend.values import BlockRef, Heads, PoolCounts, PooledTransaction, PoolView
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.executors.executor import Executor
 from node.executors.requests.base import ClientRequest, Request, Result
 from node.executors.requests.calls import Call, EstimateGas, Logs

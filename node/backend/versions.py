@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from node.backend.beacon_interface import VersionsView, VersionView
-from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.beacon.chain import BeaconChain
 from primitives.upgrades import in_force, upgrade_error
 
 

@@ -13,9 +13,9 @@ from consensus.beacon.committees import committee_of, instance_of
 from consensus.beacon.lineage import SetProof, check_certificate
 from consensus.beacon.state import BeaconState
 from node.core import records
-from node.core.chains.beacon_chain import VALIDATED_PER_TURN_MAX, BeaconChain, shard_openings
-from node.core.chains.beacon_records import decode_block, persist_block
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.beacon.chain import VALIDATED_PER_TURN_MAX, BeaconChain, shard_openings
+from node.core.chains.beacon.records import decode_block, persist_block
+from node.core.chains.shard.chain import ShardChain
 from node.core.checkpoint_sync import verified_state
 from node.core.context import Context
 from node.core.effects import Peer

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from consensus.simplex import events as simplex
-from node.core.chains.beacon_chain import BeaconChain
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.beacon.chain import BeaconChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.effects import OutgoingRead, Peer
 from node.core.receipts.beacon_inbound import BeaconInbound
 from node.core.receipts.inbound import Inbound, MissingReceipts

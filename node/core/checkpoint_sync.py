@@ -12,9 +12,9 @@ from consensus.beacon.lineage import check_certificate
 from consensus.beacon.staked import OutgoingReceipt
 from consensus.beacon.state import BeaconState, EpochSet
 from node.core import records
-from node.core.chains.beacon_chain import BeaconChain
-from node.core.chains.beacon_records import decode_block
-from node.core.chains.lineage import Lineage
+from node.core.chains.beacon.chain import BeaconChain
+from node.core.chains.beacon.lineage import Lineage
+from node.core.chains.beacon.records import decode_block
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.history.checkpoints import decode_state

@@ -13,11 +13,11 @@ from consensus.simplex import events as simplex
 from node.core import effects as fx
 from node.core.backfill import Backfill
 from node.core.bundles import BundleRouter, split_for_gossip
-from node.core.chains.beacon_chain import BeaconChain
-from node.core.chains.beacon_records import load_start
+from node.core.chains.beacon.chain import BeaconChain
+from node.core.chains.beacon.evidence import CLIENT
+from node.core.chains.beacon.records import load_start
 from node.core.chains.chain import Chain
-from node.core.chains.evidence import CLIENT
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.checkpoint_sync import CheckpointSync
 from node.core.context import Context, KeyUse, Scan, Transition
 from node.core.gossip import consensus_batches

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.chain import Chain
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.context import Context, KeyUse
 from node.core.records import CAREFUL_PREFIX
 from node.core.sync.older_store import is_store_older

@@ -9,10 +9,10 @@ from consensus.simplex import events as simplex
 from node.core import effects as fx
 from node.core.backfill import BACKFILL, Backfill
 from node.core.bundles import BundleRouter
-from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.chain import Chain
 from node.core.chains.responses import on_block_response, on_range_response
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.checkpoint_sync import CheckpointSync
 from node.core.context import Context
 from node.core.operation_pool.contents import BeaconContents

@@ -13,7 +13,7 @@ from enum import Enum
 from functools import partial
 from typing import Protocol
 
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.core import Core
 from node.core.sync.ranges import is_far
 from node.driver.block_work import ExecutorClient

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Protocol
 
 from consensus.beacon.committees import has_successors, seated_shards
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.core import Core
 from node.core.history.bounds import shard_height_min
 from node.driver.block_work import ExecutorClient

@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 import trio
 
-from node.core.chains.lineage import provable_block
+from node.core.chains.beacon.lineage import provable_block
 from node.core.core import Core
 from node.driver.loop import clocks
 from node.driver.state_sync import Progress

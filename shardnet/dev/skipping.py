@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from msgspec import structs
 
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.production.developer.times import BlockTimes
 from node.emulation import Earlier, emulates
 from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader

@@ -13,7 +13,7 @@ from consensus.beacon.genesis import build_genesis_state
 from node import wiring
 from node.config import load_config
 from node.controls.snapshots import GENESIS_ID, Snapshots
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.effects import Now, Persist
 from node.core.records import INCARNATION_KEY, HeadRecord, beacon_state_key, head_key
 from node.driver.losses import Losses

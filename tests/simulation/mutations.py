@@ -21,7 +21,13 @@ from consensus.simplex import certificates, intake, journal, proposals, state, v
 from consensus.simplex.events import Observe
 from node.core import effects as fx
 from node.core.building.pool_fork import PoolFork
-from node.core.chains import beacon_chain, beacon_proposer, evidence, forks, shard_chain, shard_validation, upgrades
+from node.core.chains import upgrades
+from node.core.chains.beacon import chain as beacon_chain
+from node.core.chains.beacon import evidence
+from node.core.chains.beacon import proposer as beacon_proposer
+from node.core.chains.shard import chain as shard_chain
+from node.core.chains.shard import forks
+from node.core.chains.shard import validation as shard_validation
 from node.core.history import pruning as history
 from node.core.receipts import channels, inbound
 from node.driver import pruning

@@ -45,7 +45,7 @@ def test_round_trip_per_page_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_shard_that_stops_for_missing_receipts_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("shardnet.simulator.checks.recovery.RECOVERY_MS_MAX", 30_000)  # A stopped shard is expensive to simulate.
     assert first_violation(TWO_OF_FOUR_LACK_SEED) == ""
-    monkeypatch.setattr("node.core.chains.shard_chain.unexcused_omissions", lambda header, parent: sources_of(header.extra().missing))
+    monkeypatch.setattr("node.core.chains.shard.chain.unexcused_omissions", lambda header, parent: sources_of(header.extra().missing))
     monkeypatch.setattr("node.core.receipts.omissions.Omissions.sources", lambda *arguments, **options: [])
     violation = first_violation(TWO_OF_FOUR_LACK_SEED)
     assert "chain 1" in violation or "not mined" in violation

@@ -5,7 +5,7 @@ The crosslink decides, and other shards are unharmed.
 
 import pytest
 
-from node.core.chains.forks import ForkHandler
+from node.core.chains.shard.forks import ForkHandler
 from p2p.topics import TopicKind
 from shardnet.simulator.checks.agreement import final_root
 from tests.simulation.corrupted import Forgers, Gang, corrupt, forge, make_world, state_of, tell

@@ -7,7 +7,7 @@ import pytest
 from consensus.simplex.events import ProposalReceived, WakeReceived
 from node.core import effects as fx
 from node.core.chains.instances import EARLY_BYTES_MAX, EARLY_MESSAGES_MAX, EARLY_MESSAGES_PER_PEER_MAX
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.records import certificate_key
 from p2p.messages import Blocks, BlocksByRange, ConsensusBatch
 from p2p.topics import Topic, TopicKind

@@ -8,7 +8,7 @@ import pytest
 
 from node.core import effects as fx
 from node.core.building import seal_time
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from primitives.parameters import Parameters
 from shardnet.simulator.node.jobs import Jobs
 from shardnet.simulator.workload import sign

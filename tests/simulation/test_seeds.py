@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 from consensus.beacon.state import BeaconState
 from consensus.simplex.events import Build
-from node.core.chains.beacon_chain import VALIDATED_PER_TURN_MAX, BeaconChain
+from node.core.chains.beacon.chain import VALIDATED_PER_TURN_MAX, BeaconChain
 from node.core.chains.tree import BlockEntry
 from node.faults.personas.names import PERSONA_NAMES
 from shardnet.simulator import drawn, seeds

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from consensus.beacon.readiness import enables_close
 from consensus.beacon.state import BeaconState
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.context import Context
 from node.core.operation_pool.instructions import InstructionPool
 from node.core.operation_pool.readiness import ReadinessPool
@@ -18,7 +18,7 @@ from primitives.operations import Operation
 
 
 class BeaconContents:
-    """The pools from which the beacon chain fills its blocks. Implements `node.core.chains.beacon_proposer.Contents`."""
+    """The pools from which the beacon chain fills its blocks. Implements `node.core.chains.beacon.proposer.Contents`."""
 
     def __init__(self, context: Context, state: BeaconState, shards: Mapping[int, ShardChain]) -> None:
         """Create empty pools at the final `state`. `shards` is not copied, so later changes to it are seen."""

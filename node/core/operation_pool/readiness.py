@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from consensus.beacon.readiness import ready_error
 from consensus.beacon.state import BeaconState, SeatedState
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.context import Context
 from node.core.effects import Peer, Publish
 from p2p.messages import OperationBatch

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from consensus.beacon.committees import committee_of, instance_of
 from consensus.beacon.state import BeaconState
-from node.core.chains.crosslinking import make_crosslink
+from node.core.chains.shard.crosslinking import make_crosslink
 from node.core.context import Context
 from node.core.effects import Peer
 from p2p.messages import ShardHead

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Protocol
 
-from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.policy import BeaconPolicy, ShardPolicy
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.context import Context
 from node.core.effects import Control
 

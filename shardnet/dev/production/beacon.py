@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from consensus.beacon.state import BeaconState
 from node.core.chains.policy import BeaconOutlook
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.chains.tree import BlockEntry
 from node.core.chains.upgrades import Upgrades
 from node.core.context import Context

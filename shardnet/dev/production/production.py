@@ -10,9 +10,9 @@ from msgspec import structs
 
 from consensus.simplex import events as simplex
 from node.core.building.builder import Builder
-from node.core.chains.beacon_chain import BeaconChain
-from node.core.chains.observed_load import block_labels
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.beacon.chain import BeaconChain
+from node.core.chains.shard.chain import ShardChain
+from node.core.chains.shard.observed_load import block_labels
 from node.core.context import Context
 from node.core.effects import Control, Observe
 from node.core.production.developer.production import DeveloperProduction

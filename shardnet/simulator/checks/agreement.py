@@ -7,7 +7,7 @@ from collections.abc import Callable, Container
 from typing import Any
 
 from consensus.beacon.state import BeaconState, SeatedState
-from node.core.chains.beacon_records import decode_block
+from node.core.chains.beacon.records import decode_block
 from node.core.history.bounds import beacon_begins
 from node.core.records import beacon_block_key
 from primitives.hashing import sha256

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from consensus.beacon.committees import instance_of
 from node.core import records
-from node.core.chains.beacon_records import decode_block
+from node.core.chains.beacon.records import decode_block
 from node.core.history.bounds import beacon_begins, crosslink_reference, read_height
 from node.driver.pruning import Step
 from primitives.headers import ShardHeader

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Container
 
 from consensus.beacon.state import EpochSet
-from node.core.chains.beacon_records import decode_block
+from node.core.chains.beacon.records import decode_block
 from node.core.records import beacon_block_key
 from primitives.blocks import BeaconBlock
 from primitives.errors import InvalidTransaction

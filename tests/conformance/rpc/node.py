@@ -11,7 +11,7 @@ import trio
 
 from node.admission.submission import Admission
 from node.backend.shard_reads import ShardReads
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.chains.tree import BlockEntry
 from node.core.core import Core
 from primitives.blocks import ChannelTerms, ShardReference

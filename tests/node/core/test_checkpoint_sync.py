@@ -8,8 +8,8 @@ import pytest
 
 from node.core import effects as fx
 from node.core import records
-from node.core.chains.beacon_records import decode_block
-from node.core.chains.lineage import provable_block
+from node.core.chains.beacon.lineage import provable_block
+from node.core.chains.beacon.records import decode_block
 from node.core.core import Core
 from node.core.history.checkpoints import checkpoint_page, decode_state
 from node.core.sync.planner import CLAIM_MS_MAX, SEARCH_MS_MAX, SEARCH_MS_MIN

@@ -7,7 +7,7 @@ import pytest
 
 from consensus.simplex.events import Build
 from node.controls.runner import TIMESTAMP_MAX
-from node.core.chains.shard_outcome import ShardOutcome, block_info
+from node.core.chains.shard.outcome import ShardOutcome, block_info
 from node.core.chains.tree import BlockEntry, Status
 from node.core.effects import Now
 from primitives.blocks import ExtraData

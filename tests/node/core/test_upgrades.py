@@ -7,7 +7,7 @@ import pytest
 from consensus.simplex.events import Build
 from node.core import effects as fx
 from node.core import records
-from node.core.chains.beacon_records import decode_block
+from node.core.chains.beacon.records import decode_block
 from node.core.chains.tree import BlockEntry, Status
 from node.driver.store import NodeStore
 from p2p.messages import Checkpoint

@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from node.core import records
-from node.core.chains.beacon_records import decode_block
+from node.core.chains.beacon.records import decode_block
 from node.core.history.bounds import beacon_begins
 from node.driver.pruning import Pruning
 from node.driver.store import NodeStore

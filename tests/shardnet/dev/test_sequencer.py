@@ -4,7 +4,7 @@ from contextlib import asynccontextmanager
 
 import trio
 
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.effects import Tick
 from node.core.production.developer.events import DropTransaction, Mine, SetMining
 from node.core.records import certificate_key, head_key

@@ -8,8 +8,8 @@ from typing import assert_never
 from consensus.simplex import events as simplex
 from consensus.simplex.pacing import Rhythm
 from node.core.building.builder import Builder
-from node.core.chains.beacon_chain import BeaconChain
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.beacon.chain import BeaconChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.context import Context
 from node.core.effects import Control
 from node.core.production.developer.beacon import DeveloperBeacon

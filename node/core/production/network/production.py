@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from node.core.chains.beacon_chain import BeaconChain
-from node.core.chains.shard_chain import ShardChain
+from node.core.chains.beacon.chain import BeaconChain
+from node.core.chains.shard.chain import ShardChain
 from node.core.context import Context
 from node.core.effects import Control
 from node.core.production.interface import Production

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from node.core.chains.evidence import CLIENT, EVIDENCE_CHECKED_PER_SECOND_MAX, EvidencePool
+from node.core.chains.beacon.evidence import CLIENT, EVIDENCE_CHECKED_PER_SECOND_MAX, EvidencePool
 from primitives.blocks import Evidence
 from primitives.errors import Busy, InvalidBlock
 from primitives.votes import VoteKind

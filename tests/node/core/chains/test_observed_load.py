@@ -1,6 +1,6 @@
 """Metrics derived from the load of a final block."""
 
-from node.core.chains.observed_load import observed_load
+from node.core.chains.shard.observed_load import observed_load
 from node.core.effects import Observe
 from shard.results import EndedMove, FinalizedBlock
 

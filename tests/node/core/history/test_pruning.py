@@ -3,7 +3,7 @@
 from collections import Counter
 
 from node.core import records
-from node.core.chains.beacon_records import decode_block
+from node.core.chains.beacon.records import decode_block
 from node.core.history.bounds import beacon_begins, can_join, crosslink_reference, shard_height_min
 from node.core.history.checkpoints import advance_checkpoints, checkpoint_page, final_state, saved_checkpoints
 from node.core.history.pruning import choose_beginning, prune_records

@@ -4,7 +4,7 @@ import json
 
 import msgspec
 
-from node.core.chains.observed_load import observed_load
+from node.core.chains.shard.observed_load import observed_load
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
 from primitives.rules import DRAFT, NEWEST
 from shard.contracts import MOVER, MOVER_CONTRACT

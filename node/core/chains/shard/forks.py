@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from consensus.simplex.events import BlockFinalized, BlockInfo
-from node.core.chains.beacon_chain import BeaconChain
-from node.core.chains.branch import BlockId, Branch
+from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.chain import Chain
-from node.core.chains.shard_outcome import ShardOutcome
+from node.core.chains.shard.branch import BlockId, Branch
+from node.core.chains.shard.outcome import ShardOutcome
 from node.core.chains.tree import BlockEntry
 from node.core.effects import MarkCrosslinked, Truncate
 from node.core.history.bounds import shard_height_min

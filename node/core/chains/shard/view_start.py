@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from node.core.chains.beacon_chain import BeaconChain
-from node.core.chains.shard_outcome import ShardOutcome
+from node.core.chains.beacon.chain import BeaconChain
+from node.core.chains.shard.outcome import ShardOutcome
 from node.core.chains.tree import BlockEntry
 from node.core.context import Context
 from node.core.receipts.inbound import Inbound

@@ -12,14 +12,14 @@ from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.simplex import events as simplex
 from node.core import records
-from node.core.chains.beacon_proposer import BeaconProposer, Contents
-from node.core.chains.beacon_records import BeaconStart, References, decode_block, persist_block
+from node.core.chains.beacon.evidence import EvidencePool
+from node.core.chains.beacon.proposal_offsets import observe_proposal_offset
+from node.core.chains.beacon.proposer import BeaconProposer, Contents
+from node.core.chains.beacon.records import BeaconStart, References, decode_block, persist_block
 from node.core.chains.blocks import is_ahead_of_clock
 from node.core.chains.chain import Chain
-from node.core.chains.evidence import EvidencePool
 from node.core.chains.instances import Instances
 from node.core.chains.policy import BeaconPolicy
-from node.core.chains.proposal_offsets import observe_proposal_offset
 from node.core.chains.supply_checks import state_imbalance
 from node.core.chains.tree import BlockEntry, Status
 from node.core.chains.upgrades import Upgrades, encoded_version

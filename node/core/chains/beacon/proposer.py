@@ -8,7 +8,7 @@ from consensus.beacon.building import prepare_block
 from consensus.beacon.crosslinks import is_from_future
 from consensus.beacon.state import BeaconState
 from consensus.simplex import events as simplex
-from node.core.chains.evidence import EvidencePool
+from node.core.chains.beacon.evidence import EvidencePool
 from node.core.chains.tree import BlockEntry
 from node.core.chains.upgrades import Upgrades, encoded_version
 from node.core.context import Context

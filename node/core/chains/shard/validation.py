@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 from consensus.simplex import events as simplex
 from node.core.building.scheduler import ExecutorScheduler
-from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.chain import EXECUTIONS_LOST_MAX, Chain
-from node.core.chains.shard_outcome import BODY_REASONS, ShardOutcome, decode_block
+from node.core.chains.shard.outcome import BODY_REASONS, ShardOutcome, decode_block
 from node.core.chains.tree import BlockEntry, Status
 from node.core.effects import Execute
 from node.core.receipts.inbound import Inbound

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from consensus.beacon.lineage import Handover, SetProof, header_of, next_committee
 from node.core import records
-from node.core.chains.beacon_chain import BeaconChain
-from node.core.chains.beacon_records import decode_block
+from node.core.chains.beacon.chain import BeaconChain
+from node.core.chains.beacon.records import decode_block
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.history.bounds import beacon_begins

@@ -13,20 +13,20 @@ from node.core.building.long_views import LongViews
 from node.core.building.pending_block import PendingBlock
 from node.core.building.pool_fork import PoolFork
 from node.core.building.scheduler import ExecutorScheduler
-from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.blocks import is_ahead_of_clock
-from node.core.chains.branch import BlockId
 from node.core.chains.chain import Chain
-from node.core.chains.crosslinking import CrosslinkCache
-from node.core.chains.forks import ForkHandler
 from node.core.chains.instances import Instances
-from node.core.chains.observed_load import block_labels, observed_load
 from node.core.chains.policy import NextBlock, ShardPolicy
-from node.core.chains.shard_outcome import ShardOutcome, block_info, decode_block, stored_block_info
-from node.core.chains.shard_validation import ShardValidation
+from node.core.chains.shard.branch import BlockId
+from node.core.chains.shard.crosslinking import CrosslinkCache
+from node.core.chains.shard.forks import ForkHandler
+from node.core.chains.shard.observed_load import block_labels, observed_load
+from node.core.chains.shard.outcome import ShardOutcome, block_info, decode_block, stored_block_info
+from node.core.chains.shard.validation import ShardValidation
+from node.core.chains.shard.view_start import ViewStart, unexcused_omissions
 from node.core.chains.supply_checks import ShardSupply
 from node.core.chains.tree import BlockEntry, Status
-from node.core.chains.view_start import ViewStart, unexcused_omissions
 from node.core.context import Context
 from node.core.effects import Admit, Execute, Finalize, Observe, ReadOutgoing, ShardTruncated, Withdraw
 from node.core.history.bounds import beacon_begins
