@@ -18,21 +18,25 @@ from node.core.context import Context
 from node.core.operation_pool.contents import BeaconContents
 from node.core.sync.fetch import PendingRequest
 from p2p.messages import (
-    Ancestry,
+    AncestryOf,
     Blocks,
+    BlocksByRange,
     BlocksByRoot,
     BundleByNonce,
     Certificates,
+    CertificatesByView,
     ChainStatus,
     CheckpointAfter,
     CheckpointPage,
     ConsensusBatch,
+    Finality,
     GossipPayload,
-    KnownPeers,
     OperationBatch,
-    RpcAnswer,
+    Peers,
+    Pooled,
+    RpcCall,
     ShardHead,
-    StateNodes,
+    StateOf,
     Status,
     TransactionBatch,
 )
@@ -139,54 +143,49 @@ class PeerMessages:
         sent = self._context.fetcher.finish(event.request_id)
         if sent is None:
             return
-        kind, *rest = sent.need
-        if kind == BACKFILL:
-            self._backfill.on_response(sent, event.response)
+        response = event.response
+        if sent.need[0] == BACKFILL:
+            self._backfill.on_response(sent, response)
             return
-        if kind == "range":
-            chain = self._chain(int(rest[0]))  # type: ignore[call-overload]
-            blocks = event.response if isinstance(event.response, Blocks) else None
-            if chain is not None and not on_range_response(chain, sent, blocks):
-                self._poll(sent.peer)  # to tell a refusal from a broken connection
-            return
-        if isinstance(sent.request, CheckpointAfter):
-            page = event.response if isinstance(event.response, CheckpointPage) else None
-            self._checkpoints.on_page(sent.peer, sent.request.epoch, page)
-            return
-        if kind == "bundle":
-            self._on_bundle_response(sent, event.response if isinstance(event.response, Bundle) else None)
-            return
-        match event.response:
-            case Status(genesis_root, rows):
-                self.on_status(sent.peer, genesis_root, rows)
-                if genesis_root == self._context.genesis.root:
-                    self.has_status = True
-                    for followed in self._chains():
-                        followed.sync.sources.on_status(sent.peer, self._context.now.monotonic_ms)
-                        if isinstance(followed, ShardChain) and followed.validation.lacks_reference:
-                            followed.mark_dirty()  # The beacon block may have been stored since. Look again before giving up on it.
-                        else:
-                            followed.catch_up()
-            case Blocks() as blocks:
-                if (chain := self._chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
-                    on_block_response(chain, sent.peer, bytes(rest[1]), blocks)  # type: ignore[call-overload]
-            case Certificates(certificates):
-                if (chain := self._chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
-                    for certificate in certificates:
+        match sent.request:
+            case Status():
+                if isinstance(response, Status):
+                    self._on_status_response(sent.peer, response)
+            case BlocksByRange(number):
+                chain = self._chain(number)
+                if chain is not None and not on_range_response(chain, sent, response if isinstance(response, Blocks) else None):
+                    self._poll(sent.peer)  # to tell a refusal from a broken connection
+            case BlocksByRoot(number, roots):
+                chain = self._chain(number)
+                if chain is not None and isinstance(response, Blocks):
+                    on_block_response(chain, sent.peer, roots[0], response)
+                elif chain is not None:
+                    chain.blocks.on_fetch_failed(roots[0], sent.peer)
+            case CertificatesByView(instance):
+                chain = self._chain(instance.chain)
+                if chain is not None and isinstance(response, Certificates):
+                    for certificate in response.certificates:
                         chain.post(simplex.CertificateReceived(sent.peer, certificate))
-            case None:
-                self._on_failure(sent)
-            case KnownPeers() | RpcAnswer() | Ancestry() | StateNodes() | TransactionBatch() | CheckpointPage() | Bundle():
-                pass  # Checkpoints and bundles are handled above. The core requests none of the others.
+            case CheckpointAfter(epoch):
+                self._checkpoints.on_page(sent.peer, epoch, response if isinstance(response, CheckpointPage) else None)
+            case BundleByNonce() as request:
+                self._on_bundle_response(sent, request, response if isinstance(response, Bundle) else None)
+            case Peers() | RpcCall() | Finality() | AncestryOf() | StateOf() | Pooled():
+                raise AssertionError("only the driver sends these requests")
 
-    def _on_failure(self, sent: PendingRequest) -> None:
-        """Report a failed request for a block to its chain. Other requests are repeated by whoever needs their data."""
-        if isinstance(sent.request, BlocksByRoot) and (chain := self._chain(sent.request.chain)) is not None:
-            chain.blocks.on_fetch_failed(sent.request.roots[0], sent.peer)
+    def _on_status_response(self, peer: str, status: Status) -> None:
+        self.on_status(peer, status.genesis_root, status.chains)
+        if status.genesis_root != self._context.genesis.root:
+            return
+        self.has_status = True
+        for chain in self._chains():
+            chain.sync.sources.on_status(peer, self._context.now.monotonic_ms)
+            if isinstance(chain, ShardChain) and chain.validation.lacks_reference:
+                chain.mark_dirty()  # The beacon block may have been stored since. Look again before giving up on it.
+            else:
+                chain.catch_up()
 
-    def _on_bundle_response(self, sent: PendingRequest, page: Bundle | None) -> None:
-        request = sent.request
-        assert isinstance(request, BundleByNonce)
+    def _on_bundle_response(self, sent: PendingRequest, request: BundleByNonce, page: Bundle | None) -> None:
         if page is not None and (page.source, page.destination) != (request.source, request.destination):
             self._context.penalize(sent.peer, ReceiptsReason.WRONG_CHANNEL)
             page = None
