@@ -248,9 +248,9 @@ class Core:
             case fx.ExecutionWithdrawn(shard, root, lacks_storage):
                 self.shards[shard].validation.execution_withdrawn(root, lacks_storage=lacks_storage)
             case fx.BlockFilled(shard, parent, view, filled):
-                self.shards[shard].block_filled(parent, View(view), filled)
+                self.shards[shard].proposer.block_filled(parent, View(view), filled)
             case fx.BlockBuilt(shard, parent, view, built):
-                self.shards[shard].block_built(parent, View(view), built)
+                self.shards[shard].proposer.block_built(parent, View(view), built)
             case fx.ShardFinalized(shard, root, blocks):
                 self.shards[shard].finalized(root, blocks)
                 self._publish_head(shard)

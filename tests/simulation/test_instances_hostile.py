@@ -63,7 +63,7 @@ def test_shard_keeps_growing_after_a_handover_although_a_leader_references_an_ol
             return
         tried.append(build.view)
         with monkeypatch.context() as patch:
-            patch.setattr(chain, "_newest_reference", lambda: early.reference)
+            patch.setattr(chain, "newest_reference", lambda: early.reference)
             plain(chain, parent, build)
 
     monkeypatch.setattr(ShardChain, "build_block", construct)

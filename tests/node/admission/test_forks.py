@@ -95,5 +95,5 @@ async def test_block_that_was_started_before_the_fork_change_drops_only_what_the
     begin_amsterdam(site, "upgrade")
     (new,) = await site.admission.submit(0, [amsterdam_only()])
     rejected = tuple(RejectedTransaction(each, TransactionReason.INTRINSIC_GAS.code, "") for each in (old, new))
-    site.core.shards[0].block_filled(b"", 0, FillProgress(0, False, 0, rejected, ()))
+    site.core.shards[0].proposer.block_filled(b"", 0, FillProgress(0, False, 0, rejected, ()))
     assert [pooled.hash for pooled in site.pool.by_arrival()] == [new]

@@ -148,8 +148,8 @@ def test_slow_block_gets_no_vote_shortly_before_a_forced_handover(core, gas, blo
 
     proposed = []
     chain.built = lambda parent, view, entry: proposed.append(entry)
-    chain._outcome = lambda result, header: held.outcome
-    chain.block_built(held.info.parent, held.info.view, BuiltBlock(b"", held.outcome.result, (), (), ()))
+    chain.outcome_of = lambda result, header: held.outcome
+    chain.proposer.block_built(held.info.parent, held.info.view, BuiltBlock(b"", held.outcome.result, (), (), ()))
     assert (proposed == [None]) is is_refused, "a leader votes for its own block without asking for a refusal"
 
 

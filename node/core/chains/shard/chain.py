@@ -1,4 +1,4 @@
-"""Tracks one shard chain on a node. Uses an executor to build, commit and roll back blocks, and follows the beacon chain."""
+"""Tracks one shard chain on a node. Uses an executor to commit and roll back blocks, and follows the beacon chain."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ from consensus.beacon.state import BeaconState
 from consensus.simplex import events as simplex
 from node.core.building.builder import Builder
 from node.core.building.long_views import LongViews
-from node.core.building.pending_block import PendingBlock
 from node.core.building.pool_fork import PoolFork
 from node.core.building.scheduler import ExecutorScheduler
 from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.blocks import is_ahead_of_clock
 from node.core.chains.chain import Chain
 from node.core.chains.instances import Instances
-from node.core.chains.policy import NextBlock, ShardPolicy
+from node.core.chains.policy import ShardPolicy
 from node.core.chains.shard.branch import BlockId
 from node.core.chains.shard.crosslinking import CrosslinkCache
 from node.core.chains.shard.forks import ForkHandler
 from node.core.chains.shard.observed_load import block_labels, observed_load
 from node.core.chains.shard.outcome import ShardOutcome, block_info, decode_block, stored_block_info
+from node.core.chains.shard.proposer import ShardProposer
 from node.core.chains.shard.validation import ShardValidation
 from node.core.chains.shard.view_start import ViewStart, unexcused_omissions
 from node.core.chains.supply_checks import ShardSupply
@@ -31,7 +31,6 @@ from node.core.context import Context
 from node.core.effects import Admit, Execute, Finalize, Observe, ReadOutgoing, ShardTruncated, Withdraw
 from node.core.history.bounds import beacon_begins
 from node.core.receipts.inbound import Inbound
-from node.core.receipts.omissions import Omissions, unproven_sources
 from node.core.records import HeadRecord, Opening, certificate_key, head_key
 from node.core.sync.planner import Position
 from p2p.messages import ShardHead
@@ -44,7 +43,7 @@ from primitives.types import Address, View
 from primitives.votes import EMPTY_SIGNATURE, Certificate
 from shard.contracts import OUTBOX
 from shard.pool import Pool
-from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo
+from shard.results import BlockResult, FinalizedBlock, HeadInfo
 from shard.views import small
 
 
@@ -70,7 +69,6 @@ class ShardChain(Chain[ShardOutcome]):
         self._closing_since_ms: int | None = None
         """Monotonic time when this node learned that the shard is changing committees. None if no change is in progress."""
         self._view_start = ViewStart(context.now.monotonic_ms, beacon_chain.tree.head.info.height, is_closing=False, is_ending=False)
-        self._omissions = Omissions()
         self._scheduler = ExecutorScheduler()
         long_views = LongViews(context, pool, lambda: beacon_chain.committee, lambda: self._closing_since_ms is not None)
         self.builder = Builder(context, shard, pool, long_views, policy.limits)
@@ -98,7 +96,8 @@ class ShardChain(Chain[ShardOutcome]):
             certificate if certificate is not None and certificate.root == info.root else None,
             policy.pacing,
         )
-        self.validation = ShardValidation(self, beacon_chain, self._scheduler, self._outcome)
+        self.validation = ShardValidation(self, beacon_chain, self._scheduler, self.outcome_of)
+        self.proposer = ShardProposer(self, self._scheduler, self._pool_fork)
         self.forks = ForkHandler(self, beacon_chain, head.finalized_number)
         self.began = head.begins
         """Height of the oldest stored block when the node started to host the shard."""
@@ -133,72 +132,20 @@ class ShardChain(Chain[ShardOutcome]):
         before = None if parent is None or parent.outcome is None else parent.outcome.result.timestamp
         if is_ahead_of_clock(self.context, header.timestamp, before, self._pacing.drift_max_ms):
             return BlockReason.AHEAD_OF_CLOCK
-        if self._has_lasted_too_long(entry.info.view):
+        if self.has_lasted_too_long(entry.info.view):
             return BlockReason.AFTER_BOUNDARY
         omitted = unexcused_omissions(header, parent)
         return self._view_start.refusal(entry, omitted, self.inbound, self._closing_since_ms, self.context.parameters)
 
-    def _has_lasted_too_long(self, view: View) -> bool:
+    def has_lasted_too_long(self, view: View) -> bool:
         """Return whether a forced committee change is imminent and `view` has extended timeouts. Its block then gets no vote."""
         return self.extra_wait_ms(view) > 0 and ViewStart.now(self.context, self.beacon, self.number, self.instance.epoch).is_ending
 
     def prepare(self, parent: BlockEntry[ShardOutcome], announced: simplex.Prepare) -> None:
-        ahead_ms = max(0, announced.due_ms - self.context.now.monotonic_ms)
-        self._start_block(parent, self._build_context(parent, announced.view, announced.leader, self.context.now.wall_ms + ahead_ms))
-        self.builder.expect_proposal(announced.due_ms)
+        self.proposer.prepare(parent, announced)
 
     def build_block(self, parent: BlockEntry[ShardOutcome], build: simplex.Build) -> None:
-        pending = self.builder.pending_for(parent.info.root, self.instance.epoch, build.view)
-        if pending is None or not pending.is_early:
-            self._seal(parent, build.view, build.leader, self.context.now.wall_ms)
-            return
-        pending.is_early = False
-        if pending.built is not None:
-            self._propose(parent.info.root, build.view, pending.built)
-
-    def _seal(self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int) -> PendingBlock:
-        """Finish the prepared block, or a new one if that is missing or outdated."""
-        fresh = self._build_context(parent, view, leader, wall_ms)
-        pending = self.builder.pending_for(parent.info.root, self.instance.epoch, view)
-        if pending is None or self.policy.is_outdated(pending.context, fresh, parent.info.height) or pending.lacks_receipts(fresh):
-            self._start_block(parent, fresh)
-            return self.builder.seal(is_prepared=False)
-        return self.builder.seal(is_prepared=True)
-
-    def _seal_early(self) -> None:
-        """Seal a large block once only the time for that is left. It then waits until the engine requests it."""
-        lead_ms = self.builder.take_lead_ms()
-        pending = self.builder.pending_block
-        if lead_ms is not None and pending is not None and (parent := self.tree.get(pending.parent)) is not None:
-            self._seal(parent, pending.context.view, pending.context.proposer, self.context.now.wall_ms + lead_ms).is_early = True
-
-    def _build_context(self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int) -> BuildContext:
-        reference = self._newest_reference()
-        summary = parent.executed.summary
-        omitted = self._omissions.sources(summary, is_long_view=self.builder.long_views.is_long(self.instance.epoch, view))
-        available = self.inbound.for_building(parent.info.height + 1, summary, reference, omitted)
-        block = NextBlock(
-            parent_height=parent.info.height,
-            parent_timestamp=parent.executed.result.timestamp,
-            clock=wall_ms // 1000,
-            beacon=self.beacon.final_state,
-            sources=available,
-            has_content=functools.partial(self._has_content, parent),
-        )
-        return BuildContext.of(
-            reference=reference,
-            coinbase=self.beacon.fee_address(leader),
-            epoch=self.instance.epoch,
-            view=view,
-            proposer=leader,
-            timestamp=self.policy.timestamp(block),
-            available=available,
-            version=self.beacon.upgrades.active,
-        )
-
-    def _start_block(self, parent: BlockEntry[ShardOutcome], context: BuildContext) -> PendingBlock:
-        only = self.policy.only_sender(parent.info.height)
-        return self.builder.start(parent.executed.result, self._above_head(parent), context, only)
+        self.proposer.build_block(parent, build)
 
     def restart_at(self, head: BlockResult) -> None:
         """Continue from `head`, which the executor has stored without a certificate. Discard any block in progress."""
@@ -215,57 +162,7 @@ class ShardChain(Chain[ShardOutcome]):
 
     def _move_head(self, head: BlockResult) -> None:
         header = ShardHeader.decode(head.header)
-        self.tree.restart(BlockEntry(block_info(header), b"", Status.VALID, self._outcome(head, header)))
-
-    def block_filled(self, parent_root: bytes, view: View, filled: FillProgress | None) -> None:
-        """Handle the executor's progress report on a block that is still being built. The report is None if the executor crashed."""
-        self._scheduler.on_done()
-        if filled is not None:
-            self.builder.drop_rejected(self._pool_fork.review(filled))
-        pending = self.builder.pending_for(parent_root, self.instance.epoch, view)
-        parent = self.tree.get(parent_root)
-        if pending is None or parent is None:
-            return
-        if filled is not None:
-            pending.filled(filled)
-            return
-        # the executor has lost the partial block, so start it again with the same context
-        self._start_block(parent, pending.context)
-        if pending.is_due and not pending.is_early:
-            self.builder.seal(is_prepared=False)
-
-    def block_built(self, parent_root: bytes, view: View, built: BuiltBlock | None) -> None:
-        """Handle a block that the executor has finished building. `built` is None if building failed."""
-        self._scheduler.on_done()
-        pending = self.builder.pending_for(parent_root, self.instance.epoch, view)
-        if built is not None:
-            self.builder.drop_rejected(self._pool_fork.review(built))
-        if pending is not None:
-            self.builder.on_sealed(built)
-        if pending is None or not pending.is_early:
-            self._propose(parent_root, view, built)
-
-    def _propose(self, parent_root: bytes, view: View, built: BuiltBlock | None) -> None:
-        pending = self.builder.pending_for(parent_root, self.instance.epoch, view)
-        if pending is not None:
-            self.builder.close()
-        if built is None:
-            self.built(parent_root, view, None)
-            return
-        self.policy.limits.on_built(built.result.hash)
-        if built.received_more:
-            self.context.emit(Observe("receipts_taken_early", {"shard": str(self.number)}, built.received_more))
-        header = ShardHeader.decode(built.result.header)
-        if header.extra().epoch != self.instance.epoch:
-            return  # requested by an instance that has since ended
-        entry = BlockEntry(block_info(header), built.block, Status.VALID, self._outcome(built.result, header))
-        is_withheld = self._has_lasted_too_long(view)
-        if view == self.engine.view and not is_withheld:
-            self.policy.limits.on_proposed(built, self.engine.delta_ms, has_all_stake=self.builder.long_views.has_all_stake)
-            if pending is not None and not self.builder.long_views.has_all_stake:
-                unproven = unproven_sources(pending.context, entry.executed.summary)
-                self._omissions.on_proposed(entry.info.root, unproven, is_long_view=self.builder.long_views.is_long(entry.info.epoch, view))
-        self.built(parent_root, view, None if is_withheld else entry)
+        self.tree.restart(BlockEntry(block_info(header), b"", Status.VALID, self.outcome_of(head, header)))
 
     def commit(self, path: list[BlockEntry[ShardOutcome]], certificate: Certificate) -> None:
         self._commit = (path, certificate)
@@ -297,7 +194,7 @@ class ShardChain(Chain[ShardOutcome]):
         if withdrawn is not None:
             self.context.emit(Withdraw(self.number, withdrawn))
         self.builder.expire(self.instance.epoch, self.engine.view)
-        self._seal_early()
+        self.proposer.seal_early()
         now_ms = self.context.now.monotonic_ms
         work = self._scheduler.next(self.builder.pending_block, now_ms, needed, lambda root: self.tree.get(root) is not None)
         if work is None:
@@ -327,8 +224,7 @@ class ShardChain(Chain[ShardOutcome]):
         self._pool_fork.recheck()
 
     def on_view(self) -> None:
-        self.policy.limits.on_view(lambda: self.engine.newest_notarization.root)
-        self._omissions.on_view(lambda: self.engine.newest_notarization.root)
+        self.proposer.on_view()
         self._view_start = ViewStart.now(self.context, self.beacon, self.number, self.instance.epoch)
 
     def extra_wait_ms(self, view: View) -> int:
@@ -340,17 +236,7 @@ class ShardChain(Chain[ShardOutcome]):
             return True
         if self._closing_since_ms is not None and not parent.info.is_boundary:
             return True
-        return self.beacon.upgrades.awaits_block(parent.executed.result.header) or self._has_content(parent)
-
-    def _has_content(self, parent: BlockEntry[ShardOutcome], besides: Address | None = None) -> bool:
-        """Return whether a block on `parent` would have a cross-shard receipt or a transaction. Ignore transactions sent by `besides`."""
-        if self.inbound.is_deliverable(parent.executed.summary, self._newest_reference()):
-            return True
-        is_executable = self.pool.has_executable(small(parent.executed.result.next_base_fee))
-        return is_executable and self.builder.has_pending(self._above_head(parent), besides)
-
-    def _above_head(self, block: BlockEntry[ShardOutcome]) -> list[BlockResult]:
-        return [entry.outcome.result for entry in self.tree.path(block.info.root)[0] if entry.outcome is not None]
+        return self.beacon.upgrades.awaits_block(parent.executed.result.header) or self.proposer.has_content(parent)
 
     # -- beacon chain and receipts
 
@@ -363,7 +249,7 @@ class ShardChain(Chain[ShardOutcome]):
             self._closing_since_ms = None
         elif self._closing_since_ms is None:
             self._closing_since_ms = self.context.now.monotonic_ms
-        self.inbound.follow(self._newest_reference().inbound)
+        self.inbound.follow(self.newest_reference().inbound)
         self.mark_dirty()
         self.post(simplex.ChainChanged())
 
@@ -452,11 +338,11 @@ class ShardChain(Chain[ShardOutcome]):
         self.certificate = None if stored is None else Certificate.decode(stored)
         if self.certificate is not None:
             context.persist(head_key(self.number), HeadRecord(event.root, header.number, self.certificate).encode())
-        outcome = self._outcome(event.result, header)
+        outcome = self.outcome_of(event.result, header)
         self.forks.on_rolled_back(BlockEntry(stored_block_info(header, self._first_height), b"", Status.VALID, outcome))
         context.timings.reset_shard(self.number, outcome.summary, header.number)
         self.inbound = Inbound(context, self.number, self._hosted, outcome.summary, self.policy.release, self.beacon.outgoing)
-        self.inbound.follow(self._newest_reference().inbound)
+        self.inbound.follow(self.newest_reference().inbound)
         self.pool.on_block({Address(sender): account for sender, account in event.accounts.items()}, context.now.monotonic_ms)
         context.emit(Admit(self.number, None, event.transactions))
         context.emit(Observe("blocks_undone", {"chain": str(self.number)}, gone - header.number))
@@ -482,12 +368,14 @@ class ShardChain(Chain[ShardOutcome]):
             certificate = self.engine.with_all_votes(certificate)
         return ShardHead(outcome.result.header, outcome.summary, certificate)
 
-    def _newest_reference(self) -> ShardReference:
+    def newest_reference(self) -> ShardReference:
+        """Return the data that this shard needs from the newest final beacon block."""
         reference = self.beacon.reference(self.number, self.beacon.tree.head.info.root)
         assert reference is not None, "the final head can always be referenced"
         return reference
 
-    def _outcome(self, result: BlockResult, header: ShardHeader) -> ShardOutcome:
+    def outcome_of(self, result: BlockResult, header: ShardHeader) -> ShardOutcome:
+        """Check the supply after an executed block, and return the block's outcome."""
         reference = self.beacon.reference(self.number, header.parent_beacon_block_root) if header.number else None
         summary = Summary.decode(result.summary)
         if not self._supply.is_forged(result, summary):

@@ -197,9 +197,9 @@ def test_builder_gets_one_block_of_receipts_and_chooses_as_from_the_whole_backlo
     node = Destination(2048, data_bytes, SOURCES)
     node.crosslink(2048)
     node.download()
-    reference = replace(node.chain._newest_reference(), inbound=node.totals(2048))
-    node.chain._newest_reference = lambda: reference
-    given = node.chain._build_context(node.chain.tree.head, 1, 0, 1_000_000).receipts()
+    reference = replace(node.chain.newest_reference(), inbound=node.totals(2048))
+    node.chain.newest_reference = lambda: reference
+    given = node.chain.proposer._build_context(node.chain.tree.head, 1, 0, 1_000_000).receipts()
 
     def block_of(available):
         required, missing = choose_inbound(1, node.totals(0), reference.inbound, available, GENESIS.parameters)
