@@ -99,7 +99,12 @@ class PeerDisconnected:
     peer: PeerId
 
 
-NetworkEvent = GossipReceived | PeerConnected | PeerDisconnected
+@dataclass(frozen=True)
+class SlowTransfer:
+    """Event for a bulk message, to or from any peer, that a link has held up (`p2p.transfers`). It comes at most once a second."""
+
+
+NetworkEvent = GossipReceived | PeerConnected | PeerDisconnected | SlowTransfer
 
 Decoder = Callable[[bytes], object]
 """A cheap, synchronous function that decodes a gossip payload once for all consumers.

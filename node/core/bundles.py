@@ -55,6 +55,15 @@ class BundleRouter:
         if inbound is not None:
             self._wake_if_new(request.destination, inbound.on_response(sent, request, page))
 
+    def lacks(self, request: BundleByNonce) -> bool:
+        """Return whether any receipt of a requested page is still missing."""
+        inbound = self._channels_to(request.destination)
+        if inbound is None:
+            return False
+        channel = inbound.channels[request.source]
+        first = max(request.first_nonce, channel.base.count)
+        return first < request.end_nonce and bool(channel.held.lacking(first, request.end_nonce))
+
     def _channels_to(self, destination: int) -> Inbound | None:
         if destination == self._beacon.number:
             return self.inbox

@@ -56,6 +56,8 @@ class Scan(Protocol):
 
 RECENT_DELTAS = 24
 """A block counts as recent if it is younger than the idle block time plus this many network delays (`delta_ms`)."""
+SLOW_LINKS_MEMORY_MS = 60_000
+"""Time for which links count as slow after a slow transfer. It exceeds the longest timeout of an ordinary view."""
 ConsensusMessage = Proposal | Vote | Certificate | Wake | Evidence
 
 
@@ -111,6 +113,8 @@ class Context:
     imbalance: str = ""
     """Error message of the first check that found the coin supply wrong, or "". While it is set, the node does not vote."""
     keys: KeyUse = KeyUse.FREE
+    slow_transfer_ms: int | None = None
+    """Monotonic time of the last `SlowTransfer` event."""
 
     def __post_init__(self) -> None:
         self.vote_recovery = VoteRecovery(self.genesis, self.local, self.read, self.persist, self.fetcher.peers)
@@ -153,6 +157,11 @@ class Context:
     def first_voting_view(self) -> int:
         """The view in which a committee's members start. A validator that joins after a revert learns it from the beacon chain."""
         return max(self.first_view, (self._final_incarnation << INCARNATION_VIEW_BITS) + 1)
+
+    @property
+    def has_slow_links(self) -> bool:
+        """True if a link has recently held up a large message. One peer can cause this."""
+        return self.slow_transfer_ms is not None and self.now.monotonic_ms - self.slow_transfer_ms < SLOW_LINKS_MEMORY_MS
 
     def is_recent(self, timestamp: int) -> bool:
         """Return whether a block with this timestamp is recent enough to be the head of a chain that is making progress."""

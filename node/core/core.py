@@ -243,6 +243,10 @@ class Core:
                 self.context.fetcher.disconnect(peer)
             case fx.ResponseReceived():
                 self.peer_messages.on_response(event)
+            case fx.RequestOverdue(request_id):
+                self.context.effects += self.context.fetcher.on_overdue(request_id)
+            case fx.SlowTransfer():
+                self.context.slow_transfer_ms = self.context.now.monotonic_ms
             case fx.BlockExecuted(shard, root, result):
                 self.shards[shard].validation.executed(root, result)
             case fx.ExecutionWithdrawn(shard, root, lacks_storage):
@@ -411,6 +415,7 @@ class Core:
             # A shard cannot follow blocks that reference the upgrade, and must not build on the beacon blocks before it.
             chain.halted = chain.halted or self.beacon.upgrades.stop_reason
             chain.dispatch()
+        self.peer_messages.cancel_unwanted()
         if not self._is_waiting():
             self._retry_ms = None
         elif self._retry_ms is None:

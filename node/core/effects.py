@@ -84,6 +84,18 @@ class ResponseReceived:
 
 
 @dataclass(frozen=True, slots=True)
+class RequestOverdue:
+    """Event: a request has outlasted the usual timeout. It goes on, because data from the peer keeps arriving."""
+
+    request_id: int
+
+
+@dataclass(frozen=True, slots=True)
+class SlowTransfer:
+    """Event: a link has held up a large message to or from a peer. Any peer can cause this, so it proves nothing by itself."""
+
+
+@dataclass(frozen=True, slots=True)
 class BlockExecuted:
     """Event: an `Execute` job has finished. `result` is None if the executor crashed."""
 
@@ -182,6 +194,8 @@ Event = (
     | PeerConnected
     | PeerDisconnected
     | ResponseReceived
+    | RequestOverdue
+    | SlowTransfer
     | BlockExecuted
     | ExecutionWithdrawn
     | BlockFilled
@@ -227,6 +241,13 @@ class SendRequest:
     request_id: int
     peer: Peer
     request: Request
+
+
+@dataclass(frozen=True, slots=True)
+class CancelRequest:
+    """Effect: make an overdue request fail now, so that it frees the link."""
+
+    request_id: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -342,6 +363,7 @@ Effect = (
     | Publish
     | Notify
     | SendRequest
+    | CancelRequest
     | Execute
     | Withdraw
     | Build

@@ -173,6 +173,28 @@ class PeerMessages:
             case Peers() | RpcCall() | Finality() | AncestryOf() | StateOf() | Pooled():
                 raise AssertionError("only the driver sends these requests")
 
+    def cancel_unwanted(self) -> None:
+        """Cancel the overdue requests whose data is no longer needed. They would occupy a slow link for minutes."""
+        fetcher = self._context.fetcher
+        for request_id, sent in list(fetcher.overdue.items()):
+            if not self._is_wanted(sent):
+                self._context.emit(fetcher.cancel(request_id))
+
+    def _is_wanted(self, sent: PendingRequest) -> bool:
+        match sent.request:
+            case BlocksByRange() | CheckpointAfter():
+                return True
+            case BlocksByRoot(number, roots):
+                chain = self._chain(number)
+                return chain is not None and chain.awaits_block(roots[0])
+            case CertificatesByView(instance):
+                chain = self._chain(instance.chain)
+                return chain is not None and chain.instance == instance and not self._context.fetcher.is_superseded(sent)
+            case BundleByNonce() as request:
+                return self._bundles.lacks(request)
+            case Status() | Peers() | RpcCall() | Finality() | AncestryOf() | StateOf() | Pooled():
+                return True
+
     def _on_status_response(self, peer: str, status: Status) -> None:
         self.on_status(peer, status.genesis_root, status.chains)
         if status.genesis_root != self._context.genesis.root:

@@ -17,6 +17,7 @@ from node.core.core import Core
 from node.core.effects import (
     Admit,
     Build,
+    CancelRequest,
     Effect,
     Event,
     Execute,
@@ -33,13 +34,14 @@ from node.core.effects import (
     Persist,
     Publish,
     ReadOutgoing,
-    ResponseReceived,
     SendRequest,
+    SlowTransfer,
     Tick,
     Truncate,
     Withdraw,
 )
 from node.driver.block_work import BlockWork, BringStorage, Work
+from node.driver.core_requests import CoreRequests
 from node.driver.inbox import Inbox
 from node.driver.penalties import Penalties
 from node.driver.store import NodeStore
@@ -50,9 +52,10 @@ from node.faults.chaos import DelayedGossip
 from node.faults.personas.persona import Action, Persona, Send
 from node.faults.personas.second_blocks import BuildBoth
 from p2p import network as net
-from p2p.messages import GossipPayload, Response, TransactionBatch, decode_response, encode_request
+from p2p.messages import GossipPayload, TransactionBatch, encode_request
 from p2p.topics import Topic
-from primitives.errors import InvalidEncoding, Unavailable
+from p2p.transfers import REQUEST_TIMEOUT_SECONDS
+from primitives.errors import Unavailable
 from primitives.receipts import Bundle
 from primitives.votes import Instance
 
@@ -61,7 +64,6 @@ if TYPE_CHECKING:
 
 TURN_EVENTS_MAX = 64
 """Maximum number of events that the core handles in one iteration of its loop. Their effects are performed together afterwards."""
-REQUEST_TIMEOUT_SECONDS = 6.0
 DELAYED_MESSAGES_MAX = 4096
 """Maximum number of outgoing messages delayed by fault injection. Further ones are dropped and counted."""
 
@@ -126,6 +128,7 @@ class CoreLoop:
         self._observe = observe
         self._admit = admit
         self._block_work = BlockWork(links, observe, bring_storage)
+        self._requests = CoreRequests(network, inbox, penalties, observe)
         self._persona = persona
         self._gate = gate
         self._late = DelayedGossip(self._receive_delayed, observe)
@@ -257,6 +260,8 @@ class CoreLoop:
                         self._greeter.on_disconnected(peer)
                     self._late.forget(peer)
                     await self._inbox.tell(PeerDisconnected(peer))
+                case net.SlowTransfer():
+                    await self._inbox.tell(SlowTransfer())
 
     # -- effects
 
@@ -287,7 +292,9 @@ class CoreLoop:
                 case Notify():
                     self._nursery.start_soon(self._tell, effect)
                 case SendRequest():
-                    self._nursery.start_soon(self._ask, effect)
+                    self._nursery.start_soon(self._requests.send, effect)
+                case CancelRequest(request_id):
+                    self._requests.cancel(request_id)
                 case Execute():
                     # Numbered here, because tasks start in arbitrary order.
                     self._executed += 1
@@ -347,17 +354,6 @@ class CoreLoop:
             self._observe("requests_failed", {"reason": error.reason.value}, 1)
         finally:
             self._telling.discard(key)
-
-    async def _ask(self, ask: SendRequest) -> None:
-        response: Response | None = None
-        try:
-            payload = await self._network.request(net.PeerId(ask.peer), encode_request(ask.request), REQUEST_TIMEOUT_SECONDS)
-            response = decode_response(ask.request, payload)
-        except net.RequestFailed as error:
-            self._observe("requests_failed", {"reason": error.reason.value}, 1)
-        except InvalidEncoding as error:
-            self._penalties.penalize(ask.peer, error.reason)
-        await self._inbox.tell(ResponseReceived(ask.request_id, response))
 
     async def _work_on(self, effect: Work, number: int | None = None) -> None:
         event = await self._block_work.event_of(effect, number)

@@ -7,9 +7,9 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from node.driver.runtime import TRIO, Runtime
 from p2p import network as net
 from p2p.messages import AncestryOf, BundleByNonce, Request, Response, StateNodes, StateOf, StatePart, decode_response, encode_request
+from p2p.transfers import REQUEST_TIMEOUT_SECONDS
 from primitives.errors import EncodingReason, InvalidEncoding, Reason
 
-REQUEST_TIMEOUT_SECONDS = 6.0
 PAUSE_SECONDS = 0.5
 """Delay before retrying after no peer could serve a request."""
 SLOW_SECONDS = 1.0

@@ -188,6 +188,18 @@ class BlockStore(Generic[Outcome]):
         if others:
             self._context.request_from(others[check.view % len(others)], ("block", self._number, root), BlocksByRoot(self._number, (root,)))
 
+    def awaits(self, root: bytes, view: int, notarized: bytes) -> bool:
+        """Return whether consensus needs a missing block. `view` is the current view, and `notarized` the newest notarized block."""
+        if self._tree.get(root) is not None:
+            return False
+        is_proposed = root in self._checks and self._checks[root].view >= view
+        return is_proposed or root == notarized or root in self._required or any(entry.info.parent == root for entry in self._tree)
+
+    def on_view(self, view: int) -> None:
+        """On slow links, stop requesting the proposals of earlier views. Their downloads would make the next views fail too."""
+        if self._context.has_slow_links:
+            self._checks = {root: check for root, check in self._checks.items() if check.view >= view}
+
     def advance_all(self) -> None:
         """Continue fetching and executing every block that consensus is waiting for."""
         for root in (*self._checks, *self._required):

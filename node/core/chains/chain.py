@@ -215,6 +215,10 @@ class Chain(BlockHandler[Outcome]):
         """True while the chain waits for a block to be fetched, executed or built. Requests to peers may then need retrying."""
         return self.blocks.is_waiting or self.pending_finalization is not None or self._build is not None or self.sync.is_active
 
+    def awaits_block(self, root: bytes) -> bool:
+        """Return whether this node lacks a block that is certified or proposed in the current view, or is an ancestor of one."""
+        return self.blocks.awaits(root, self.engine.view, self.engine.newest_notarization.root)
+
     @property
     def is_busy(self) -> bool:
         """True if the chain has not halted and has work to do: queued events for the engine, or waiting blocks to retry."""
@@ -258,6 +262,7 @@ class Chain(BlockHandler[Outcome]):
         if entered != self._entered:
             self._entered = entered
             self.views_watched += 1
+            self.blocks.on_view(self.engine.view)
             self.on_view()
         for effect in effects:
             match effect:

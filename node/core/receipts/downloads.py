@@ -46,14 +46,20 @@ class Downloads:
                 return
             need = ("bundle", source, channel.destination, end)
             is_due = context.fetcher.is_due(need, context.now.monotonic_ms, 2 * context.parameters.delta_ms)
-            if is_due and (source, end) not in self._unproven:
+            if not is_due or (source, end) in self._unproven:
+                continue
+            if place and context.fetcher.sent_ms(need) is not None:
+                continue  # Only the first page holds the others up. A second request for each would halve a slow link.
+            free = context.fetcher.unasked(need, peers) or context.fetcher.unasked(need, context.fetcher.followers(source))
+            if free:
                 self._turns[source] = self._turns.get(source, source) + 1
-                context.request_from(peers[self._turns[source] % len(peers)], need, BundleByNonce(source, channel.destination, first, end))
+                context.request_from(free[self._turns[source] % len(free)], need, BundleByNonce(source, channel.destination, first, end))
 
     def _peers(self, source: int) -> list[Peer]:
         now_ms = self._context.now.monotonic_ms
         peers = self._context.fetcher.followers(source)
-        return [peer for peer in peers if self._avoided_until_ms.get((source, peer), now_ms) <= now_ms] or peers
+        busy = {sent.peer for sent in self._context.fetcher.overdue.values()}
+        return [peer for peer in peers if peer not in busy and self._avoided_until_ms.get((source, peer), now_ms) <= now_ms] or peers
 
     def on_response(self, sent: PendingRequest, request: BundleByNonce, page: Bundle | None) -> bool:
         """Rate the peer, and hold its response for `pop_provable`. Return False, and hold nothing, unless it is the requested page."""

@@ -1,11 +1,16 @@
-"""Requests to peers. At most one request per missing item is in flight. Peers are used round-robin, and total requests are limited."""
+"""Requests to peers. Peers are used round-robin, and total requests are limited.
+
+A missing item normally has one request in flight. Once that is overdue, another peer is asked too, because the first may be dripping
+bytes. The slow link may also be this node's own, which each further request only divides. So the wait doubles each time.
+"""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from node.core.effects import Effect, Observe, Peer, SendRequest
+from node.core.effects import CancelRequest, Effect, Observe, Peer, SendRequest
 from p2p.messages import (
     AncestryOf,
     BlocksByRange,
@@ -21,8 +26,11 @@ from p2p.messages import (
     StateOf,
     Status,
 )
+from p2p.transfers import REQUEST_TIMEOUT_SECONDS
 
 IN_FLIGHT_MAX = 64
+OVERDUE_MAX = 24
+"""Maximum number of overdue requests. Beyond it, the peer with the most loses its newest, so that dripping peers cannot hold all slots."""
 NEEDS_REMEMBERED_MAX = 4096
 PEERS_MAX = 256
 GREETING = "greeting"
@@ -62,7 +70,10 @@ class Fetcher:
         self._follows: dict[Peer, Mapping[int, int]] = {}
         """Maps each peer to the chains that it follows and its final height on each, according to its last status message."""
         self._in_flight: dict[int, PendingRequest] = {}
-        self._needs: dict[tuple[object, ...], PendingRequest] = {}
+        self._needs: dict[tuple[object, ...], list[int]] = {}
+        """The ids of the requests in flight for each item, oldest first."""
+        self.overdue: dict[int, PendingRequest] = {}
+        """The overdue requests that are not cancelled, by id."""
         self._last_ms: dict[tuple[object, ...], int] = {}
         self._serial = 0
 
@@ -113,9 +124,17 @@ class Fetcher:
         return 2 * len(self._in_flight) >= IN_FLIGHT_MAX
 
     def sent_ms(self, need: tuple[object, ...]) -> int | None:
-        """Return the send time of the pending request with this key, or None if there is no such request."""
-        pending = self._needs.get(need)
-        return None if pending is None else pending.sent_ms
+        """Return the send time of the newest pending request with this key, or None if there is no such request."""
+        return self._in_flight[self._needs[need][-1]].sent_ms if need in self._needs else None
+
+    def is_superseded(self, sent: PendingRequest) -> bool:
+        """Return whether a request with the same key was sent later, and has ended."""
+        return self._last_ms.get(sent.need, 0) > (self.sent_ms(sent.need) or 0)
+
+    def unasked(self, need: tuple[object, ...], peers: list[Peer]) -> list[Peer]:
+        """Return those of `peers` that have no pending request with this key."""
+        asked = [self._in_flight[request_id].peer for request_id in self._needs.get(need, ())]
+        return [peer for peer in peers if peer not in asked]
 
     def blocks_in_flight(self, chain: int) -> int:
         """Return the number of pending requests for single blocks of a chain."""
@@ -124,18 +143,18 @@ class Fetcher:
     def request(
         self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None
     ) -> list[Effect]:
-        """Return effects that send `request` to a peer, or [] if one with the key `need` is pending or was sent within `interval_ms`."""
+        """Return effects that send `request` to a peer, or [] if one with the key `need` is awaited or was sent within `interval_ms`."""
         if not self.peers or not self.is_due(need, now_ms, interval_ms):
             return []
-        peers = self.followers(chain_of(request))
+        peers = self.unasked(need, self.followers(chain_of(request)))
         if not peers:
             return []
         peer = prefer if prefer in peers and need not in self._last_ms else peers[(self._serial + 1) % len(peers)]
         return self.request_from(peer, need, request, now_ms)
 
     def request_from(self, peer: Peer, need: tuple[object, ...], request: Request, now_ms: int) -> list[Effect]:
-        """Return the effects that send a request to a peer, or [] if a request for the same `need` is already in flight."""
-        if need in self._needs or peer not in self.peers:
+        """Return the effects that send a request to a peer, or [] if a request for the same `need` is still awaited."""
+        if self._is_awaited(need, now_ms) or peer not in self.unasked(need, self.peers):
             return []
         if len(self._in_flight) >= IN_FLIGHT_MAX:
             return [Observe("limit_hits", {"limit": "requests_in_flight_max"})]
@@ -144,7 +163,7 @@ class Fetcher:
         self._serial += 1
         self._last_ms[need] = now_ms
         pending = PendingRequest(need, peer, request, now_ms)
-        self._needs[need] = pending
+        self._needs.setdefault(need, []).append(self._serial)
         self._in_flight[self._serial] = pending
         return [SendRequest(self._serial, peer, request)]
 
@@ -152,10 +171,36 @@ class Fetcher:
         """Remove and return the in-flight request with this ID, or None if there is none."""
         pending = self._in_flight.pop(request_id, None)
         if pending is not None:
-            del self._needs[pending.need]
+            self.overdue.pop(request_id, None)
+            self._needs[pending.need].remove(request_id)
+            if not self._needs[pending.need]:
+                del self._needs[pending.need]
         return pending
 
+    def on_overdue(self, request_id: int) -> list[Effect]:
+        """Note that a request has outlasted the usual timeout. Return the effects that keep the number of those within its limit."""
+        if request_id in self._in_flight:
+            self.overdue[request_id] = self._in_flight[request_id]
+        if len(self.overdue) <= OVERDUE_MAX:
+            return []
+        counts = Counter(pending.peer for pending in self.overdue.values())
+        newest = max(self.overdue, key=lambda each: (counts[self.overdue[each].peer], each))
+        return [self.cancel(newest), Observe("limit_hits", {"limit": "overdue_requests_max"})]
+
+    def cancel(self, request_id: int) -> CancelRequest:
+        """Return the effect that cancels an overdue request. The request stays in flight until its failure is reported."""
+        del self.overdue[request_id]
+        return CancelRequest(request_id)
+
+    def _is_awaited(self, need: tuple[object, ...], now_ms: int) -> bool:
+        """Return whether an item has a request in flight, and it is too early to ask another peer."""
+        ids = self._needs.get(need)
+        if ids is None:
+            return False
+        patience_ms = round(1000 * REQUEST_TIMEOUT_SECONDS) << (len(ids) - 1)
+        return ids[-1] not in self.overdue or now_ms - self.overdue[ids[-1]].sent_ms < patience_ms
+
     def is_due(self, need: tuple[object, ...], now_ms: int, interval_ms: int) -> bool:
-        """Return whether a request with this key may be sent: none is pending, and none was sent in the last `interval_ms`."""
+        """Return whether a request with this key may be sent: none is awaited, and none was sent in the last `interval_ms`."""
         last = self._last_ms.get(need)
-        return need not in self._needs and (last is None or now_ms - last >= interval_ms)
+        return not self._is_awaited(need, now_ms) and (last is None or now_ms - last >= interval_ms)
