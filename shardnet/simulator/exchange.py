@@ -13,7 +13,7 @@ from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.overload import EXECUTOR_FREEZE
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class Exchange:
     """A request that the network delivers in both directions. It times out if overloaded nodes delay it beyond `SILENCE_MS`."""
 
@@ -44,11 +44,14 @@ class Exchange:
             response, delay_ms = faulty_response(server.peer_fault, self.request, respond)
         elif server.is_alive:
             response = respond(self.request)
+        self._send_back(response, delay_ms)
+
+    def _send_back(self, response: Any, delay_ms: int) -> None:
         self.client.clock.later(self.back_ms + delay_ms, self._receive, response)
 
     def _receive(self, response: Any) -> None:
         # A client that was frozen beyond the deadline sees the timeout first.
-        is_late = self.client.load.thawed_ms > self.sent_ms + SILENCE_MS
+        is_late = self.client.load.thawed_ms > self._deadline_ms()
         self._after(self.client.load.queue_message(), functools.partial(self.on_response, None if is_late else response))
 
     def _after(self, wait_ms: int | None, action: Callable[[], None]) -> None:
@@ -61,4 +64,7 @@ class Exchange:
             self.client.clock.later(wait_ms, action)
 
     def _left_ms(self) -> int:
-        return self.sent_ms + SILENCE_MS - self.client.world.now_ms
+        return self._deadline_ms() - self.client.world.now_ms
+
+    def _deadline_ms(self) -> int:
+        return self.sent_ms + SILENCE_MS

@@ -23,6 +23,7 @@ from primitives.support.texts import read_text
 from shardnet.simulator.congestion.script import run_congested
 from shardnet.simulator.drawn import draw, draw_nodes, run_drawn
 from shardnet.simulator.faults import FAULTS
+from shardnet.simulator.links.script import run_slow_links
 
 
 def commit() -> str:
@@ -41,11 +42,16 @@ class Result(NamedTuple):
     events: tuple[str, ...] = ()
 
 
-def one(seed: int, nodes: int | None, shards: int, views: int, faults: str, congested: bool = False) -> Result:
+def one(seed: int, nodes: int | None, shards: int, views: int, faults: str, congested: bool = False, slow_links: bool = False) -> Result:
     """Simulate one seed, and return its result. An exception counts as a violation."""
     started = time.process_time()
     try:
-        report = run_congested(seed, faults) if congested else run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults)
+        if congested:
+            report = run_congested(seed, faults)
+        elif slow_links:
+            report = run_slow_links(seed, faults)
+        else:
+            report = run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults)
     except Exception as error:
         notes = [str(note) for note in getattr(error, "__notes__", ())]
         return Result(seed, "", [f"{type(error).__name__}: {error}", *notes], time.process_time() - started)
@@ -117,9 +123,10 @@ def _results(seeds: list[int], jobs: int, work: partial[Result]) -> Iterator[Res
 @click.option("--views", type=click.IntRange(1, 1_000_000), default=60, show_default=True)
 @click.option("--faults", type=click.Choice(list(FAULTS)), default="standard", show_default=True)
 @click.option("--jobs", type=click.IntRange(1, 256), default=None, help="Processes; by default one per core.")
-@click.option("--record", type=click.Path(path_type=Path), help="Keeps progress; by default build/seeds.txt, or build/congested.txt.")
+@click.option("--record", type=click.Path(path_type=Path), help="Keeps progress; by default a file in build, such as build/seeds.txt.")
 @click.option("--pruning", is_flag=True, help="Only the seeds whose networks prune.")
 @click.option("--congested", is_flag=True, help="Send more messages than blocks can hold. Each seed draws its nodes and shards.")
+@click.option("--slow-links", is_flag=True, help="Send large transactions over links from 1 Mbit/s. Each seed draws its nodes and shards.")
 def main(
     seeds: int,
     nodes: int | None,
@@ -130,13 +137,17 @@ def main(
     record: Path | None,
     pruning: bool,
     congested: bool,
+    slow_links: bool,
 ) -> None:
     """Simulate a random network for each seed from 1 to SEEDS, and print one hash of all results."""
-    for name in ("nodes", "shards", "views") if congested else ():
+    if congested and slow_links:
+        raise click.UsageError("--congested conflicts with --slow-links: leave one out")
+    kind = "congested" if congested else "slow-links" if slow_links else ""
+    for name in ("nodes", "shards", "views") if kind else ():
         if click.get_current_context().get_parameter_source(name) is not ParameterSource.DEFAULT:
-            raise click.UsageError(f"--{name} conflicts with --congested, which draws the network from the seed: leave one out")
-    networks = "congested" if congested else f"{nodes or 'drawn'} validators, {shards} shards, {views} views"
-    record = record or Path("build/congested.txt" if congested else "build/seeds.txt")
+            raise click.UsageError(f"--{name} conflicts with --{kind}, which draws the network from the seed: leave one out")
+    networks = kind or f"{nodes or 'drawn'} validators, {shards} shards, {views} views"
+    record = record or Path(f"build/{kind or 'seeds'}.txt")
     try:
         check_python_release()
         passed = Record(record, f"{networks}, faults {faults}, commit {commit()}")
@@ -146,7 +157,7 @@ def main(
     left = [seed for seed in left if not pruning or draw(seed, nodes or draw_nodes(seed)).prunes]
     click.echo(f"{len(left)} of {seeds} seeds to go", err=True)
     failed = 0
-    work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults, congested=congested)
+    work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults, congested=congested, slow_links=slow_links)
     for seed, digest, violations, seconds, events in _results(left, jobs or os.cpu_count() or 1, work):
         if violations:
             failed += 1
@@ -155,7 +166,7 @@ def main(
         passed.add(seed, digest, seconds, events)
         if len(passed.digests) % 100 == 0:
             click.echo(f"{len(passed.digests)} of {seeds} seeds passed, {passed.seconds / 3600:.2f} processor hours", err=True)
-    if not congested:
+    if not kind:
         click.echo(passed.upgrades())
         click.echo(f"{passed.restored} seeds restored a backup")
     click.echo(

@@ -26,20 +26,20 @@ from primitives.parameters import Committees, Parameters
 from primitives.rules import DRAFT, NEWEST
 from shard.transactions import Transaction, decode_transaction, recover_sender
 from shardnet.simulator.checks import Checks
-from shardnet.simulator.exchange import Exchange
+from shardnet.simulator.environment import Cancel
 from shardnet.simulator.executors import BlockCache, Disk, Machine, ReferenceDisk, StandInDisk
-from shardnet.simulator.faults import FAULTS, HIDES, NetworkModel, overstated
+from shardnet.simulator.faults import FAULTS, NetworkModel
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.overload import Overload
 from shardnet.simulator.runtime import Resume
 from shardnet.simulator.signatures import SIGNATURES, Keys
 from shardnet.simulator.stakers import INSTRUCTIONS, OWN_STAKE, deposit_validator, send_instruction
 from shardnet.simulator.transitions import TransitionCache
+from shardnet.simulator.transport import Transport
 from shardnet.simulator.workload import STAKING_GAS, Arrival, User, draw, gas_factor, genesis_accounts, make_users, sign
 
 USERS = 24
 GENESIS_TIME = 1_700_000_000
-REQUEST_TIMEOUT_MS = 1500
 VIEW_MS = 1500
 """Approximate duration of a consensus view in ms. It is used to spread transactions and faults evenly over a simulation."""
 FAULTS_FROM_MS = 4000
@@ -137,6 +137,7 @@ class World:
         self._second_epoch = second_epoch
         self.rng = random.Random(seed)
         self.network = NetworkModel(FAULTS[faults], self.rng)
+        self.transport = Transport(self)
         self.now_ms = 0
         self._heap: list[tuple[int, int, Callable[[], Any]]] = []
         self._count = 0
@@ -288,28 +289,26 @@ class World:
             ):
                 lag_ms = extra_ms if node.persona is None else extra_ms + node.persona.lag_ms()
                 for delay in self.network.delays(source, node.index):
-                    self.at(self.now_ms + delay + lag_ms, functools.partial(node.hear, event))
+                    self.transport.carry(source, node, event, delay + lag_ms)
 
     def send_request(self, source: int, target: int, request_id: int, request: Request) -> None:
         """Deliver a node's request to a peer, and queue the response as an event."""
-        self.exchange(source, target, request, functools.partial(self._queue_response, source, request_id))
+        self.exchange(source, target, request, functools.partial(self._queue_response, source, request_id), request_id)
 
     def _queue_response(self, node: int, request_id: int, response: Any) -> None:
         self.nodes[node].enqueue(fx.ResponseReceived(request_id, None if self.network.withholds(node, response) else response))
 
-    def exchange(self, source: int, target: int, request: Request, on_response: Callable[[Any], None]) -> None:
-        """Deliver a request to a peer and pass its response to `on_response`, or None after a timeout."""
+    def exchange(
+        self, source: int, target: int, request: Request, on_response: Callable[[Any], None], request_id: int | None = None
+    ) -> Cancel:
+        """Deliver a request to a peer and pass its response to `on_response`, or None after a timeout. See `Transport.exchange`."""
         if self.filter_request is not None:
             on_response = self.filter_request(source, target, request, on_response)
-        client = self.nodes[source]
-        server = self.nodes[target]
-        there = self.network.delay(source, target)
-        back = self.network.delay(target, source)
-        if there is None or back is None or there + back >= REQUEST_TIMEOUT_MS or not server.is_alive:
-            client.clock.later(REQUEST_TIMEOUT_MS, on_response, None)
-        else:
-            sent = overstated(request) if client.peer_fault not in (None, HIDES) else request
-            client.clock.later(there, Exchange(client, server, sent, on_response, self.now_ms, back).arrive)
+        return self.transport.exchange(source, target, request, on_response, request_id)
+
+    def cancel_request(self, source: int, request_id: int) -> None:
+        """Make an overdue request of a node's core fail."""
+        self.transport.cancel(source, request_id)
 
     # -- faults and users
 
@@ -347,6 +346,7 @@ class World:
     def stop(self, node: SimulatedNode) -> None:
         """Stop a running node as kill -9 would."""
         node.crash()
+        self.transport.on_stop(node.index)
         if self.greetings is not None:
             self.greetings.on_stop(node)
         for other in self.nodes:

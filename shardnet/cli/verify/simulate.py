@@ -39,6 +39,7 @@ from shardnet.cli.options import as_json, print_json
 )
 @click.option("--drawn", is_flag=True, help="Choose personas, committees, epochs and stand-ins by the seed, as make seeds does.")
 @click.option("--congested", is_flag=True, help="Send more messages than blocks can hold, in a network that the seed chooses.")
+@click.option("--slow-links", is_flag=True, help="Send large transactions over links from 1 Mbit/s, in a network that the seed chooses.")
 @click.option("--persona", "personas", multiple=True, metavar="NAME@NODE", help="Make a validator break the rules. May be repeated.")
 @as_json
 def simulate(
@@ -52,6 +53,7 @@ def simulate(
     committees: str,
     drawn: bool,
     congested: bool,
+    slow_links: bool,
     personas: tuple[str, ...],
     as_json: bool,
 ) -> int:
@@ -60,16 +62,24 @@ def simulate(
     from shardnet.simulator.congestion.plan import draw_congestion
     from shardnet.simulator.congestion.script import run_congested
     from shardnet.simulator.drawn import run_drawn
+    from shardnet.simulator.links.plan import draw_links
+    from shardnet.simulator.links.script import run_slow_links
 
     if drawn and personas:
         raise InvalidConfig("--drawn", "--persona conflicts with --drawn, which picks misbehaving validators at random: leave one out")
     if drawn and committees != "everyone":
         raise InvalidConfig("--drawn", "--committees conflicts with --drawn, which picks the committees at random: leave one out")
+    if congested and slow_links:
+        raise InvalidConfig("--slow-links", "--congested conflicts with --slow-links: leave one out")
     chosen = parse_personas(personas, nodes)
     if congested:
-        _reject_network_options(click.get_current_context())
+        _reject_network_options(click.get_current_context(), "--congested")
         shards = draw_congestion(seed).shards
         report = run_congested(seed, faults)
+    elif slow_links:
+        _reject_network_options(click.get_current_context(), "--slow-links")
+        shards = draw_links(seed).shards
+        report = run_slow_links(seed, faults)
     elif drawn:
         report = run_drawn(seed, nodes, shards, views, faults)
     else:
@@ -98,9 +108,9 @@ def simulate(
     return 1 if violations else 0
 
 
-def _reject_network_options(context: click.Context) -> None:
-    """Raise `InvalidConfig` if the command line has an option that `--congested` would ignore."""
+def _reject_network_options(context: click.Context, flag: str) -> None:
+    """Raise `InvalidConfig` if the command line has an option that `flag` would ignore."""
     for name in ("nodes", "shards", "views", "signatures", "executors", "committees", "drawn", "personas"):
         if context.get_parameter_source(name) is not ParameterSource.DEFAULT:
             option = next(parameter.opts[0] for parameter in context.command.params if parameter.name == name)
-            raise InvalidConfig("--congested", f"{option} conflicts with --congested, which draws the network from the seed: leave one out")
+            raise InvalidConfig(flag, f"{option} conflicts with {flag}, which draws the network from the seed: leave one out")

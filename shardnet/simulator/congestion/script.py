@@ -36,11 +36,15 @@ def run_congested(seed: int, faults: str = "standard") -> SimulationReport:
     world = CongestedWorld(seed, plan, faults)
     world.plan(VIEWS)
     plan_recovery(world, plan.network)
-    script = _Script(world, plan)
+    script = Script(world, plan)
     return play(world, VIEWS, f"shardnet simulate --congested --seed {seed} --faults {faults}", on_recovered=script.finish)
 
 
-class _Script:
+class Script:
+    """Sends a plan's loads, and waits for their results."""
+
+    deadline_ms = DEADLINE_MS
+
     def __init__(self, world: CongestedWorld, plan: CongestionPlan) -> None:
         """Schedule the plan's loads and obstacles."""
         self._world = world
@@ -58,7 +62,7 @@ class _Script:
     def finish(self) -> str:
         """Run the recovered network until the backlog has drained. Return why that timed out, or ""."""
         world = self._world
-        deadline = f"within {DEADLINE_MS // 1000} s"
+        deadline = f"within {self.deadline_ms // 1000} s"
         if not self._wait(lambda: self._senders.are_mined() and self._is_crosslinked()):
             return f"the loads were not mined and crosslinked {deadline}"
         if self._plan.lacking:
@@ -102,7 +106,7 @@ class _Script:
     def _wait(self, is_done: Callable[[], bool]) -> bool:
         """Run until `is_done()`, which is too expensive to call after every event. Return False at the deadline or on a violation."""
         world = self._world
-        deadline_ms = world.now_ms + DEADLINE_MS
+        deadline_ms = world.now_ms + self.deadline_ms
         while not is_done():
             if world.checks.violations or world.now_ms >= deadline_ms:
                 return False

@@ -68,7 +68,7 @@ class CongestedWorld(World):
                 trips.on_page(client, round_trip)
             self._queue_response(source, request_id, response)
 
-        self.exchange(source, target, request, on_response)
+        self.exchange(source, target, request, on_response, request_id)
 
 
 class _CheckedDisk(ReferenceDisk):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import ExitStack
 from typing import Any
 
 from node.core import effects as fx
@@ -76,11 +77,15 @@ class Port:
         """Send a request of the core. The response arrives as an event."""
         self._world.send_request(self._index, _index_of(peer), request_id, request)
 
+    def cancel_request(self, request_id: int) -> None:
+        self._world.cancel_request(self._index, request_id)
+
     async def request(self, peer: str, payload: bytes, timeout_seconds: float) -> bytes:
         """Send an encoded request, and return the encoded response. Return empty bytes after the network's own timeout."""
         target = _index_of(peer)
         request = decode_request(payload)
-        response = await Wait(lambda resume: self._world.exchange(self._index, target, request, resume))
+        with ExitStack() as on_exit:
+            response = await Wait(lambda resume: on_exit.callback(self._world.exchange(self._index, target, request, resume)))
         return b"" if response is None else bytes(response.encode())
 
     def penalize(self, peer: str, reason: Reason) -> None:

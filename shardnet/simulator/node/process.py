@@ -197,8 +197,8 @@ class NodeProcess:
                 self._port.notify(peer, message)
             case fx.SendRequest(request_id, peer, request):
                 self._port.send_request(request_id, peer, request)
-            case fx.CancelRequest():
-                pass  # Without a bandwidth, no request is overdue.
+            case fx.CancelRequest(request_id):
+                self._port.cancel_request(request_id)
             case fx.Admit(shard, peer, transactions):
                 for raw in transactions:
                     self.submit(shard, raw, is_local=peer is None, peer=peer)
