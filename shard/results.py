@@ -75,6 +75,8 @@ class BuildContext(msgspec.Struct, frozen=True):
     """Space in Outbox that optional deliveries must leave for pooled transactions."""
     outbox_turn: Space = NO_SPACE
     """The need of a large transaction whose turn it is. Optional deliveries leave this much, if the mandatory ones have."""
+    bytes_max: int | None = None
+    """The size at which the block is full, or None unless links have proved too slow. One transaction may go beyond it."""
 
     @classmethod
     def of(
@@ -100,6 +102,10 @@ class BuildContext(msgspec.Struct, frozen=True):
             available=encoded,
             version=version,
         )
+
+    def transaction_bytes(self, receipt_bytes: int) -> int | None:
+        """Return the part of `bytes_max` that is left for transactions, which is at least half. Return None if there is no limit."""
+        return None if self.bytes_max is None else max(self.bytes_max - receipt_bytes, self.bytes_max // 2)
 
     def receipts(self) -> dict[int, tuple[CrossShardReceipt, ...]]:
         return {source: tuple([CrossShardReceipt.decode(data) for data in receipts]) for source, receipts in self.available.items()}

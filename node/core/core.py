@@ -426,7 +426,8 @@ class Core:
             if self.context.imbalance:
                 # also suppress votes cast earlier in this turn
                 messages = [message for message in messages if not isinstance(message, Vote | Proposal | Wake)]
-            for batch in consensus_batches(messages):
+            is_limited = number in self.shards and self.shards[number].policy.limits.bytes_max is not None
+            for batch in consensus_batches(messages, is_limited=is_limited):
                 self.context.emit(fx.Publish(Topic(TopicKind.CONSENSUS, number), batch))
         self.context.effects += self._batcher.take(self.context.now.monotonic_ms)
         effects = self.context.effects

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from p2p.messages import GOSSIP_BYTES_MAX, PROPOSAL_INLINE_BYTES_MAX, TRANSACTIONS_PER_BATCH_MAX, ConsensusBatch, TransactionBatch
+from p2p.transfers import BULK_BYTES_MIN
 from primitives.blocks import EVIDENCE_PER_BLOCK_MAX, Evidence
 from primitives.votes import Certificate, Proposal, Vote, Wake
 
@@ -15,8 +16,15 @@ _WAKES_MAX = 16
 _ROOM_BYTES = GOSSIP_BYTES_MAX - 16 * 1024
 
 
-def consensus_batches(messages: Iterable[Proposal | Vote | Certificate | Wake | Evidence]) -> Iterator[ConsensusBatch]:
-    """Pack a chain's consensus messages into gossip batches, without duplicates. Large blocks are omitted, and peers fetch them."""
+def consensus_batches(
+    messages: Iterable[Proposal | Vote | Certificate | Wake | Evidence], *, is_limited: bool = False
+) -> Iterator[ConsensusBatch]:
+    """Pack a chain's consensus messages into gossip batches, without duplicates. Large blocks are omitted, and peers fetch them.
+
+    `is_limited` means that links limit this node's blocks. All but small ones are then fetched. Voters wait longer for a block whose
+    proposal they have, and a download is neither relayed nor retransmitted.
+    """
+    inline_bytes_max = BULK_BYTES_MIN if is_limited else PROPOSAL_INLINE_BYTES_MAX
     certificates: list[Certificate] = []
     proposals: list[Proposal] = []
     votes: list[Vote] = []
@@ -33,7 +41,7 @@ def consensus_batches(messages: Iterable[Proposal | Vote | Certificate | Wake | 
         return batch
 
     for message in dict.fromkeys(messages):
-        if isinstance(message, Proposal) and len(message.block) > PROPOSAL_INLINE_BYTES_MAX:
+        if isinstance(message, Proposal) and len(message.block) > inline_bytes_max:
             message = Proposal(b"", message.parent, message.vote)
         weight = (len(message.block) if isinstance(message, Proposal) else 0) + 1024
         full = (

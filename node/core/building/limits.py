@@ -19,6 +19,10 @@ class Limits(Protocol):
     """True to seal large blocks early, and to cut a backlog short. A block must then not become outdated while it waits."""
 
     @property
+    def bytes_max(self) -> int | None:
+        """The size at which a block is full, or None while links do not limit it."""
+
+    @property
     def code_gas_max(self) -> int | None:
         """Code gas allowed in an ordinary block, or None for no limit."""
 

@@ -10,6 +10,7 @@ from node.core.effects import OutgoingRead, Peer, ReadOutgoing
 from node.core.receipts.channels import HELD_BLOCKS_MIN, HELD_BYTES_MAX, InboundChannel
 from node.core.receipts.downloads import Downloads
 from node.core.receipts.outgoing import Outgoing
+from node.core.receipts.portions import portion_of
 from node.core.receipts.release import Release
 from node.core.sync.fetch import PendingRequest
 from p2p.messages import BundleByNonce
@@ -180,9 +181,19 @@ class Inbound:
         return False
 
     def for_building(
-        self, height: int, summary: Summary, reference: ShardReference, omitted: Container[int] = ()
+        self,
+        height: int,
+        summary: Summary,
+        reference: ShardReference,
+        omitted: Container[int] = (),
+        *,
+        bytes_max: int | None = None,
+        excused: Container[int] = (),
     ) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """Return the receipts that an executor needs to build block `height`, by source chain. Leave out the sources in `omitted`."""
+        """Return the receipts that an executor needs to build block `height`, by source chain. Leave out the sources in `omitted`.
+
+        `portion_of` explains `bytes_max` and `excused`.
+        """
         parameters = self._context.parameters
         found = {}
         for source, channel in self.channels.items():
@@ -190,6 +201,8 @@ class Inbound:
             end = self._release.released(source, reference.inbound[source].count)
             if first < end and source not in omitted:
                 found[source] = channel.available(first, min(end, first + deliveries_max(parameters) + 1))
+        if bytes_max is not None:
+            found = portion_of(height, summary.incoming, reference.inbound, found, parameters, bytes_max=bytes_max, excused=excused)
         return one_block_of(height, summary.incoming, reference.inbound, found, parameters) if found else {}
 
     def for_checking(

@@ -193,11 +193,11 @@ class BlockBuilder:
             *chosen,
             *deliver_more(execution, more, context.work_ms_max, code_gas, self._parameters, self._runner.crashes, self._monotonic, outbox),
         )
-        room = self._parameters.block_bytes_max - len(ShardBlock(bytes(HEADER_BYTES_MAX), tuple(chosen), edits).encode())
+        used_bytes = len(ShardBlock(bytes(HEADER_BYTES_MAX), tuple(chosen), edits).encode())
         block = OpenBlock(
             execution=execution,
             gas_end=terms.gas_limit,
-            block_bytes=room,
+            block_bytes=self._parameters.block_bytes_max - used_bytes,
             work_ms_max=context.work_ms_max,
             transaction_timeout_ms=transaction_timeout_ms(self._parameters),
             decode=self._runner.decode,
@@ -207,6 +207,7 @@ class BlockBuilder:
             code_gas=code_gas,
             worked_ms=1000 * (self._cpu_time() - worked),
             outbox=outbox,
+            target_bytes=context.transaction_bytes(used_bytes),
         )
         return Draft(
             parent=parent,

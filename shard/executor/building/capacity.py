@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+
 from shard.engine.interface import BlockExecution
 from shard.transactions.model import TRANSACTION_GAS
 
@@ -12,11 +14,23 @@ SSZ_OFFSET_BYTES = 4
 class Capacity:
     """The limits of one block, and how much of them is used or reserved."""
 
-    def __init__(self, execution: BlockExecution, gas_end: int, block_bytes: int, work_ms_max: int | None, worked_ms: float) -> None:
+    def __init__(
+        self,
+        execution: BlockExecution,
+        gas_end: int,
+        block_bytes: int,
+        work_ms_max: int | None,
+        worked_ms: float,
+        target_bytes: int | None = None,
+    ) -> None:
         self._execution = execution
         self.gas_end = gas_end
         """Total gas at which the block is full."""
         self.bytes_left = block_bytes
+        self._target_bytes_left = math.inf if target_bytes is None else target_bytes
+        self._largest_bytes = 0
+        self._is_at_target = False
+        """True if another transaction like the largest would exceed the target. Until then, one of any size fits, so none is starved."""
         self._work_ms_max = work_ms_max
         self.worked_ms = worked_ms
         """CPU time spent on the block's user transactions and optional cross-shard receipts. Timed-out transactions do not count."""
@@ -25,7 +39,9 @@ class Capacity:
 
     @property
     def is_full(self) -> bool:
-        """True if the block has used up its gas or its CPU time."""
+        """True if the block has used up its gas or its CPU time, or has reached its target size."""
+        if self._is_at_target:
+            return True
         if self._work_ms_max is not None and self.worked_ms >= self._work_ms_max:
             return True
         return self._execution.gas_used + TRANSACTION_GAS > self.gas_end - self._reserved_gas
@@ -33,7 +49,15 @@ class Capacity:
     def fits(self, raw: bytes, gas: int) -> bool:
         """Return whether the unreserved space holds the signed transaction `raw`, if it uses all of `gas`."""
         has_gas = self._execution.gas_used_at_most(gas) <= self.gas_end - self._reserved_gas
-        return has_gas and len(raw) + SSZ_OFFSET_BYTES <= self.bytes_left - self._reserved_bytes
+        return has_gas and not self._is_at_target and len(raw) + SSZ_OFFSET_BYTES <= self.bytes_left - self._reserved_bytes
+
+    def take(self, raw: bytes) -> None:
+        """Count the bytes of a transaction that the block has included."""
+        size_bytes = len(raw) + SSZ_OFFSET_BYTES
+        self.bytes_left -= size_bytes
+        self._target_bytes_left -= size_bytes
+        self._largest_bytes = max(self._largest_bytes, size_bytes)
+        self._is_at_target = self._largest_bytes > self._target_bytes_left
 
     def reserve(self, raw: bytes, gas: int) -> bool:
         """Keep space for one transaction until `release` is called. Return False, and reserve nothing, if it does not fit."""
@@ -44,6 +68,7 @@ class Capacity:
         return True
 
     def release(self) -> None:
-        """Make the reserved space available."""
+        """Make the reserved space available, and allow one more transaction beyond the target size."""
+        self._is_at_target = False
         self._reserved_gas = 0
         self._reserved_bytes = 0

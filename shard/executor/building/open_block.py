@@ -53,6 +53,7 @@ class OpenBlock:
         code_gas: CodeGas | None = None,
         worked_ms: float = 0.0,
         outbox: OutboxRoom | None = None,
+        target_bytes: int | None = None,
     ) -> None:
         """Wrap a block execution whose inbound receipts are already delivered.
 
@@ -69,12 +70,13 @@ class OpenBlock:
             code_gas: the gas that contract code has used so far, and its limit.
             worked_ms: CPU time that optional cross-shard receipts have taken.
             outbox: the block's room for messages, or None to defer no transaction.
+            target_bytes: size of the user transactions at which the block is full, or None. One of them may go beyond it.
         """
         self.execution = execution
         self.offered: list[tuple[bytes, bytes]] = []
         """Every transaction offered to the block, as (signed bytes, sender)."""
         self._code_gas = code_gas or CodeGas()
-        self._capacity = Capacity(execution, gas_end, block_bytes, work_ms_max, worked_ms)
+        self._capacity = Capacity(execution, gas_end, block_bytes, work_ms_max, worked_ms, target_bytes)
         self._left_out = LeftOut()
         self._body = Body(execution, self._capacity, self._code_gas, self._left_out, decode, crashes or CrashRecord(), outbox)
         self._outbox = outbox

@@ -211,6 +211,7 @@ class StandIn:
             clocks=Clocks(machine.monotonic, machine.cpu_time),
             slow_work=context.slow_work,
             code_gas=CodeGas(context.code_gas_max),
+            target_bytes=context.transaction_bytes(sum([len(receipt.encode()) for receipt in receipts])),
         )
         extra = ExtraData(context.version, context.epoch, context.view, context.proposer, missing)
         self._draft = _Draft(parent, context, ledger, receipts, extra, block)

@@ -13,6 +13,7 @@ from node.core.building.scheduler import ExecutorScheduler
 from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.policy import NextBlock, PacedChain, ShardPolicy
 from node.core.chains.shard.outcome import ShardOutcome, block_info
+from node.core.chains.shard.view_start import excused_sources
 from node.core.chains.tree import BlockEntry, Status
 from node.core.context import Context
 from node.core.effects import Observe
@@ -20,6 +21,7 @@ from node.core.receipts.inbound import Inbound
 from node.core.receipts.omissions import Omissions, unproven_sources
 from primitives.blocks import ShardReference
 from primitives.headers import ShardHeader
+from primitives.receipts import CrossShardReceipt
 from primitives.types import Address, View
 from primitives.votes import Instance
 from shard.pool import Pool
@@ -96,9 +98,7 @@ class ShardProposer:
 
     def _build_context(self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int) -> BuildContext:
         reference = self._chain.newest_reference()
-        summary = parent.executed.summary
-        omitted = self._omissions.sources(summary, is_long_view=self._builder.long_views.is_long(self._chain.instance.epoch, view))
-        available = self._chain.inbound.for_building(parent.info.height + 1, summary, reference, omitted)
+        available = self._deliveries(parent, view, reference)
         block = NextBlock(
             parent_height=parent.info.height,
             parent_timestamp=parent.executed.result.timestamp,
@@ -117,6 +117,20 @@ class ShardProposer:
             available=available,
             version=self._chain.beacon.upgrades.active,
         )
+
+    def _deliveries(
+        self, parent: BlockEntry[ShardOutcome], view: int, reference: ShardReference
+    ) -> dict[int, tuple[CrossShardReceipt, ...]]:
+        """Return the receipts for a new block, by source. If links limit its size, waiting transactions get half of that."""
+        chain = self._chain
+        epoch = chain.instance.epoch
+        summary = parent.executed.summary
+        omitted = self._omissions.sources(summary, is_long_view=self._builder.long_views.is_long(epoch, view))
+        bytes_max = self._policy.limits.bytes_max
+        if bytes_max is not None and chain.pool.has_executable(small(parent.executed.result.next_base_fee)):
+            bytes_max //= 2
+        excused = () if bytes_max is None else excused_sources(parent, epoch, view)
+        return chain.inbound.for_building(parent.info.height + 1, summary, reference, omitted, bytes_max=bytes_max, excused=excused)
 
     def _start_block(self, parent: BlockEntry[ShardOutcome], context: BuildContext) -> PendingBlock:
         only = self._policy.only_sender(parent.info.height)

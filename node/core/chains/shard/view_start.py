@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from dataclasses import dataclass
 
 from node.core.chains.beacon.chain import BeaconChain
@@ -10,7 +10,7 @@ from node.core.chains.shard.outcome import ShardOutcome
 from node.core.chains.tree import BlockEntry
 from node.core.context import Context
 from node.core.receipts.inbound import Inbound
-from primitives.blocks import sources_of
+from primitives.blocks import SHARDS_MAX, sources_of
 from primitives.errors import BlockReason
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
@@ -19,20 +19,23 @@ CROSSLINKING_BLOCKS = 2
 """Beacon blocks needed to crosslink a newly final shard block. The next beacon block may already be built, so it can take two."""
 
 
-def unexcused_omissions(header: ShardHeader, parent: BlockEntry[ShardOutcome] | None) -> Iterable[int]:
-    """Return the sources that a block marks as missing, except those that the committee may really lack.
+def excused_sources(parent: BlockEntry[ShardOutcome], epoch: int, view: int) -> Container[int]:
+    """Return the sources that a block on `parent` may mark as missing, because the committee may really lack their receipts.
 
     A failed view excuses the next block, and a block excuses its child. Otherwise the validators that hold the receipts would refuse
     every block that the others can verify.
     """
+    parent_view = parent.info.view if parent.info.epoch == epoch else 0
+    if view > parent_view + 1:
+        return range(SHARDS_MAX + 1)
+    return sources_of(ShardHeader.decode(parent.executed.result.header).extra().missing) if parent.info.view else ()
+
+
+def unexcused_omissions(header: ShardHeader, parent: BlockEntry[ShardOutcome] | None) -> Iterable[int]:
+    """Return the sources that a block marks as missing, except the excused ones."""
     extra = header.extra()
-    if not extra.missing or parent is None:
-        return sources_of(extra.missing)
-    parent_view = parent.info.view if parent.info.epoch == extra.epoch else 0
-    if extra.view > parent_view + 1:
-        return ()
-    inherited = ShardHeader.decode(parent.executed.result.header).extra().missing if parent.info.view else 0
-    return sources_of(extra.missing & ~inherited)
+    excused = () if not extra.missing or parent is None else excused_sources(parent, extra.epoch, extra.view)
+    return tuple([source for source in sources_of(extra.missing) if source not in excused])
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,6 +16,10 @@ class RuleLimits(Limits):
     hurries_proposals = False
 
     @property
+    def bytes_max(self) -> None:
+        return None
+
+    @property
     def code_gas_max(self) -> None:
         return None
 

@@ -32,6 +32,7 @@ class ProposedBlock:
     """Monotonic time of the proposal."""
     delta_ms: int
     """The assumed network delay in that view."""
+    size_bytes: int = 0
 
 
 class CodeGasLimit:
