@@ -19,12 +19,15 @@ console.log(JSON.stringify({ ".": await describe("shardnet-kit"), "./actions": a
 
 def artifacts(tree: Path) -> dict[str, Any]:
     """Return the ABI and the code hashes of each compiled contract, by file."""
-    found = {}
-    for path in (*tree.glob("shard/contracts/**/*.json"), *tree.glob("shardnet/kit/compiled/*.json")):
-        artifact = json.loads(path.read_text())
-        codes = {name: hashlib.sha256(code.encode()).hexdigest() for name, code in artifact.items() if name.endswith("code")}
-        found[path.relative_to(tree).as_posix()] = codes | {"abi": signatures(artifact["abi"])}
-    return found
+    paths = (*tree.glob("shard/contracts/**/*.json"), *tree.glob("shardnet/kit/compiled/*.json"))
+    return {path.relative_to(tree).as_posix(): _contract(json.loads(path.read_text())) for path in paths}
+
+
+def _contract(artifact: dict[str, Any]) -> dict[str, Any]:
+    """Return a contract's ABI and code hashes, with those of a strict adapter's further contracts."""
+    codes = {name: hashlib.sha256(code.encode()).hexdigest() for name, code in artifact.items() if name.endswith("code")}
+    further = {each["contractName"]: _contract(each) for kind in ("modules", "satellites") for each in artifact.get(kind, ())}
+    return codes | further | {"abi": signatures(artifact["abi"])}
 
 
 def javascript(tree: Path) -> dict[str, Any]:

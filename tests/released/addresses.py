@@ -17,4 +17,9 @@ def describe(url: str) -> dict[str, str]:
     with connect(url) as network:
         found["token of shardnet.testing"] = network.deploy_token("Gold", "GLD", 1000).address
         found["NFT of shardnet.testing"] = network.deploy_nft("Stones", "STN").address
-        return found | {standard: network.adapter(standard).address for standard in ADAPTERS}
+        found |= {standard: network.adapter(standard).address for standard in ADAPTERS}
+        for standard in ADAPTERS:
+            adapter = network.adapter(standard, strict=True)
+            found[f"strict {standard}"] = adapter.address
+            found |= {f"{role} of strict {standard}": contract.address for role, contract in adapter.contracts.items()}
+    return found

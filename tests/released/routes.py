@@ -27,6 +27,7 @@ RPC: dict[str, tuple[str, str, bytes | None, dict[str, str]]] = {
     "GET /nothing": ("GET", "/nothing", None, {}),
     "GET /health": ("GET", "/health", None, {}),
     "GET /ready": ("GET", "/ready", None, {}),
+    "GET /explorer/": ("GET", "/explorer/", None, {}),
     "OPTIONS /": ("OPTIONS", "/", None, {"origin": "http://a.example", "access-control-request-method": "POST"}),
 }
 METRICS: dict[str, tuple[str, str, bytes | None, dict[str, str]]] = {
