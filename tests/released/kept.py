@@ -10,7 +10,15 @@ from typing import Any, NamedTuple
 from tests.released import changes
 
 ROOT = changes.ROOT
-VERSIONS = {"a1b72c4": "0.1.0", "253bf59": "0.1.1", "7c36d0c": "0.2.0", "c632a9e": "0.3.0", "9f190d7": "0.4.0", "c7957ad": "0.5.0"}
+VERSIONS = {
+    "a1b72c4": "0.1.0",
+    "253bf59": "0.1.1",
+    "7c36d0c": "0.2.0",
+    "c632a9e": "0.3.0",
+    "9f190d7": "0.4.0",
+    "c7957ad": "0.5.0",
+    "a73801b": "0.6.0",
+}
 """The number of each release by its commit, oldest first."""
 LAST = list(VERSIONS)[-1]
 RECORDS = Path(__file__).parent / "record"
@@ -20,6 +28,7 @@ SINCE_0_2 = [release for release in RELEASES if release not in ("a1b72c4", "253b
 SINCE_0_3 = [release for release in SINCE_0_2 if release != "7c36d0c"]
 SINCE_0_4 = [release for release in SINCE_0_3 if release != "c632a9e"]
 SINCE_0_5 = [release for release in SINCE_0_4 if release != "9f190d7"]
+SINCE_0_6 = [release for release in SINCE_0_5 if release != "c7957ad"]
 DATA = Path(__file__).parent / "data"
 """Holds archives of the data that releases stored."""
 CHANGES = "changes.txt"

@@ -5,6 +5,7 @@ From 0.2.0 on, it also holds `pruned`, a node whose first blocks are gone, and `
 From 0.3.0 on, it holds `zk`, a node with a zk rollup and its proving key. test_applications.py uses that, and the payment channel.
 From 0.4.0 on, it holds `upgraded`, a node that moved from Osaka to Amsterdam, and `skipped.state`, a state file with skipped blocks.
 From 0.5.0 on, it holds `restored`, a network with wide committees, adapters and a failed job, and the `backup` that it came from.
+From 0.6.0 on, those two also have strict adapters, and the backup has checksums, which test_backups.py uses.
 """
 
 import json
