@@ -5,6 +5,7 @@ An overloaded peer drops gossip. Without a second attempt, only this node could 
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping
 
 import trio
@@ -15,6 +16,7 @@ from node.core.core import Core
 from node.core.effects import Effect, Observe, Publish
 from node.core.gossip import transaction_batches
 from p2p.topics import Topic, TopicKind
+from shard.pool import PoolTransaction
 from shard.views import small
 
 GOSSIP_SECONDS = 1.0
@@ -24,6 +26,18 @@ WATCHED_TRANSACTIONS_MAX = 256
 """Number of transactions at the front of a pool that are watched. The others have a reason to wait."""
 PASSED_OVER_BLOCKS = 3
 """Number of blocks after which a transaction at the front of the pool is resent. It doubles each time."""
+
+
+def _front_of(chain: ShardChain) -> list[PoolTransaction]:
+    """Return the transactions that a leader would include first. If links limit the blocks, return only about one block's worth."""
+    left_bytes = chain.policy.limits.bytes_max or math.inf
+    front = []
+    for pooled in chain.pool.preview(small(chain.tree.head.executed.result.next_base_fee), WATCHED_TRANSACTIONS_MAX):
+        front.append(pooled)
+        left_bytes -= len(pooled.transaction.raw)
+        if left_bytes <= 0:
+            break
+    return front
 
 
 class Resender:
@@ -49,17 +63,20 @@ class Resender:
             self._watched = {}
             return
         for shard, chain in self._core.shards.items():
-            if senders := self._passed_over(chain, kept):
-                pooled = filter(None, map(chain.pool.get, kept))
+            front = _front_of(chain)
+            if senders := self._passed_over(chain, front, kept):
+                # On slow links, the first copies of a sender's later transactions may still be on their way.
+                hashes = kept if chain.policy.limits.bytes_max is None else [each.hash for each in front if each.hash in kept]
+                pooled = filter(None, map(chain.pool.get, hashes))
                 self.add({each.hash: (shard, each.transaction.raw) for each in pooled if each.sender in senders})
 
-    def _passed_over(self, chain: ShardChain, kept: Mapping[bytes, Change]) -> set[bytes]:
+    def _passed_over(self, chain: ShardChain, front: list[PoolTransaction], kept: Mapping[bytes, Change]) -> set[bytes]:
         head = chain.tree.head.executed.result
         before = self._watched.get(chain.number, {})
         watched = {}
         senders: set[bytes] = set()
         seen: set[bytes] = set()
-        for pooled in chain.pool.preview(small(head.next_base_fee), WATCHED_TRANSACTIONS_MAX):
+        for pooled in front:
             if pooled.hash in kept and pooled.sender not in seen:
                 seen.add(pooled.sender)  # Its later transactions wait for this one.
                 height, blocks = before.get(pooled.hash, (head.number + PASSED_OVER_BLOCKS, PASSED_OVER_BLOCKS))

@@ -54,3 +54,8 @@ def test_transaction_that_cannot_be_mined_is_not_resent():
 def test_backlog_of_a_sender_that_advances_is_not_resent():
     pool, resent = follow(range(10), 6, is_delivered=False, mines_one_per_block=True)
     assert (len(pool), resent) == (4, {})
+
+
+def test_only_one_blocks_worth_is_resent_while_links_limit_the_blocks(monkeypatch):
+    monkeypatch.setattr("node.core.production.network.limits.AdaptiveLimits.bytes_max", 200)
+    assert follow(range(10), 5, is_delivered=False)[1] == {3: 2}
