@@ -137,6 +137,22 @@ def code_gas_family(core: Core) -> Metric:
     return limits
 
 
+def size_limits(core: Core) -> list[dict[str, int]]:
+    """Return the shards on which slow links limit this node's blocks, each with the limit."""
+    limits = {shard: chain.policy.limits.bytes_max for shard, chain in sorted(core.shards.items())}
+    return [{"shard": shard, "bytes": bytes_max} for shard, bytes_max in limits.items() if bytes_max is not None]
+
+
+def size_limit_family(core: Core) -> Metric:
+    """Return the limit that this node puts on its blocks for slow links, by shard."""
+    limits = GaugeMetricFamily(
+        "shardnet_block_size_limit_bytes", "Size of this node's full blocks while slow links limit them; else 0.", labels=("shard",)
+    )
+    for shard, chain in core.shards.items():
+        limits.add_metric((str(shard),), chain.policy.limits.bytes_max or 0)
+    return limits
+
+
 def version_family(core: Core) -> Metric:
     """Return the active block version, and the one that the operator has accepted."""
     family = GaugeMetricFamily(

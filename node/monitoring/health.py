@@ -16,7 +16,7 @@ from node.driver.loop import clocks
 from node.driver.state_sync import Progress
 from node.faults.bundle_gate import BundleGate
 from node.faults.chaos import ActiveChaos
-from node.monitoring.collectors import floods
+from node.monitoring.collectors import floods, size_limits
 from node.monitoring.quorum import quorum_report
 from primitives.support.log_events import LogEvent
 
@@ -30,7 +30,13 @@ _DURATION = re.compile(r"\d+ s\b")
 def public_health_fields(core: Core, keep: str | None) -> dict[str, Any]:
     """Return the `/health` fields that both the metrics and JSON-RPC ports serve. `keep` is the setting for how long history is kept."""
     trusted_root = provable_block(core.beacon).text() if core.has_caught_up(()) and not core.beacon.halted else None
-    return {"keep": keep, "quorum": msgspec.to_builtins(quorum_report(core)), "floods": floods(core), "trusted_root": trusted_root}
+    return {
+        "keep": keep,
+        "quorum": msgspec.to_builtins(quorum_report(core)),
+        "floods": floods(core),
+        "block_size_limits": size_limits(core),
+        "trusted_root": trusted_root,
+    }
 
 
 def health_fields(

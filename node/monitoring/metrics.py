@@ -31,6 +31,7 @@ from node.monitoring.collectors import (
     economy_families,
     incident_families,
     pool_families,
+    size_limit_family,
     version_family,
 )
 from node.monitoring.conflicts import conflict_families
@@ -366,6 +367,7 @@ class _CoreCollector(Collector):
         yield from pool_families(core)
         yield base_fee_family(state)
         yield code_gas_family(core)
+        yield size_limit_family(core)
         yield version_family(core)
         yield GaugeMetricFamily("shardnet_supply_imbalance_wei", "Existing minus expected supply, in wei.", value=imbalance(state))
         yield GaugeMetricFamily("shardnet_peers", "Connected peers.", value=self._metrics.peers())

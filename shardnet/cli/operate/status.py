@@ -193,7 +193,7 @@ def _print_quorum(fields: Mapping[str, Any], nodes: Mapping[int, int]) -> None:
 
 def _health_fields(health: dict[str, Any] | None) -> dict[str, Any]:
     known = health or {}
-    lists = {name: known.get(name, []) for name in ("problems", "warnings", "faults", "waiting", "joining")}
+    lists = {name: known.get(name, []) for name in ("problems", "warnings", "faults", "waiting", "joining", "block_size_limits")}
     return lists | {name: known.get(name) for name in ("disk", "keep", "trusted_root")}
 
 
@@ -216,6 +216,9 @@ def _print_health(name: str, health: dict[str, Any] | None) -> None:
         click.echo(
             printable(f"{name}  is joining shard {one['shard']} at block {one['height']}: {one['percent']} % of its state is downloaded")
         )
+    for one in known["block_size_limits"]:
+        limit = f"slow links limit its blocks of shard {one['shard']} to {one['bytes']} bytes"
+        click.echo(printable(f"{name}  {limit}: see docs/guide/sizing.md#bandwidth"))
     for one in known["faults"]:
         click.echo(printable(f"{name}  active fault: {describe(one)}"))
 

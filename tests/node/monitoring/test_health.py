@@ -20,6 +20,7 @@ async def test_health_lists_missing_receipts_until_they_arrive(monkeypatch):
     fields = health_fields(core, None, ActiveChaos(), {1: Progress(70, 0.0, nodes=400, share=0.257)}, "24h")
     assert fields.pop("quorum")["validators"] == [0]
     assert fields.pop("floods") == []
+    assert fields.pop("block_size_limits") == []
     assert fields.pop("trusted_root") == "0:0x" + core.beacon.tree.head.info.root.hex()
     assert fields == {"keep": "24h", "joining": [{"shard": 1, "height": 70, "percent": 25, "nodes": 400}], "faults": [], "waiting": []}
     began = now.monotonic_ms - 5_000
