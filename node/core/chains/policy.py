@@ -135,6 +135,9 @@ class ShardPolicy(Protocol):
     def predict_timestamp(self, parent_timestamp: int, clock: int) -> int:
         """Return the timestamp that a block with transactions would get at the Unix time `clock`."""
 
+    def builds_for_outbid(self, parent_height: int) -> bool:
+        """Return whether a transaction that waits for a lower base fee is worth an empty block."""
+
     def only_sender(self, parent_height: int) -> Address | None:
         """Return the only account whose transactions the next block may include, or None for all."""
 

@@ -22,6 +22,9 @@ class DevShard(DeveloperShard):
         super().__init__(context, shard, settings, DevPacing(context, settings, is_beacon=False), release)
         self._hold = hold
 
+    def builds_for_outbid(self, parent_height: int) -> bool:
+        return False
+
     def is_outdated(self, started: BuildContext, fresh: BuildContext, parent_height: int) -> bool:
         has_held = self._hold.is_on and started.available != fresh.available
         return has_held or super().is_outdated(started, fresh, parent_height)

@@ -236,7 +236,7 @@ class ShardChain(Chain[ShardOutcome]):
             return True
         if self._closing_since_ms is not None and not parent.info.is_boundary:
             return True
-        return self.beacon.upgrades.awaits_block(parent.executed.result.header) or self.proposer.has_content(parent)
+        return self.beacon.upgrades.awaits_block(parent.executed.result.header) or self.proposer.has_work(parent)
 
     # -- beacon chain and receipts
 

@@ -7,6 +7,7 @@ from typing import Protocol
 
 from consensus.simplex import events as simplex
 from node.core.building.builder import Builder
+from node.core.building.outbid import reachable_fee
 from node.core.building.pending_block import PendingBlock
 from node.core.building.pool_fork import PoolFork
 from node.core.building.scheduler import ExecutorScheduler
@@ -193,12 +194,19 @@ class ShardProposer:
         self._policy.limits.on_view(lambda: self._chain.engine.newest_notarization.root)
         self._omissions.on_view(lambda: self._chain.engine.newest_notarization.root)
 
+    def has_work(self, parent: BlockEntry[ShardOutcome]) -> bool:
+        """Return whether a block on `parent` would have content, or would lower the base fee for a transaction that waits for that."""
+        base_fee = small(parent.executed.result.next_base_fee)
+        return self._has_content_at(parent, reachable_fee(base_fee) if self._policy.builds_for_outbid(parent.info.height) else base_fee)
+
     def has_content(self, parent: BlockEntry[ShardOutcome], besides: Address | None = None) -> bool:
         """Return whether a block on `parent` would have a cross-shard receipt or a transaction. Ignore transactions sent by `besides`."""
+        return self._has_content_at(parent, small(parent.executed.result.next_base_fee), besides)
+
+    def _has_content_at(self, parent: BlockEntry[ShardOutcome], base_fee: int, besides: Address | None = None) -> bool:
         if self._chain.inbound.is_deliverable(parent.executed.summary, self._chain.newest_reference()):
             return True
-        is_executable = self._chain.pool.has_executable(small(parent.executed.result.next_base_fee))
-        return is_executable and self._builder.has_pending(self._above_head(parent), besides)
+        return self._chain.pool.has_executable(base_fee) and self._builder.has_pending(self._above_head(parent), besides)
 
     def _above_head(self, block: BlockEntry[ShardOutcome]) -> list[BlockResult]:
         return [entry.outcome.result for entry in self._chain.tree.path(block.info.root)[0] if entry.outcome is not None]

@@ -52,6 +52,10 @@ class DeveloperShard(ShardPolicy):
     def predict_timestamp(self, parent_timestamp: int, clock: int) -> int:
         return self.times.earliest_timestamp(parent_timestamp, clock, self._settings.spacing)
 
+    def builds_for_outbid(self, parent_height: int) -> bool:
+        """Return False with automine, and if an empty block would use up a setting. Manual and interval mining ignore all work."""
+        return not self._settings.mining.automine and self._pacing.idle_on != parent_height
+
     def only_sender(self, parent_height: int) -> Address | None:
         """Reserve a block that is mined for a state change, unless users' transactions are mined at the network's pace anyway."""
         is_reserved = self._settings.mining.pace is not Rhythm.BLOCK_TIME and self.times.is_operation and self._is_mined(parent_height)

@@ -33,6 +33,9 @@ class NetworkShard(ShardPolicy):
     def predict_timestamp(self, parent_timestamp: int, clock: int) -> int:
         return max(clock, parent_timestamp)
 
+    def builds_for_outbid(self, parent_height: int) -> bool:
+        return True
+
     def only_sender(self, parent_height: int) -> None:
         return None
 
