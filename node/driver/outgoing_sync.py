@@ -13,7 +13,7 @@ from contextlib import suppress
 from node.core.core import Core
 from node.core.receipts.channels import InboundChannel
 from node.driver.block_work import ExecutorClient
-from node.driver.peer_client import PAUSE_SECONDS, PeerClient
+from node.driver.peer_client import PAUSE_SECONDS, PeerClient, Served
 from node.executors.requests import work
 from p2p.messages import BundleByNonce
 from primitives.errors import InvalidReceipts, Reason, Unavailable
@@ -94,7 +94,7 @@ class OutgoingSync:
         self, shard: int, destination: int, end: ChannelTotals, link: ExecutorClient, older: ExecutorClient | None
     ) -> BundleByNonce | None:
         """Walk one channel from its newest page to its oldest, because each page proves the hash of the receipts before it."""
-        ahead: dict[int, tuple[str, Bundle]] = {}
+        ahead: dict[int, Served[Bundle]] = {}
         # Every host deletes delivered receipts, so the lower bound is read again for each page.
         while (delivered := self._core.beacon.final_state.recorded_in(shard, destination).count) < end.count:
             request = BundleByNonce(shard, destination, max(delivered, end.count - BUNDLE_RECEIPTS_MAX), end.count)
@@ -118,31 +118,47 @@ class OutgoingSync:
         return None
 
     async def _download(
-        self, request: BundleByNonce, end: ChannelTotals, delivered: int, ahead: dict[int, tuple[str, Bundle]]
+        self, request: BundleByNonce, end: ChannelTotals, delivered: int, ahead: dict[int, Served[Bundle]]
     ) -> Bundle | None:
         """Return the requested page from the first peer that has it, or None. A useless response does not hide the other peers.
 
         `ahead` holds unverified pages and their peers, by end nonce. It is tried first, and is refilled down to the nonce `delivered`.
         """
-        if (found := ahead.pop(request.end_nonce, None)) is not None and self._is_served(*found, request, end):
-            return found[1]
-        ahead.clear()
-        for peer in self._peers.of(request.source):
-            response = await self._peers.exchange(peer, request)
-            if isinstance(response, Bundle) and self._is_served(peer, response, request, end):
-                ahead.update({page.end_nonce: (peer, page) for page in await self._pages_before(peer, request, delivered)})
-                return response
-        return None
+        if (found := ahead.pop(request.end_nonce, None)) is not None and self._is_served(found.peer, found.data, request, end):
+            return found.data
+        # The peer has failed, so its other pages are dropped, except those that took long to download.
+        for nonce in [nonce for nonce, page in ahead.items() if not page.was_overdue or nonce > request.end_nonce]:
+            del ahead[nonce]
 
-    async def _pages_before(self, peer: str, request: BundleByNonce, delivered: int) -> list[Bundle]:
-        """Request the pages before that of `request` all at once, and return the responses unverified."""
-        ends = range(request.first_nonce, delivered, -BUNDLE_RECEIPTS_MAX)[:PAGES_AHEAD_MAX]
+        async def fetch(peer: str) -> Bundle | None:
+            page = await self._page_from(request, peer)
+            return page if page is not None and self._is_served(peer, page, request, end) else None
+
+        found = await self._peers.first(request.source, self._peers.of(request.source), fetch)
+        if found is None:
+            return None
+        await self._fetch_ahead(found.peer, request, delivered, ahead)
+        return found.data
+
+    async def _fetch_ahead(self, peer: str, request: BundleByNonce, delivered: int, ahead: dict[int, Served[Bundle]]) -> None:
+        """Request the pages before that of `request` all at once, and add the responses to `ahead` unverified."""
+        ends = [end for end in range(request.first_nonce, delivered, -BUNDLE_RECEIPTS_MAX)[:PAGES_AHEAD_MAX] if end not in ahead]
         async with self._runtime.tasks() as tasks:
             for end in ends:
                 earlier = BundleByNonce(request.source, request.destination, max(delivered, end - BUNDLE_RECEIPTS_MAX), end)
-                tasks.start(functools.partial(self._peers.exchange, peer, earlier))
-            responses = [await tasks.next_result() for _ in ends]
-        return [response for response in responses if isinstance(response, Bundle)]
+                tasks.start(functools.partial(self._unverified_page, peer, earlier))
+            pages = [await tasks.next_result() for _ in ends]
+        ahead.update({page.data.end_nonce: page for page in pages if page is not None and page.data.end_nonce in ends})
+
+    async def _unverified_page(self, peer: str, request: BundleByNonce) -> Served[Bundle] | None:
+        def has_nonces(page: Bundle) -> bool:
+            return (page.first_nonce, page.end_nonce) == (request.first_nonce, request.end_nonce)
+
+        return await self._peers.first(request.source, [peer], functools.partial(self._page_from, request), has_nonces)
+
+    async def _page_from(self, request: BundleByNonce, peer: str) -> Bundle | None:
+        response = await self._peers.exchange(peer, request)
+        return response if isinstance(response, Bundle) else None
 
     def _is_served(self, peer: str, page: Bundle, request: BundleByNonce, end: ChannelTotals) -> bool:
         """Return whether a peer's page has exactly the requested receipts. Penalize the peer for a forgery."""

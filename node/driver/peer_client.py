@@ -1,14 +1,21 @@
-"""Sends sync requests to the peers that host a shard, trying each in turn."""
+"""Sends sync requests to the peers that host a shard, trying each in turn (`node.driver.failover`)."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Container, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Generic, NamedTuple, TypeVar
 
+from node.driver.failover import Failover
 from node.driver.runtime import TRIO, Runtime
 from p2p import network as net
-from p2p.messages import AncestryOf, BundleByNonce, Request, Response, StateNodes, StateOf, StatePart, decode_response, encode_request
+from p2p.messages import Ancestry, AncestryOf, Request, Response, StateNodes, StateOf, StatePart, decode_response, encode_request
 from p2p.transfers import REQUEST_TIMEOUT_SECONDS
 from primitives.errors import EncodingReason, InvalidEncoding, Reason
+from primitives.hashing import keccak256
+from primitives.headers import ShardHeader
+from shard.sync.nodes import split
 
 PAUSE_SECONDS = 0.5
 """Delay before retrying after no peer could serve a request."""
@@ -16,6 +23,45 @@ SLOW_SECONDS = 1.0
 """Peers that took longer than this to respond are tried after the others."""
 SLOW_MEMORY_SECONDS = 30.0
 """Time after which a slow peer gets its usual turn again."""
+
+Data = TypeVar("Data")
+
+
+class Served(NamedTuple, Generic[Data]):
+    """A peer's response."""
+
+    peer: str
+    data: Data
+    was_overdue: bool
+
+
+@dataclass(eq=False)
+class _Download(Generic[Data]):
+    """The `Query` of `PeerClient.first`."""
+
+    peers: Iterator[str]
+    hosts: Callable[[], list[str]]
+    fetch: Callable[[str], Awaitable[Data | None]]
+    is_plausible: Callable[[Data], bool]
+    asked: set[str] = field(default_factory=set)
+    is_overdue: bool = False
+    served: Served[Data] | None = None
+
+    def next_peer(self) -> str | None:
+        return next((peer for peer in self.peers if peer not in self.asked), None)
+
+    def spare_peer(self, busy: Container[str]) -> str | None:
+        self.is_overdue = True
+        return next((peer for peer in self.hosts() if peer not in self.asked and peer not in busy), None)
+
+    def send(self, peer: str) -> Awaitable[Data | None]:
+        self.asked.add(peer)
+        return self.fetch(peer)
+
+    def accept(self, peer: str, result: Data | None, *, is_last: bool) -> bool:
+        if result is not None and (is_last or self.is_plausible(result)):
+            self.served = Served(peer, result, self.is_overdue)
+        return self.served is not None
 
 
 class PeerClient:
@@ -37,7 +83,12 @@ class PeerClient:
         self.runtime = runtime
         self._turn = 0
         self._slow: dict[str, float] = {}
-        """The time at which each slow peer's last request ended."""
+        """The time at which each slow peer's last request ended, or became overdue."""
+        self._failover = Failover(runtime, REQUEST_TIMEOUT_SECONDS, self._on_overdue)
+
+    def _on_overdue(self, peer: str) -> None:
+        self._slow[peer] = self.runtime.now()
+        self._observe("limit_hits", {"limit": "request_timeout_seconds"}, 1)
 
     def of(self, shard: int) -> list[str]:
         """Return the peers that host a shard, rotating the order on each call. Slow peers come last."""
@@ -48,16 +99,34 @@ class PeerClient:
         first = self._turn % len(peers) if peers else 0
         return sorted([*peers[first:], *peers[:first]], key=self._slow.__contains__)
 
-    async def request(self, request: AncestryOf | StateOf | BundleByNonce) -> tuple[str, Response | None]:
+    async def first(
+        self,
+        shard: int,
+        peers: Iterable[str],
+        fetch: Callable[[str], Awaitable[Data | None]],
+        is_plausible: Callable[[Data], bool] = lambda data: True,
+    ) -> Served[Data] | None:
+        """Call `fetch` for `peers` in turn, and return the first result that is not None. While it is overdue, try other hosts too.
+
+        A result cancels other peers' transfers only if it `is_plausible`. That check is for results that the caller verifies later.
+        """
+        download = _Download(iter(peers), partial(self.of, shard), fetch, is_plausible)
+        await self._failover.run(download)
+        return download.served
+
+    async def request(self, request: AncestryOf | StateOf) -> tuple[str, Response | None]:
         """Try the peers in turn, and return the first (peer, response). If all fail, sleep briefly and return ("", None)."""
-        shard = request.source if isinstance(request, BundleByNonce) else request.chain
-        for peer in self.of(shard):
+
+        async def fetch(peer: str) -> Response | None:
             started = self.runtime.now()
             response = await self.exchange(peer, request)
             if self.runtime.now() - started > SLOW_SECONDS:
                 self._slow[peer] = self.runtime.now()
-            if response is not None:
-                return peer, response
+            return response
+
+        served = await self.first(request.chain, self.of(request.chain), fetch, partial(_has_requested_hashes, request))
+        if served is not None:
+            return served.peer, served.data
         await self.runtime.sleep(PAUSE_SECONDS)
         return "", None
 
@@ -82,3 +151,15 @@ class PeerClient:
             self._penalize(peer, error.reason)
             return None
         return response
+
+
+def _has_requested_hashes(request: AncestryOf | StateOf, response: Response) -> bool:
+    """Return whether a response starts with a requested trie node, or is a chain of headers from the requested block."""
+    try:
+        if isinstance(request, StateOf):
+            nodes = split(response.nodes) if isinstance(response, StateNodes) else []
+            return bool(nodes) and keccak256(nodes[0]) in {part.hash for part in request.parts}
+        headers = [ShardHeader.decode(header) for header in response.headers] if isinstance(response, Ancestry) else []
+    except InvalidEncoding:
+        return False
+    return [header.hash() for header in headers] == [request.root, *(header.parent_hash for header in headers[:-1])]

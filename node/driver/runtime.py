@@ -22,6 +22,9 @@ class Tasks(NamedTuple):
 class Runtime:
     """The default runtime, which provides time and concurrent tasks through trio."""
 
+    extends_requests = True
+    """Whether progress extends a request beyond its timeout. It does not on simulated links without a bandwidth."""
+
     def now(self) -> float:
         """Return the monotonic time in seconds."""
         return trio.current_time()
@@ -34,6 +37,10 @@ class Runtime:
 
     def tasks(self) -> AbstractAsyncContextManager[Tasks]:
         """Return a context manager for a new task group. Tasks that are still running when the context exits are cancelled."""
+        return _nursery()
+
+    def race(self) -> AbstractAsyncContextManager[Tasks]:
+        """Return a task group like `tasks`. In the simulator its tasks start at once, so one alone behaves like a plain `await`."""
         return _nursery()
 
 

@@ -10,6 +10,7 @@ import logging
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
+from itertools import takewhile
 
 from node.core.core import Core
 from node.core.effects import Admit
@@ -37,7 +38,9 @@ ROUNDS_MAX = 4
 RECEIPT_ATTEMPTS_MAX = 3
 POOL_PAGES_MAX = 256
 POOL_TIMEOUT_SECONDS = 60.0
-"""Maximum time for fetching a newly hosted shard's pending transactions from peers."""
+"""Time after which no further page of a newly hosted shard's pending transactions is requested."""
+POOL_BYTES_PER_SECOND_MIN = 16 * 1024
+"""Each page extends `POOL_TIMEOUT_SECONDS` by the time that it would take at this rate."""
 CROSSLINK_WAIT_SECONDS = 10.0
 """Time to wait for a crosslinked block that this node can get and execute. After that, state sync downloads its post-state."""
 LOG_SHARE = 0.1
@@ -230,15 +233,21 @@ class StateSync:
     async def fetch_pool(self, shard: int) -> None:
         """Fetch one peer's pooled transactions for a shard, and validate them like gossip."""
         deadline = self._runtime.now() + POOL_TIMEOUT_SECONDS
-        for peer in self._peers.of(shard)[:3]:
-            after: bytes = ZERO_ROOT
-            for _ in range(POOL_PAGES_MAX):
-                if self._runtime.now() >= deadline:
-                    return
-                response = await self._peers.exchange(peer, Pooled(shard, after))
-                if not isinstance(response, TransactionBatch) or not response.transactions or shard not in self._core.shards:
-                    break
-                self._admit(Admit(shard, peer, response.transactions))
-                after = keccak256(response.transactions[-1])
-            if after != ZERO_ROOT:
+        after: dict[str, bytes] = {}  # Each peer has its own order of transactions.
+
+        async def fetch(peer: str) -> tuple[bytes, ...] | None:
+            response = await self._peers.exchange(peer, Pooled(shard, after.get(peer, ZERO_ROOT)))
+            return (response.transactions or None) if isinstance(response, TransactionBatch) and shard in self._core.shards else None
+
+        def has_time(peer: str) -> bool:
+            return self._runtime.now() < deadline
+
+        peers = self._peers.of(shard)[:3]
+        for _ in range(POOL_PAGES_MAX):
+            page = await self._peers.first(shard, takewhile(has_time, peers), fetch)
+            if page is None:
                 return
+            self._admit(Admit(shard, page.peer, page.data))
+            after[page.peer] = keccak256(page.data[-1])
+            deadline += sum(map(len, page.data)) // POOL_BYTES_PER_SECOND_MIN
+            peers = [page.peer]

@@ -84,6 +84,8 @@ class StorageSync:
         self._copied: dict[tuple[int, bytes], int] = {}
         """Maps (destination shard, contract address) to the block height at which that contract's storage was last prefetched."""
         self._refused: dict[tuple[int, RequiredStorage], None] = {}
+        self._polling: set[int] = set()
+        """The remote shards whose peers are being asked for moves. Further polls would pile up behind a slow response."""
         self._nursery: trio.Nursery | None = None
         self._refilled_at = -math.inf
         """The time, on trio's clock, at which the steadily refilling download budget (`UNPROVEN_BYTES_MAX`) will be full again."""
@@ -135,8 +137,10 @@ class StorageSync:
     async def _check_remote_shards(self, height: int) -> None:
         """Ask peers which contracts will soon leave the shards that this node does not host, and prefetch their storage."""
         for shard in range(self._core.context.parameters.shard_count):
-            if shard not in self._links:
+            if shard not in self._links and shard not in self._polling:
+                self._polling.add(shard)
                 told = await self._ask_leaving(shard)
+                self._polling.remove(shard)
                 self._prefetch(tuple(one for one in told if one.storage.source == shard), height, is_proven=False)
 
     def _prefetch(self, leaving: tuple[Leaving, ...], height: int, *, is_proven: bool) -> None:

@@ -30,10 +30,13 @@ class Wait:
 class SimulatedRuntime(Runtime):
     """The clock and tasks of one simulated node, or of a simulation's script."""
 
-    def __init__(self, now_ms: Callable[[], int], later: Callable[[int, Callable[[], None]], None]) -> None:
+    def __init__(
+        self, now_ms: Callable[[], int], later: Callable[[int, Callable[[], None]], None], *, extends_requests: bool = False
+    ) -> None:
         """Create a runtime on the simulator's clock. `later` schedules a callback, and must drop it if the node crashes first."""
         self._now_ms = now_ms
         self._later = later
+        self.extends_requests = extends_requests
 
     def now(self) -> float:
         return self._now_ms() / 1000
@@ -45,30 +48,52 @@ class SimulatedRuntime(Runtime):
         return nullcontext()  # requests to simulated executors never wait
 
     def tasks(self) -> AbstractAsyncContextManager[Tasks]:
-        return _Group(self)
+        return _Group(lambda start: self._later(0, start))
 
-    def spawn(self, work: Work, is_cancelled: Callable[[], bool] = lambda: False) -> None:
-        """Run `work` as a background task, until it returns or `is_cancelled()` is true."""
+    def race(self) -> AbstractAsyncContextManager[Tasks]:
+        return _Group(lambda start: start())
 
-        def step(coroutine: Coroutine[Wait, Any, Any], value: Any) -> None:
-            if is_cancelled():
-                coroutine.close()
-                return
-            try:
-                wait = coroutine.send(value)
-            except StopIteration:
-                return
-            wait.arm(lambda result: step(coroutine, result))
+    def spawn(self, work: Work) -> None:
+        """Run `work` as a background task."""
+        self._later(0, _Task(work, lambda task, result: None).step)
 
-        self._later(0, lambda: step(cast(Coroutine[Wait, Any, Any], work()), None))
+
+class _Task:
+    """A coroutine that the simulator's callbacks drive."""
+
+    def __init__(self, work: Work, on_result: Callable[[_Task, Any], None]) -> None:
+        self._work = work
+        self._on_result = on_result
+        self._coroutine: Coroutine[Wait, Any, Any] | None = None
+        self._is_cancelled = False
+
+    def step(self, value: Any = None) -> None:
+        """Start the task, or resume it with `value`, unless it is cancelled."""
+        if self._is_cancelled:
+            return
+        self._coroutine = self._coroutine or cast(Coroutine[Wait, Any, Any], self._work())
+        try:
+            wait = self._coroutine.send(value)
+        except StopIteration as stop:
+            result = stop.value
+        else:
+            wait.arm(self.step)
+            return
+        self._on_result(self, result)
+
+    def cancel(self) -> None:
+        """Close the coroutine, so that its cleanup runs now."""
+        self._is_cancelled = True
+        if self._coroutine is not None:
+            self._coroutine.close()
 
 
 class _Group:
     """A group of simulated tasks, as a context manager."""
 
-    def __init__(self, runtime: SimulatedRuntime) -> None:
-        self._runtime = runtime
-        self._is_closed = False
+    def __init__(self, schedule: Callable[[Callable[[], None]], None]) -> None:
+        self._schedule = schedule
+        self._tasks: list[_Task] = []
         self._results: deque[Any] = deque()
         self._waiting: list[Resume] = []
 
@@ -76,17 +101,20 @@ class _Group:
         return Tasks(self._start, self._next_result)
 
     async def __aexit__(self, *error: object) -> None:
-        self._is_closed = True
+        while self._tasks:
+            self._tasks.pop().cancel()
 
     def _start(self, work: Work) -> None:
-        async def run() -> None:
-            result = await work()
-            if self._waiting:
-                self._waiting.pop()(result)
-            else:
-                self._results.append(result)
+        task = _Task(work, self._on_result)
+        self._tasks.append(task)
+        self._schedule(task.step)
 
-        self._runtime.spawn(run, lambda: self._is_closed)
+    def _on_result(self, task: _Task, result: Any) -> None:
+        self._tasks.remove(task)
+        if self._waiting:
+            self._waiting.pop()(result)
+        else:
+            self._results.append(result)
 
     async def _next_result(self) -> Any:
         return self._results.popleft() if self._results else await Wait(self._waiting.append)

@@ -303,3 +303,21 @@ async def test_storage_prefetch_from_a_locally_hosted_shard_is_exempt_from_the_b
         node.links[HOME].found = MovingStorage((), (Leaving(HERE, 20, node.wanted),))
         await node.blocks(HOME)
         assert node.is_here
+
+
+async def test_polls_for_moves_do_not_pile_up_behind_a_slow_response():
+    polls = []
+
+    class SlowNode(Node):
+        async def leaving(self, shard):
+            polls.append(trio.Event())
+            await polls[-1].wait()
+            return ()
+
+    node = SlowNode()
+    async with node.running():
+        await node.blocks(2, 32)
+        assert len(polls) == 1
+        polls[0].set()
+        await node.blocks(2, 32)
+        assert len(polls) == 2
