@@ -1,12 +1,14 @@
 """Forwards JSON-RPC calls for shards not hosted here to peers, over libp2p (docs/reference/protocol/beacon.md#sync-and-restart).
 
 A peer's results are trusted, but its response must be well-formed JSON-RPC. If it is not, the call is retried with the next peer.
+A read whose response is still arriving after the timeout goes to another peer too (`node.driver.failover`).
 """
 
 from __future__ import annotations
 
+import math
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from typing import Annotated, Protocol
 
 import msgspec
@@ -15,7 +17,10 @@ import trio
 from node.admission.queue import SOURCE
 from node.core.core import Core
 from node.core.sync.ranges import is_far
+from node.driver.failover import Failover
+from node.driver.runtime import TRIO
 from node.peers import lagging
+from node.peers.forwarded_batch import PEERS_TRIED_MAX, ForwardedBatch, Outcome, Preferences
 from node.rpc.dispatch import error_response
 from node.rpc.errors import BUSY, RESPONSE_TOO_LARGE, SERVER, TIMEOUT, InnerOutOfGas, RpcError, Unhosted, batch_too_slow
 from node.rpc.limits import BATCH_TIMEOUT_SECONDS
@@ -31,6 +36,8 @@ CALLS_PER_REQUEST_MAX = 100
 """Maximum number of JSON-RPC calls in one forwarded request."""
 FORWARDED_MAX = 512
 """Maximum number of JSON-RPC requests for peers that are in flight, or wait until a peer has room."""
+EXTENDED_MAX = FORWARDED_MAX // 2
+"""Progress extends a request's timeout only if at most this many were running at its start. So dripping peers cannot hold all slots."""
 FORWARDED_PER_PEER_MAX = 8
 """Maximum number of JSON-RPC requests in flight to one peer. They may use half of its p2p request slots; block fetches need the rest."""
 SLOW_PER_PEER_MAX = 6
@@ -38,11 +45,8 @@ SLOW_PER_PEER_MAX = 6
 SERVED_MAX = 64
 """Maximum number of JSON-RPC requests from peers that this node serves at once."""
 SERVED_PER_PEER_MAX = 8
-PEERS_TRIED_MAX = 3
-HISTORIES_TRIED_MAX = 8
-"""If a peer has pruned the data for a forwarded JSON-RPC call, the node retries the call on at most this many other peers."""
 RESPONSE_TIMEOUT_SECONDS = 10.0
-"""Timeout for a peer's response to a forwarded JSON-RPC batch.
+"""Timeout for a peer's response to a forwarded JSON-RPC batch. Progress extends it (`p2p.transfers.Deadline`).
 
 It is longer than the peer's own time limit for a batch plus the five seconds that the last `eth_call` may take.
 """
@@ -101,13 +105,14 @@ class Forwarder:
         self._slow_per_peer: Counter[PeerId] = Counter()
         self._waiting: defaultdict[tuple[int, bool], trio.lowlevel.ParkingLot] = defaultdict(trio.lowlevel.ParkingLot)
         """The requests that wait until a peer has room, by shard and by whether they are slow."""
-        self._last: dict[int, PeerId] = {}
-        """The peer that last served a forwarded call, by shard. It is preferred, so that consecutive calls see consistent state."""
-        self._longest_history: dict[int, PeerId] = {}
-        """For each shard, the peer that seems to keep the most history: the last to answer a call that failed elsewhere on pruned data.
+        self._preferences: defaultdict[int, Preferences] = defaultdict(Preferences)
+        self._failover = Failover(
+            TRIO, RESPONSE_TIMEOUT_SECONDS, lambda peer: observe("limit_hits", {"limit": "rpc_response_timeout_seconds"}, 1)
+        )
 
-        It is the first peer to be asked when another call fails on pruned data.
-        """
+    @property
+    def has_slow_links(self) -> bool:
+        return self._core.context.has_slow_links
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]], *, is_pruned_here: bool = False) -> list[object]:
         results: list[object] = []
@@ -147,63 +152,59 @@ class Forwarder:
         peers = self._hosts(shard)
         if not peers:
             raise Unhosted(f"shard {shard} is not hosted by this node or its peers: use a node that hosts it, or retry once one connects")
-        results: list[object] = []
         hosted = self._core.shards.get(shard)
-        reached = max(self._recorded_height(shard), 0 if hosted is None else hosted.tree.head.info.height)
-        is_search = lagging.is_search(name, calls)
-        is_busy = False
-        is_repeated = False
-        failed = 0
-        while peers and failed < PEERS_TRIED_MAX:
-            peer = peers.pop(0)
-            if self._is_full(peer, name):
-                self._observe("limit_hits", {"limit": "rpc_forwarded_per_peer_max"}, 1)
-                is_busy = True
-                failed = failed + 1
-                continue
-            found = await self._forward_to(peer, shard, name, body, len(calls) + is_search)
-            if found is not None:
-                head = lagging.parse_head(found.pop(0)) if is_search else 0
-                for i, arguments in enumerate(calls):
-                    if is_pruned_here or (results and lagging.proves_existence(results[i])):
-                        found[i] = lagging.judge(name, arguments, found[i], head, reached)
-            if found is None:
-                is_repeated = True
-                failed = failed + 1
-            elif not results:
-                self._last[shard] = peer
-                results = found
-                # A peer with a longer history may have the missing results. Try the one that had them last time first.
-                peers = sorted(peers, key=lambda other: other != self._longest_history.get(shard))[:HISTORIES_TRIED_MAX]
-            else:
-                if any(lagging.is_incomplete(old) and not lagging.is_incomplete(new) for old, new in zip(results, found, strict=True)):
-                    self._longest_history[shard] = peer
-                results = [lagging.better(old, new) for old, new in zip(results, found, strict=True)]
-            if results and not any(map(lagging.is_incomplete, results)):
-                break
-        if results:
-            return results, is_repeated
-        if is_busy:
+        count = len(calls) + lagging.is_search(name, calls)
+        batch = ForwardedBatch(
+            name=name,
+            calls=calls,
+            peers=list(peers),
+            preferences=self._preferences[shard],
+            reached=max(self._recorded_height(shard), 0 if hosted is None else hosted.tree.head.info.height),
+            is_pruned_here=is_pruned_here,
+            is_full=lambda peer: self._is_full(PeerId(peer), name),
+            send_to=lambda peer: self._forward_to(PeerId(peer), shard, name, body, count),
+        )
+        await self._failover.run(batch)
+        if batch.full_peers:
+            self._observe("limit_hits", {"limit": "rpc_forwarded_per_peer_max"}, batch.full_peers)
+        if batch.error is not None:
+            raise batch.error
+        if batch.results:
+            return batch.results, batch.unserved > 0
+        if batch.full_peers:
             raise RpcError(BUSY, f"busy: the peers that host shard {shard} are rate limiting this node, try again")
         raise Unhosted(f"shard {shard} is not hosted by this node, and no peer that hosts it has responded: try again")
 
-    async def _forward_to(self, peer: PeerId, shard: int, name: str, body: bytes, count: int) -> list[object] | None:
+    def _forward_to(self, peer: PeerId, shard: int, name: str, body: bytes, count: int) -> Awaitable[Outcome]:
+        """Take one of a peer's slots now, before another call can. Return the request, which frees the slot when it ends."""
         counters = (self._per_peer, self._slow_per_peer) if _is_slow(name) else (self._per_peer,)
         for counter in counters:
             counter[peer] += 1
-        try:
-            return await self._exchange(peer, shard, body, count)
-        except TimeoutError:
-            if name in SLOW:
-                raise RpcError(TIMEOUT, f"the peer for shard {shard} did not respond within {RESPONSE_TIMEOUT_SECONDS:g} s") from None
-            return None
-        finally:
-            for counter in counters:
-                counter[peer] -= 1
-                if not counter[peer]:
-                    del counter[peer]
-            for waiting in self._waiting.values():
-                waiting.unpark()
+        seconds_max = math.inf if self._per_peer.total() <= EXTENDED_MAX else RESPONSE_TIMEOUT_SECONDS
+
+        async def request() -> Outcome:
+            try:
+                with trio.fail_after(seconds_max):
+                    return await self._exchange(peer, shard, body, count)
+            except trio.TooSlowError:
+                self._observe("rpc_forwarded", {"result": RequestFailure.TIMEOUT.value}, 1)
+                self._observe("limit_hits", {"limit": "rpc_extended_max"}, 1)
+            except TimeoutError:
+                pass
+            finally:
+                self._release(peer, counters)
+            message = f"the peer for shard {shard} did not respond within {RESPONSE_TIMEOUT_SECONDS:g} s"
+            return RpcError(TIMEOUT, message) if name in SLOW else None
+
+        return request()
+
+    def _release(self, peer: PeerId, counters: Sequence[Counter[PeerId]]) -> None:
+        for counter in counters:
+            counter[peer] -= 1
+            if not counter[peer]:
+                del counter[peer]
+        for waiting in self._waiting.values():
+            waiting.unpark()
 
     def _recorded_height(self, chain: int) -> int:
         """Return a chain's height according to the final beacon state."""
@@ -211,14 +212,16 @@ class Forwarder:
         return state.shards[chain].height if chain < len(state.shards) else state.height
 
     def _hosts(self, shard: int) -> list[PeerId]:
-        """Return the peers that host a shard, best first. The peer used last time is preferred, unless it is lagging."""
+        """Return the peers that host a shard, best first. The last one used is preferred, unless it lags or has an overdue request."""
         connected = set(self._network.peers())
         fetcher = self._core.context.fetcher
         recorded = self._recorded_height(shard)
+        overdue = self._failover.overdue_peers()
+        last = self._preferences[shard].last
 
-        def rank(peer: PeerId) -> tuple[bool, bool, bool]:
+        def rank(peer: PeerId) -> tuple[bool, bool, bool, bool]:
             height = fetcher.height_of(peer, shard)
-            return height is not None and is_far(recorded, height), peer != self._last.get(shard), height is None
+            return height is not None and is_far(recorded, height), peer in overdue, peer != last, height is None
 
         return sorted((PeerId(peer) for peer in fetcher.followers(shard) if peer in connected), key=rank)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 
 import trio
 
@@ -13,7 +14,7 @@ from node.rpc.contracts import read_code
 from node.rpc.errors import RpcError
 from node.rpc.history import has_pruned_history
 from node.rpc.params.forms import data
-from node.rpc.remote_shards import request_remote
+from node.rpc.remote_shards import RemoteShards, request_remote
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, Unavailable
 from shard.moving.stubs import decode_stub
 from shard.placement.advice import Move
@@ -23,7 +24,7 @@ from shard.placement.warnings import OWNER, has_owner, warnings_of
 from shard.views import CallRequest
 
 PEER_TIMEOUT_SECONDS = 2.0
-"""Time to wait for a peer to report a shard's load. On timeout, this node's own measurement is used, if it has one."""
+"""Time to wait for a peer to report a shard's load, unless links are slow. On timeout, this node's own measurement is used, if any."""
 YOUNG_BLOCKS = 256
 """If this node has measured a pruned shard's load over fewer blocks than this, it asks a peer for the load instead."""
 BEHIND_BLOCKS = 16
@@ -53,10 +54,9 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
                 if not is_behind and (own.height - own.first >= YOUNG_BLOCKS or not await has_pruned_history(shard)):
                     return
             if context.remote is not None:
-                with trio.move_on_after(PEER_TIMEOUT_SECONDS):
-                    response = await request_remote(context.remote, number, Load())
-                    if is_well_formed(response, number, context.backend.genesis.parameters.shard_count):
-                        found[number] = response
+                response = await _remote_load(context.remote, number)
+                if response is not None and is_well_formed(response, number, context.backend.genesis.parameters.shard_count):
+                    found[number] = response
         except (RpcError, InvalidQuery, Unavailable):
             # The response reports this shard as unknown.
             return
@@ -65,6 +65,23 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
         for number, _ in context.hosted():
             nursery.start_soon(read, number)
     return dict(sorted(found.items()))
+
+
+async def _remote_load(remote: RemoteShards, shard: int) -> ShardLoad | None:
+    """Return a peer's report of a shard's load, or None. It can have megabytes, so on slow links only forwarding's timeouts apply."""
+
+    async def time_out(scope: trio.CancelScope) -> None:
+        await trio.sleep(PEER_TIMEOUT_SECONDS)
+        if not remote.has_slow_links:
+            scope.cancel()
+
+    load = None
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(time_out, nursery.cancel_scope)
+        with suppress(RpcError, InvalidQuery):
+            load = await request_remote(remote, shard, Load())
+        nursery.cancel_scope.cancel()
+    return load
 
 
 async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> set[bytes]:

@@ -41,6 +41,10 @@ _decode_pooled = msgspec.msgpack.Decoder(tuple[PooledTransaction, ...]).decode
 class RemoteShards(Protocol):
     """Forwards JSON-RPC calls to peers that host a shard."""
 
+    @property
+    def has_slow_links(self) -> bool:
+        """True if a link has recently held up a large message, so a late response may be on its way."""
+
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]], *, is_pruned_here: bool = False) -> list[object]:
         """Call method `name` at a peer that hosts `shard`, once per argument list. Return each result as `msgspec.Raw`, or its `RpcError`.
 

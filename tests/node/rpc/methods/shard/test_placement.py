@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import msgspec
 import pytest
+import trio
 
 from node.backend.values import BlockRef
 from node.executors.requests.calls import Call
@@ -132,6 +133,21 @@ async def test_load_of_an_unhosted_shard_comes_from_a_peer(client, answer, gas):
     client.app = RpcRouter(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, remote=Peer(answer))
     _, second = (await client.result("shard_getLoad"))["shards"]
     assert (second["load"] and second["load"]["gas"]) == gas
+
+
+@pytest.mark.parametrize("has_slow_links", [False, True])
+async def test_late_load_report_is_awaited_only_on_slow_links(client, has_slow_links, autojump_clock):
+    class LatePeer(Peer):
+        async def call(self, *arguments, **options):
+            self.has_slow_links = has_slow_links
+            await trio.sleep(20)
+            return await super().call(*arguments, **options)
+
+    client.node.shards[1] = None
+    peer = LatePeer(told(shard=1))
+    client.app = RpcRouter(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, remote=peer)
+    _, second = (await client.result("shard_getLoad"))["shards"]
+    assert bool(second["load"]) == has_slow_links
 
 
 @pytest.mark.parametrize(
