@@ -245,7 +245,7 @@ class SendRequest:
 
 @dataclass(frozen=True, slots=True)
 class CancelRequest:
-    """Effect: make an overdue request fail now, so that it frees the link."""
+    """Effect: make a request fail now, so that it frees the link."""
 
     request_id: int
 

@@ -20,6 +20,9 @@ REQUEST_TIMEOUT_MS = 1500
 class Transport:
     """Delivers a message of any size after the delay that the network's model has drawn."""
 
+    extends_requests = False
+    """True if a request that makes progress can outlast its timeout. A node reads this when it starts."""
+
     def __init__(self, world: Environment[SimulatedNode]) -> None:
         self._world = world
 
@@ -48,7 +51,7 @@ class Transport:
         return lambda: None
 
     def cancel(self, source: int, request_id: int) -> None:
-        """Make an overdue request of a node's core fail. Without a bandwidth, none is overdue."""
+        """Make a request of a node's core fail. Without a bandwidth, the core cancels none."""
 
     def on_stop(self, node: int) -> None:
         """Drop the data that waits on a node's connections. Without a bandwidth, none waits."""

@@ -272,6 +272,10 @@ class World:
 
     # -- network
 
+    @property
+    def extends_requests(self) -> bool:
+        return self.transport.extends_requests
+
     def gossip(self, source: int, event: fx.GossipReceived, targets: Collection[int] | None = None, extra_ms: int = 0) -> None:
         """Deliver a gossip message to all other nodes, or to `targets`. Each copy is delayed or lost independently."""
         if isinstance(event.message, ConsensusBatch):
@@ -307,7 +311,7 @@ class World:
         return self.transport.exchange(source, target, request, on_response, request_id)
 
     def cancel_request(self, source: int, request_id: int) -> None:
-        """Make an overdue request of a node's core fail."""
+        """Make a request of a node's core fail."""
         self.transport.cancel(source, request_id)
 
     # -- faults and users

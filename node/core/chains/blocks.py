@@ -25,7 +25,7 @@ REQUIRED_BLOCKS_MAX = 64
 QUICK_RETRIES_MAX = 3
 """Number of failed requests for a proposed block that are repeated at once. Later ones wait for the usual interval."""
 FETCHES_WHILE_BEHIND_MAX = 2
-"""Maximum number of single blocks that a chain requests at once while it is far behind. More would delay the ranges that it needs."""
+"""Limit of a chain's requests for single blocks while it is far behind, or on slow links. More would delay the blocks needed first."""
 
 
 class BlockHandler(ABC, Generic[Outcome]):
@@ -159,8 +159,12 @@ class BlockStore(Generic[Outcome]):
 
     def fetch_block(self, root: bytes, prefer: Peer | None = None, *, is_for_range: bool = False) -> None:
         """Request a block from peers. Repeat the call until it arrives, because only a block that a range needs is never skipped."""
-        is_full = self._context.fetcher.blocks_in_flight(self._number) >= FETCHES_WHILE_BEHIND_MAX
-        if is_full and not is_for_range and self._handler.is_proven_behind:
+        fetcher = self._context.fetcher
+        is_new = not fetcher.is_overdue(("block", self._number, root))
+        is_full = is_new and fetcher.blocks_in_flight(self._number) >= FETCHES_WHILE_BEHIND_MAX
+        # On a slow link, further downloads would only delay the oldest block, which all others wait for.
+        can_wait = self._context.has_slow_links and root not in self._checks
+        if is_full and not is_for_range and (can_wait or self._handler.is_proven_behind):
             self._context.observe("limit_hits", limit="fetches_while_behind_max")
             return
         self._context.request(("block", self._number, root), BlocksByRoot(self._number, (root,)), prefer)
@@ -195,10 +199,22 @@ class BlockStore(Generic[Outcome]):
         is_proposed = root in self._checks and self._checks[root].view >= view
         return is_proposed or root == notarized or root in self._required or any(entry.info.parent == root for entry in self._tree)
 
-    def on_view(self, view: int) -> None:
-        """On slow links, stop requesting the proposals of earlier views. Their downloads would make the next views fail too."""
-        if self._context.has_slow_links:
-            self._checks = {root: check for root, check in self._checks.items() if check.view >= view}
+    def on_view(self, view: int, notarized: bytes) -> None:
+        """Stop downloading the proposals of failed views. On slow links, they would make the next views fail too."""
+        for root in [root for root, check in self._checks.items() if check.view < view]:
+            del self._checks[root]
+            if not self.awaits(root, view, notarized):
+                self._abandon(root)
+
+    def take_late(self, root: bytes, data: bytes, peer: Peer) -> None:
+        """Store the body of a proposal that has arrived after its view, instead of downloading it again."""
+        if self.insert(root, data, peer):
+            self._abandon(root)
+            self._handler.mark_dirty()
+            self._handler.post(simplex.ChainChanged())
+
+    def _abandon(self, root: bytes) -> None:
+        self._context.effects += self._context.fetcher.abandon(("block", self._number, root))
 
     def advance_all(self) -> None:
         """Continue fetching and executing every block that consensus is waiting for."""

@@ -15,6 +15,7 @@ from node.core.chains.blocks import BlockHandler, BlockStore
 from node.core.chains.conflict import Conflict
 from node.core.chains.engine import Engine
 from node.core.chains.instances import Instances, Message
+from node.core.chains.overtaken import Overtaken
 from node.core.chains.policy import Pacing
 from node.core.chains.tree import BlockEntry, BlockTree, Status
 from node.core.context import Context, KeyUse
@@ -60,6 +61,7 @@ class Chain(BlockHandler[Outcome]):
         self.conflict = Conflict(context, number)
         self.pending_finalization: Certificate | None = None
         """The newest finalization certificate that cannot be applied yet, because its blocks must first be fetched or executed."""
+        self._overtaken = Overtaken(context)
         self.committing: simplex.BlockInfo | None = None
         """The block that the current commit is writing to disk, or the old head during a rollback. Finalization waits until it is None."""
         replay_blocks_max = None if number == context.parameters.beacon else context.replay_blocks_max
@@ -252,6 +254,7 @@ class Chain(BlockHandler[Outcome]):
         """Discard all unfinalized blocks and pending work, then start the consensus engine from the persisted `records`."""
         self.blocks.reset()
         self._inbox.clear()
+        self._overtaken.clear()
         self.pending_finalization = None
         self._build = None
         self.sync.restart(self.tree.head.info.height)
@@ -262,7 +265,8 @@ class Chain(BlockHandler[Outcome]):
         if entered != self._entered:
             self._entered = entered
             self.views_watched += 1
-            self.blocks.on_view(self.engine.view)
+            if self.context.has_slow_links:
+                self.blocks.on_view(self.engine.view, self.engine.newest_notarization.root)
             self.on_view()
         for effect in effects:
             match effect:
@@ -344,6 +348,8 @@ class Chain(BlockHandler[Outcome]):
         if certificate.kind == VoteKind.FINALIZE and (
             self.pending_finalization is None or certificate.view > self.pending_finalization.view
         ):
+            if self.pending_finalization is not None:
+                self._overtaken.add(self.pending_finalization)
             self.pending_finalization = certificate
             self.try_final()
 
@@ -361,6 +367,8 @@ class Chain(BlockHandler[Outcome]):
                 self._record_final(self.tree.head, certificate)
         elif certificate is not None and self._finalize(certificate, is_range=False):
             self.pending_finalization = None
+        elif self.pending_finalization is not None and not self.halted and (earlier := self._overtaken.take_executed(self.tree)):
+            self._finalize(earlier, is_range=False)
 
     def _finalize(self, certificate: Certificate, *, is_range: bool) -> bool:
         """Fetch, execute and commit the blocks that `certificate` finalizes. Return False if the caller must try again later.
@@ -414,6 +422,7 @@ class Chain(BlockHandler[Outcome]):
                 seconds = (self.context.now.monotonic_ms - entry.since_ms) / 1000
                 self.context.emit(Observe("finality_seconds", {"chain": str(self.number)}, seconds))
         self.blocks.finalize(head, certificate.view)
+        self._overtaken.drop_until(certificate.view)
         if self._build is not None and self._build.view <= certificate.view:
             self._build = None
         if self.pending_finalization is not None and self.pending_finalization.view <= certificate.view:

@@ -131,6 +131,10 @@ class Fetcher:
         """Return whether a request with the same key was sent later, and has ended."""
         return self._last_ms.get(sent.need, 0) > (self.sent_ms(sent.need) or 0)
 
+    def is_overdue(self, need: tuple[object, ...]) -> bool:
+        """Return whether an item has an overdue request."""
+        return any(sent.need == need for sent in self.overdue.values())
+
     def unasked(self, need: tuple[object, ...], peers: list[Peer]) -> list[Peer]:
         """Return those of `peers` that have no pending request with this key."""
         asked = [self._in_flight[request_id].peer for request_id in self._needs.get(need, ())]
@@ -191,6 +195,10 @@ class Fetcher:
         """Return the effect that cancels an overdue request. The request stays in flight until its failure is reported."""
         del self.overdue[request_id]
         return CancelRequest(request_id)
+
+    def abandon(self, need: tuple[object, ...]) -> list[CancelRequest]:
+        """Return the effects that cancel an item's requests before they are overdue."""
+        return [CancelRequest(request_id) for request_id in self._needs.get(need, ()) if request_id not in self.overdue]
 
     def _is_awaited(self, need: tuple[object, ...], now_ms: int) -> bool:
         """Return whether an item has a request in flight, and it is too early to ask another peer."""

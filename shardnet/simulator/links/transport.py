@@ -24,6 +24,8 @@ REPORT_INTERVAL_MS = 1000
 class LimitedTransport(Transport):
     """A transport whose messages first cross `Wires`, and then take their delay. An author sends each subscriber its own copy."""
 
+    extends_requests = True
+
     def __init__(self, world: Environment[SimulatedNode], bandwidth_of: Callable[[int], Bandwidth]) -> None:
         """Create the links. `bandwidth_of` returns the present rates of the node with an index."""
         super().__init__(world)

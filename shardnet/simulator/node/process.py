@@ -103,7 +103,7 @@ class NodeProcess:
         links = cast(Any, self.shards.links)
         self._block_work = BlockWork(links, ignore)
         self._jobs = Jobs(self._block_work, world.machines[index], clock, load, world.rng, self._on_job_done)
-        runtime = SimulatedRuntime(lambda: clock.now_ms, clock.later)
+        runtime = SimulatedRuntime(lambda: clock.now_ms, clock.later, extends_requests=world.extends_requests)
         self._server = Server(self.core, cast(Any, folder.store), links, runtime=runtime)
         peers = PeerClient(self.core.context.fetcher.followers, self._port.request, ignore, self._port.penalize, runtime)
         self.state_sync = StateSync(self.core, peers, ignore, self._port.penalize, self._act)
