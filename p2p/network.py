@@ -188,12 +188,15 @@ class NetworkSettings:
     """Timeout of the TCP connect alone. The handshake has its own, longer timeout."""
     handshake_timeout_seconds: float = 8.0
     """Time allowed for the libp2p handshake, from the TCP connect until the connection is ready for streams."""
-    unacknowledged_timeout_seconds: float = 6.0
-    """A connection is closed when sent data stays unacknowledged for this long (TCP_USER_TIMEOUT)."""
+    unacknowledged_timeout_seconds: float = 20.0
+    """A connection is closed when sent data stays unacknowledged for this long (TCP_USER_TIMEOUT).
+
+    The kernel also applies it to a closed receive window, which a slow proxy opens only after many seconds.
+    """
     retransmit_seconds_max: float = 1.0
     """Longest pause between TCP retransmissions (TCP_RTO_MAX_MS)."""
     response_timeout_seconds: float = 10.0
-    """Timeout for serving one request, including the time that the peer takes to read the response."""
+    """Timeout of each step in serving a request: reading it, handling it, and writing the response. Progress extends the transfers."""
     publish_timeout_seconds: float = PUBLISH_TIMEOUT_SECONDS
     shutdown_seconds: float = 5.0
     """Timeout of a clean shutdown, after which all tasks are cancelled."""

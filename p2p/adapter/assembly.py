@@ -1,4 +1,4 @@
-"""Assembles the libp2p host from our own transport and muxer, and forwards its notifications."""
+"""Assembles the libp2p host from our own transport, and forwards its notifications."""
 
 from __future__ import annotations
 
@@ -18,7 +18,6 @@ from libp2p.security.noise.transport import Transport as NoiseTransport
 from multiaddr import Multiaddr
 
 from p2p.adapter.locks import QuickLock
-from p2p.adapter.muxer import BoundedYamuxSelector
 from p2p.adapter.transport import NoAutoConnector, SocketTcp
 from p2p.network import NetworkSettings
 
@@ -50,7 +49,6 @@ def build_host(key_pair: KeyPair, transport: SocketTcp, settings: NetworkSetting
     network = host.get_network()
     # libp2p's stream budget covers both directions, so one peer could exhaust ours. We count streams per peer.
     network.set_resource_manager(None)
-    network.upgrader.muxer_multistream = BoundedYamuxSelector(network.upgrader.muxer_multistream.negotiate_timeout)
     network.auto_connector = NoAutoConnector(network)
     network.retry_config = RetryConfig(max_retries=0)
     network._notify = partial(_notify, network._notify)

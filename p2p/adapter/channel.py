@@ -7,6 +7,7 @@ that overhead exceeds the cipher's cost by far. This channel uses the socket dir
 from __future__ import annotations
 
 import os
+import select
 from contextlib import suppress
 from typing import Any, Final
 
@@ -15,6 +16,7 @@ from libp2p.io.exceptions import IOException
 from libp2p.security.noise.io import MAX_PLAINTEXT_LENGTH
 
 from p2p.adapter.compat import READ_BYTES
+from p2p.adapter.flow.meter import ArrivalMeter
 
 STEPS_BETWEEN_PAUSES_MAX: Final = 32
 """Maximum number of reads and decryptions in a row before yielding to other tasks. One system call can return thousands of packets."""
@@ -24,13 +26,15 @@ _LENGTH_BYTES: Final = 2
 class Channel:
     """Reads and writes the packets of a libp2p `SecureSession`, which must not do so any more. It allows one reader and one writer."""
 
-    def __init__(self, session: Any) -> None:
+    def __init__(self, session: Any, meter: ArrivalMeter) -> None:
         self._noise = session.conn.noise_state
-        self._connection = session.conn.read_writer.read_write_closer
-        self._socket = self._connection.stream.stream.socket
+        connection = session.conn.read_writer.read_write_closer
+        self._socket = connection.stream.stream.socket
         # The negotiation may have read ahead, both before and after decryption.
-        self._encrypted = bytearray(getattr(self._connection.stream, "held_bytes", b""))
+        self._encrypted = bytearray(getattr(connection.stream, "held_bytes", b""))
         self._plain = bytearray(session._drain(None))
+        self._unsent = bytearray()
+        self._meter = meter
         self._steps = 0
 
     @property
@@ -70,9 +74,9 @@ class Channel:
         return True
 
     async def _receive(self) -> None:
-        if self._socket.fileno() < 0:
-            raise IOException("the connection is closed")
+        self._require_open()
         self._steps = 0
+        began = trio.current_time()
         try:
             await trio.lowlevel.wait_readable(self._socket)
             received = os.read(self._socket.fileno(), READ_BYTES)
@@ -82,21 +86,55 @@ class Channel:
             raise IOException(f"the connection is lost: {error!r}") from error
         if not received:
             raise IOException("the peer has closed the connection")
+        self._meter.on_read(len(received), trio.current_time() - began, int.from_bytes(self._encrypted[:_LENGTH_BYTES], "big"))
         self._encrypted += received
 
-    def start_write(self, data: bytes) -> bytes:
-        """Encrypt `data`, and send as much as the socket takes at once. Return the rest, which must go to `finish_write` next."""
-        packets = b""
+    @property
+    def unsent_bytes(self) -> int:
+        """The number of encrypted bytes that the socket has not taken yet."""
+        return len(self._unsent)
+
+    def write(self, data: bytes) -> None:
+        """Encrypt `data`, send as much as the socket takes at once, and queue the rest for `flush`."""
         for start in range(0, len(data), MAX_PLAINTEXT_LENGTH):
             packet = self._noise.encrypt(data[start : start + MAX_PLAINTEXT_LENGTH])
-            packets += len(packet).to_bytes(_LENGTH_BYTES, "big") + packet
-        return packets[self._send_nowait(packets) :]
+            self._unsent += len(packet).to_bytes(_LENGTH_BYTES, "big")
+            self._unsent += packet
+        with suppress(IOException):  # The next `flush` or `read` reports a broken socket.
+            self.flush()
 
-    def _send_nowait(self, packets: bytes) -> int:
-        with suppress(OSError):  # `finish_write` waits for a full socket, and reports a broken one.
-            return os.write(self._socket.fileno(), packets)
-        return 0
+    def flush(self) -> int:
+        """Send queued bytes without waiting, and return their number. Raise `IOException` if the connection is lost."""
+        try:
+            sent = self._send_nowait(self._unsent) if self._unsent else 0
+        except BlockingIOError:
+            return 0
+        except OSError as error:
+            raise IOException(f"the connection is lost: {error!r}") from error
+        del self._unsent[:sent]
+        return sent
 
-    async def finish_write(self, rest: bytes) -> None:
-        """Send the bytes that `start_write` returned. Raise `IOException` if the peer has reset the connection."""
-        await self._connection.write(rest)
+    def _send_nowait(self, packets: bytearray) -> int:
+        return os.write(self._socket.fileno(), packets)
+
+    def has_room(self) -> bool:
+        """Return whether nothing is queued and the socket is writable. A write is no test: Linux takes 64 KiB beyond TCP_NOTSENT_LOWAT."""
+        self._require_open()
+        poll = select.poll()
+        poll.register(self._socket, select.POLLOUT)
+        return not self._unsent and bool(poll.poll(0))
+
+    async def wait_writable(self) -> None:
+        """Wait until the socket is writable or gets closed. Raise `IOException` if it is closed already."""
+        self._require_open()
+        with suppress(trio.ClosedResourceError):
+            await trio.lowlevel.wait_writable(self._socket)
+
+    def abort(self) -> None:
+        """Close the socket and drop the queued bytes. The reader then ends the connection."""
+        self._socket.close()
+        self._unsent.clear()
+
+    def _require_open(self) -> None:
+        if self._socket.fileno() < 0:
+            raise IOException("the connection is closed")

@@ -1,6 +1,6 @@
-"""Closes connections and streams within a timeout.
+"""Closes connections and streams without waiting for the peer.
 
-libp2p updates its records only after its last write, and does not retry an interrupted close. The timeouts here limit only the wait: the
+libp2p updates its records only after its last write, and does not retry an interrupted close. The timeout here limits only the wait: the
 records are updated in any case.
 """
 
@@ -12,13 +12,12 @@ from typing import Any, Final
 import trio
 from libp2p.io.exceptions import IOException
 
-from p2p.adapter.muxer import abandon_stream, forget_stream
+from p2p.adapter.muxer import forget_stream
 from primitives.support.log_events import LogEvent
 
 log = logging.getLogger(__name__)
 
 CUT_TIMEOUT_SECONDS: Final = 2.0
-END_TIMEOUT_SECONDS: Final = 5.0
 
 
 async def cut(connection: Any) -> None:
@@ -35,13 +34,10 @@ async def cut(connection: Any) -> None:
 
 async def end_stream(stream: Any, *, gracefully: bool) -> None:
     """Close or reset a stream. No stream may be left open, because libp2p cannot open a new one while 256 are open."""
-    with trio.CancelScope(deadline=trio.current_time() + END_TIMEOUT_SECONDS, shield=True) as timeout:
+    with trio.CancelScope(shield=True):
         if not (gracefully and await _close(stream)):
             await stream.reset()
-        await forget_stream(stream.muxed_stream)
-    if timeout.cancelled_caught:
-        abandon_stream(stream.muxed_stream)
-        stream.swarm_conn.remove_stream(stream)
+        forget_stream(stream.muxed_stream)
 
 
 async def _close(stream: Any) -> bool:

@@ -85,10 +85,10 @@ _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
 _ATTRIBUTES: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
     (Swarm, ("_negative_peer_cache", "auto_connector", "retry_config", "notifees", "listeners", "background_nursery")),
     (TransportUpgrader, ("muxer_multistream",)),
-    (Yamux, ("_write_lock", "stream_buffers", "secured_conn", "event_shutting_down", "_ping_event", "new_stream_send_channel")),
+    (Yamux, ("stream_buffers", "secured_conn", "event_shutting_down", "_ping_event", "new_stream_send_channel")),
     (NetStream, ("_state_lock",)),
     (Yamux, ("stream_backlog_semaphore", "next_stream_id", "streams", "streams_lock", "stream_events")),
-    (YamuxStream, ("recv_window", "send_window", "window_lock", "close_lock", "stream_id", "conn", "_owns_backlog_slot", "_closed_at")),
+    (YamuxStream, ("recv_window", "send_window", "window_lock", "close_lock", "stream_id", "conn", "_owns_backlog_slot")),
     (TCPListener, ("listeners", "handler")),
     (TrioTCPStream, ("stream", "read_lock")),
     (Pubsub, ("peers", "peer_queues", "peer_topics", "_peer_subscription_count", "seen_messages", "counter", "sign_key")),

@@ -9,7 +9,9 @@ from typing import Final, Protocol
 import trio
 from libp2p.utils.varint import encode_uvarint
 
+from p2p.adapter.flow.meter import ArrivalMeter
 from p2p.network import OUTBOUND_BYTES_MAX, OUTBOUND_FRAMES_MAX
+from p2p.transfers import BULK_BYTES_MIN
 
 READ_CHUNK_BYTES: Final = 64 * 1024
 COALESCED_BYTES_MAX: Final = 256 * 1024
@@ -42,7 +44,8 @@ class StreamEndedError(Exception):
 class FrameReader:
     """Reads frames from one stream through a buffer, so that many small frames cost one read."""
 
-    def __init__(self, stream: ByteStream, frame_bytes_max: int) -> None:
+    def __init__(self, stream: ByteStream, frame_bytes_max: int, meter: ArrivalMeter | None = None) -> None:
+        self._meter = meter
         self._stream = stream
         self._frame_bytes_max = frame_bytes_max
         self._buffer = bytearray()
@@ -67,10 +70,19 @@ class FrameReader:
                     content = bytes(self._buffer[start : start + length])
                     del self._buffer[: start + length]
                     return content
-            chunk = await self._stream.read(READ_CHUNK_BYTES)
+            chunk = await self._read_chunk(is_bulk=header is not None and header[1] >= BULK_BYTES_MIN)
             if not chunk:
                 raise StreamEndedError
             self._buffer += chunk
+
+    async def _read_chunk(self, *, is_bulk: bool) -> bytes:
+        if self._meter is None or not is_bulk:
+            return await self._stream.read(READ_CHUNK_BYTES)
+        self._meter.incomplete_messages += 1
+        try:
+            return await self._stream.read(READ_CHUNK_BYTES)
+        finally:
+            self._meter.incomplete_messages -= 1
 
     def _parse_length(self) -> tuple[int, int] | None:
         """Return the offset and length of the next frame's content, or None while the length prefix is incomplete."""

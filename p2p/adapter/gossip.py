@@ -23,6 +23,7 @@ from libp2p.pubsub.pubsub import Pubsub
 from libp2p.pubsub.validators import PUBSUB_SIGNING_PREFIX
 
 from p2p import limits
+from p2p.adapter.flow.stream import muxed
 from p2p.adapter.frames import FrameReader, MalformedFrameError, OutboundQueue, StreamEndedError, frame_of
 from p2p.adapter.guard import Guard
 from p2p.adapter.identity import peer_id_from
@@ -216,7 +217,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         """Read a peer's frames until its stream ends. A malformed frame disconnects that peer and affects no other."""
         peer = stream.muxed_conn.peer_id
         self._inbound[peer] = self._inbound.get(peer, 0) + 1
-        reader = FrameReader(stream, self.max_inbound_rpc_size)
+        reader = FrameReader(stream, self.max_inbound_rpc_size, muxed(stream).meter)
         try:
             while True:
                 await self._on_frame(peer, await reader.read_frame())

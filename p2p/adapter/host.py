@@ -78,6 +78,8 @@ class Network:
     async def request(self, peer: PeerId, payload: bytes, timeout_s: float) -> bytes:
         """Send a request to a connected peer and return its response. Queueing and the exchange may each take `timeout_s`.
 
+        Progress extends both (`p2p.transfers`). Cancelling the call stops the peer's sending.
+
         Raises:
             RequestFailed: see `RequestFailure`. Try the next peer.
         """

@@ -7,7 +7,6 @@ connections. A frame's changes to the streams have no checkpoint between them, s
 from __future__ import annotations
 
 import logging
-import struct
 from typing import Any, Final
 from weakref import WeakValueDictionary
 
@@ -22,6 +21,9 @@ from libp2p.stream_muxer.yamux import yamux
 from libp2p.stream_muxer.yamux.yamux import PROTOCOL_ID, Yamux, YamuxStream
 
 from p2p.adapter.channel import Channel
+from p2p.adapter.flow.meter import ArrivalMeter, LinkPorts
+from p2p.adapter.flow.stream import HEADER, Stream
+from p2p.adapter.flow.writer import Writer
 from p2p.adapter.locks import QuickLock
 from primitives.support.log_events import LogEvent
 
@@ -29,125 +31,85 @@ log = logging.getLogger(__name__)
 
 FRAME_READ_TIMEOUT_SECONDS: Final = 60.0
 """Timeout for a frame's data, counted from its header. A peer that takes longer is disconnected."""
-FRAME_WRITE_TIMEOUT_SECONDS: Final = 10.0
-"""Timeout for writing one frame. A peer that reads nothing for this long is disconnected."""
 CONNECTION_BUFFER_BYTES_MAX: Final = 64 * 1024 * 1024
 """Limit of unread bytes per connection. A peer that sends more is ignoring flow control, and is disconnected."""
 RECOUNT_INTERVAL_BYTES: Final = 1024 * 1024
 """Number of received bytes between two counts of the unread bytes. A count visits every stream, and a peer can open thousands."""
-SMALL_WRITE_BYTES_MAX: Final = 16 * 1024
-"""Size up to which a write does not yield to other tasks, unless it has to wait."""
-_HEADER: Final = struct.Struct(yamux.YAMUX_HEADER_FORMAT)
 
 
 class BoundedYamuxSelector(MuxerMultistream):  # type: ignore[misc,unused-ignore]
     """Negotiates Yamux and creates a `BoundedYamux`. libp2p's selector ignores the class that is registered for Yamux."""
 
-    def __init__(self, timeout_seconds: int) -> None:
+    def __init__(self, timeout_seconds: int, ports: LinkPorts) -> None:
         super().__init__({TProtocol(PROTOCOL_ID): BoundedYamux}, timeout_seconds)
+        self._ports = ports
 
     async def new_conn(self, conn: ISecureConn, peer_id: ID) -> IMuxedConn:
         await self.select_transport(conn)
-        return BoundedYamux(conn, peer_id)
-
-
-class _Stream(YamuxStream):  # type: ignore[misc,unused-ignore]
-    """A stream with cheap reads and small writes while it is open. It leaves all other cases to libp2p."""
-
-    def __init__(self, stream_id: int, conn: Yamux, is_initiator: bool) -> None:
-        super().__init__(stream_id, conn, is_initiator)
-        self.window_lock: Any = QuickLock()
-        self.close_lock: Any = QuickLock()
-
-    async def read(self, n: int | None = -1) -> bytes:
-        """Return up to `n` bytes. This always yields, so that a peer's data cannot keep other tasks from running."""
-        buffer = self.conn.stream_buffers.get(self.stream_id)
-        if buffer or self.closed or self.recv_closed:
-            await trio.lowlevel.checkpoint()
-        while buffer is not None and n is not None and n > 0:
-            is_open = not (self.closed or self.recv_closed)
-            # The connection may have ended right after the data that this call waited for. libp2p has then dropped the buffer.
-            is_last = self.conn.event_shutting_down.is_set()
-            if buffer and (is_open or is_last):
-                taken = bytes(buffer[:n])
-                del buffer[:n]
-                if not is_last:
-                    await self._auto_tune_and_send_window_update()
-                return taken
-            if not is_open:
-                break
-            self.conn.stream_events[self.stream_id] = trio.Event()
-            await self.conn.stream_events[self.stream_id].wait()
-        return await super().read(n)
-
-    async def write(self, data: bytes) -> None:
-        if self.closed or self.send_closed or not 0 < len(data) <= min(self.send_window, SMALL_WRITE_BYTES_MAX):
-            await super().write(data)
-        else:
-            self.send_window -= len(data)
-            await self.conn._write_frame(_HEADER.pack(0, yamux.TYPE_DATA, 0, self.stream_id, len(data)) + data)
+        return BoundedYamux(conn, peer_id, self._ports)
 
 
 class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
     """Yamux that disconnects a peer that exceeds its flow-control window, instead of buffering without limit."""
 
-    def __init__(self, secured_conn: ISecureConn, peer_id: ID) -> None:
+    def __init__(self, secured_conn: ISecureConn, peer_id: ID, ports: LinkPorts) -> None:
         super().__init__(secured_conn, peer_id)
         self.streams_lock: Any = QuickLock()
-        self._write_lock: Any = QuickLock()
-        self._channel = Channel(secured_conn)
-        self._in_use: WeakValueDictionary[int, YamuxStream] = WeakValueDictionary()
+        self._ports = ports
+        self._meter = ArrivalMeter(peer_id, ports)
+        self._channel = Channel(secured_conn, self._meter)
+        self._writer = Writer(self._channel, ports.observe)
+        self._in_use: WeakValueDictionary[int, Stream] = WeakValueDictionary()
         """Streams that something still refers to, even closed ones. libp2p finds buffers and events by id, so no two may share one."""
         self._uncounted_bytes = 0
 
     async def open_stream(self) -> YamuxStream:
-        """Open and return a stream. Unlike libp2p's version, release the stream's slot if the caller is cancelled."""
+        """Open and return a stream. Only the wait for a slot can be cancelled, so no slot is lost."""
         await self.stream_backlog_semaphore.acquire()
-        stream = _Stream(self.next_stream_id, self, True)
+        if self.event_shutting_down.is_set():
+            self.stream_backlog_semaphore.release()
+            raise MuxedStreamError("the connection is closing")
+        stream = self._add_stream(self.next_stream_id)
         stream._owns_backlog_slot = True
         self.next_stream_id += 2
-        try:
-            async with self.streams_lock:
-                if self.event_shutting_down.is_set():
-                    raise MuxedStreamError("the connection is closing")
-                self._register(stream)
-            await self._write_flag(yamux.FLAG_SYN, stream.stream_id)
-        except BaseException:
-            abandon_stream(stream)
-            raise
+        self._send_flag(yamux.FLAG_SYN, stream.stream_id)
         return stream
 
-    def _register(self, stream: YamuxStream) -> None:
+    def _add_stream(self, stream_id: int) -> Stream:
+        stream = Stream(stream_id, self, self._writer, self._meter, self._ports.on_slow)
         self._in_use[stream.stream_id] = stream
         self.streams[stream.stream_id] = stream
         self.stream_buffers[stream.stream_id] = bytearray()
         self.stream_events[stream.stream_id] = trio.Event()
+        return stream
 
-    async def _write_flag(self, flag: int, stream_id: int) -> None:
-        await self._write_frame(_HEADER.pack(0, yamux.TYPE_WINDOW_UPDATE, flag, stream_id, 0))
+    def _send_flag(self, flag: int, stream_id: int) -> None:
+        self._writer.send(HEADER.pack(0, yamux.TYPE_WINDOW_UPDATE, flag, stream_id, 0))
 
     async def _write_frame(self, data: bytes) -> None:
-        """Write a whole frame, shielded from cancellation, because a partly written frame would corrupt the encrypted connection."""
-        await trio.lowlevel.checkpoint_if_cancelled()
-        async with self._write_lock:
-            if rest := self._channel.start_write(data):
-                with trio.CancelScope(shield=True, deadline=trio.current_time() + FRAME_WRITE_TIMEOUT_SECONDS) as scope:
-                    await self._channel.finish_write(rest)
-                if scope.cancelled_caught:
-                    await self.secured_conn.close()
-                    raise IOException(f"a frame could not be written within {FRAME_WRITE_TIMEOUT_SECONDS:g} s")
+        """Send one of libp2p's control frames. This never waits, so a full socket cannot keep a stream from closing."""
+        self._writer.send(data)
 
     async def handle_incoming(self) -> None:
         """Handle the peer's frames until the connection ends or the peer violates a limit. Then close all streams."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._writer.run)
+            await self._read_frames()
+            for stream in list(self._in_use.values()):
+                stream.stop_writing()
+            await self._cleanup_on_error()
+            nursery.cancel_scope.cancel()
+
+    async def _read_frames(self) -> None:
         try:
             while not self.event_shutting_down.is_set():
-                _, kind, flags, stream_id, length = _HEADER.unpack(await self._channel.read(_HEADER.size))
+                _, kind, flags, stream_id, length = HEADER.unpack(await self._channel.read(HEADER.size))
                 if kind == yamux.TYPE_DATA:
                     await self._on_stream_frame(stream_id, flags, await self._read_data(length), 0)
                 elif kind == yamux.TYPE_WINDOW_UPDATE:
                     await self._on_stream_frame(stream_id, flags, b"", length)
                 elif kind == yamux.TYPE_PING and flags & yamux.FLAG_SYN:
-                    await self._write_frame(_HEADER.pack(0, yamux.TYPE_PING, yamux.FLAG_ACK, 0, length))
+                    self._writer.send(HEADER.pack(0, yamux.TYPE_PING, yamux.FLAG_ACK, 0, length))
                 elif kind == yamux.TYPE_PING:
                     self._ping_event.set()
                 elif kind == yamux.TYPE_GO_AWAY:
@@ -155,7 +117,6 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
         except Exception as error:
             # A failure on one connection must not stop the node.
             log.debug(LogEvent("stream_ended", peer=self.peer_id, error=repr(error)))
-        await self._cleanup_on_error()
 
     async def _read_data(self, length: int) -> bytearray:
         if length > yamux.MAX_WINDOW_SIZE:
@@ -173,21 +134,22 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
     async def _on_stream_frame(self, stream_id: int, flags: int, data: bytes | bytearray, credit_bytes: int) -> None:
         stream = self.streams.get(stream_id)
         if not flags & yamux.FLAG_SYN:
-            if stream is not None:
+            if isinstance(stream, Stream):
                 self._update(stream, flags, data, credit_bytes)
         elif stream_id in self._in_use or stream_id % 2 == self.next_stream_id % 2:  # One side has the odd ids, the other the even ones.
-            await self._write_flag(yamux.FLAG_RST, stream_id)
+            self._send_flag(yamux.FLAG_RST, stream_id)
         else:
-            stream = _Stream(stream_id, self, False)
-            self._register(stream)
+            stream = self._add_stream(stream_id)
             self._update(stream, flags, data, credit_bytes)
             if not stream.closed:
-                await self._write_flag(yamux.FLAG_ACK, stream_id)
+                self._send_flag(yamux.FLAG_ACK, stream_id)
             await self.new_stream_send_channel.send(stream)
 
-    def _update(self, stream: YamuxStream, flags: int, data: bytes | bytearray, credit_bytes: int) -> None:
+    def _update(self, stream: Stream, flags: int, data: bytes | bytearray, credit_bytes: int) -> None:
         """Apply a frame to its stream, and wake the stream's reader if there is news for it."""
-        stream.send_window += credit_bytes
+        if credit_bytes:
+            stream.on_credit(credit_bytes)
+        stream.on_progress(len(data) + credit_bytes)
         stream.recv_window = max(0, stream.recv_window - len(data))
         self.stream_buffers[stream.stream_id] += data
         if flags & yamux.FLAG_FIN:
@@ -196,25 +158,17 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
         if flags & yamux.FLAG_RST:
             stream.closed = True
             stream.reset_received = True
+            stream.stop_writing()
         if data or stream.recv_closed or stream.closed:
             self.stream_events[stream.stream_id].set()
         if stream.closed:
             self._finalize_stream_locked(stream, fully_closed=True)
 
 
-async def forget_stream(stream: YamuxStream) -> None:
+def forget_stream(stream: YamuxStream) -> None:
     """Drop a stream that nobody will read again. Yamux would keep it, and buffer its data, until the peer closes its side too."""
-    async with stream.conn.streams_lock:
-        abandon_stream(stream)
-        stream.conn.stream_buffers.get(stream.stream_id, bytearray()).clear()
-        stream.conn._finalize_stream_locked(stream, fully_closed=True)
-
-
-def abandon_stream(stream: YamuxStream) -> None:
-    """Mark a stream as closed and release its slot, without notifying the peer. Yamux's periodic sweep then drops its buffer."""
     stream.closed = True
     stream.send_closed = True
     stream.recv_closed = True
-    stream._closed_at = trio.current_time()
-    # With `fully_closed=False`, the call changes nothing that the connection's lock protects.
-    stream.conn._finalize_stream_locked(stream, fully_closed=False)
+    stream.conn.stream_buffers.get(stream.stream_id, bytearray()).clear()
+    stream.conn._finalize_stream_locked(stream, fully_closed=True)

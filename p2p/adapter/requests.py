@@ -7,7 +7,9 @@ involving the node.
 from __future__ import annotations
 
 import logging
+from collections import defaultdict
 from collections.abc import Callable
+from functools import partial
 from typing import Final
 
 import trio
@@ -18,11 +20,16 @@ from libp2p.network.exceptions import SwarmException
 from libp2p.peer.id import ID
 
 from p2p.adapter.closing import end_stream
+from p2p.adapter.flow.deadlines import Deadlines
+from p2p.adapter.flow.quotas import HeldResponses, Slots
+from p2p.adapter.flow.stream import muxed
 from p2p.adapter.frames import FrameReader, MalformedFrameError, StreamEndedError, frame_of
 from p2p.adapter.guard import Guard
 from p2p.adapter.identity import peer_id_from
 from p2p.limits import MessageLimit
+from p2p.messages import Request, request_type
 from p2p.network import REQUEST_BYTES_MAX, REQUESTS_PER_PEER_MAX, RESPONSE_BYTES_MAX, Observe, RequestFailed, RequestFailure, RequestHandler
+from p2p.transfers import BULK_BYTES_MIN, may_be_bulk
 from primitives.errors import EncodingReason, PeerReason, Rejection
 from primitives.support.log_events import LogEvent
 
@@ -45,6 +52,7 @@ class Requests:
         observe: Observe,
         on_activity: Callable[[ID], None],
         response_timeout_seconds: float,
+        deadlines: Deadlines,
         protocol: TProtocol = SYNC_PROTOCOL,
     ) -> None:
         self._protocol = protocol
@@ -57,7 +65,9 @@ class Requests:
         self._observe = observe
         self._on_activity = on_activity
         self._response_timeout_seconds = response_timeout_seconds
-        self._outgoing: dict[ID, trio.CapacityLimiter] = {}
+        self._deadlines = deadlines
+        self._held = HeldResponses(observe)
+        self._outgoing: defaultdict[ID, Slots] = defaultdict(Slots)
         self._serving: dict[ID, int] = {}
         host.set_stream_handler(protocol, self.serve)
 
@@ -68,7 +78,7 @@ class Requests:
     async def send(self, peer: ID, payload: bytes, timeout_seconds: float, connection: INetConn | None = None) -> bytes:
         """Send a request and return the response. Waiting in the queue and the exchange may each take `timeout_seconds`.
 
-        The request uses `connection`, or else any connection to the peer.
+        Progress extends both, if the request may be bulk. The request uses `connection`, or else any connection to the peer.
 
         Raises:
             RequestFailed: see `RequestFailure`.
@@ -102,16 +112,25 @@ class Requests:
         limit = self._limit_of(payload)
         if not self._guard.may_request(peer, limit, len(payload)):
             raise RequestFailed(RequestFailure.OVER_RATE, f"the {limit.name} request was not sent: it would exceed the peer's rate limit")
-        slots = self._outgoing.setdefault(peer, trio.CapacityLimiter(REQUESTS_PER_PEER_MAX))
-        with trio.move_on_after(timeout_seconds) as timeout:
-            async with slots:
+        kind = self._type_of(payload)
+        await trio.lowlevel.checkpoint_if_cancelled()
+        with self._deadlines.move_on_after(peer, timeout_seconds, follows_progress=may_be_bulk(kind)) as timeout:
+            async with self._outgoing[peer].hold(kind):
                 if payload:  # a ping keeps its deadline, so that a frozen peer is noticed in time
                     # With one deadline for both, every request of a long queue would start too late to finish.
-                    timeout.deadline = trio.current_time() + timeout_seconds
+                    timeout.restart()
                 response = await self._exchange(peer, payload, connection)
             self._guard.charge_response(peer, limit, len(response))
             return response
         raise RequestFailed(RequestFailure.TIMEOUT, f"the peer request did not complete within {timeout_seconds} s")
+
+    def _type_of(self, payload: bytes) -> type[Request] | None:
+        return request_type(payload) if self._protocol == SYNC_PROTOCOL else None
+
+    def _reader_of(self, peer: ID, stream: INetStream, frame_bytes_max: int) -> FrameReader:
+        """Return a reader for a request's stream, and count the stream's traffic as progress from now on."""
+        muxed(stream).on_progress = partial(self._deadlines.on_progress, peer)
+        return FrameReader(stream, frame_bytes_max, muxed(stream).meter)
 
     async def _exchange(self, peer: ID, payload: bytes, connection: INetConn | None) -> bytes:
         stream = None
@@ -120,8 +139,12 @@ class Requests:
         is_expected = self._protocol == SYNC_PROTOCOL
         try:
             stream = await self._open(peer, connection)
-            await stream.write(b"".join(map(frame_of, (*self._negotiation, payload) if is_expected else self._negotiation)))
-            frames = FrameReader(stream, RESPONSE_BYTES_MAX)
+            frames = self._reader_of(peer, stream, RESPONSE_BYTES_MAX)
+            opening = b"".join(map(frame_of, self._negotiation))
+            if is_expected and len(payload) >= BULK_BYTES_MIN:
+                await stream.write(opening)  # The peer's timeout for the negotiation is fixed, so it must not wait as bulk.
+                opening = b""
+            await stream.write(opening + frame_of(payload) if is_expected else opening)
             for expected in self._negotiation:
                 if await frames.read_frame() != expected:
                     failure = RequestFailure.REFUSED if is_expected else RequestFailure.UNSUPPORTED
@@ -163,8 +186,7 @@ class Requests:
         self._serving[peer] = busy + 1
         result = "timeout"
         try:
-            with trio.move_on_after(self._response_timeout_seconds):
-                result = await self._serve(peer, stream)
+            result = await self._serve(peer, stream)
         finally:
             self._serving[peer] -= 1
             if not self._serving[peer]:
@@ -174,21 +196,10 @@ class Requests:
 
     async def _serve(self, peer: ID, stream: INetStream) -> str:
         try:
-            request = await FrameReader(stream, REQUEST_BYTES_MAX).read_frame()
-            limit = self._limit_of(request)
-            if len(request) > limit.bytes_max + 1:
-                # The request type takes one extra byte.
-                self._guard.blame(peer, EncodingReason.TOO_LARGE)
-                return "too_large"
-            if not self._guard.allows(peer, limit, len(request)):
-                return "over_rate"
-            self._on_activity(peer)
-            response = await self._handler(peer_id_from(peer), request) if request else b""
-            if len(response) > RESPONSE_BYTES_MAX:
-                self._observe("p2p_limit_hits", {"limit": "response_bytes"}, 1)
-                return "too_large"
-            self._guard.charge(peer, limit, len(response))
-            await stream.write(frame_of(response))
+            request = None
+            with self._deadlines.move_on_after(peer, self._response_timeout_seconds, follows_progress=self._protocol == SYNC_PROTOCOL):
+                request = await self._reader_of(peer, stream, REQUEST_BYTES_MAX).read_frame()
+            return "timeout" if request is None else await self._respond(peer, stream, request)
         except Rejection as error:
             self._guard.blame(peer, error.reason)
             return error.reason.code
@@ -201,4 +212,29 @@ class Requests:
             # A bug in our handler must not let a peer stop the node.
             log.exception(LogEvent("request_handler_failed", peer=peer))
             return "failed"
-        return "ok"
+
+    async def _respond(self, peer: ID, stream: INetStream, request: bytes) -> str:
+        """Check a request, run the handler and write the response. Return the result's label."""
+        limit = self._limit_of(request)
+        if len(request) > limit.bytes_max + 1:
+            # The request type takes one extra byte.
+            self._guard.blame(peer, EncodingReason.TOO_LARGE)
+            return "too_large"
+        if not self._guard.allows(peer, limit, len(request)):
+            return "over_rate"
+        self._on_activity(peer)
+        with trio.move_on_after(self._response_timeout_seconds) as handling:
+            response = await self._handler(peer_id_from(peer), request) if request else b""
+        if handling.cancelled_caught:
+            return "timeout"
+        if len(response) > RESPONSE_BYTES_MAX:
+            self._observe("p2p_limit_hits", {"limit": "response_bytes"}, 1)
+            return "too_large"
+        self._guard.charge(peer, limit, len(response))
+        response = frame_of(response)  # Only one copy stays in memory during the write.
+        with (
+            self._held.hold(peer, len(response), is_stranger=self._guard.is_stranger(peer)) as is_held,
+            self._deadlines.move_on_after(peer, self._response_timeout_seconds, follows_progress=is_held) as writing,
+        ):
+            await stream.write(response)
+        return "timeout" if writing.scope.cancelled_caught else "ok"

@@ -18,9 +18,12 @@ from multiaddr import Multiaddr
 from p2p.adapter.assembly import Notifee
 from p2p.adapter.connections import Connections
 from p2p.adapter.events import EventQueue
+from p2p.adapter.flow.deadlines import Deadlines
+from p2p.adapter.flow.meter import LinkPorts, SlowTransfers
 from p2p.adapter.gossip import Gossip, GossipPorts
 from p2p.adapter.guard import Guard
 from p2p.adapter.liveness import Liveness
+from p2p.adapter.muxer import BoundedYamuxSelector
 from p2p.adapter.requests import GREETING_PROTOCOL, Requests
 from p2p.adapter.streams import InboundStreams
 from p2p.limits import GREETING_LIMIT, MessageLimit, request_limit
@@ -61,7 +64,7 @@ class Session:
         settings: NetworkSettings,
         observe: Observe,
     ) -> None:
-        """Add the protocols to a host that speaks none yet. `topics` and `kept`, the configured peers, are live views."""
+        """Add the muxer and the protocols to a host that speaks none yet. `topics` and `kept`, the configured peers, are live views."""
         self._host = host
         self._topics = topics
         self._settings = settings
@@ -69,6 +72,8 @@ class Session:
         self.connections = Connections(host, guard, kept, queue, settings, observe)
         self._liveness = Liveness(settings, observe)
         self._streams = InboundStreams(host._swarm_stream_handler, guard, self.connections.is_blocked, observe)
+        deadlines = Deadlines()
+        slow_transfers = SlowTransfers(queue.put)
         make_requests = functools.partial(
             Requests,
             host=host,
@@ -76,6 +81,7 @@ class Session:
             observe=observe,
             on_activity=self._liveness.on_heard,
             response_timeout_seconds=settings.response_timeout_seconds,
+            deadlines=deadlines,
         )
         self.requests = make_requests(handler=handlers.request, limit_of=handlers.limit_of)
         self.greetings = (
@@ -96,6 +102,8 @@ class Session:
         for topic, (limit, decoder) in topics.items():
             self.gossip.add_topic(topic, limit, decoder)
         swarm = host.get_network()
+        link_ports = LinkPorts(observe, slow_transfers.report, self._liveness.on_heard, deadlines.on_progress)
+        swarm.upgrader.muxer_multistream = BoundedYamuxSelector(swarm.upgrader.muxer_multistream.negotiate_timeout, link_ports)
         swarm.set_stream_handler(self._streams.serve)
         swarm.notifees[:] = [notifee for notifee in swarm.notifees if isinstance(notifee, PubsubNotifee)]
         swarm.register_notifee(Notifee(self._on_connected, self._on_disconnected))
@@ -122,7 +130,6 @@ class Session:
                         scope.deadline = trio.current_time() + self._settings.shutdown_seconds
                         nursery.cancel_scope.cancel()
                         with trio.CancelScope(shield=True):
-                            # A task that is writing a frame cannot be cancelled, but stops when its socket closes.
                             await self.connections.cut_all()
                     await self.connections.close_sockets()
             except Exception as error:

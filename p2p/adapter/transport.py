@@ -6,6 +6,7 @@ import errno
 import logging
 import socket
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, Final
 
 import trio
@@ -22,6 +23,8 @@ from primitives.support.log_events import LogEvent
 
 log = logging.getLogger(__name__)
 
+KERNEL_UNSENT_BYTES_MAX: Final = 8 * 1024
+"""A socket with this much unsent data is not writable (TCP_NOTSENT_LOWAT). Data in flight does not count."""
 _LISTEN_BACKLOG: Final = 128
 _TCP_RTO_MAX_MS: Final = 44
 """Number of the Linux socket option TCP_RTO_MAX_MS, which Python does not define."""
@@ -62,6 +65,12 @@ def set_tcp_timeouts(stream: trio.SocketStream, settings: NetworkSettings) -> No
         log.debug(LogEvent("retransmit_limit_unsupported", error=repr(error)))
 
 
+def limit_unsent_data(stream: trio.SocketStream) -> None:
+    """Keep little unsent data in the kernel, where a vote cannot overtake it. Do nothing if the system lacks the option."""
+    with suppress(AttributeError, OSError):
+        stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, KERNEL_UNSENT_BYTES_MAX)
+
+
 class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
     """TCP transport that listens on an already bound socket and tracks the sockets that it dials."""
 
@@ -85,6 +94,7 @@ class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
             raise OpenConnectionError(f"{maddr} did not answer within {self._settings.dial_timeout_seconds:g} s") from error
         stream = connection.stream.stream
         set_tcp_timeouts(stream, self._settings)
+        limit_unsent_data(stream)
         self._dialled = {dialled for dialled in self._dialled if dialled.socket.fileno() >= 0}
         self._dialled.add(stream)
         return connection  # type: ignore[no-any-return]
@@ -137,6 +147,7 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
             await trio.aclose_forcefully(socket_stream)
             return
         set_tcp_timeouts(socket_stream, self._settings)
+        limit_unsent_data(socket_stream)
         stream = _WatchedStream(socket_stream)
         try:
             async with trio.open_nursery() as nursery:

@@ -167,6 +167,27 @@ async def connected_pair(folder, **options):
         yield node, peer, connection
 
 
+def hold_writes(connection):
+    """Make a connection's socket take no bytes. Return the events `held`, which a refused write sets, and `release`."""
+    held = trio.Event()
+    release = trio.Event()
+    channel = connection.muxed_conn._channel
+    send = channel._send_nowait
+    wait_writable = channel.wait_writable
+
+    def send_once_released(packets):
+        held.set()
+        return send(packets) if release.is_set() else 0
+
+    async def wait_until_released():
+        await wait_writable()
+        await release.wait()
+
+    channel._send_nowait = send_once_released
+    channel.wait_writable = wait_until_released
+    return held, release
+
+
 class Attacker:
     """A stock libp2p host that sends arbitrary data, and dials only on request."""
 

@@ -5,15 +5,15 @@ import trio
 import trio.testing
 
 from p2p.adapter.identity import identity_of
-from p2p.network import PeerDisconnected, RequestFailed
+from p2p.network import PeerDisconnected
 from tests.idle_clock import stall
-from tests.p2p.adapter.harness import TOPIC, connected_pair, connections_of, keep_each_other
+from tests.p2p.adapter.harness import TOPIC, connected_pair, connections_of, hold_writes, keep_each_other
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.network
 
 STALL_SECONDS = 6.0
-"""Longer than the timeouts for closing a connection and for opening or closing a stream."""
+"""Longer than the timeouts for closing a connection and for opening a stream."""
 
 
 @pytest.mark.parametrize("moment", ["closing", "removed"])
@@ -38,17 +38,17 @@ async def test_peer_is_unlisted_and_can_reconnect_after_a_stall_during_its_disco
 
 async def stall_while_congested(connection, start):
     """Call `start`, and let all timeouts for streams expire while no frame can be written to the connection."""
-    async with connection.muxed_conn._write_lock:
-        start()
-        await trio.testing.wait_all_tasks_blocked()
-        stall(STALL_SECONDS)
-        await trio.testing.wait_all_tasks_blocked()
+    _, release = hold_writes(connection)
+    start()
+    await trio.testing.wait_all_tasks_blocked()
+    stall(STALL_SECONDS)
+    await trio.testing.wait_all_tasks_blocked()
+    release.set()
 
 
-async def test_stream_that_is_not_opened_in_time_releases_its_slot(tmp_path):
+async def test_stream_is_opened_however_long_the_connection_is_congested(tmp_path):
     async def request():
-        with pytest.raises(RequestFailed):
-            await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
+        assert await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"echo:?"
 
     async with connected_pair(tmp_path) as (node, peer, connection):
         slots = connection.muxed_conn.stream_backlog_semaphore
@@ -58,7 +58,7 @@ async def test_stream_that_is_not_opened_in_time_releases_its_slot(tmp_path):
         assert slots.value == free
 
 
-async def test_stream_that_is_not_reset_in_time_releases_its_slot(tmp_path):
+async def test_stream_that_is_reset_on_a_congested_connection_releases_its_slot(tmp_path):
     received = trio.Event()
 
     async def handler(peer, request):

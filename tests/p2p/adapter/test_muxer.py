@@ -8,39 +8,16 @@ import trio.testing
 from libp2p.stream_muxer.yamux import yamux
 
 from p2p.adapter import muxer
+from p2p.adapter.flow.writer import STALL_TIMEOUT_SECONDS
 from p2p.adapter.frames import frame_of
 from p2p.adapter.identity import identity_of
-from p2p.adapter.muxer import FRAME_WRITE_TIMEOUT_SECONDS
 from p2p.adapter.requests import SYNC_PROTOCOL
 from p2p.network import PeerDisconnected, RequestFailed
 from tests.idle_clock import stall
-from tests.p2p.adapter.harness import FAST, connected_pair, connections_of, nodes_in, running
+from tests.p2p.adapter.harness import FAST, connected_pair, connections_of, hold_writes, nodes_in, running
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.network
-
-
-def hold_writes(connection):
-    """Block the socket's writes, which are already encrypted, until it closes. Return the events `held` and `release`."""
-    held = trio.Event()
-    release = trio.Event()
-    socket_stream = connection.muxed_conn.secured_conn.conn.read_writer.read_write_closer.stream.stream
-    send_all = socket_stream.send_all
-    aclose = socket_stream.aclose
-
-    async def send_later(data):
-        held.set()
-        await release.wait()
-        await send_all(data)
-
-    async def close_and_release():
-        await aclose()
-        release.set()
-
-    connection.muxed_conn._channel._send_nowait = lambda packets: 0
-    socket_stream.send_all = send_later
-    socket_stream.aclose = close_and_release
-    return held, release
 
 
 async def test_cancelled_write_leaves_the_connection_usable(tmp_path):
@@ -65,7 +42,9 @@ async def test_peer_is_disconnected_when_a_frame_cannot_be_written_in_time(tmp_p
         held, _ = hold_writes(connection)
         nursery.start_soon(request)
         await held.wait()
-        stall(FRAME_WRITE_TIMEOUT_SECONDS)
+        await trio.testing.wait_all_tasks_blocked()
+        stall(STALL_TIMEOUT_SECONDS)
+        await node.until(lambda: node.count("p2p_limit_hits", limit="write_stall") == 1)
         await node.until(lambda: PeerDisconnected(peer.peer_id) in node.received)
 
 

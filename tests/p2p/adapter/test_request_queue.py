@@ -6,6 +6,7 @@ from unittest.mock import Mock
 
 import trio
 
+from p2p.adapter.flow.deadlines import Deadlines
 from p2p.adapter.requests import Requests
 from p2p.network import REQUESTS_PER_PEER_MAX, RequestFailed
 
@@ -15,7 +16,9 @@ TIMEOUT_SECONDS, EXCHANGE_SECONDS = 6, 4
 class SlowPeer(Requests):
     def __init__(self):
         self.results = Counter()
-        super().__init__(Mock(), Mock(), Mock(), Mock(), lambda name, labels, value: self.results.update([labels["result"]]), Mock(), 1)
+        super().__init__(
+            Mock(), Mock(), Mock(), Mock(), lambda name, labels, value: self.results.update([labels["result"]]), Mock(), 1, Deadlines()
+        )
 
     async def _exchange(self, peer, payload, connection):
         await trio.sleep(EXCHANGE_SECONDS)

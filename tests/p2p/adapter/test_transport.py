@@ -60,4 +60,4 @@ def test_tcp_user_timeout_is_set_when_retransmit_limit_option_is_unsupported():
 
     stream = OldSystem()
     set_tcp_timeouts(stream, NetworkSettings())
-    assert stream.options == {socket.TCP_USER_TIMEOUT: 6000}
+    assert stream.options == {socket.TCP_USER_TIMEOUT: 20_000}

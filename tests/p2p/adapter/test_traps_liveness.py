@@ -25,6 +25,7 @@ from libp2p.stream_muxer.yamux.yamux import PROTOCOL_ID as YAMUX_PROTOCOL
 from libp2p.stream_muxer.yamux.yamux import Yamux
 from multiaddr import Multiaddr
 
+from p2p.adapter.flow.stream import CREDIT_TIMEOUT_SECONDS
 from p2p.adapter.frames import FrameReader, frame_of
 from p2p.adapter.identity import identity_of
 from p2p.adapter.requests import SYNC_PROTOCOL
@@ -39,6 +40,7 @@ from p2p.network import (
     RequestFailure,
 )
 from primitives.errors import EncodingReason, InvalidEncoding
+from tests.idle_clock import stall
 from tests.p2p.adapter.harness import (
     FAST,
     PATIENT,
@@ -79,6 +81,7 @@ async def test_peer_that_stops_reading_does_not_block_others_and_recovers_later(
         for number in range(30):
             sender.network.publish(TOPIC, number.to_bytes(2, "big") * 50_000)
             await reader.until(lambda number=number: len(reader.payloads()) == number + 1)
+        stall(CREDIT_TIMEOUT_SECONDS)
         await sender.until(lambda: sender.count("p2p_streams_lost") == 1)
         reading.set()
         with trio.fail_after(HANG_TIMEOUT_SECONDS):
