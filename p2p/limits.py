@@ -289,7 +289,7 @@ STREAM_LIMIT = MessageLimit(
     depth_max=0,
     messages=Rate(512, 2048),
     bytes=Rate(1, 1),
-    reason="one per request and one for gossip: more than all kinds of requests together",
+    reason="one per request and two for gossip: more than all kinds of requests together",
 )
 FRAME_LIMIT = MessageLimit(
     name="frames",

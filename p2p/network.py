@@ -27,9 +27,9 @@ STRANGERS_EVENTS_MAX: Final = 1024
 EVENT_BYTES_MAX: Final = 64 * 1024 * 1024
 """Maximum total size of the gossip payloads in the node's event queue. Further messages are dropped, which a metric records."""
 OUTBOUND_FRAMES_MAX: Final = 1024
-"""Maximum number of gossip messages queued for sending to one peer. Further messages are dropped, which a metric records."""
+"""Maximum number of gossip messages queued per peer and priority. Further messages are dropped, which a metric records."""
 OUTBOUND_BYTES_MAX: Final = 16 * 1024 * 1024
-"""Maximum total size of the gossip messages queued for one peer. Further messages are dropped, which a metric records."""
+"""Maximum total size of the gossip messages queued per peer and priority. Further messages are dropped, which a metric records."""
 WAITING_MESSAGES_MAX: Final = 256
 """Capacity of the queue, one per topic, of our own gossip messages that cannot be published yet. When full, it drops the oldest."""
 PUBLISH_TIMEOUT_SECONDS: Final = 10.0

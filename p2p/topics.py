@@ -36,6 +36,11 @@ class Topic:
         return f"/shardnet/{genesis_root[:8].hex()}/{self.kind}/{self.chain}"
 
 
+def is_deferrable(topic_name: str) -> bool:
+    """Return whether a topic's messages yield to all others on a congested link. Users decide their volume."""
+    return topic_name.rpartition("/")[0].endswith((TopicKind.TRANSACTIONS, TopicKind.RECEIPTS))
+
+
 def topics_of(shard_count: int, rules_version: int) -> tuple[Topic, ...]:
     """Return all gossip topics of a network."""
     consensus = tuple(Topic(TopicKind.CONSENSUS, chain) for chain in range(shard_count + 1))

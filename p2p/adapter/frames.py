@@ -1,25 +1,15 @@
-"""Length-prefixed frames over streams, and the bounded queue of frames to write to a peer."""
+"""Length-prefixed frames over streams."""
 
 from __future__ import annotations
 
-from collections import OrderedDict, deque
-from itertools import count
 from typing import Final, Protocol
 
-import trio
 from libp2p.utils.varint import encode_uvarint
 
 from p2p.adapter.flow.meter import ArrivalMeter
-from p2p.network import OUTBOUND_BYTES_MAX, OUTBOUND_FRAMES_MAX
 from p2p.transfers import BULK_BYTES_MIN
 
 READ_CHUNK_BYTES: Final = 64 * 1024
-COALESCED_BYTES_MAX: Final = 256 * 1024
-"""Queued frames are combined into one write until it reaches this size."""
-RELAY_DELAY_SECONDS: Final = 0.02
-"""Longest time that control frames and relayed messages are held back, so that several share one write and cost less CPU time."""
-CONTROL_FRAMES_MAX: Final = 1024
-"""Maximum number of gossip control frames queued for a peer. They have their own queue, so a flood of messages cannot crowd them out."""
 _LENGTH_BYTES_MAX: Final = 5
 
 
@@ -106,85 +96,6 @@ def frame_of(content: bytes) -> bytes:
 EMPTY_FRAME: Final = frame_of(b"")
 
 
-class OutboundQueue:
-    """Queue of frames to write to one peer. Only one task drains the queue, because concurrent writes would corrupt the stream."""
-
-    def __init__(self) -> None:
-        self._messages: OrderedDict[bytes | int, bytes] = OrderedDict()
-        """Queued message frames. A relayed message is keyed by its id, so that `forget` can find it. Others get a sequence number."""
-        self._numbers = count()
-        self._control: deque[bytes] = deque()
-        self._message_bytes = 0
-        self._wake = trio.Event()
-        self._hurry = trio.Event()
-        self._closed = False
-        self._is_quiet = False
-
-    def push(self, frame: bytes, *, control: bool = False, relayed_id: bytes | None = None) -> bool:
-        """Queue a frame for sending. Return False if it was dropped because the queue is full or closed.
-
-        Pass `relayed_id`, the message's id, when relaying gossip. Relayed and `control` frames may wait up to `RELAY_DELAY_SECONDS`.
-        """
-        if self._closed:
-            return False
-        if control:
-            if len(self._control) >= CONTROL_FRAMES_MAX:
-                return False
-            self._control.append(frame)
-        else:
-            if len(self._messages) >= OUTBOUND_FRAMES_MAX or self._message_bytes + len(frame) > OUTBOUND_BYTES_MAX:
-                return False
-            if relayed_id is not None:
-                self.forget(relayed_id)
-            self._messages[next(self._numbers) if relayed_id is None else relayed_id] = frame
-            self._message_bytes += len(frame)
-        self._wake.set()
-        if not (control or relayed_id is not None):
-            self._hurry.set()
-        return True
-
-    def forget(self, relayed_id: bytes) -> None:
-        """Remove a relayed message from the queue, because the peer already has it."""
-        self._message_bytes -= len(self._messages.pop(relayed_id, b""))
-
-    def keep_alive(self) -> None:
-        """Queue an empty frame if the connection was idle since the last call, so that the peer knows we are alive."""
-        if self._is_quiet and not self:
-            self.push(EMPTY_FRAME, control=True)
-            self._hurry.set()  # On an idle connection, a delay would only cost another wake-up.
-        self._is_quiet = True
-
-    async def take(self) -> bytes | None:
-        """Wait for frames and return a batch of them as one byte string, control frames first. Return None once the queue is closed."""
-        while not (self._control or self._messages):
-            if self._closed:
-                return None
-            self._wake = trio.Event()
-            self._hurry = trio.Event()
-            await self._wake.wait()
-            if not self._hurry.is_set():
-                with trio.move_on_after(RELAY_DELAY_SECONDS):
-                    await self._hurry.wait()
-        if self._closed:
-            return None
-        taken = bytearray()
-        while self._control and len(taken) < COALESCED_BYTES_MAX:
-            taken += self._control.popleft()
-        while self._messages and len(taken) < COALESCED_BYTES_MAX:
-            _, frame = self._messages.popitem(last=False)
-            self._message_bytes -= len(frame)
-            taken += frame
-        self._is_quiet = taken == EMPTY_FRAME
-        return bytes(taken)
-
-    def close(self) -> None:
-        """Discard the queued frames and make the writer task exit."""
-        self._closed = True
-        self._messages.clear()
-        self._control.clear()
-        self._message_bytes = 0
-        self._wake.set()
-        self._hurry.set()
-
-    def __len__(self) -> int:
-        return len(self._messages) + len(self._control)
+def negotiation_of(protocol: str) -> tuple[bytes, bytes]:
+    """Return the contents of the frames that select a stream's protocol. A peer that speaks it echoes them."""
+    return (b"/multistream/1.0.0\n", protocol.encode() + b"\n")

@@ -23,8 +23,10 @@ from libp2p.pubsub.pubsub import Pubsub
 from libp2p.pubsub.validators import PUBSUB_SIGNING_PREFIX
 
 from p2p import limits
+from p2p.adapter.flow.lanes import BULK_PROTOCOL, write_gossip
+from p2p.adapter.flow.outbound import OutboundQueue
 from p2p.adapter.flow.stream import muxed
-from p2p.adapter.frames import FrameReader, MalformedFrameError, OutboundQueue, StreamEndedError, frame_of
+from p2p.adapter.frames import FrameReader, MalformedFrameError, StreamEndedError, frame_of
 from p2p.adapter.guard import Guard
 from p2p.adapter.identity import peer_id_from
 from p2p.adapter.router import Router, SeenMessages
@@ -82,6 +84,7 @@ class GossipPorts:
     known_peers: Callable[[], bool]
     """Callback that returns whether the node has any connected or configured peers. If it has none, publishing is skipped."""
     screen: Screen
+    has_slow_links: Callable[[], bool]
 
 
 class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
@@ -98,7 +101,9 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self._opening: set[ID] = set()
         self._publish_timeout_seconds = settings.publish_timeout_seconds
         self._ports = ports
-        super().__init__(host, Router(settings, ports.observe, self.flush_waiting), strict_signing=True, max_inbound_rpc_size=RPC_BYTES_MAX)
+        router = Router(settings, ports.observe, self.flush_waiting, ports.has_slow_links)
+        super().__init__(host, router, strict_signing=True, max_inbound_rpc_size=RPC_BYTES_MAX)
+        host.set_stream_handler(BULK_PROTOCOL, self._serve_bulk)
         self.seen_messages.stop()
         self.seen_messages = SeenMessages()
         # With libp2p's counter, which starts at the time in seconds, a restarted node would repeat numbers and be ignored.
@@ -130,7 +135,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
     def _announce(self, topic: str, *, subscribe: bool) -> None:
         packet = rpc_pb2.RPC(subscriptions=[rpc_pb2.RPC.SubOpts(subscribe=subscribe, topicid=topic)])
         for queue in self.peer_queues.values():
-            if not queue.push(frame_of(packet.SerializeToString()), control=True):
+            if not queue.push_control(frame_of(packet.SerializeToString())):
                 self._ports.observe("p2p_limit_hits", {"limit": "outbound_control"}, 1)
 
     def get_hello_packet(self) -> Any:
@@ -217,6 +222,23 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         """Read a peer's frames until its stream ends. A malformed frame disconnects that peer and affects no other."""
         peer = stream.muxed_conn.peer_id
         self._inbound[peer] = self._inbound.get(peer, 0) + 1
+        try:
+            await self._read_frames(peer, stream)
+        finally:
+            # Keep our outbound stream open. If each end closed one stream when it lost the other, they would reopen in a loop.
+            self._inbound[peer] -= 1
+            if not self._inbound[peer]:
+                del self._inbound[peer]
+                self._forget_all_subscriptions(peer)
+                for members in self.router.mesh.values():
+                    members.discard(peer)
+
+    async def _serve_bulk(self, stream: INetStream) -> None:
+        """Read a peer's stream of bulk messages. Its end does not affect the peer's subscriptions."""
+        await self._read_frames(stream.muxed_conn.peer_id, stream)
+        await stream.reset()
+
+    async def _read_frames(self, peer: ID, stream: INetStream) -> None:
         reader = FrameReader(stream, self.max_inbound_rpc_size, muxed(stream).meter)
         try:
             while True:
@@ -230,14 +252,6 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             self._ports.on_malformed(peer)
         except (StreamEndedError, IOException) as error:
             log.debug(LogEvent("stream_ended", peer=peer, error=repr(error)))
-        finally:
-            # Keep our outbound stream open. If each end closed one stream when it lost the other, they would reopen in a loop.
-            self._inbound[peer] -= 1
-            if not self._inbound[peer]:
-                del self._inbound[peer]
-                self._forget_all_subscriptions(peer)
-                for members in self.router.mesh.values():
-                    members.discard(peer)
 
     async def _on_frame(self, peer: ID, content: bytes) -> None:
         if self._ports.guard.is_blocked(peer) or not self._ports.guard.allows(peer, limits.FRAME_LIMIT, len(content)):
@@ -325,6 +339,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         if received is None:
             return
         self._count(topic, "accepted")
+        await self.router.decline_copies(msg_forwarder, message_id, topic, len(msg.data))
         self._ports.deliver(received, guard.is_stranger(msg_forwarder))
         if guard.may_relay(msg_forwarder, subscribed.limit, len(msg.data), topic):
             await self.router.publish(msg_forwarder, msg)
@@ -366,7 +381,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             self._opening.discard(peer_id)
         self.router.add_peer(peer_id, stream.get_protocol())
         queue = OutboundQueue()
-        queue.push(frame_of(self.get_hello_packet().SerializeToString()), control=True)
+        queue.push_control(frame_of(self.get_hello_packet().SerializeToString()))
         self.peers[peer_id] = stream
         self.peer_queues[peer_id] = queue
         self.manager.run_task(self.handle_sending_messages, peer_id, stream, queue)
@@ -377,11 +392,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
     async def handle_sending_messages(self, peer_id: ID, stream: INetStream, queue: OutboundQueue) -> None:  # type: ignore[override]
         """Write a peer's queued frames to its stream. If the stream fails or ends, reset it, and open a new one if still connected."""
         try:
-            async with trio.open_nursery() as nursery:
-                nursery.start_soon(_cancel_once_ended, stream, nursery.cancel_scope)
-                while (frames := await queue.take()) is not None:
-                    await stream.write(frames)
-                nursery.cancel_scope.cancel()
+            await write_gossip(stream, queue)
         except* (IOException, ValueError) as error:
             log.debug(LogEvent("write_failed", peer=peer_id, error=repr(error)))
         finally:
@@ -392,17 +403,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
                 self.router.remove_peer(peer_id)
                 if self._peer_is_connected(peer_id):
                     self._schedule_peer_stream_retry(peer_id)
-        # No timeout: without the reset, the peer would keep the stream open. Only a shutdown cancels this task.
         await stream.reset()
-
-
-async def _cancel_once_ended(stream: INetStream, scope: trio.CancelScope) -> None:
-    """Wait until the peer closes the stream, then cancel `scope`. Without this, we would notice the close only at the next write."""
-    try:
-        await stream.read(1)
-    except (IOException, ValueError) as error:
-        log.debug(LogEvent("stream_ended", error=repr(error)))
-    scope.cancel()
 
 
 @lru_cache(maxsize=1024)

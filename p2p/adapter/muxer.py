@@ -149,7 +149,7 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
         """Apply a frame to its stream, and wake the stream's reader if there is news for it."""
         if credit_bytes:
             stream.on_credit(credit_bytes)
-        stream.on_progress(len(data) + credit_bytes)
+        stream.on_progress(len(data))
         stream.recv_window = max(0, stream.recv_window - len(data))
         self.stream_buffers[stream.stream_id] += data
         if flags & yamux.FLAG_FIN:

@@ -23,7 +23,7 @@ from p2p.adapter.closing import end_stream
 from p2p.adapter.flow.deadlines import Deadlines
 from p2p.adapter.flow.quotas import HeldResponses, Slots
 from p2p.adapter.flow.stream import muxed
-from p2p.adapter.frames import FrameReader, MalformedFrameError, StreamEndedError, frame_of
+from p2p.adapter.frames import FrameReader, MalformedFrameError, StreamEndedError, frame_of, negotiation_of
 from p2p.adapter.guard import Guard
 from p2p.adapter.identity import peer_id_from
 from p2p.limits import MessageLimit
@@ -56,8 +56,7 @@ class Requests:
         protocol: TProtocol = SYNC_PROTOCOL,
     ) -> None:
         self._protocol = protocol
-        self._negotiation = (b"/multistream/1.0.0\n", protocol.encode() + b"\n")
-        """The frames that select the protocol, which the peer echoes."""
+        self._negotiation = negotiation_of(protocol)
         self._host = host
         self._guard = guard
         self._limit_of = limit_of

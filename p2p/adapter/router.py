@@ -17,6 +17,7 @@ from libp2p.pubsub.pb import rpc_pb2
 from p2p.adapter.frames import frame_of
 from p2p.adapter.relay_filter import RelayFilter, is_peer_id
 from p2p.network import NetworkSettings, Observe
+from p2p.topics import is_deferrable
 
 CACHE_BYTES_MAX: Final = 32 * 1024 * 1024
 """Size of the cache of recent payloads, from which peers can fetch messages that they missed."""
@@ -37,6 +38,7 @@ FEW_PEERS_MAX: Final = 32
 
 For large messages, the threshold is lower: the maximum size of the mesh.
 """
+_MESSAGE_ID_BYTES_MAX: Final = 64
 _GOSSIP_HISTORY: Final = 6
 _GOSSIP_WINDOW: Final = 3
 _PRUNE_BACK_OFF_SECONDS: Final = 10
@@ -106,7 +108,9 @@ class _BoundedCache(MessageCache):  # type: ignore[misc,unused-ignore]
 class Router(GossipSub):  # type: ignore[misc,unused-ignore]
     """The GossipSub mesh router. Everything that it sends goes through the peers' outbound queues."""
 
-    def __init__(self, settings: NetworkSettings, observe: Observe, on_mesh_change: Callable[[], None]) -> None:
+    def __init__(
+        self, settings: NetworkSettings, observe: Observe, on_mesh_change: Callable[[], None], has_slow_links: Callable[[], bool]
+    ) -> None:
         super().__init__(
             protocols=[PROTOCOL_ID_V12],
             degree=settings.mesh_degree,
@@ -128,6 +132,9 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         self._observe = observe
         self._on_mesh_change = on_mesh_change
         self._relay_filter = RelayFilter()
+        self._has_slow_links = has_slow_links
+        self._requested = SeenMessages()
+        """The ids of the deferrable messages that were requested while links were slow."""
 
     def get_protocols(self) -> list[TProtocol]:
         """Return the only pubsub protocol that we support, GossipSub 1.2."""
@@ -139,19 +146,26 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         assert pubsub is not None, "the router is attached when pubsub is built"
         self.mcache.put(pubsub_msg)
         message_id = pubsub.get_message_id(pubsub_msg)
-        if len(pubsub_msg.data) >= IDONTWANT_BYTES_MIN and msg_forwarder != pubsub.my_id:
-            await self._emit_idontwant_for_message(message_id, pubsub_msg.topicIDs)
         frame = frame_of(rpc_pb2.RPC(publish=[pubsub_msg]).SerializeToString())
         recipients = self._get_peers_to_send(pubsub_msg.topicIDs, msg_forwarder, ID(pubsub_msg.from_id), message_id)
         topic = pubsub_msg.topicIDs[0]
         are_few = self.reaches_all(topic, len(pubsub_msg.data))
         if msg_forwarder == pubsub.my_id:
             for peer in list(pubsub.peer_topics.get(topic, ())) if are_few else recipients:
-                self._push(peer, frame)
+                self._push(peer, topic, message_id, frame)
             return
         for peer in recipients:
             if not (are_few and self._relay_filter.is_suppressed(peer, pubsub_msg.from_id, topic, message_id)):
-                self._push(peer, frame, relayed_id=message_id)
+                self._push(peer, topic, message_id, frame, is_relayed=True)
+
+    async def decline_copies(self, forwarder: ID, message_id: bytes, topic: str, size_bytes: int) -> None:
+        """Tell the mesh that this node has a large message. On slow links, tell all subscribers, because any may have it queued."""
+        if size_bytes < IDONTWANT_BYTES_MIN:
+            return
+        pubsub: Any = self.pubsub
+        senders = pubsub.peer_topics if self._has_slow_links() else self.mesh
+        for peer in senders.get(topic, set()) - {forwarder}:
+            await self.emit_idontwant([message_id], peer)
 
     def reaches_all(self, topic: str, size_bytes: int) -> bool:
         """Return whether `topic` has so few subscribers that we send our own message to all of them, instead of only to mesh peers."""
@@ -171,7 +185,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
     def _resume_relaying(self, author: bytes) -> None:
         wish = rpc_pb2.ControlMessage(iwant=[rpc_pb2.ControlIWant(messageIDs=[author])])
         for neighbour in self._relay_filter.resume_author(author):
-            self._push(neighbour, frame_of(rpc_pb2.RPC(control=wish).SerializeToString()), control=True)
+            self._push_control(neighbour, wish)
 
     def remove_peer(self, peer_id: ID) -> None:
         """Remove a disconnected peer, and ask our other neighbours to relay its gossip, which no longer reaches us directly."""
@@ -184,6 +198,10 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         for name in filter(is_peer_id, idontwant_msg.messageIDs):
             self._relay_filter.suppress(sender_peer_id, name)
         ids = [message_id for message_id in idontwant_msg.messageIDs if not is_peer_id(message_id)]
+        pubsub: Any = self.pubsub
+        if (queue := pubsub.peer_queues.get(sender_peer_id)) is not None:
+            for message_id in ids:
+                queue.forget(message_id)
         await super().handle_idontwant(rpc_pb2.ControlIDontWant(messageIDs=ids), sender_peer_id)
 
     async def flush_pending_messages(self, peer_id: ID) -> None:
@@ -193,7 +211,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         """Do nothing. This disables libp2p's replay of recent messages to new subscribers, which would bypass our send queue."""
 
     async def emit_control_message(self, control_msg: Any, to_peer: ID) -> None:
-        self._push(to_peer, frame_of(rpc_pb2.RPC(control=control_msg).SerializeToString()), control=True)
+        self._push_control(to_peer, control_msg)
 
     async def handle_rpc(self, rpc: Any, sender_peer_id: ID) -> None:
         """Handle a peer's control message, after removing unknown and excess entries."""
@@ -228,7 +246,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             if sent_bytes > WANTED_BYTES_MAX:
                 self._observe("p2p_limit_hits", {"limit": "wanted_bytes"}, 1)
                 return
-            self._push(sender_peer_id, frame_of(rpc_pb2.RPC(publish=[message]).SerializeToString()))
+            self._push(sender_peer_id, message.topicIDs[0], message_id, frame_of(rpc_pb2.RPC(publish=[message]).SerializeToString()))
 
     async def handle_ihave(self, ihave_msg: Any, sender_peer_id: ID) -> None:
         """Request the announced messages that this node has not seen."""
@@ -238,6 +256,9 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             self._observe("p2p_limit_hits", {"limit": "announced_rate"}, 1)
             return
         wanted = [message_id for message_id in dict.fromkeys(ihave_msg.messageIDs) if not pubsub.seen_messages.has(message_id)]
+        if self._has_slow_links() and is_deferrable(ihave_msg.topicID):
+            # Every announcer would send a copy. Votes are still requested from all, so that one peer cannot withhold them.
+            wanted = [message_id for message_id in wanted if self._requested.add(message_id[:_MESSAGE_ID_BYTES_MAX])]
         if wanted:
             await self.emit_iwant(wanted, sender_peer_id)
 
@@ -255,6 +276,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
                 await self.emit_ihave(topic, ids, peer)
             self.mcache.shift()
             pubsub.seen_messages.expire(trio.current_time())
+            self._requested.expire(trio.current_time())
             self._periodic_security_cleanup()
             self._prune_idontwant_entries()
             self._forget_back_offs()
@@ -278,11 +300,17 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         super()._notify_mesh_peer_added(peer_id, topic)
         self._on_mesh_change()
 
-    def _push(self, peer: ID, frame: bytes, *, control: bool = False, relayed_id: bytes | None = None) -> None:
+    def _push(self, peer: ID, topic: str, message_id: bytes, frame: bytes, *, is_relayed: bool = False) -> None:
         pubsub: Any = self.pubsub
         queue = pubsub.peer_queues.get(peer)
-        if queue is not None and not queue.push(frame, control=control, relayed_id=relayed_id):
-            self._observe("p2p_limit_hits", {"limit": "outbound_control" if control else "outbound_messages"}, 1)
+        if queue is not None and not queue.push(message_id, frame, is_relayed=is_relayed, is_deferrable=is_deferrable(topic)):
+            self._observe("p2p_limit_hits", {"limit": "outbound_messages"}, 1)
+
+    def _push_control(self, peer: ID, control: Any) -> None:
+        pubsub: Any = self.pubsub
+        queue = pubsub.peer_queues.get(peer)
+        if queue is not None and not queue.push_control(frame_of(rpc_pb2.RPC(control=control).SerializeToString())):
+            self._observe("p2p_limit_hits", {"limit": "outbound_control"}, 1)
 
     def _forget_back_offs(self) -> None:
         now = int(time.time())

@@ -97,6 +97,7 @@ class Session:
             on_malformed=self._on_malformed,
             known_peers=self.connections.has_known_peers,
             screen=handlers.screen,
+            has_slow_links=slow_transfers.are_ongoing,
         )
         self.gossip = Gossip(host, settings, ports)
         for topic, (limit, decoder) in topics.items():

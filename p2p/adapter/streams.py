@@ -37,7 +37,7 @@ class InboundStreams:
             await stream.reset()
             return
         if count >= INBOUND_STREAMS_PER_PEER_MAX:
-            # An honest peer opens at most REQUESTS_PER_PEER_MAX request streams and one gossip stream.
+            # An honest peer opens at most REQUESTS_PER_PEER_MAX request streams and two gossip streams.
             self._observe("p2p_limit_hits", {"limit": "inbound_streams"}, 1)
             self._guard.blame(peer, PeerReason.OVER_RATE)
             await stream.reset()

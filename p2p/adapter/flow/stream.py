@@ -22,6 +22,8 @@ CREDIT_TIMEOUT_SECONDS: Final = 20.0
 """A write fails if the peer leaves the stream's flow-control window closed for this long."""
 CREDIT_INTERVAL_SECONDS: Final = 1.0
 """Interval of window updates while data arrives slowly. Behind a proxy's buffer, they are the sender's only sign of progress."""
+CREDIT_PROGRESS_BYTES_MAX: Final = 16 * 1024
+"""One window update confirms at most this many of the bytes sent. A larger one may only widen the window."""
 
 
 class Stream(YamuxStream):  # type: ignore[misc,unused-ignore]
@@ -38,6 +40,7 @@ class Stream(YamuxStream):  # type: ignore[misc,unused-ignore]
         self._on_slow = on_slow
         self._credit = trio.lowlevel.ParkingLot()
         self._credited_seconds = trio.current_time()
+        self._unconfirmed_bytes = 0
         self._writing: trio.CancelScope | None = None
 
     async def read(self, n: int | None = -1) -> bytes:
@@ -74,6 +77,9 @@ class Stream(YamuxStream):  # type: ignore[misc,unused-ignore]
         """Apply the peer's window update."""
         self.send_window += size_bytes
         self._credit.unpark_all()
+        confirmed_bytes = min(size_bytes, self._unconfirmed_bytes, CREDIT_PROGRESS_BYTES_MAX)
+        self._unconfirmed_bytes -= confirmed_bytes
+        self.on_progress(confirmed_bytes)
 
     def stop_writing(self) -> None:
         """Make a waiting write fail now, because the stream or its connection has ended."""
@@ -123,6 +129,7 @@ class Stream(YamuxStream):  # type: ignore[misc,unused-ignore]
 
     def _send(self, data: bytes | memoryview) -> None:
         self.send_window -= len(data)
+        self._unconfirmed_bytes += len(data)
         self._writer.send(HEADER.pack(0, yamux.TYPE_DATA, 0, self.stream_id, len(data)) + data)
         self.on_progress(len(data))
 

@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager, contextmanager
 from dataclasses import replace
 
 import trio
+import trio.testing
 from libp2p import new_host
 from libp2p.crypto.secp256k1 import create_new_key_pair
 from libp2p.crypto.x25519 import create_new_key_pair as create_noise_key_pair
@@ -156,13 +157,18 @@ def connections_of(node):
 
 @asynccontextmanager
 async def connected_pair(folder, **options):
-    """Run two nodes, and yield them with the first node's end of their only connection."""
+    """Run two nodes, and yield them with the first node's end of their only connection, once all gossip streams are open."""
     node, peer = nodes_in(folder, 2, **options)
     subscribe(node, peer)
     async with running(node, peer):
         node.network.keep([peer.address])
         await node.until_meshed(peer)
         await peer.until_meshed(node)
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
+            for each in (node, peer):
+                (queue,) = each.network._session.gossip.peer_queues.values()
+                while queue._bulk_signal is queue._main_signal:
+                    await trio.testing.wait_all_tasks_blocked()
         (connection,) = connections_of(node)
         yield node, peer, connection
 

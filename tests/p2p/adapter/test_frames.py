@@ -6,16 +6,10 @@ import trio.testing
 from hypothesis import given
 from hypothesis import strategies as st
 
-from p2p.adapter.frames import (
-    CONTROL_FRAMES_MAX,
-    RELAY_DELAY_SECONDS,
-    FrameReader,
-    MalformedFrameError,
-    OutboundQueue,
-    StreamEndedError,
-    frame_of,
-)
+from p2p.adapter.flow.outbound import RELAY_DELAY_SECONDS, OutboundQueue
+from p2p.adapter.frames import FrameReader, MalformedFrameError, StreamEndedError, frame_of
 from p2p.network import OUTBOUND_BYTES_MAX, OUTBOUND_FRAMES_MAX
+from p2p.transfers import BULK_BYTES_MIN
 
 
 class Chunks:
@@ -61,9 +55,9 @@ async def test_unterminated_length_prefix_is_rejected(prefix):
 
 async def test_control_frames_are_sent_first_and_queued_frames_are_batched():
     queue = OutboundQueue()
-    assert queue.push(b"one")
-    assert queue.push(b"two")
-    assert queue.push(b"control", control=True)
+    assert queue.push(b"one", b"one")
+    assert queue.push(b"two", b"two")
+    assert queue.push_control(b"control")
     assert await queue.take() == b"controlonetwo"
 
 
@@ -78,13 +72,13 @@ async def test_local_message_flushes_the_batch_of_delayed_relayed_messages(autoj
         nursery.start_soon(write)
         await trio.testing.wait_all_tasks_blocked()
         began = trio.current_time()
-        queue.push(b"a", relayed_id=b"id of a")
+        queue.push(b"id of a", b"a", is_relayed=True)
         await trio.sleep(RELAY_DELAY_SECONDS / 2)
-        queue.push(b"b", relayed_id=b"id of b")
+        queue.push(b"id of b", b"b", is_relayed=True)
         await trio.sleep(RELAY_DELAY_SECONDS)
-        queue.push(b"c", relayed_id=b"id of c")
+        queue.push(b"id of c", b"c", is_relayed=True)
         await trio.testing.wait_all_tasks_blocked()
-        queue.push(b"d")
+        queue.push(b"d", b"d")
         await trio.testing.wait_all_tasks_blocked()
         queue.close()
     assert taken == [(b"ab", pytest.approx(RELAY_DELAY_SECONDS)), (b"cd", pytest.approx(1.5 * RELAY_DELAY_SECONDS))]
@@ -93,27 +87,25 @@ async def test_local_message_flushes_the_batch_of_delayed_relayed_messages(autoj
 async def test_relayed_message_is_dropped_when_peer_already_has_it(autojump_clock):
     queue = OutboundQueue()
     for name in (b"a", b"b"):
-        queue.push(name, relayed_id=b"id of " + name)
+        queue.push(b"id of " + name, name, is_relayed=True)
     queue.forget(b"id of a")
     queue.forget(b"id of something else")
     assert await queue.take() == b"b"
-    queue.push(b"x" * OUTBOUND_BYTES_MAX, relayed_id=b"large")
-    assert not queue.push(b"y")
+    queue.push(b"large", b"x" * OUTBOUND_BYTES_MAX, is_relayed=True)
+    assert not queue.push(b"y", bytes(BULK_BYTES_MIN))
     queue.forget(b"large")
-    assert queue.push(b"y"), "its room is free again"
+    assert queue.push(b"y", bytes(BULK_BYTES_MIN)), "its room is free again"
 
 
-async def test_outbound_queue_is_bounded_and_reserves_room_for_control_frames():
+def test_each_priority_is_bounded_and_crowds_out_no_other():
     queue = OutboundQueue()
-    assert all(queue.push(b"x") for _ in range(OUTBOUND_FRAMES_MAX))
-    assert not queue.push(b"x")
-    assert all(queue.push(b"x", control=True) for _ in range(CONTROL_FRAMES_MAX))
-    assert not queue.push(b"x", control=True)
-    heavy = OutboundQueue()
-    assert heavy.push(b"x" * OUTBOUND_BYTES_MAX)
-    assert not heavy.push(b"x")
-    assert await heavy.take() == b"x" * OUTBOUND_BYTES_MAX
-    assert heavy.push(b"x")
+    for is_deferrable in (True, False):
+        assert queue.push(b"large", bytes(OUTBOUND_BYTES_MAX), is_deferrable=is_deferrable)
+        assert not queue.push(b"more", bytes(BULK_BYTES_MIN), is_deferrable=is_deferrable)
+        assert all(queue.push(b"%d" % number, b"x", is_deferrable=is_deferrable) for number in range(OUTBOUND_FRAMES_MAX))
+        assert not queue.push(b"more", b"x", is_deferrable=is_deferrable)
+    assert all(queue.push_control(b"x") for _ in range(OUTBOUND_FRAMES_MAX))
+    assert not queue.push_control(b"x")
 
 
 async def test_closed_queue_rejects_frames_and_releases_its_writer():
@@ -122,13 +114,13 @@ async def test_closed_queue_rejects_frames_and_releases_its_writer():
         nursery.start_soon(queue.take)
         await trio.testing.wait_all_tasks_blocked()
         queue.close()
-    assert not queue.push(b"x")
+    assert not queue.push(b"x", b"x")
     assert await queue.take() is None
 
 
 async def test_keep_alive_frame_is_sent_only_on_an_idle_stream(autojump_clock):
     queue = OutboundQueue()
-    queue.push(b"message")
+    queue.push(b"message", b"message")
     assert await queue.take() == b"message"
     queue.keep_alive()
     assert not queue, "something was written since the last round"

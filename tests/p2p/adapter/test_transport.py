@@ -13,6 +13,7 @@ from p2p.adapter import transport
 from p2p.adapter.transport import SocketTcp, bind_exclusively, set_tcp_timeouts
 from p2p.network import NetworkSettings
 from tests.needs import need_linux
+from tests.p2p.adapter.harness import connected_pair, connections_of
 
 pytestmark = pytest.mark.network
 
@@ -61,3 +62,10 @@ def test_tcp_user_timeout_is_set_when_retransmit_limit_option_is_unsupported():
     stream = OldSystem()
     set_tcp_timeouts(stream, NetworkSettings())
     assert stream.options == {socket.TCP_USER_TIMEOUT: 20_000}
+
+
+async def test_both_ends_keep_little_unsent_data_in_the_kernel(tmp_path):
+    async with connected_pair(tmp_path) as (node, peer, _):
+        for connection in (*connections_of(node), *connections_of(peer)):
+            limit = connection.muxed_conn._channel._socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT)
+            assert limit == transport.KERNEL_UNSENT_BYTES_MAX
