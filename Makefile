@@ -25,7 +25,7 @@ help: ## List the targets
 setup: ## Create .venv with all dependencies (instant when nothing changed)
 	@$(SETUP)
 
-setup-checks: ## Run setup, and also install the contract compiler; as root in CI also docker-compose, iproute2, Chromium and Prometheus
+setup-checks: ## Run setup, and also install the contract compiler; as root in CI also docker-compose, network tools, Chromium and Prometheus
 	@$(SETUP) checks
 
 setup-uv: ## Install the pinned uv into .venv-uv, which makes setup faster

@@ -2,7 +2,7 @@
 # Creates .venv, from which everything else runs. A second run with unchanged lock files returns at once.
 #
 #   tools/setup.sh              the Python packages for the daemon, the tests and the checks
-#   tools/setup.sh checks       also the contract compiler (.venv-vyper); in CI also docker-compose, iproute2, Chromium and Prometheus
+#   tools/setup.sh checks       also the contract compiler (.venv-vyper); in CI also docker-compose, network tools, Chromium and Prometheus
 #   tools/setup.sh docker       in CI also a Docker engine and tools to build images without a registry
 #   tools/setup.sh kubernetes   the same, and the programs of a cluster (.venv-kubernetes); needs root and micromamba
 #   tools/setup.sh ape          also Ape (.venv-ape), for the project in tests/shardnet/dev/projects/ape
@@ -251,7 +251,7 @@ fi
 prepare .venv "$(digest requirements/build.lock requirements/runtime.lock requirements/dev.lock)" install_project
 if [ "$mode" = checks ]; then
     prepare .venv-vyper "$(digest requirements/vyper.lock)" install_locked .venv-vyper -r requirements/vyper.lock
-    install_in_ci docker-compose:docker-compose ip:iproute2 chromium:chromium
+    install_in_ci docker-compose:docker-compose ip:iproute2 nft:nftables wirefilter:vde-wirefilter vde_plug:vdeplug chromium:chromium
     unpack_prometheus_in_ci
 elif [ "$mode" = docker ]; then
     install_in_ci docker-compose:docker-compose ip:iproute2 dockerd:docker.io mmdebstrap:mmdebstrap iptables:iptables

@@ -65,9 +65,14 @@ class Namespace:
             os.close(before)
 
     def ip(self, command: str) -> None:
+        self.run(f"ip {command}")
+
+    def run(self, command: str) -> str:
+        """Run a command in this namespace, and return its output."""
         with self.inside():
-            result = subprocess.run(["ip", *command.split()], capture_output=True, text=True, check=False)
-        assert result.returncode == 0, f"ip {command}: {result.stderr}"
+            result = subprocess.run(command.split(), capture_output=True, text=True, check=False)
+        assert result.returncode == 0, f"{command}: {result.stderr}"
+        return result.stdout
 
     @property
     def path(self) -> str:
