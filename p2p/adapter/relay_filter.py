@@ -94,10 +94,14 @@ class RelayFilter:
         """Return whether a neighbour has opted out of this author's gossip. If so, queue an announcement of the message's id."""
         if author not in self._suppressed.get(neighbour, ()):
             return False
+        self.announce(neighbour, topic, message_id)
+        return True
+
+    def announce(self, neighbour: ID, topic: str, message_id: bytes) -> None:
+        """Queue the id of a message that is not relayed to a neighbour."""
         ids = self._owed.setdefault(neighbour, {}).setdefault(topic, [])
         if len(ids) < QUEUED_IDS_MAX:
             ids.append(message_id)
-        return True
 
     def announcements(self) -> Iterator[tuple[ID, str, list[bytes]]]:
         """Yield (neighbour, topic, message ids) to announce messages that we did not relay, so that neighbours can fetch them.

@@ -154,9 +154,16 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             for peer in list(pubsub.peer_topics.get(topic, ())) if are_few else recipients:
                 self._push(peer, topic, message_id, frame)
             return
+        is_costly = len(pubsub_msg.data) >= IDONTWANT_BYTES_MIN and is_deferrable(topic) and self._has_slow_links()
         for peer in recipients:
-            if not (are_few and self._relay_filter.is_suppressed(peer, pubsub_msg.from_id, topic, message_id)):
+            if is_costly and self._is_slow(peer):
+                self._relay_filter.announce(peer, topic, message_id)  # Otherwise the copies of all its neighbours would share its link.
+            elif not (are_few and self._relay_filter.is_suppressed(peer, pubsub_msg.from_id, topic, message_id)):
                 self._push(peer, topic, message_id, frame, is_relayed=True)
+
+    def _is_slow(self, peer: ID) -> bool:
+        pubsub: Any = self.pubsub
+        return peer in pubsub.peer_queues and bool(pubsub.peer_queues[peer].is_slow)
 
     async def decline_copies(self, forwarder: ID, message_id: bytes, topic: str, size_bytes: int) -> None:
         """Tell the mesh that this node has a large message. On slow links, tell all subscribers, because any may have it queued."""

@@ -48,7 +48,7 @@ def mine_beside_transfers(cluster, load):
             load.send(int(seconds) % OPTIONS.nodes)
         count = mined(cluster, 0, SENDER)
         for times, chain in zip(seen_at, cluster.chains(0), strict=True):
-            times.setdefault(chain.latest.number, time.monotonic())
+            times.setdefault(chain.head.number, time.monotonic())
         return count == LARGE_COUNT
 
     wait_for("large transactions in blocks", is_mined, MINING_SECONDS_MAX)

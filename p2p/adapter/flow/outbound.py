@@ -74,6 +74,8 @@ class OutboundQueue:
         self._numbers = count()
         self._sending: dict[bytes | int, tuple[float, trio.CancelScope]] = {}
         """The bulk message that is being written, if any, with the start time and the scope of that write."""
+        self.is_slow = False
+        """Whether the last write of a bulk message was slow."""
         self._closed = False
         self._is_quiet = False
 
@@ -125,6 +127,7 @@ class OutboundQueue:
 
     async def take_bulk(self, scope: trio.CancelScope) -> bytes:
         """Wait for a bulk message and return its frame. Write it within `scope`, which `forget` may cancel until the next call."""
+        self.is_slow = any(trio.current_time() >= began + SLOW_TRANSFER_SECONDS for began, _ in self._sending.values())
         self._sending = {}
         if self._bulk_signal is self._main_signal:
             self._bulk_signal = _Signal()

@@ -93,6 +93,18 @@ async def test_announced_transactions_are_requested_once_while_links_are_slow(tm
         assert router.emit_iwant.call_count == requests
 
 
+@pytest.mark.parametrize(("topic", "size", "is_announced"), [(TRANSACTIONS, RATE, True), (TRANSACTIONS, 1, False), (TOPIC, RATE, False)])
+async def test_large_transactions_are_announced_to_a_slow_peer_instead_of_relayed(tmp_path, topic, size, is_announced):
+    async with attacking() as author, slow_pair(tmp_path) as (node, peer):
+        await join_transactions(node, peer)
+        node.network.publish(TOPIC, bytes(size))
+        await peer.until_received(bytes(size))
+        router_of(peer).emit_iwant = AsyncMock(wraps=router_of(peer).emit_iwant)
+        await router_of(node).publish(author.host.get_id(), author.message(b"r" * RATE, topic=topic))
+        await peer.until_received(b"r" * RATE)
+        assert router_of(peer).emit_iwant.called == is_announced
+
+
 async def test_stock_peer_gets_bulk_gossip_on_its_only_stream(tmp_path):
     node = Node(tmp_path / "node.key")
     subscribe(node)
