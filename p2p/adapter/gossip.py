@@ -390,7 +390,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self.flush_waiting()
 
     async def handle_sending_messages(self, peer_id: ID, stream: INetStream, queue: OutboundQueue) -> None:  # type: ignore[override]
-        """Write a peer's queued frames to its stream. If the stream fails or ends, reset it, and open a new one if still connected."""
+        """Write a peer's queued frames to its streams. If one fails, end both, and open new ones if still connected."""
         try:
             await write_gossip(stream, queue)
         except* (IOException, ValueError) as error:
