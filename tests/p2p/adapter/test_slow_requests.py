@@ -81,6 +81,10 @@ async def test_many_downloads_in_both_directions_all_finish_and_starve_nothing(t
         await trio.sleep(1)
         assert await fetch(node, peer, 100, BlocksByRoot) < 2
         assert await fetch(peer, node, 100, Status) < 2
+        for _ in range(2):  # Together they exceed the allowance, so one waits for a turn.
+            node.network.publish(TOPIC, bytes(5000))
+        await trio.sleep(2)
+        assert len(peer.payloads()) == 2
 
 
 async def test_many_uploads_do_not_time_out_in_their_negotiation(tmp_path):
