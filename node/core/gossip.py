@@ -14,6 +14,8 @@ _PROPOSALS_MAX = 1
 _VOTES_MAX = 512
 _WAKES_MAX = 16
 _ROOM_BYTES = GOSSIP_BYTES_MAX - 16 * 1024
+_SMALL_BLOCK_BYTES_MAX = BULK_BYTES_MIN - 2 * 1024
+"""With its certificates and votes, the proposal of such a block still overtakes bulk messages."""
 
 
 def consensus_batches(
@@ -24,7 +26,7 @@ def consensus_batches(
     `is_limited` means that links limit this node's blocks. All but small ones are then fetched. Voters wait longer for a block whose
     proposal they have, and a download is neither relayed nor retransmitted.
     """
-    inline_bytes_max = BULK_BYTES_MIN if is_limited else PROPOSAL_INLINE_BYTES_MAX
+    inline_bytes_max = _SMALL_BLOCK_BYTES_MAX if is_limited else PROPOSAL_INLINE_BYTES_MAX
     certificates: list[Certificate] = []
     proposals: list[Proposal] = []
     votes: list[Vote] = []

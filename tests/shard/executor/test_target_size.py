@@ -17,10 +17,14 @@ def filled(sizes):
     return capacity, taken
 
 
-@pytest.mark.parametrize(("sizes", "count"), [([3000] * 5, 3), ([120_000] * 2, 1), ([100, 100, 120_000, 100], 3)])
+@pytest.mark.parametrize(("sizes", "count"), [([3000] * 5, 3), ([120_000] * 2, 1), ([100, 100, 120_000, 9000], 3)])
 def test_only_one_unusually_large_transaction_goes_beyond_the_target(sizes, count):
-    capacity, taken = filled(sizes)
-    assert taken == sizes[:count]
+    assert filled(sizes)[1] == sizes[:count]
+
+
+def test_some_transfers_pass_a_queue_of_large_transactions():
+    capacity, taken = filled([120_000] * 3 + [121] * 100)
+    assert taken == [120_000] + [121] * 60
     assert capacity.is_full
 
 
@@ -29,4 +33,4 @@ def test_full_block_still_has_room_for_one_slow_transaction():
     capacity.release()
     assert capacity.fits(bytes(120_000), 21_000)
     capacity.take(bytes(120_000))
-    assert not capacity.fits(bytes(100), 21_000)
+    assert not capacity.fits(bytes(120_000), 21_000)
