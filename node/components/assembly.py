@@ -81,8 +81,7 @@ class Components:
             raise OutdatedRelease(why)
         for part in (self.intake.admission, self.services.backend, self.hosting.host, self.fetchers.storage_sync):
             part.after_turn()
-        if not self.base.core.production.is_sole_producer:
-            self.hosting.rotation.after_turn()
+        self.hosting.rotation.after_turn()
 
 
 def create_components(

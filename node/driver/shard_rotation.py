@@ -97,6 +97,8 @@ class ShardRotation:
         state = self._core.beacon.final_state
         self._replacement.after_turn()
         is_stranded = any(chain.forks.is_outdated or chain.is_lost or chain.sync.must_skip for chain in core.shards.values())
+        if core.production.is_sole_producer and not is_stranded and self._wanted <= core.shards.keys():
+            return  # Its snapshots need a fixed set of shards, so it only finishes catching up.
         if (state is self._looked_at and not is_stranded) or not core.has_caught_up(()):
             return
         self._looked_at = state

@@ -455,16 +455,23 @@ class Chain(BlockHandler[Outcome]):
 
     # -- range sync
 
+    @property
+    def needs_peers(self) -> bool:
+        """True if peers may have final blocks that this node lacks. The sole producer needs proof, because it may have reverted them."""
+        if not self._pacing.is_sole_producer:
+            return True
+        return self.context.has_peers and (self.context.vote_recovery.is_silent(self.instance) or self.position().lacks_proven)
+
     def catch_up(self) -> None:
         """Request the next range of final blocks from a peer, if `SyncPlanner` decides that one is needed."""
         context = self.context
-        if not self._pacing.is_sole_producer and (step := self.sync.plan(self.position(), context.now.monotonic_ms)):
+        if (self.needs_peers or self.sync.is_active) and (step := self.sync.plan(self.position(), context.now.monotonic_ms)):
             context.request_from(step.peer, self.sync.sources.need(step.peer), step.request)
 
     @property
     def is_behind(self) -> bool:
         """True if the chain is far behind its peers."""
-        return not self._pacing.is_sole_producer and self.sync.is_behind(self.position(), self.context.now.monotonic_ms)
+        return self.needs_peers and self.sync.is_behind(self.position(), self.context.now.monotonic_ms)
 
     @property
     def has_conflict(self) -> bool:

@@ -42,7 +42,7 @@ class Pacing(Protocol):
 
     @property
     def is_sole_producer(self) -> bool:
-        """True while no other node can build a block. This node is then never behind, and has nothing to sync or to wait for."""
+        """True while no other node can build a block. This node then syncs only blocks that it is known to lack."""
 
     @property
     def follows_clocks(self) -> bool:

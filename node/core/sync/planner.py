@@ -43,6 +43,10 @@ class Position:
     awaits_beacon: bool = False
     """True for a shard while the beacon chain is still syncing. The shard's current committee and crosslink are then unknown."""
 
+    @property
+    def lacks_proven(self) -> bool:
+        return self.final < self.proven
+
 
 @dataclass(frozen=True, slots=True)
 class FetchRange:

@@ -277,7 +277,7 @@ class ShardChain(Chain[ShardOutcome]):
     @property
     def lacks_final_blocks(self) -> bool:
         """True until the shard has the blocks that were crosslinked when it started. They are never undone, so it must get them."""
-        return not self._pacing.is_sole_producer and not self.halted and self.tree.head.info.height < self._crosslinked_at_start
+        return self.needs_peers and not self.halted and self.tree.head.info.height < self._crosslinked_at_start
 
     def position(self) -> Position:
         final = self.tree.head.info.height if self.committing is None else self.committing.height
