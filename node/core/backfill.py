@@ -6,15 +6,17 @@ have pruned those, it starts from an older checkpoint. Blocks are verified as in
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Mapping
 
 from consensus.beacon.committees import committee_of, instance_of
 from consensus.beacon.lineage import SetProof, check_certificate
 from consensus.beacon.state import BeaconState
+from consensus.simplex.events import BlockInfo
 from node.core import records
 from node.core.chains.beacon.chain import VALIDATED_PER_TURN_MAX, BeaconChain, shard_openings
 from node.core.chains.beacon.records import decode_block, persist_block
+from node.core.chains.responses import verify_parent
 from node.core.chains.shard.chain import ShardChain
 from node.core.checkpoint_sync import verified_state
 from node.core.context import Context
@@ -22,8 +24,12 @@ from node.core.effects import Peer
 from node.core.history.bounds import read_height
 from node.core.history.gaps import Gap, Gaps
 from node.core.sync.fetch import PendingRequest
+from node.core.sync.postponement import Postponement
+from node.core.sync.range_requests import SCAN, RangeRequests
 from node.core.sync.ranges import check_range, is_far
-from p2p.messages import BLOCKS_PER_RESPONSE_MAX, Blocks, BlocksByRange, Checkpoint, CheckpointAfter, CheckpointPage
+from node.core.sync.runs import Fetched, size_bytes
+from node.core.sync.sources import REFUSALS_MAX
+from p2p.messages import BLOCKS_PER_RESPONSE_MAX, Blocks, BlocksByRange, BlocksByRoot, Checkpoint, CheckpointAfter, CheckpointPage
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidProof
 from primitives.votes import Certificate
 
@@ -31,8 +37,6 @@ BACKFILL = "backfill"
 """Request kind of skipped beacon blocks, and of checkpoints among them."""
 NEXT_PEER_MS = 1_000
 """Interval at which the next peer is asked. A peer that delivers is also asked again at once."""
-PATIENCE_MS = 10_000
-"""Maximum time for which shards postpone a state sync without new skipped blocks. Each block earns back half a block time."""
 
 
 def _is_waiting(shard: ShardChain) -> bool:
@@ -52,13 +56,19 @@ class Backfill:
         self._source: tuple[Peer, int, Certificate] | None = None
         """The sender of the queued blocks, the end of their gap, and the finalization of the response's last block."""
         self._has_written = False
+        self._stored_ms = -1
+        """Time at which the last block was stored. It outdates the requests for a checkpoint."""
         self._next_ms = 0
         self._turns = 0
-        self._patient_until_ms = 0
+        self._postponement = Postponement(context.parameters.block_time_ms)
+        self._requests: dict[int, RangeRequests] = {}
+        """The size of the ranges and the scans of each gap, by its end."""
         self._needed_end = 0
         """End of the newest gap that a shard has needed. Only a newer gap renews the patience."""
         self._refusing: set[Peer] = set()
         """The peers that have failed to serve blocks since the last progress."""
+        self._empty: Counter[Peer] = Counter()
+        """Number of each peer's empty responses since the last progress."""
         self._may_offer: set[Peer] = set()
         """The peers that have not been asked for a checkpoint since their last turn. Checkpoints could otherwise follow without end."""
 
@@ -75,16 +85,24 @@ class Backfill:
             self._replay()
         needed = self._needed()
         peers = context.fetcher.peers
+        self._requests = {end: requests for end, requests in self._requests.items() if end in self._gaps.by_end}
         if not needed:
             self._refusing.clear()
+            self._empty.clear()
+            self._postponement.update(now_ms, is_busy=False)
             self._beacon.is_backfilling = is_progressing
             return
         if needed[-1].end > self._needed_end:
             self._needed_end = needed[-1].end
-            self._patient_until_ms = now_ms + PATIENCE_MS
+            self._postponement.start(now_ms)
         self._refusing.intersection_update(peers)
-        self._beacon.is_backfilling = is_progressing or (now_ms < self._patient_until_ms and len(self._refusing) < len(peers))
-        if peers and now_ms >= self._next_ms:
+        is_scanning = any(self._requests_of(gap).is_promising for gap in needed)
+        pending = context.fetcher.pending(BACKFILL)
+        self._postponement.update(now_ms, is_busy=is_scanning or (self._is_slow and bool(pending)))
+        has_source = len(self._refusing) < len(peers) or is_scanning or any(sent.is_overdue for sent in pending)
+        self._beacon.is_backfilling = is_progressing or (has_source and not self._postponement.is_over(now_ms))
+        if peers and now_ms >= self._next_ms and self._may_send(needed[0]):
+            self._empty = Counter({peer: self._empty[peer] for peer in peers})
             self._next_ms = now_ms + NEXT_PEER_MS
             self._turns += 1
             peer = peers[self._turns % len(peers)]
@@ -106,12 +124,55 @@ class Backfill:
 
     # -- requests
 
+    @property
+    def _is_slow(self) -> bool:
+        return self._context.has_slow_links or any(sent.is_overdue for sent in self._context.fetcher.pending(BACKFILL))
+
+    def _requests_of(self, gap: Gap) -> RangeRequests:
+        if gap.end not in self._requests:
+            self._requests[gap.end] = RangeRequests(self._context.fetcher, self._beacon.number)
+        self._requests[gap.end].follow(gap.state.height + 1, None, self._context.now.monotonic_ms)
+        return self._requests[gap.end]
+
+    def _may_send(self, gap: Gap) -> bool:
+        """Return whether another request may start. On slow links, it waits for the pending ones."""
+        if not self._is_slow:
+            return True
+        pending = [sent for sent in self._context.fetcher.pending(BACKFILL) if self._is_current(sent)]
+        return not self._queue and self._requests_of(gap).may_send(pending, self._context.now.monotonic_ms)
+
+    def _is_current(self, sent: PendingRequest) -> bool:
+        gap = self._gap_for(sent)
+        return sent.sent_ms > self._stored_ms if gap is None else self._requests_of(gap).is_current(sent)
+
+    def is_wanted(self, sent: PendingRequest) -> bool:
+        """Return whether an overdue request can still deliver something that a shard needs."""
+        gap = self._gap_for(sent)
+        return bool(self._needed()) and (self._is_current(sent) if gap is None else self._requests_of(gap).is_wanted(sent))
+
     def _request(self, peer: Peer, gap: Gap) -> None:
-        if gap.state.height >= self._height_min:
-            request = BlocksByRange(self._beacon.number, gap.state.height + 1, BLOCKS_PER_RESPONSE_MAX)
-            self._context.request_from(peer, (BACKFILL, peer, gap.end), request)
-        else:
+        context = self._context
+        if gap.state.height < self._height_min:
             self._on_refusal(peer, gap, has_pruned=True)
+        elif not context.fetcher.pending(BACKFILL, peer, gap.end):
+            requests = self._requests_of(gap)
+            request = requests.request(peer, gap.state.height + BLOCKS_PER_RESPONSE_MAX, context.now.monotonic_ms)
+            context.request_from(peer, (BACKFILL, peer, gap.end, *requests.key_suffix(peer)), request)
+
+    def _on_empty(self, sent: PendingRequest, gap: Gap) -> None:
+        """Look further on for a finalization, if the range has shrunk or all peers keep refusing it."""
+        peer = sent.peer
+        requests = self._requests_of(gap)
+        self._empty[peer] += 1
+        if self._empty[peer] >= REFUSALS_MAX and self._refusing.issuperset(self._context.fetcher.peers):
+            requests.start_scan(peer)
+        if requests.on_empty(sent, self._context.now.monotonic_ms):
+            self._context.observe("ranges_without_finalization", chain=str(self._beacon.number))
+            self._request(peer, gap)
+            return
+        requests.on_failure(peer)
+        if not sent.is_overdue:
+            self._on_refusal(peer, gap, has_pruned=False)
 
     def _on_refusal(self, peer: Peer, gap: Gap, *, has_pruned: bool) -> None:
         """Ask a peer that lacks the start of a gap for the next gap. After the last one, ask for its checkpoint."""
@@ -125,14 +186,19 @@ class Backfill:
     def on_response(self, sent: PendingRequest, response: object) -> None:
         """Verify a peer's blocks or checkpoint. Penalize the peer if they are forged."""
         try:
-            if not isinstance(sent.request, BlocksByRange):
+            if isinstance(sent.request, CheckpointAfter):
+                for needed in self._needed() if sent.is_overdue else ():
+                    self._requests_of(needed).patience.on_transfer(self._context.now.monotonic_ms - sent.sent_ms)
                 if isinstance(response, CheckpointPage) and response.checkpoint:
                     self._on_checkpoint(sent.peer, response.checkpoint[0])
-            elif (gap := self._gap_of(sent.request.first_height)) is not None:
-                if isinstance(response, Blocks) and response != Blocks((), ()):
-                    self._on_blocks(sent.peer, gap, sent.request.first_height, response)
+            elif (gap := self._gap_for(sent)) is not None:
+                if not isinstance(response, Blocks):
+                    self._on_empty(sent, gap)
+                elif response == Blocks((), ()):
+                    self._requests_of(gap).on_failure(sent.peer)
+                    self._on_refusal(sent.peer, gap, has_pruned=True)
                 else:
-                    self._on_refusal(sent.peer, gap, has_pruned=response is not None)
+                    self._on_blocks(sent, gap, response)
         except InvalidProof:
             self._context.penalize(sent.peer, BlockReason.BAD_PARENT_CERTIFICATE)
         except (InvalidBlock, InvalidEncoding) as error:
@@ -142,27 +208,58 @@ class Backfill:
         """Return the oldest gap that ends at or above `height`."""
         return next((gap for end, gap in sorted(self._gaps.by_end.items()) if end >= height), None)
 
-    def _on_blocks(self, peer: Peer, gap: Gap, first: int, response: Blocks) -> None:
+    def _gap_for(self, sent: PendingRequest) -> Gap | None:
+        """Return the gap whose blocks a request is for, or None if it is closed or the request is for a checkpoint."""
+        if sent.need[-1] == SCAN:
+            return next((gap for end, gap in self._gaps.by_end.items() if end == sent.need[2]), None)
+        return self._gap_of(sent.request.first_height) if isinstance(sent.request, BlocksByRange) else None
+
+    def _on_blocks(self, sent: PendingRequest, gap: Gap, response: Blocks) -> None:
+        context = self._context
+        requests = self._requests_of(gap)
+        blocks = [Fetched(info, data, sent.peer) for info, data in zip(self._verify(sent, gap, response), response.blocks, strict=False)]
+        if not blocks:
+            requests.on_failure(sent.peer)
+            return
+        certificate = response.finalization[0] if isinstance(sent.request, BlocksByRange) else None
+        requests.on_delivery(sent, len(blocks), size_bytes(blocks), context.now.monotonic_ms, is_slow=self._is_slow or sent.is_overdue)
+        if sent.need[-1] == SCAN:
+            is_current = requests.is_current(sent)
+            if not requests.extend_run(sent, blocks, certificate):
+                context.observe("limit_hits", limit="run_size_max")
+            if not requests.run.is_complete:
+                if is_current:
+                    self._request(sent.peer, gap)
+                return
+            blocks = requests.run.take()
+            certificate = requests.run.certificate
+        assert certificate is not None, "a range ends with a finalization"
+        if not self._queue and blocks[0].info.height <= gap.state.height + 1 and not self._is_dripping(gap, blocks[-1].info.height):
+            self._queue.extend(block.data for block in blocks if gap.state.height < block.info.height <= gap.end)
+            self._source = sent.peer, gap.end, certificate
+
+    def _verify(self, sent: PendingRequest, gap: Gap, response: Blocks) -> list[BlockInfo]:
+        """Verify and decode a peer's blocks, or raise `Rejection`. Return [] if another peer was faster."""
+        if isinstance(sent.request, BlocksByRoot):
+            return [verify_parent(self._beacon, sent.request, response)]
+        assert isinstance(sent.request, BlocksByRange)
         if not response.blocks or len(response.finalization) != 1:
             raise InvalidBlock(BlockReason.MALFORMED, "the block range is empty, or lacks the certificate of its last block")
         certificate = response.finalization[0]
         instance = instance_of(gap.state, self._beacon.number)
-        if self._queue or first > gap.state.height + 1 or certificate.instance != instance:
-            return  # Another peer was faster.
-        if self._is_dripping(gap, first + len(response.blocks) - 1):
-            return
+        if self._queue or certificate.instance != instance:
+            return []
         infos = [self._beacon.decode(data) for data in response.blocks]
-        check_range(infos, certificate, instance.chain, first)
+        check_range(infos, certificate, instance.chain, sent.request.first_height)
         committee = committee_of(gap.state, instance.chain)
         check_certificate(certificate, infos[-1].root, instance, committee, self._context.verifier, "the block range")
-        self._queue.extend(response.blocks[gap.state.height + 1 - first : gap.end + 1 - first])
-        self._source = peer, gap.end, certificate
+        return infos
 
     def _is_dripping(self, gap: Gap, last: int) -> bool:
         """Return whether the blocks up to height `last` are too few and too late. They would only interrupt the shards' state sync."""
         is_few = last < gap.end and not is_far(last, gap.state.height)
         positions = [shard.position() for shard in self._shards.values() if _is_waiting(shard)]
-        return is_few and self._context.now.monotonic_ms >= self._patient_until_ms and all(at.final < at.proven for at in positions)
+        return is_few and self._postponement.is_over(self._context.now.monotonic_ms) and all(at.final < at.proven for at in positions)
 
     def _on_checkpoint(self, peer: Peer, checkpoint: Checkpoint) -> None:
         """Continue from a checkpoint that lies inside a gap. The older part of the gap stays open."""
@@ -197,9 +294,7 @@ class Backfill:
             self._store(data, gap.state, state, certificate)
             self._gaps.shrink(gap, state, decode_block(data)[1])
             context.observe("beacon_blocks_backfilled")
-            now_ms = context.now.monotonic_ms
-            earned_ms = max(self._patient_until_ms, now_ms) + context.parameters.block_time_ms // 2
-            self._patient_until_ms = min(earned_ms, now_ms + PATIENCE_MS)
+            self._postponement.on_block(len(data), context.now.monotonic_ms)
         if not self._queue and end in self._gaps.by_end:
             self._request(peer, self._gaps.by_end[end])
 
@@ -237,5 +332,7 @@ class Backfill:
             else:
                 context.persist(records.instance_key(number, opening.members.epoch), opening.encode())
         self._refusing.clear()
+        self._empty.clear()
         self._has_written = True
+        self._stored_ms = context.now.monotonic_ms
         self._beacon.has_more = True

@@ -19,11 +19,15 @@ from node.core.context import Context
 from node.core.effects import Peer
 from node.core.history.checkpoints import decode_state
 from node.core.history.gaps import Gaps
+from node.core.sync.fetch import PendingRequest
+from node.core.sync.patience import TIMEOUT_MS, Patience
 from node.core.sync.ranges import is_far
 from p2p.messages import Checkpoint, CheckpointAfter, CheckpointPage
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidProof
 from primitives.votes import Instance
 
+CHECKPOINT = "checkpoint"
+"""Request kind of checkpoints and the committee changes that prove them."""
 PEERS_ASKED_MAX = 8
 """Maximum number of peers from which the node requests a checkpoint at a time."""
 OFFERS_WAIT_MS = 3_000
@@ -74,10 +78,38 @@ class CheckpointSync:
         self._rounds = 0
         """Number of rounds of requests so far."""
         self._prefers_oldest = True
+        self._patience = Patience()
+        self._slow_at: int | None = None
+        """Final height at which a needed request was last overdue, or None. While it is set, peers are asked one at a time."""
+
+    def _peers(self) -> list[Peer]:
+        """Return the peers to ask, or [] if no checkpoint is needed. A slow download outlasts a late status or a few dripped blocks."""
+        sync = self._beacon.sync
+        return sync.pruned_peers() if sync.must_skip or self._slow_at is not None else []
+
+    def _follow_slow_requests(self) -> None:
+        sync = self._beacon.sync
+        final = self._beacon.tree.head.info.height
+        if self._slow_at is not None and (is_far(final, self._slow_at) or not sync.pruned_peers()):
+            self._slow_at = None
+        if sync.must_skip and any(sent.is_overdue for sent in self._context.fetcher.pending(CHECKPOINT)):
+            self._slow_at = final
+
+    def is_wanted(self, sent: PendingRequest) -> bool:
+        """Return whether an overdue request should go on. Among those that were sent together, only one does: they divide the link."""
+        others = [other for other in self._context.fetcher.pending(CHECKPOINT) if other.is_overdue]
+        together = [other for other in others if sent.sent_ms - other.sent_ms < TIMEOUT_MS]
+        return sent.peer in self._peers() and sent.peer == together[0].peer
+
+    def on_ended(self, sent: PendingRequest) -> None:
+        """Note the duration of a request, so that the next one gets enough time alone."""
+        if sent.is_overdue and self._slow_at is not None:
+            self._patience.on_transfer(self._context.now.monotonic_ms - sent.sent_ms)
 
     def advance(self) -> None:
         """Take the next step of checkpoint sync: request checkpoints from peers, or adopt the best one received."""
-        peers = self._beacon.sync.checkpoint_peers()
+        self._follow_slow_requests()
+        peers = self._peers()
         now_ms = self._context.now.monotonic_ms
         if not peers:
             self._asked = {}
@@ -89,19 +121,30 @@ class CheckpointSync:
             if (all(self._asked.values()) and not is_near) or now_ms - self._round_ms >= OFFERS_WAIT_MS:
                 self._adopt(self._offer)
         elif now_ms - self._round_ms >= (2 * self._context.parameters.delta_ms if all(self._asked.values()) else OFFERS_WAIT_MS):
+            self._start_round(peers, now_ms)
+
+    def _start_round(self, peers: list[Peer], now_ms: int) -> None:
+        pending = self._context.fetcher.pending(CHECKPOINT)
+        if self._slow_at is None:
             start = self._rounds * PEERS_ASKED_MAX % len(peers)
-            self._round_ms = now_ms
-            self._rounds = self._rounds + 1
-            self._asked = dict.fromkeys((peers[start:] + peers[:start])[:PEERS_ASKED_MAX], False)
-            for peer in self._asked:
-                self._request(peer)
+            chosen = (peers[start:] + peers[:start])[:PEERS_ASKED_MAX]
+        elif self._patience.is_over(pending, now_ms):
+            start = self._rounds % len(peers)
+            chosen = [peer for peer in peers[start:] + peers[:start] if all(sent.peer != peer for sent in pending)][:1]
+        else:
+            return
+        self._round_ms = now_ms
+        self._rounds = self._rounds + 1
+        self._asked = dict.fromkeys(chosen, False)
+        for peer in chosen:
+            self._request(peer)
 
     def _request(self, peer: Peer) -> None:
-        self._context.request_from(peer, ("checkpoint", peer), CheckpointAfter(self._lineage.newest(peer).members.epoch))
+        self._context.request_from(peer, (CHECKPOINT, peer), CheckpointAfter(self._lineage.newest(peer).members.epoch))
 
     def on_page(self, peer: Peer, epoch: int, page: CheckpointPage | None) -> None:
         """Process a peer's response during checkpoint sync. Penalize the peer if the response is invalid."""
-        if peer not in self._beacon.sync.checkpoint_peers():
+        if peer not in self._peers():
             return
         self._asked[peer] = True
         if page is None:
@@ -159,6 +202,7 @@ class CheckpointSync:
         height = offer.state.height
         self._asked = {}
         self._offer = None
+        self._slow_at = None
         if not self._is_useful(height):
             return
         # The oldest offer keeps most of the beacon blocks that stalled shards need. If it proves stale, the newest leads to the head.

@@ -17,6 +17,7 @@ from node.core.checkpoint_sync import CheckpointSync
 from node.core.context import Context
 from node.core.operation_pool.contents import BeaconContents
 from node.core.sync.fetch import PendingRequest
+from node.core.sync.sources import RANGE
 from p2p.messages import (
     AncestryOf,
     Blocks,
@@ -156,9 +157,9 @@ class PeerMessages:
                 if isinstance(response, Status):
                     self._on_status_response(sent.peer, response)
             case BlocksByRange(number):
-                chain = self._chain(number)
-                if chain is not None and not on_range_response(chain, sent, response if isinstance(response, Blocks) else None):
-                    self._poll(sent.peer)  # to tell a refusal from a broken connection
+                self._on_final_blocks(number, sent, response)
+            case BlocksByRoot(number) if sent.need[0] == RANGE:
+                self._on_final_blocks(number, sent, response)
             case BlocksByRoot(number, roots):
                 chain = self._chain(number)
                 if chain is not None and isinstance(response, Blocks):
@@ -171,6 +172,7 @@ class PeerMessages:
                     for certificate in response.certificates:
                         chain.post(simplex.CertificateReceived(sent.peer, certificate))
             case CheckpointAfter(epoch):
+                self._checkpoints.on_ended(sent)
                 self._checkpoints.on_page(sent.peer, epoch, response if isinstance(response, CheckpointPage) else None)
             case BundleByNonce() as request:
                 self._on_bundle_response(sent, request, response if isinstance(response, Bundle) else None)
@@ -185,9 +187,15 @@ class PeerMessages:
                 self._context.emit(fetcher.cancel(request_id))
 
     def _is_wanted(self, sent: PendingRequest) -> bool:
+        if sent.need[0] == BACKFILL:
+            return self._backfill.is_wanted(sent)
         match sent.request:
-            case BlocksByRange() | CheckpointAfter():
-                return True
+            case CheckpointAfter():
+                return self._checkpoints.is_wanted(sent)
+            case BlocksByRange(number):
+                return self._wants_final_blocks(number, sent)
+            case BlocksByRoot(number) if sent.need[0] == RANGE:
+                return self._wants_final_blocks(number, sent)
             case BlocksByRoot(number, roots):
                 chain = self._chain(number)
                 return chain is not None and chain.awaits_block(roots[0])
@@ -198,6 +206,15 @@ class PeerMessages:
                 return self._bundles.lacks(request)
             case Status() | Peers() | RpcCall() | Finality() | AncestryOf() | StateOf() | Pooled():
                 return True
+
+    def _wants_final_blocks(self, number: int, sent: PendingRequest) -> bool:
+        chain = self._chain(number)
+        return chain is not None and not chain.halted and chain.sync.requests.is_wanted(sent)
+
+    def _on_final_blocks(self, number: int, sent: PendingRequest, response: object) -> None:
+        chain = self._chain(number)
+        if chain is not None and not on_range_response(chain, sent, response if isinstance(response, Blocks) else None):
+            self._poll(sent.peer)  # to tell a refusal from a broken connection
 
     def _on_status_response(self, peer: str, status: Status) -> None:
         self.on_status(peer, status.genesis_root, status.chains)

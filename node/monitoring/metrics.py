@@ -89,6 +89,12 @@ COUNTERS = (
         "shards_lost", "shardnet_shards_lost", "Times a shard's crosslinked block could not be reached from its state here.", ("chain",)
     ),
     CounterField("shards_outdated", "shardnet_shards_outdated", "Times a shard skipped ahead to a downloaded state.", ("chain",)),
+    CounterField(
+        "ranges_without_finalization",
+        "shardnet_ranges_without_finalization",
+        "Empty responses to ranges, after which the node looked further on for a finalization.",
+        ("chain",),
+    ),
     CounterField("beacon_blocks_backfilled", "shardnet_beacon_blocks_backfilled", "Skipped beacon blocks that the node fetched later."),
     CounterField("checkpoints_adopted", "shardnet_checkpoints_adopted", "Times the node skipped beacon blocks that peers had pruned."),
     CounterField("untrusted_lineages", "shardnet_untrusted_lineages", "Times a peer's beacon committees missed the trusted root."),

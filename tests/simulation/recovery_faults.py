@@ -36,7 +36,7 @@ def pruning_kills_shards():
 def highest_claim_wins():
     """Request every range from the peer that claims the greatest height."""
 
-    def choose(self, candidates, now_ms):
+    def choose(self, candidates, now_ms, *, is_slow):
         peer = max(candidates, key=self.claims().__getitem__)
         return peer if self._fetcher.sent_ms(self.need(peer)) is None and self.of(peer).retry_ms <= now_ms else None
 

@@ -10,7 +10,7 @@ from node.core import effects as fx
 from node.core import records
 from node.core.history.bounds import beacon_begins, read_height
 from node.core.history.checkpoints import saved_checkpoints
-from node.core.sync.planner import SEARCH_MS_MAX
+from node.core.sync.search import SEARCH_MS_MAX
 from node.driver import state_sync
 from p2p.messages import AncestryOf, Blocks, BlocksByRange
 from primitives.parameters import Committees

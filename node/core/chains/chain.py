@@ -65,7 +65,7 @@ class Chain(BlockHandler[Outcome]):
         self.committing: simplex.BlockInfo | None = None
         """The block that the current commit is writing to disk, or the old head during a rollback. Finalization waits until it is None."""
         replay_blocks_max = None if number == context.parameters.beacon else context.replay_blocks_max
-        self.sync = SyncPlanner(context.fetcher, number, context.parameters, replay_blocks_max)
+        self.sync = SyncPlanner(context.fetcher, number, context.parameters, replay_blocks_max, self._has_finalization)
         self._build: simplex.Prepare | simplex.Build | None = None
         self._inbox: deque[simplex.Event] = deque()
         self._entered: tuple[int, View] | None = None
@@ -219,7 +219,8 @@ class Chain(BlockHandler[Outcome]):
 
     def awaits_block(self, root: bytes) -> bool:
         """Return whether this node lacks a block that is certified or proposed in the current view, or is an ancestor of one."""
-        return self.blocks.awaits(root, self.engine.view, self.engine.newest_notarization.root)
+        ends_range = self.sync.ranges.ends_at(root) and self.tree.get(root) is None
+        return ends_range or self.blocks.awaits(root, self.engine.view, self.engine.newest_notarization.root)
 
     @property
     def is_busy(self) -> bool:
@@ -465,8 +466,12 @@ class Chain(BlockHandler[Outcome]):
     def catch_up(self) -> None:
         """Request the next range of final blocks from a peer, if `SyncPlanner` decides that one is needed."""
         context = self.context
-        if (self.needs_peers or self.sync.is_active) and (step := self.sync.plan(self.position(), context.now.monotonic_ms)):
-            context.request_from(step.peer, self.sync.sources.need(step.peer), step.request)
+        may_lack = self.needs_peers or self.sync.is_active
+        if may_lack and (step := self.sync.plan(self.position(), context.now.monotonic_ms, has_slow_links=context.has_slow_links)):
+            context.request_from(step.peer, step.need, step.request)
+
+    def _has_finalization(self, height: int) -> bool:
+        return self.context.read(certificate_key(self.number, height)) is not None
 
     @property
     def is_behind(self) -> bool:

@@ -10,41 +10,90 @@ from node.core.chains.chain import Chain
 from node.core.chains.tree import BlockEntry
 from node.core.effects import Peer
 from node.core.sync.fetch import PendingRequest
+from node.core.sync.range_requests import SCAN
 from node.core.sync.ranges import check_range
-from p2p.messages import Blocks, BlocksByRange
+from node.core.sync.runs import Fetched, size_bytes
+from p2p.messages import Blocks, BlocksByRange, BlocksByRoot
 from primitives.errors import BlockReason, InvalidBlock, InvalidConsensusMessage, InvalidEncoding
+from primitives.votes import Certificate
 
 
 def on_range_response(chain: Chain[Any], sent: PendingRequest, blocks: Blocks | None) -> bool:
-    """Verify and queue a peer's range of final blocks, and update the peer's rating. Return False if no block was usable."""
-    assert isinstance(sent.request, BlocksByRange)
-    peer = sent.peer
-    now_ms = chain.context.now.monotonic_ms
+    """Verify and queue a peer's final blocks, and update the peer's rating. Return False if the request has failed."""
+    context = chain.context
+    sync = chain.sync
+    request = sent.request
+    assert isinstance(request, BlocksByRange | BlocksByRoot)
+    now_ms = context.now.monotonic_ms
     has_pruned = blocks == Blocks((), ())
     chain.mark_dirty()
+    if blocks is None and sync.requests.on_empty(sent, now_ms):
+        context.observe("ranges_without_finalization", chain=str(chain.number))
+        return True
+    if blocks is not None and not has_pruned:
+        if fetched := _verified(chain, sent.peer, request, blocks):
+            _on_delivery(chain, sent, fetched, blocks.finalization[0] if isinstance(request, BlocksByRange) else None)
+            return True
+        if sync.ranges:
+            # Queued blocks may end a committee's term. Honest peers then respond with blocks that cannot be verified yet.
+            sync.ranges.is_closed = True
+            return False
+    if sent.is_overdue or isinstance(request, BlocksByRoot) or request.first_height > chain.tree.head.info.height:
+        sync.on_failure(sent, now_ms, has_pruned=has_pruned, has_slow_links=context.has_slow_links)
+    return False
+
+
+def _on_delivery(chain: Chain[Any], sent: PendingRequest, blocks: list[Fetched], certificate: Certificate | None) -> None:
+    sync = chain.sync
+    now_ms = chain.context.now.monotonic_ms
+    is_slow = chain.context.has_slow_links or sent.is_overdue
+    run = sync.requests.run
+    unseen = [block for block in blocks if block.info.height > chain.tree.head.info.height and chain.tree.get(block.info.root) is None]
+    sync.sources.on_delivery(sent.peer, len(blocks), len(unseen), now_ms - sent.sent_ms, now_ms)
+    sync.requests.on_delivery(sent, len(blocks), size_bytes(blocks), now_ms, is_slow=is_slow)
+    if sent.need[-1] != SCAN:
+        sync.search.credit(0, size_bytes(unseen) if is_slow else 0)
+        _queue(chain, sent.peer, blocks, certificate)
+        return
+    most_blocks = run.most_blocks
+    if not sync.requests.extend_run(sent, blocks, certificate):
+        chain.context.observe("limit_hits", limit="run_size_max")
+    elif run.most_blocks > most_blocks:
+        sync.search.credit(len(blocks), size_bytes(blocks) if is_slow else 0)
+    if run.is_complete:
+        _queue(chain, sent.peer, run.take(), run.certificate)
+
+
+def _queue(chain: Chain[Any], sender: Peer, blocks: list[Fetched], certificate: Certificate | None) -> None:
+    """Store verified blocks, and queue them for execution as one range."""
+    assert certificate is not None, "a range ends with a finalization"
+    for info, data, peer in blocks:
+        if info.height > chain.tree.head.info.height and not chain.tree.insert(BlockEntry(info, data, certified=True, peer=peer)):
+            chain.context.observe("limit_hits", limit="blocks_held_max")
+            chain.sync.sources.on_failure(sender, chain.context.now.monotonic_ms)
+            chain.sync.ranges.is_closed = True
+            return
+    chain.sync.ranges.push(blocks[-1].info.height, certificate)
+
+
+def _verified(chain: Chain[Any], peer: Peer, request: BlocksByRange | BlocksByRoot, blocks: Blocks) -> list[Fetched]:
+    """Return the blocks of a response, or [] if they cannot be verified. Penalize the peer if they are forged."""
     try:
-        infos = [] if blocks is None or has_pruned else _verify_range(chain, sent.request.first_height, blocks)
+        if isinstance(request, BlocksByRoot):
+            infos = [verify_parent(chain, request, blocks)]
+        else:
+            infos = _verify_range(chain, request.first_height, blocks)
     except (InvalidBlock, InvalidEncoding, InvalidConsensusMessage) as error:
         chain.context.penalize(peer, error.reason)
-        infos = []
-    final = chain.tree.head.info.height
-    if blocks is None or not infos:
-        # Queued blocks may end a committee's term. Honest peers then respond with blocks that cannot be verified yet.
-        if blocks is not None and not has_pruned and chain.sync.ranges:
-            chain.sync.ranges.is_closed = True
-        elif sent.request.first_height > final:
-            chain.sync.sources.on_failure(peer, now_ms, has_pruned=has_pruned)
-        return False
-    unseen = len([info for info in infos if info.height > final and chain.tree.get(info.root) is None])
-    chain.sync.sources.on_delivery(peer, len(infos), unseen, now_ms - sent.sent_ms, now_ms)
-    for info, data in zip(infos, blocks.blocks, strict=True):
-        if info.height > final and not chain.tree.insert(BlockEntry(info, data, certified=True, peer=peer)):
-            chain.context.observe("limit_hits", limit="blocks_held_max")
-            chain.sync.sources.on_failure(peer, now_ms)
-            chain.sync.ranges.is_closed = True
-            return True
-    chain.sync.ranges.push(infos[-1].height, blocks.finalization[0])
-    return True
+        return []
+    return [Fetched(info, data, peer) for info, data in zip(infos, blocks.blocks, strict=False)]
+
+
+def verify_parent(chain: Chain[Any], request: BlocksByRoot, blocks: Blocks) -> simplex.BlockInfo:
+    """Decode the block that a scan has requested by root. Raise `InvalidBlock` if the response holds anything else."""
+    if len(blocks.blocks) != 1 or not chain.blocks.is_body(request.roots[0], blocks.blocks[0]):
+        raise InvalidBlock(BlockReason.BAD_BODY, "the response is not the requested block")
+    return chain.decode(blocks.blocks[0])
 
 
 def _verify_range(chain: Chain[Any], first: int, blocks: Blocks) -> list[simplex.BlockInfo]:

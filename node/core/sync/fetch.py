@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from node.core.effects import CancelRequest, Effect, Observe, Peer, SendRequest
 from p2p.messages import (
@@ -45,6 +45,7 @@ class PendingRequest:
     peer: Peer
     request: Request
     sent_ms: int
+    is_overdue: bool = False
 
 
 def chain_of(request: Request) -> int | None:
@@ -127,6 +128,10 @@ class Fetcher:
         """Return the send time of the newest pending request with this key, or None if there is no such request."""
         return self._in_flight[self._needs[need][-1]].sent_ms if need in self._needs else None
 
+    def pending(self, *prefix: object) -> list[PendingRequest]:
+        """Return the requests in flight whose key starts with `prefix`, oldest first."""
+        return [sent for sent in self._in_flight.values() if sent.need[: len(prefix)] == prefix]
+
     def is_superseded(self, sent: PendingRequest) -> bool:
         """Return whether a request with the same key was sent later, and has ended."""
         return self._last_ms.get(sent.need, 0) > (self.sent_ms(sent.need) or 0)
@@ -184,6 +189,7 @@ class Fetcher:
     def on_overdue(self, request_id: int) -> list[Effect]:
         """Note that a request has outlasted the usual timeout. Return the effects that keep the number of those within its limit."""
         if request_id in self._in_flight:
+            self._in_flight[request_id] = replace(self._in_flight[request_id], is_overdue=True)
             self.overdue[request_id] = self._in_flight[request_id]
         if len(self.overdue) <= OVERDUE_MAX:
             return []

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from node.core.effects import Peer
-from node.core.sync.fetch import Fetcher
+from node.core.sync.fetch import Fetcher, PendingRequest
+from node.core.sync.patience import TRANSFER_MS_MAX
+from node.core.sync.range_requests import RangeRequests
 from node.core.sync.ranges import RangeQueue, is_far
+from node.core.sync.search import Search
 from node.core.sync.sources import Source, Sources
-from p2p.messages import BLOCKS_PER_RESPONSE_MAX, BlocksByRange
+from p2p.messages import BLOCKS_PER_RESPONSE_MAX, BLOCKS_RESPONSE_BYTES_MAX, BlocksByRange, BlocksByRoot
 from primitives.parameters import Parameters
 
 NEAR_BLOCKS_MAX = 2
@@ -23,10 +27,6 @@ CLAIM_MS_MAX = 120_000
 """Time in ms for which a peer's unproven height makes a chain count as behind. It runs from connecting, or the peer's last delivery."""
 DELIVERY_TRUST_MS = 8_000
 """Time in ms for which the height that a peer reports is trusted, after the peer has delivered a new certified block."""
-SEARCH_MS_MIN = 5_000
-"""Range sync gives up after all peers have refused the next block range for this many ms. The wait lets more peers connect."""
-SEARCH_MS_MAX = 60_000
-"""Range sync gives up after this many ms if only some peers refuse the next block range, and the rest are silent or too slow."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,43 +50,16 @@ class Position:
 
 @dataclass(frozen=True, slots=True)
 class FetchRange:
-    """The decision to request a range of blocks from a peer."""
+    """The decision to request final blocks from a peer. `need` is the request's key."""
 
     peer: Peer
-    request: BlocksByRange
+    need: tuple[object, ...]
+    request: BlocksByRange | BlocksByRoot
 
 
 def _refuses(source: Source, at: Position) -> bool:
     # Failures mean little while a shard's committees are unknown.
     return source.has_pruned if at.awaits_beacon else source.is_refusing
-
-
-class Search:
-    """Tracks how long peers have failed to serve the blocks we need, so the node knows when to switch to state sync."""
-
-    def __init__(self, credit_ms_per_block: int) -> None:
-        self._credit_ms = credit_ms_per_block
-        self._elapsed_ms = 0
-        self._updated_ms = 0
-        self.is_running = False
-
-    def credit(self, blocks: int) -> None:
-        self._elapsed_ms = max(0, self._elapsed_ms - blocks * self._credit_ms)
-
-    def update(self, now_ms: int, *, refusing: int, candidates: int, is_paused: bool) -> bool:
-        """Update the timer, and return whether peers have refused to serve the next block range for too long.
-
-        `candidates` is the number of peers that should have the range, and `refusing` is how many of them refuse. The timeout is shorter
-        if all refuse. The timer stops while `is_paused` is true.
-        """
-        if not refusing:
-            self._elapsed_ms = 0
-        elif self.is_running and not is_paused:
-            # With the cap, a peer that serves the blocks at last ends the search at once, however long it has run.
-            self._elapsed_ms = min(SEARCH_MS_MAX, self._elapsed_ms + now_ms - self._updated_ms)
-        self.is_running = refusing > 0
-        self._updated_ms = now_ms
-        return not is_paused and self._elapsed_ms >= (SEARCH_MS_MIN if refusing == candidates else SEARCH_MS_MAX)
 
 
 class SyncPlanner:
@@ -96,8 +69,21 @@ class SyncPlanner:
     beacon chain downloads a checkpoint.
     """
 
-    def __init__(self, fetcher: Fetcher, chain: int, parameters: Parameters, replay_blocks_max: int | None = None) -> None:
-        """Create the planner. A shard at genesis uses state sync if it is more than `replay_blocks_max` blocks behind."""
+    def __init__(
+        self,
+        fetcher: Fetcher,
+        chain: int,
+        parameters: Parameters,
+        replay_blocks_max: int | None = None,
+        has_finalization: Callable[[int], bool] = lambda height: False,
+    ) -> None:
+        """Create the planner. A shard at genesis uses state sync if it is more than `replay_blocks_max` blocks behind.
+
+        `has_finalization` says whether a crosslink has given all nodes the finalization of the block at a height.
+        """
+        self._has_finalization = has_finalization
+        self._fitting_blocks = min(BLOCKS_RESPONSE_BYTES_MAX // parameters.block_bytes_max, BLOCKS_PER_RESPONSE_MAX)
+        """Number of blocks that always fit a response."""
         self._fetcher = fetcher
         self._chain = chain
         self._replay_blocks_max = replay_blocks_max
@@ -105,7 +91,8 @@ class SyncPlanner:
         slowest_ms = max(1, parameters.block_time_ms // 2)
         self.sources = Sources(fetcher, chain, slowest_ms)
         self.ranges = RangeQueue()
-        self._search = Search(slowest_ms)
+        self.requests = RangeRequests(fetcher, chain)
+        self.search = Search(slowest_ms)
         self.must_skip = False
         self.is_active = False
         """True while blocks are missing or queued, so that `plan` must be called again soon."""
@@ -119,20 +106,25 @@ class SyncPlanner:
         """Time at which the highest executed block of the final chain was executed."""
         self._give_up_ms: int | None = None
         """Time at which the chain stops waiting for data that its next block needs, or None if it is not waiting."""
+        self._slow_data_ms = 0
+        """Time by which slow links extend that wait."""
 
     # -- decisions
 
-    def plan(self, at: Position, now_ms: int) -> FetchRange | None:
+    def plan(self, at: Position, now_ms: int, *, has_slow_links: bool = False) -> FetchRange | None:
         """Return the next range of blocks to download, or None. Set `must_skip` if the chain should download a recent state instead."""
         first = self._follow_progress(at, now_ms)
         # A status may be old. So before the node gives up, it also asks the peers that have not reported the block.
-        least = max(at.proven, first) if self._search.is_running else 0
+        least = max(at.proven, first) if self.search.is_running else 0
         holders = {peer: max(height, least) for peer, height in self.sources.claims().items() if max(height, least) >= first}
         is_wanted = bool(holders) and not self.ranges.is_full and (at.last is None or first <= at.last)
         refusing = self._count_refusing(at, first, list(holders), now_ms)
         is_paused = not is_wanted or (at.awaits_beacon and bool(self.ranges))
-        is_unserved = self._search.update(now_ms, refusing=refusing, candidates=len(holders), is_paused=is_paused) and not self.ranges
-        is_stuck = self._give_up_ms is not None and now_ms >= self._give_up_ms
+        if is_wanted and not self.ranges and self.search.is_ending(now_ms, refusing=refusing, candidates=len(holders)):
+            self._start_scans(at, first, now_ms)
+        is_over = self.search.update(now_ms, refusing=refusing, candidates=len(holders), is_paused=is_paused, is_busy=self._is_busy())
+        is_unserved = is_over and not self.ranges
+        is_stuck = self._give_up_ms is not None and now_ms >= self._give_up_ms + (self._slow_data_ms if has_slow_links else 0)
         self.must_skip = (is_unserved or is_stuck or self._is_long(at, at.proven)) and self._may_skip(at, now_ms)
         self.is_active = bool(holders) or bool(self.ranges) or self._give_up_ms is not None
         if not is_wanted:
@@ -143,11 +135,20 @@ class SyncPlanner:
             return None
         if self._is_long(at, newest if at.awaits_beacon else at.proven):
             return None
-        chosen = self.sources.choose(list(holders), now_ms)
+        chosen = self._choose(list(holders), now_ms, has_slow_links=has_slow_links)
         if chosen is None:
             return None
         last = holders[chosen] if at.last is None else min(holders[chosen], at.last)
-        return FetchRange(chosen, BlocksByRange(self._chain, first, min(last - first + 1, BLOCKS_PER_RESPONSE_MAX)))
+        need = self.sources.need(chosen) + self.requests.key_suffix(chosen)
+        return FetchRange(chosen, need, self.requests.request(chosen, last, now_ms))
+
+    def _choose(self, holders: list[Peer], now_ms: int, *, has_slow_links: bool) -> Peer | None:
+        pending = self.sources.pending()
+        is_slow = has_slow_links or any(sent.is_overdue for sent in pending)
+        if is_slow and not self.requests.may_send([sent for sent in pending if self.requests.is_current(sent)], now_ms):
+            return None
+        scanned = [peer for peer in holders if self.requests.has_turn(peer) and all(sent.peer != peer for sent in pending)]
+        return self.sources.choose(scanned or holders, now_ms, is_slow=is_slow)
 
     def is_behind(self, at: Position, now_ms: int) -> bool:
         """Return whether the local chain is far behind the network.
@@ -162,7 +163,9 @@ class SyncPlanner:
         if any(now_ms - delivered_ms < DELIVERY_TRUST_MS for delivered_ms in delivered):
             return True
         connected_ms = now_ms if self.sources.connected_ms is None else self.sources.connected_ms
-        is_expired = now_ms - max([connected_ms, *delivered]) >= CLAIM_MS_MAX and len(ahead) < len(claims)
+        expiry_ms = max([connected_ms, *delivered]) + CLAIM_MS_MAX
+        is_arriving = any(sent.is_overdue and sent.sent_ms < expiry_ms for sent in self.sources.pending())
+        is_expired = now_ms >= expiry_ms and not is_arriving and len(ahead) < len(claims)
         return not at.is_live and not is_expired and (bool(ahead) or self._fetcher.is_greeting)
 
     def is_refused(self, at: Position) -> bool:
@@ -170,9 +173,9 @@ class SyncPlanner:
         peers = self._fetcher.followers(self._chain)
         return bool(peers) and not self.ranges and all(_refuses(self.sources.of(peer), at) for peer in peers)
 
-    def checkpoint_peers(self) -> list[Peer]:
-        """Return the peers to ask for a beacon checkpoint, or an empty list if this node does not need one to catch up."""
-        return [peer for peer in self.sources.claims() if self.sources.of(peer).has_pruned] if self.must_skip else []
+    def pruned_peers(self) -> list[Peer]:
+        """Return the peers that have reported the next blocks as pruned. Only they offer a beacon checkpoint."""
+        return [peer for peer in self.sources.claims() if self.sources.of(peer).has_pruned]
 
     def obstacle(self, final: int) -> str:
         """Return a message that tells the operator why the chain is not catching up. `final` is the local final height."""
@@ -181,11 +184,22 @@ class SyncPlanner:
         holders = [self.sources.of(peer) for peer, height in self.sources.claims().items() if height > final]
         if not holders:
             return f"no connected peer has block {final + 1}: connect a node that has it, or else restore all nodes from one backup"
+        if self._is_busy():
+            return f"block {final + 1} is being fetched, but slowly: check the bandwidth to its peers"
         if any(source.is_refusing for source in holders):
             return f"no peer serves block {final + 1} or a newer state: connect a node that is at the head"
         return f"requests for block {final + 1} time out: check the connections to its peers"
 
     # -- observations
+
+    def on_failure(self, sent: PendingRequest, now_ms: int, *, has_pruned: bool, has_slow_links: bool) -> None:
+        """Record a request that has delivered no usable block. It is no refusal if it was overtaken, or cut off while it can shrink."""
+        can_shrink = isinstance(sent.request, BlocksByRange) and sent.request.count > 1
+        if has_pruned or not sent.is_overdue or (self.requests.is_current(sent) and not can_shrink):
+            self.sources.on_failure(sent.peer, now_ms, has_pruned=has_pruned)
+        if has_slow_links or sent.is_overdue:
+            self.sources.on_wasted(sent.peer, now_ms - sent.sent_ms)
+        self.requests.on_failure(sent.peer)
 
     def on_executed(self, height: int, now_ms: int) -> None:
         """Record that sync has executed the finalized blocks up to `height`. If that is progress, cancel the `on_blocked` timeout."""
@@ -196,6 +210,7 @@ class SyncPlanner:
 
     def on_blocked(self, wait_ms: int, now_ms: int) -> None:
         """Record that the next finalized block cannot execute because data is missing. Fall back to state sync if this lasts `wait_ms`."""
+        self._slow_data_ms = TRANSFER_MS_MAX if wait_ms >= DATA_WAIT_MS else 0
         self._give_up_ms = now_ms + wait_ms if self._give_up_ms is None else min(self._give_up_ms, now_ms + wait_ms)
 
     def on_unblocked(self) -> None:
@@ -204,6 +219,7 @@ class SyncPlanner:
     def restart(self, final: int) -> None:
         """Discard the downloaded block ranges, because the chain has been reset to another block or has a new committee."""
         self.ranges.clear()
+        self.requests.restart(final + 1)
         self._executed = final
         self._give_up_ms = None
         self.must_skip = False
@@ -217,13 +233,29 @@ class SyncPlanner:
         reached = max(at.final, self.ranges.last)
         claims = self.sources.claims()
         if reached > self._reached:
-            self._search.credit(reached - self._reached)
+            self.search.credit(reached - self._reached)
             self._reached = reached
             self._missing_ms = now_ms
         for peer, height in claims.items():
-            if height <= at.final and at.proven <= reached and not self._search.is_running:
+            if height <= at.final and at.proven <= reached and not self.search.is_running:
                 self.sources.forgive(peer)
+        self.requests.follow(reached + 1, at.last, now_ms)
         return reached + 1
+
+    def _is_busy(self) -> bool:
+        """Return whether a slow response is arriving, or a peer is being scanned for the first time."""
+        return any(sent.is_overdue for sent in self.sources.pending()) or self.requests.is_promising
+
+    def _start_scans(self, at: Position, first: int, now_ms: int) -> None:
+        """Scan the refusing peers, if the next finalization may lie beyond what fits a response."""
+        beyond = first + self._fitting_blocks
+        claims = self.sources.claims()
+        ahead = [peer for peer, height in claims.items() if height >= beyond]
+        is_credible = at.proven >= beyond or 2 * len(ahead) > len(claims) or now_ms - self._missing_ms >= CLAIM_MS_MAX
+        if is_credible and not any(map(self._has_finalization, range(first, beyond))):
+            for peer in ahead:
+                if self.sources.of(peer).is_refusing and not self.sources.of(peer).has_pruned:
+                    self.requests.start_scan(peer)
 
     def _count_refusing(self, at: Position, first: int, holders: list[Peer], now_ms: int) -> int:
         """Count the peers that refuse to send the blocks we lack. The count helps decide whether to switch to state sync."""
@@ -237,7 +269,7 @@ class SyncPlanner:
         For a shard, it helps only if a block above the local final head is crosslinked, and a reachable peer is ahead of this node.
         """
         is_offered = any(height > at.final and self.sources.of(peer).is_reachable(now_ms) for peer, height in self.sources.claims().items())
-        return self._is_beacon or (not at.awaits_beacon and at.final < at.proven and is_offered)
+        return self._is_beacon or (not at.awaits_beacon and at.lacks_proven and is_offered)
 
     def _is_long(self, at: Position, height: int) -> bool:
         return at.final == 0 and self._replay_blocks_max is not None and height > self._replay_blocks_max

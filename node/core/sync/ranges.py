@@ -49,6 +49,10 @@ class RangeQueue:
             self.is_closed = False
             self._verified.append(_Range(last, certificate))
 
+    def ends_at(self, root: bytes) -> bool:
+        """Return whether a block is the last one of a queued range."""
+        return any(queued.certificate.root == root for queued in self._verified)
+
     def clear(self) -> None:
         self._verified.clear()
 

@@ -5,14 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from node.core.effects import Peer
-from node.core.sync.fetch import Fetcher
+from node.core.sync.fetch import Fetcher, PendingRequest
 
+RANGE = "range"
+"""Request kind of a chain's next final blocks."""
 UNTRIED_MS_PER_BLOCK = 16.0
 """The speed that a peer is assumed to have before its first response: a full range in a second."""
 PATIENCE_MS = 1_000
-"""A range request is also sent to a second peer after this many ms, plus twice the duration of the first peer's last response."""
+"""On fast links, a second peer is asked after this many ms, plus twice the duration of the first peer's last response."""
 REQUESTS_MAX = 3
-"""Maximum number of range requests in flight per chain."""
+"""Maximum number of range requests in flight per chain on fast links."""
 RETRY_MS = 500
 """Delay before a peer gets another request after a failure. It doubles with each failure in a row, up to `RETRY_MS_MAX`."""
 RETRY_MS_MAX = 4_000
@@ -84,16 +86,24 @@ class Sources:
 
     def need(self, peer: Peer) -> tuple[object, ...]:
         """Return the key that identifies this chain's block range request to a peer."""
-        return "range", self._chain, peer
+        return RANGE, self._chain, peer
 
-    def choose(self, candidates: list[Peer], now_ms: int) -> Peer | None:
-        """Return the peer to request the next block range from, or None to wait. Peers that have failed are retried in rotation."""
-        pending = {peer: sent_ms for peer in self._fetcher.peers if (sent_ms := self._fetcher.sent_ms(self.need(peer))) is not None}
-        if len(pending) >= REQUESTS_MAX or any(now_ms - ms < PATIENCE_MS + 2 * self.of(peer).took_ms for peer, ms in pending.items()):
+    def pending(self) -> list[PendingRequest]:
+        """Return this chain's requests for final blocks that are in flight to connected peers."""
+        return [sent for sent in self._fetcher.pending(RANGE, self._chain) if sent.peer in self._fetcher.peers]
+
+    def choose(self, candidates: list[Peer], now_ms: int, *, is_slow: bool = False) -> Peer | None:
+        """Return the peer to request the next block range from, or None to wait. Peers that have failed are retried in rotation.
+
+        On slow links, the caller decides how long to wait for pending requests.
+        """
+        pending = {sent.peer: sent.sent_ms for sent in self.pending()}
+        is_early = (now_ms - pending[peer] < PATIENCE_MS + 2 * self.of(peer).took_ms for peer in self._fetcher.peers if peer in pending)
+        if not is_slow and (len(pending) >= REQUESTS_MAX or any(is_early)):
             return None
         free = [peer for peer in candidates if peer not in pending and self.of(peer).retry_ms <= now_ms]
         # A second request goes to a proven peer, so that a stream of new identities cannot occupy all requests.
-        proven = [peer for peer in free if pending and self.of(peer).took_ms and self.of(peer).ms_per_block < self._slowest]
+        proven = [peer for peer in free if pending and self.of(peer).took_ms and (is_slow or self.of(peer).ms_per_block < self._slowest)]
         chosen = min(proven or free, key=lambda peer: (self.of(peer).ms_per_block, self.of(peer).retry_ms), default=None)
         if chosen is None:
             return None
@@ -121,6 +131,12 @@ class Sources:
         record.failures = record.failures + 1
         record.has_pruned = record.has_pruned or has_pruned
         self._failures += 1
+
+    def on_wasted(self, peer: Peer, took_ms: int) -> None:
+        """Rate a peer whose request has delivered nothing on slow links. The rating of a failure would put it above those that deliver."""
+        record = self.of(peer)
+        record.ms_per_block = max(record.ms_per_block, float(took_ms))
+        record.took_ms = 0
 
     def on_status(self, peer: Peer, now_ms: int) -> None:
         """Record a peer's status response. It proves that the peer is online, so one earlier failed block request now counts as refused."""

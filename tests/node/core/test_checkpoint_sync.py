@@ -12,7 +12,8 @@ from node.core.chains.beacon.lineage import provable_block
 from node.core.chains.beacon.records import decode_block
 from node.core.core import Core
 from node.core.history.checkpoints import checkpoint_page, decode_state
-from node.core.sync.planner import CLAIM_MS_MAX, SEARCH_MS_MAX, SEARCH_MS_MIN
+from node.core.sync.planner import CLAIM_MS_MAX
+from node.core.sync.search import SEARCH_MS_MAX, SEARCH_MS_MIN
 from p2p.messages import Blocks, BlocksByRange, ChainStatus, Checkpoint, CheckpointAfter, CheckpointPage, Status
 from primitives.errors import InvalidBlock, InvalidEncoding
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt

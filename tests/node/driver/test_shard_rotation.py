@@ -70,6 +70,7 @@ class Node:
             host=self.host,
             release=self.release,
             context=SimpleNamespace(local=(0,), parameters=SimpleNamespace(shard_count=1), read={}.get),
+            production=SimpleNamespace(is_sole_producer=False),
             has_caught_up=lambda shards: True,
         )
         monkeypatch.setattr(driver, "seated_shards", lambda state, local: frozenset({0} if self.is_seated else ()))

@@ -1,7 +1,8 @@
 """The planner's choice of peers, and its decision to skip ahead, against scripted peers."""
 
 from node.core.sync.fetch import Fetcher
-from node.core.sync.planner import CLAIM_MS_MAX, DATA_WAIT_MS, SEARCH_MS_MAX, SEARCH_MS_MIN, Position, Search, SyncPlanner
+from node.core.sync.planner import CLAIM_MS_MAX, DATA_WAIT_MS, Position, SyncPlanner
+from node.core.sync.search import SEARCH_MS_MAX, SEARCH_MS_MIN, Search
 from primitives.parameters import Parameters
 
 SHARD, HEAD = 0, 100_000

@@ -1,0 +1,39 @@
+"""Decides when a slow download of a range or a checkpoint is also requested from another peer (docs/decisions/0032-catching-up.md).
+
+The peer may be dripping bytes, or the node's own link may be slow. The two look alike, and in the second case each further request only
+divides the link. So the wait doubles with each request, which also limits their number.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from node.core.sync.fetch import PendingRequest
+from p2p.transfers import REQUEST_TIMEOUT_SECONDS, TRANSFER_SECONDS_MAX
+
+TIMEOUT_MS = round(1000 * REQUEST_TIMEOUT_SECONDS)
+TRANSFER_MS_MAX = round(1000 * TRANSFER_SECONDS_MAX)
+FIRST_WAIT_MS_MAX = 60_000
+"""Longest time for which one peer alone holds a download."""
+USEFUL_BYTES_PER_SECOND_MIN = 16 * 1024
+"""On slow links, blocks that arrive at this rate are worth waiting for, however few they are. It is an eighth of 1 Mbit/s."""
+
+
+def earned_ms(size_bytes: int) -> int:
+    """Return the time that a download of this size may take without counting as too slow."""
+    return 1000 * size_bytes // USEFUL_BYTES_PER_SECOND_MIN
+
+
+class Patience:
+    """The wait before another peer is asked for one download. It follows the duration of the last transfer."""
+
+    def __init__(self) -> None:
+        self._wait_ms = TIMEOUT_MS
+
+    def on_transfer(self, took_ms: int) -> None:
+        """Record the duration of a request that has delivered data, or was cut off while it did."""
+        self._wait_ms = min(TIMEOUT_MS + 2 * took_ms, FIRST_WAIT_MS_MAX)
+
+    def is_over(self, pending: Sequence[PendingRequest], now_ms: int) -> bool:
+        """Return whether another peer may be asked, given the requests in flight for the same data."""
+        return all(sent.is_overdue and now_ms - sent.sent_ms >= self._wait_ms << (len(pending) - 1) for sent in pending)

@@ -1,0 +1,187 @@
+"""Chooses the request for a chain's next final blocks (docs/decisions/0032-catching-up.md#runs-without-a-finalization).
+
+A range shrinks to fit the link. A peer sends nothing if none of its blocks has a finalization. The node then *scans* that peer: it requests
+later ranges until one arrives, and fetches the blocks before it by root. Peers store different finalizations, so each has its own scan.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from node.core.effects import Peer
+from node.core.sync.fetch import Fetcher, PendingRequest
+from node.core.sync.patience import TIMEOUT_MS, Patience
+from node.core.sync.runs import RUN_BLOCKS_MAX, Fetched, Run
+from p2p.messages import BLOCKS_PER_RESPONSE_MAX, BlocksByRange, BlocksByRoot
+from primitives.votes import Certificate
+
+SCAN = "scan"
+"""Last part of the key of a scan's request."""
+RANGE_MS = TIMEOUT_MS // 2
+"""Duration that a range aims at on slow links. Peers of release 0.6.0 cut a response off after 10 s."""
+RANGE_BYTES_MIN = 128 * 1024
+"""A range of this size does not shrink. If it is late, it has waited behind other data."""
+TURN_REQUESTS_MAX = 24
+"""Number of empty responses after which a scan pauses like a failed request. This keeps it below the peer's rate limit."""
+SCAN_FAILURES_MAX = 3
+"""Number of failures in a row that end a scan."""
+
+
+@dataclass(slots=True)
+class _Scan:
+    height: int
+    """Lowest height at which the peer may have a finalization."""
+    turn_ms: int | None
+    """Start of the scan's current turn, or None while other peers are asked."""
+    misses: int = 0
+    failures: int = 0
+
+
+class RangeRequests:
+    """The size of one chain's ranges, the scans of its peers, and the blocks that they have found."""
+
+    def __init__(self, fetcher: Fetcher, chain: int) -> None:
+        self._fetcher = fetcher
+        self._chain = chain
+        self.patience = Patience()
+        self.count = BLOCKS_PER_RESPONSE_MAX
+        """Number of blocks in the next range."""
+        self.run = Run(0)
+        self._last = 0
+        self._first_ms = 0
+        """Time since which the run's first block is the next one needed."""
+        self._scans: dict[Peer, _Scan] = {}
+        self._scanned: set[Peer] = set()
+        """The peers whose scan has led nowhere since their last delivery."""
+
+    def follow(self, first: int, last: int | None, now_ms: int) -> None:
+        """Note the height of the next block needed, and that of the committee's last block if it is known."""
+        self._last = min(first + RUN_BLOCKS_MAX - 1, first + RUN_BLOCKS_MAX if last is None else last)
+        if first != self.run.first:
+            self.restart(first)
+            self._first_ms = now_ms
+        self._scanned.intersection_update(self._fetcher.peers)
+        self._scans = {peer: scan for peer, scan in self._scans.items() if peer in self._fetcher.peers}
+
+    def restart(self, first: int) -> None:
+        self.run = Run(first)
+        self._scans.clear()
+
+    def request(self, peer: Peer, last: int, now_ms: int) -> BlocksByRange | BlocksByRoot:
+        """Return the next request to a peer that should have the blocks up to height `last`."""
+        first = self.run.first
+        scan = self._scans.get(peer)
+        if scan is None:
+            return BlocksByRange(self._chain, first, min(last - first + 1, self.count))
+        scan.turn_ms = now_ms if scan.turn_ms is None else scan.turn_ms
+        if self.run.blocks and self.run.blocks[0].info.height <= scan.height:
+            return BlocksByRoot(self._chain, (self.run.blocks[0].info.parent,))
+        # A wide step can miss a finalization behind the response's size limit. So a repeated scan tries every height.
+        step = 1 if peer in self._scanned else min((scan.height - first) // 2, BLOCKS_PER_RESPONSE_MAX, self._last - scan.height + 1)
+        return BlocksByRange(self._chain, scan.height, max(1, step))
+
+    def key_suffix(self, peer: Peer) -> tuple[str, ...]:
+        """Return the end of the key of the next request to a peer."""
+        return (SCAN,) if peer in self._scans else ()
+
+    def is_current(self, sent: PendingRequest) -> bool:
+        """Return whether no other request has delivered the first block that this one is for."""
+        if isinstance(sent.request, BlocksByRoot):
+            return bool(self.run.blocks) and sent.request.roots[0] == self.run.blocks[0].info.parent
+        assert isinstance(sent.request, BlocksByRange)
+        is_found = bool(self.run.blocks) and self.run.blocks[0].info.height <= sent.request.first_height
+        return sent.sent_ms >= self._first_ms and sent.request.first_height >= self.run.first and not is_found
+
+    def is_wanted(self, sent: PendingRequest) -> bool:
+        """Return whether a request can still deliver a block that is needed."""
+        request = sent.request
+        if sent.need[-1] == SCAN or not isinstance(request, BlocksByRange):
+            return self.is_current(sent)
+        return request.first_height <= self.run.first < request.first_height + request.count
+
+    def may_send(self, current: list[PendingRequest], now_ms: int) -> bool:
+        """Return whether another peer may be asked on slow links. Beside `current` requests, the next range is as small as possible."""
+        if not self.patience.is_over(current, now_ms):
+            return False
+        if current:
+            self.count = 1
+        return True
+
+    # -- scans
+
+    def start_scan(self, peer: Peer) -> None:
+        """Start to scan a peer, unless it has no block after the next one needed."""
+        if self.run.first < self._last_of(peer):
+            self._scans.setdefault(peer, _Scan(self.run.first + 1, None))
+
+    def _last_of(self, peer: Peer) -> int:
+        return min(self._last, self._fetcher.height_of(peer, self._chain) or 0)
+
+    def end_scan(self, peer: Peer) -> None:
+        """Give up a peer's scan. Another one takes smaller steps, and no longer delays a skip."""
+        self._scans.pop(peer, None)
+        self._scanned.add(peer)
+
+    @property
+    def is_promising(self) -> bool:
+        """True while some peer's first scan is running."""
+        return any(peer not in self._scanned for peer in self._scans)
+
+    def has_turn(self, peer: Peer) -> bool:
+        """Return whether a peer's scan goes on before other peers are asked."""
+        return peer in self._scans and self._scans[peer].turn_ms is not None
+
+    # -- responses
+
+    def on_delivery(self, sent: PendingRequest, blocks: int, size_bytes: int, now_ms: int, *, is_slow: bool) -> None:
+        """Fit the next range to the speed of a valid response."""
+        took_ms = max(1, now_ms - sent.sent_ms)
+        self.patience.on_transfer(took_ms)
+        fitting = max(1, blocks * RANGE_MS // took_ms, blocks * RANGE_BYTES_MIN // size_bytes)
+        is_limited = self.count < BLOCKS_PER_RESPONSE_MAX or (is_slow and took_ms > RANGE_MS)
+        self.count = min(fitting if is_limited else self.count, 2 * self.count, BLOCKS_PER_RESPONSE_MAX)
+        if (scan := self._scans.get(sent.peer)) is None:
+            self._scanned.discard(sent.peer)
+        else:
+            scan.turn_ms = None
+            scan.failures = 0
+
+    def extend_run(self, sent: PendingRequest, blocks: list[Fetched], certificate: Certificate | None) -> bool:
+        """Add the verified blocks that a scan has found, unless they come too late. Return False if they make the run too large."""
+        if self.is_current(sent) and not self.run.add(blocks, certificate):
+            self.end_scan(sent.peer)
+            return False
+        return True
+
+    def on_empty(self, sent: PendingRequest, now_ms: int) -> bool:
+        """Handle a request without a response. Return True if it may only have lacked a finalization, so that its peer is asked again."""
+        request = sent.request
+        peer = sent.peer
+        if not self.is_current(sent):
+            return False
+        if sent.is_overdue:
+            self.count = 1
+            self.patience.on_transfer(now_ms - sent.sent_ms)
+        if not isinstance(request, BlocksByRange) or now_ms - sent.sent_ms >= TIMEOUT_MS:
+            return False
+        if self.count < BLOCKS_PER_RESPONSE_MAX and peer not in self._scanned:
+            self.start_scan(peer)
+        if (scan := self._scans.get(peer)) is None:
+            return False
+        if request.first_height == scan.height:
+            scan.height += request.count
+        scan.turn_ms = sent.sent_ms if scan.turn_ms is None else scan.turn_ms
+        scan.misses += 1
+        scan.failures = 0
+        if scan.height > self._last_of(peer):
+            self.end_scan(peer)
+            return False
+        return scan.misses % TURN_REQUESTS_MAX > 0 and now_ms - scan.turn_ms < TIMEOUT_MS
+
+    def on_failure(self, peer: Peer) -> None:
+        """End the turn of a peer's scan, if it has one."""
+        if (scan := self._scans.get(peer)) is not None:
+            scan.turn_ms = None
+            scan.failures += 1
+            if scan.failures >= SCAN_FAILURES_MAX:
+                self.end_scan(peer)
