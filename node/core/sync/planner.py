@@ -248,7 +248,7 @@ class SyncPlanner:
 
     def _start_scans(self, at: Position, first: int, now_ms: int) -> None:
         """Scan the refusing peers, if the next finalization may lie beyond what fits a response."""
-        beyond = first + self._fitting_blocks
+        beyond = first + min(self._fitting_blocks, self.requests.count)
         claims = self.sources.claims()
         ahead = [peer for peer, height in claims.items() if height >= beyond]
         is_credible = at.proven >= beyond or 2 * len(ahead) > len(claims) or now_ms - self._missing_ms >= CLAIM_MS_MAX

@@ -1,0 +1,57 @@
+"""A node fetches the beacon blocks that it has skipped, over a slow link and across runs without a finalization."""
+
+import pytest
+
+from node.core.backfill import BACKFILL
+from node.core.history.bounds import beacon_begins
+from tests.simulation.catching_up.support import SlowLink, forget_finalizations
+from tests.simulation.test_recovery import BEACON, run
+from tests.simulation.test_skipped_blocks import stalled_and_skipped
+
+pytestmark = pytest.mark.long
+
+
+def start_peers(world):
+    for node in world.nodes[:3]:
+        world.start(node)
+
+
+def closes_gap_while_shards_wait(world, node, seconds):
+    start_peers(world)
+    assert run(world, 10, lambda: node.core.context.fetcher.pending(BACKFILL) and node.core.beacon.is_backfilling)
+    run(world, seconds, lambda: not beacon_begins(node.store.read) or not node.core.beacon.is_backfilling)
+    return not beacon_begins(node.store.read)
+
+
+@pytest.mark.parametrize("cuts", [False, True])
+def test_large_blocks(cuts):
+    world = stalled_and_skipped()
+    node = world.nodes[3]
+    forget_finalizations(world, BEACON, range(7, 10))
+    link = SlowLink(world, node, chain=BEACON, large=range(6, 12), block_bytes=500_000, cuts=cuts)
+    assert closes_gap_while_shards_wait(world, node, 120)
+    assert link.received_bytes < 2.3 * 6 * 500_000
+
+
+def test_dripping_peers_lose_their_requests():
+    world = stalled_and_skipped()
+    node = world.nodes[3]
+    SlowLink(world, node)
+    for peer in world.nodes[:3]:
+        peer.peer_fault = "drips"
+    start_peers(world)
+    fetcher = node.core.context.fetcher
+    assert run(world, 60, lambda: any(sent.is_overdue for sent in fetcher.pending(BACKFILL)))
+    world.nodes[4].peer_fault = None
+    world.start(world.nodes[4])
+    assert run(world, 60, lambda: not beacon_begins(node.store.read) and not fetcher.pending(BACKFILL))
+
+
+def test_run_larger_than_a_response(monkeypatch):
+    world = stalled_and_skipped()
+    node = world.nodes[3]
+    forget_finalizations(world, BEACON, range(6, 11))
+    monkeypatch.setattr("node.peers.serving.BLOCKS_RESPONSE_BYTES_MAX", 1)
+    start_peers(world)
+    assert run(world, 100, lambda: not beacon_begins(node.store.read))
+    assert node.executors[0].begins() == 0
