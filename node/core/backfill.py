@@ -147,8 +147,7 @@ class Backfill:
 
     def is_wanted(self, sent: PendingRequest) -> bool:
         """Return whether an overdue request can still deliver something that a shard needs."""
-        gap = self._gap_for(sent)
-        return bool(self._needed()) and (self._is_current(sent) if gap is None else self._requests_of(gap).is_wanted(sent))
+        return bool(self._needed()) and self._is_current(sent)
 
     def _request(self, peer: Peer, gap: Gap) -> None:
         context = self._context

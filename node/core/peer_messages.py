@@ -209,7 +209,7 @@ class PeerMessages:
 
     def _wants_final_blocks(self, number: int, sent: PendingRequest) -> bool:
         chain = self._chain(number)
-        return chain is not None and not chain.halted and chain.sync.requests.is_wanted(sent)
+        return chain is not None and not chain.halted and chain.sync.requests.is_current(sent)
 
     def _on_final_blocks(self, number: int, sent: PendingRequest, response: object) -> None:
         chain = self._chain(number)

@@ -12,7 +12,6 @@ from node.core.chains.tree import BlockEntry, BlockTree, PendingCheck, Status
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.records import body_key
-from node.core.sync.ranges import is_far
 from p2p.messages import BlocksByRoot
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding
 from primitives.types import Root
@@ -35,6 +34,10 @@ class BlockHandler(ABC, Generic[Outcome]):
     @abstractmethod
     def is_proven_behind(self) -> bool:
         """True if a certificate or a crosslink proves that the node is far behind. A peer's claim does not count."""
+
+    @abstractmethod
+    def is_left_to_ranges(self, height: int) -> bool:
+        """Return whether range sync fetches the block at `height`, so that it needs no request of its own."""
 
     @abstractmethod
     def decode(self, data: bytes) -> simplex.BlockInfo:
@@ -254,8 +257,8 @@ class BlockStore(Generic[Outcome]):
             self._report_verdict(self._tree.head)
 
     def fetch_parent(self, path: list[BlockEntry[Outcome]], missing: bytes) -> None:
-        """Request block `missing`, the parent of `path[0]`. Skip a block far above the final head: it is downloaded in bulk during sync."""
-        if not path or not is_far(path[0].info.height - 1, self._tree.head.info.height):
+        """Request block `missing`, the parent of `path[0]`. Skip a block that is downloaded in bulk during sync."""
+        if not path or not self._handler.is_left_to_ranges(path[0].info.height - 1):
             self.fetch_block(missing)
 
     def _invalidate(self, path: list[BlockEntry[Outcome]], why: InvalidBlock) -> None:

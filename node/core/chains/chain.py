@@ -488,6 +488,11 @@ class Chain(BlockHandler[Outcome]):
         at = self.position()
         return is_far(max(at.proven, self.sync.ranges.last), at.final)
 
+    def is_left_to_ranges(self, height: int) -> bool:
+        if is_far(height, self.tree.head.info.height):
+            return True
+        return self.context.has_slow_links and self.sync.is_downloading(self.context.now.monotonic_ms) and height <= self.position().proven
+
     def abandon_ranges(self, path: list[BlockEntry[Outcome]]) -> None:
         """Discard the blocks downloaded for sync, because they are on a losing fork. Record a failure for the peer that sent them."""
         self.sync.ranges.clear()

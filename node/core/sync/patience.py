@@ -25,14 +25,14 @@ def earned_ms(size_bytes: int) -> int:
 
 
 class Patience:
-    """The wait before another peer is asked for one download. It follows the duration of the last transfer."""
+    """The wait before another peer is asked for one download. It follows the duration of recent transfers."""
 
     def __init__(self) -> None:
         self._wait_ms = TIMEOUT_MS
 
     def on_transfer(self, took_ms: int) -> None:
         """Record the duration of a request that has delivered data, or was cut off while it did."""
-        self._wait_ms = min(TIMEOUT_MS + 2 * took_ms, FIRST_WAIT_MS_MAX)
+        self._wait_ms = min(max(TIMEOUT_MS + 2 * took_ms, self._wait_ms * 3 // 4), FIRST_WAIT_MS_MAX)
 
     def is_over(self, pending: Sequence[PendingRequest], now_ms: int) -> bool:
         """Return whether another peer may be asked, given the requests in flight for the same data."""

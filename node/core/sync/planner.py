@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from node.core.effects import Peer
 from node.core.sync.fetch import Fetcher, PendingRequest
-from node.core.sync.patience import TRANSFER_MS_MAX
+from node.core.sync.patience import TIMEOUT_MS, TRANSFER_MS_MAX
 from node.core.sync.range_requests import RangeRequests
 from node.core.sync.ranges import RangeQueue, is_far
 from node.core.sync.search import Search
@@ -133,6 +133,9 @@ class SyncPlanner:
         newest = max(holders.values())
         if newest - at.final <= NEAR_BLOCKS_MAX and now_ms - self._missing_ms < NEAR_WAIT_MS:
             return None
+        is_walking = has_slow_links and not is_far(newest, at.final) and self._fetcher.blocks_in_flight(self._chain) > 0
+        if is_walking and now_ms - self._missing_ms < TIMEOUT_MS:
+            return None  # A range would repeat the blocks that consensus is downloading.
         if self._is_long(at, newest if at.awaits_beacon else at.proven):
             return None
         chosen = self._choose(list(holders), now_ms, has_slow_links=has_slow_links)
@@ -167,6 +170,11 @@ class SyncPlanner:
         is_arriving = any(sent.is_overdue and sent.sent_ms < expiry_ms for sent in self.sources.pending())
         is_expired = now_ms >= expiry_ms and not is_arriving and len(ahead) < len(claims)
         return not at.is_live and not is_expired and (bool(ahead) or self._fetcher.is_greeting)
+
+    def is_downloading(self, now_ms: int) -> bool:
+        """Return whether a range is in flight, or one has just arrived."""
+        delivered = [self.sources.of(peer).delivered_ms for peer in self.sources.claims()]
+        return bool(self.sources.pending()) or any(ms is not None and now_ms - ms < NEAR_WAIT_MS for ms in delivered)
 
     def is_refused(self, at: Position) -> bool:
         """Return whether every connected peer of this chain has refused the next range. Later timeouts do not change that."""

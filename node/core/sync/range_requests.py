@@ -50,6 +50,8 @@ class RangeRequests:
         self._last = 0
         self._first_ms = 0
         """Time since which the run's first block is the next one needed."""
+        self._was_cut = False
+        """True if a response has been cut off since then."""
         self._scans: dict[Peer, _Scan] = {}
         self._scanned: set[Peer] = set()
         """The peers whose scan has led nowhere since their last delivery."""
@@ -66,6 +68,7 @@ class RangeRequests:
     def restart(self, first: int) -> None:
         self.run = Run(first)
         self._scans.clear()
+        self._was_cut = False
 
     def request(self, peer: Peer, last: int, now_ms: int) -> BlocksByRange | BlocksByRoot:
         """Return the next request to a peer that should have the blocks up to height `last`."""
@@ -76,8 +79,9 @@ class RangeRequests:
         scan.turn_ms = now_ms if scan.turn_ms is None else scan.turn_ms
         if self.run.blocks and self.run.blocks[0].info.height <= scan.height:
             return BlocksByRoot(self._chain, (self.run.blocks[0].info.parent,))
-        # A wide step can miss a finalization behind the response's size limit. So a repeated scan tries every height.
-        step = 1 if peer in self._scanned else min((scan.height - first) // 2, BLOCKS_PER_RESPONSE_MAX, self._last - scan.height + 1)
+        # A wider step can be too large for the link, or miss a finalization behind the response's size limit.
+        is_exact = self._was_cut or peer in self._scanned
+        step = 1 if is_exact else min((scan.height - first) // 2, BLOCKS_PER_RESPONSE_MAX, self._last - scan.height + 1)
         return BlocksByRange(self._chain, scan.height, max(1, step))
 
     def key_suffix(self, peer: Peer) -> tuple[str, ...]:
@@ -91,13 +95,6 @@ class RangeRequests:
         assert isinstance(sent.request, BlocksByRange)
         is_found = bool(self.run.blocks) and self.run.blocks[0].info.height <= sent.request.first_height
         return sent.sent_ms >= self._first_ms and sent.request.first_height >= self.run.first and not is_found
-
-    def is_wanted(self, sent: PendingRequest) -> bool:
-        """Return whether a request can still deliver a block that is needed."""
-        request = sent.request
-        if sent.need[-1] == SCAN or not isinstance(request, BlocksByRange):
-            return self.is_current(sent)
-        return request.first_height <= self.run.first < request.first_height + request.count
 
     def may_send(self, current: list[PendingRequest], now_ms: int) -> bool:
         """Return whether another peer may be asked on slow links. Beside `current` requests, the next range is as small as possible."""
@@ -162,6 +159,7 @@ class RangeRequests:
         if sent.is_overdue:
             self.count = 1
             self.patience.on_transfer(now_ms - sent.sent_ms)
+            self._was_cut = True
         if not isinstance(request, BlocksByRange) or now_ms - sent.sent_ms >= TIMEOUT_MS:
             return False
         if self.count < BLOCKS_PER_RESPONSE_MAX and peer not in self._scanned:

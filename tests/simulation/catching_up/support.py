@@ -3,6 +3,7 @@
 from unittest import mock
 
 from node.core.records import certificate_key
+from node.core.sync.runs import size_bytes
 from p2p.messages import Blocks, CheckpointPage
 from shardnet.simulator.links.download import Download
 from shardnet.simulator.links.transport import LimitedTransport
@@ -26,6 +27,12 @@ class SlowLink(LimitedTransport):
         self._block_bytes = block_bytes
         self._checkpoint_bytes = checkpoint_bytes
         self.received_bytes = 0
+
+    def size_bytes(self, blocks):
+        """Return the padded size of fetched blocks, in place of the node's own measure."""
+        stored = self._world.nodes[0].core.beacon.root_at
+        own = [block for block in blocks if (stored(block.info.height) == block.info.root) == (self._chain != SHARD)]
+        return size_bytes(blocks) + sum(self._block_bytes for block in own if block.info.height in self._large)
 
     def _padding_bytes(self, request, response):
         if isinstance(response, Blocks) and request.chain == self._chain:

@@ -19,18 +19,19 @@ def start_peers(world):
 def closes_gap_while_shards_wait(world, node, seconds):
     start_peers(world)
     assert run(world, 10, lambda: node.core.context.fetcher.pending(BACKFILL) and node.core.beacon.is_backfilling)
-    run(world, seconds, lambda: not beacon_begins(node.store.read) or not node.core.beacon.is_backfilling)
+    postponement = node.core._backfill._postponement
+    run(world, seconds, lambda: not beacon_begins(node.store.read) or postponement.is_over(world.now_ms))
     return not beacon_begins(node.store.read)
 
 
 @pytest.mark.parametrize("cuts", [False, True])
-def test_large_blocks(cuts):
+def test_large_blocks(padded_link, cuts):
     world = stalled_and_skipped()
     node = world.nodes[3]
     forget_finalizations(world, BEACON, range(7, 10))
-    link = SlowLink(world, node, chain=BEACON, large=range(6, 12), block_bytes=500_000, cuts=cuts)
+    link = padded_link(world, node, chain=BEACON, large=range(6, 12), block_bytes=500_000, cuts=cuts)
     assert closes_gap_while_shards_wait(world, node, 120)
-    assert link.received_bytes < 2.3 * 6 * 500_000
+    assert link.received_bytes < 2 * 6 * 500_000
 
 
 def test_dripping_peers_lose_their_requests():

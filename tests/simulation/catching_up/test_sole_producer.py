@@ -7,6 +7,7 @@ import pytest
 from p2p.messages import Blocks, BlocksByRange
 from primitives.instructions import Instruction, InstructionKind, instruction_message
 from primitives.votes import EMPTY_SIGNATURE
+from shardnet.simulator.backups import back_up, restore
 from tests.simulation.test_joining_one_node import deposit, make_world, wait_for_seats
 from tests.simulation.test_recovery import BEACON, SHARD, height, run
 
@@ -55,14 +56,12 @@ def test_shard_below_its_crosslink(is_pruned):
 def test_node_with_an_older_store_fetches_the_blocks_that_it_built_alone():
     world = second_validator_leaves()
     first, second = world.nodes
-    older = first.store.database.copy()
+    older = back_up(world, first)
     assert run(world, 200, lambda: first.core.production.is_sole_producer)
     run(world, 90)
     world.stop(first)
-    first.store.database.write_batch([*dict.fromkeys(first.store.database.copy()).items(), *older.items()], sync=True)
-    first.folder.has_lost_votes = True
+    restore(world, first, {SHARD: older, BEACON: older})
     run(world, 1)
-    world.checks.after_restart = lambda node, now_ms: None
     goal = height(second, BEACON) + 3
     world.start(first)
     assert run(world, 60, lambda: first.core.production.is_sole_producer)
