@@ -5,7 +5,7 @@ from node.core.sync.ranges import WALK_BLOCKS_MAX
 from tests.simulation.test_recovery import SHARD, height, run, started
 
 
-def test_shard_downloads_a_state_if_no_range_fits_a_response(monkeypatch):
+def test_shard_downloads_a_state_if_a_run_fits_neither_a_response_nor_its_memory(monkeypatch):
     world = started(epoch_length=1000, observers=1)
     peer, *_, absent = world.nodes
     world.stop(absent)
@@ -18,6 +18,7 @@ def test_shard_downloads_a_state_if_no_range_fits_a_response(monkeypatch):
     assert run(world, 200, lambda: height(peer, SHARD) > target)
     assert any(peer.store.read(certificate_key(SHARD, number)) is None for number in range(first, target))
     monkeypatch.setattr("node.peers.serving.BLOCKS_RESPONSE_BYTES_MAX", 1)
+    monkeypatch.setattr("node.core.sync.runs.RUN_BYTES_MAX", 1)
     world.start(absent)
     assert run(world, 200, lambda: SHARD in absent.core.shards and height(absent, SHARD) > target)
     assert not absent.executors[SHARD].blocks(first + 1, 1), "the node has replayed the blocks"

@@ -10,7 +10,7 @@ from node.core.sync.fetch import Fetcher, PendingRequest
 from node.core.sync.patience import TIMEOUT_MS, TRANSFER_MS_MAX
 from node.core.sync.range_requests import RangeRequests
 from node.core.sync.ranges import RangeQueue, is_far
-from node.core.sync.search import Search
+from node.core.sync.search import SEARCH_MS_MIN, Search
 from node.core.sync.sources import Source, Sources
 from p2p.messages import BLOCKS_PER_RESPONSE_MAX, BLOCKS_RESPONSE_BYTES_MAX, BlocksByRange, BlocksByRoot
 from primitives.parameters import Parameters
@@ -120,7 +120,8 @@ class SyncPlanner:
         is_wanted = bool(holders) and not self.ranges.is_full and (at.last is None or first <= at.last)
         refusing = self._count_refusing(at, first, list(holders), now_ms)
         is_paused = not is_wanted or (at.awaits_beacon and bool(self.ranges))
-        if is_wanted and not self.ranges and self.search.is_ending(now_ms, refusing=refusing, candidates=len(holders)):
+        is_stalled = is_wanted and not self.ranges and (refusing == len(holders) or now_ms - self._missing_ms >= SEARCH_MS_MIN)
+        if is_stalled and self.search.is_ending(now_ms, refusing=refusing, candidates=len(holders)):
             self._start_scans(at, first, now_ms)
         is_over = self.search.update(now_ms, refusing=refusing, candidates=len(holders), is_paused=is_paused, is_busy=self._is_busy())
         is_unserved = is_over and not self.ranges

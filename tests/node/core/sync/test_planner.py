@@ -27,7 +27,8 @@ class Shard:
 
     def __init__(self, **peers):
         self.fetcher, self.peers, self.pending = Fetcher(), peers, []
-        self.planner = SyncPlanner(self.fetcher, SHARD, Parameters(shard_count=1))
+        self.has_crosslinks = False
+        self.planner = SyncPlanner(self.fetcher, SHARD, Parameters(shard_count=1), None, lambda height: self.has_crosslinks)
         self.final, self.now_ms, self.is_connected, self.term_blocks = 1, 0, True, HEAD
         for peer in peers:
             self.fetcher.connect(peer)
@@ -42,7 +43,7 @@ class Shard:
                 self.pending.remove(response)
                 self.receive(self.fetcher.finish(response[1]), response[2])
             if step := self.planner.plan(Position(self.final, HEAD, is_live=False), self.now_ms):
-                (sent,) = self.fetcher.request_from(step.peer, self.planner.sources.need(step.peer), step.request, self.now_ms)
+                (sent,) = self.fetcher.request_from(step.peer, step.need, step.request, self.now_ms)
                 delay_ms, blocks = self.peers[step.peer]() if self.is_connected else (6000, 0)
                 self.pending.append((self.now_ms + delay_ms, sent.request_id, blocks))
         return self.planner.must_skip
@@ -52,8 +53,8 @@ class Shard:
         if blocks:
             sources.on_delivery(sent.peer, blocks, blocks, self.now_ms - sent.sent_ms, self.now_ms)
             self.final = max(self.final, sent.request.first_height + blocks - 1)
-        else:
-            sources.on_failure(sent.peer, self.now_ms)
+        elif not self.planner.requests.on_empty(sent, self.now_ms):
+            self.planner.on_failure(sent, self.now_ms, has_pruned=False, has_slow_links=False)
             if self.is_connected:
                 sources.on_status(sent.peer, self.now_ms)
         if before // self.term_blocks != self.final // self.term_blocks:
@@ -74,7 +75,14 @@ def test_honest_peer_that_failed_once_is_retried_among_many_silent_peers():
 
 def test_planner_falls_back_to_state_sync_soon_after_all_peers_refuse_block_requests():
     shard = Shard(first=fails(), second=fails())
+    shard.has_crosslinks = True
     assert not shard.run(SEARCH_MS_MIN)
+    assert shard.run(5000)
+
+
+def test_planner_scans_each_refusing_peer_once_if_a_finalization_may_be_missing():
+    shard = Shard(first=fails(), second=fails())
+    assert not shard.run(SEARCH_MS_MIN + 5000)
     assert shard.run(5000)
 
 
