@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from p2p.messages import Blocks, BlocksByRange
+from p2p.messages import Blocks, BlocksByRange, BlocksByRoot
 from primitives.instructions import Instruction, InstructionKind, instruction_message
 from primitives.votes import EMPTY_SIGNATURE
 from shardnet.simulator.backups import back_up, restore
@@ -65,7 +65,12 @@ def test_node_with_an_older_store_fetches_the_blocks_that_it_built_alone():
     goal = height(second, BEACON) + 3
     world.start(first)
     assert run(world, 60, lambda: first.core.production.is_sole_producer)
-    world.crash(first, 100)
+    assert height(first, BEACON) < goal - 20
+    world.stop(first)
+    honest = second.respond
+    # The newest block would prove that the node is behind.
+    second.respond = lambda peer, request: None if isinstance(request, BlocksByRoot) else honest(peer, request)
+    world.start(first)
     assert run(world, 200, lambda: height(first, BEACON) >= goal and height(second, BEACON) >= goal)
 
 

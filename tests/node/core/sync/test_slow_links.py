@@ -75,6 +75,12 @@ def test_slow_peer_is_preferred_to_one_that_wasted_more_time_and_seconds_a_stran
     assert [sent.peer for sent in sources.pending()] == ["stranger", "slow"]
 
 
+def test_late_range_of_large_blocks_shrinks():
+    shard = Shard(peer=None)
+    shard.planner.requests.on_delivery(shard.fetcher.finish(send(shard, 0)), 64, 6_000_000, 48_000, is_slow=True)
+    assert shard.planner.requests.count == 4
+
+
 def test_small_range_grows_although_it_waits_behind_other_data():
     shard = Shard(peer=None)
     shard.planner.requests.count = 4
