@@ -25,6 +25,8 @@ DATA_WAIT_MS = 90_000
 """Time in ms that a final block may wait for its body or for a moved contract's storage. After that, the chain syncs a newer state."""
 CLAIM_MS_MAX = 120_000
 """Time in ms for which a peer's unproven height makes a chain count as behind. It runs from connecting, or the peer's last delivery."""
+DISPUTED_WAIT_MS = 600_000
+"""Time in ms without a block after which peers are scanned for blocks that nothing proves, although other peers report no gap."""
 DELIVERY_TRUST_MS = 8_000
 """Time in ms for which the height that a peer reports is trusted, after the peer has delivered a new certified block."""
 
@@ -256,15 +258,22 @@ class SyncPlanner:
         return any(sent.is_overdue for sent in self.sources.pending()) or self.requests.is_promising
 
     def _start_scans(self, at: Position, first: int, now_ms: int) -> None:
-        """Scan the refusing peers, if the next finalization may lie beyond what fits a response."""
+        """Scan the refusing peers, if the next finalization may lie beyond what fits a response.
+
+        At first, one peer's claim is not enough. Where others prune, a peer must also have shown that it has old blocks.
+        """
         beyond = first + min(self._fitting_blocks, self.requests.count)
         claims = self.sources.claims()
-        ahead = [peer for peer, height in claims.items() if height >= beyond]
-        is_credible = at.proven >= beyond or 2 * len(ahead) > len(claims) or now_ms - self._missing_ms >= CLAIM_MS_MAX
-        if is_credible and not any(map(self._has_finalization, range(first, beyond))):
-            for peer in ahead:
-                if self.sources.of(peer).is_refusing and not self.sources.of(peer).has_pruned:
-                    self.requests.start_scan(peer)
+        ahead = {peer: self.sources.of(peer) for peer, height in claims.items() if height >= beyond}
+        is_credible = at.proven >= beyond or len(ahead) > max(1, len(claims) // 2)
+        is_last_resort = now_ms - self._missing_ms >= (CLAIM_MS_MAX if len(ahead) == len(claims) else DISPUTED_WAIT_MS)
+        is_pruned = bool(self.pruned_peers())
+        if any(map(self._has_finalization, range(first, beyond))):
+            return
+        for peer, source in ahead.items():
+            is_likely = is_credible and (source.delivered_ms is not None or not is_pruned)
+            if source.is_refusing and not source.has_pruned and (is_likely or is_last_resort):
+                self.requests.start_scan(peer)
 
     def _count_refusing(self, at: Position, first: int, holders: list[Peer], now_ms: int) -> int:
         """Count the peers that refuse to send the blocks we lack. The count helps decide whether to switch to state sync."""

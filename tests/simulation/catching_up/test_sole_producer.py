@@ -65,12 +65,15 @@ def test_node_with_an_older_store_fetches_the_blocks_that_it_built_alone():
     goal = height(second, BEACON) + 3
     world.start(first)
     assert run(world, 60, lambda: first.core.production.is_sole_producer)
+    alone_at = height(first, BEACON)
+    assert run(world, 60, lambda: first.core.beacon.root_at(alone_at) is not None and height(first, BEACON) > alone_at)
     assert height(first, BEACON) < goal - 20
     world.stop(first)
     honest = second.respond
     # The newest block would prove that the node is behind.
     second.respond = lambda peer, request: None if isinstance(request, BlocksByRoot) else honest(peer, request)
     world.start(first)
+    assert first.core.production.is_sole_producer
     assert run(world, 200, lambda: height(first, BEACON) >= goal and height(second, BEACON) >= goal)
 
 

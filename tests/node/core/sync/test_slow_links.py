@@ -103,6 +103,15 @@ def test_exact_scan_stays_with_its_peer_and_pauses_before_the_rate_limit():
     assert number == TURN_REQUESTS_MAX < REQUEST_FACTOR * REQUEST_LIMITS[BlocksByRange].messages.burst
 
 
+def test_single_peer_with_an_unproven_claim_is_scanned_as_a_last_resort():
+    planner = Shard(peer=None).planner
+    for now_ms in range(0, CLAIM_MS_MAX + 1, 10_000):
+        planner.sources.on_failure("peer", now_ms)
+        planner.sources.on_status("peer", now_ms)
+        planner.plan(Position(1, 2, is_live=False), now_ms)
+        assert planner.requests.is_promising == (now_ms == CLAIM_MS_MAX)
+
+
 def test_range_does_not_repeat_a_block_that_consensus_is_downloading():
     shard = Shard(peer=None)
     shard.fetcher.set_heights("peer", {SHARD: 5})
