@@ -35,6 +35,8 @@ from primitives.votes import Certificate
 
 BACKFILL = "backfill"
 """Request kind of skipped beacon blocks, and of checkpoints among them."""
+EMPTY_RESPONSES_MAX = 20
+"""Number of empty responses without progress after which a peer is scanned, even if other peers have pruned or are dripping."""
 NEXT_PEER_MS = 1_000
 """Interval at which the next peer is asked. A peer that delivers is also asked again at once."""
 
@@ -159,11 +161,11 @@ class Backfill:
             context.request_from(peer, (BACKFILL, peer, gap.end, *requests.key_suffix(peer)), request)
 
     def _on_empty(self, sent: PendingRequest, gap: Gap) -> None:
-        """Look further on for a finalization, if the range has shrunk or all peers keep refusing it."""
+        """Look further on for a finalization, if the range has shrunk or peers keep refusing it."""
         peer = sent.peer
         requests = self._requests_of(gap)
         self._empty[peer] += 1
-        if self._empty[peer] >= REFUSALS_MAX and self._refusing.issuperset(self._context.fetcher.peers):
+        if self._empty[peer] >= EMPTY_RESPONSES_MAX or all(self._empty[other] >= REFUSALS_MAX for other in self._context.fetcher.peers):
             requests.start_scan(peer)
         if requests.on_empty(sent, self._context.now.monotonic_ms):
             self._context.observe("ranges_without_finalization", chain=str(self._beacon.number))

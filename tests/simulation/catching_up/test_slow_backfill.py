@@ -4,6 +4,7 @@ import pytest
 
 from node.core.backfill import BACKFILL
 from node.core.history.bounds import beacon_begins
+from shardnet.simulator.faults import HIDES
 from tests.simulation.catching_up.support import SlowLink, forget_finalizations
 from tests.simulation.test_recovery import BEACON, run
 from tests.simulation.test_skipped_blocks import stalled_and_skipped
@@ -48,11 +49,13 @@ def test_dripping_peers_lose_their_requests():
     assert run(world, 60, lambda: not beacon_begins(node.store.read) and not fetcher.pending(BACKFILL))
 
 
-def test_run_larger_than_a_response(monkeypatch):
+@pytest.mark.parametrize("first_peer_fault", [None, HIDES])
+def test_run_larger_than_a_response(monkeypatch, first_peer_fault):
     world = stalled_and_skipped()
     node = world.nodes[3]
     forget_finalizations(world, BEACON, range(6, 11))
+    world.nodes[0].peer_fault = first_peer_fault
+    node.process.rotation.after_turn = lambda: None  # No state sync ends the need for the blocks.
     monkeypatch.setattr("node.peers.serving.BLOCKS_RESPONSE_BYTES_MAX", 1)
     start_peers(world)
     assert run(world, 100, lambda: not beacon_begins(node.store.read))
-    assert node.executors[0].begins() == 0

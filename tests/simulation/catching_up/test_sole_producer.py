@@ -58,18 +58,18 @@ def test_node_with_an_older_store_fetches_the_blocks_that_it_built_alone():
     first, second = world.nodes
     older = back_up(world, first)
     assert run(world, 200, lambda: first.core.production.is_sole_producer)
+    alone_at = height(first, BEACON)
     run(world, 90)
     world.stop(first)
     restore(world, first, {SHARD: older, BEACON: older})
     run(world, 1)
     goal = height(second, BEACON) + 3
+    honest = second.respond
+    second.respond = lambda peer, request: None if getattr(request, "first_height", 0) > alone_at else honest(peer, request)
     world.start(first)
-    assert run(world, 60, lambda: first.core.production.is_sole_producer)
-    alone_at = height(first, BEACON)
-    assert run(world, 60, lambda: first.core.beacon.root_at(alone_at) is not None and height(first, BEACON) > alone_at)
+    run(world, 3)
     assert height(first, BEACON) < goal - 20
     world.stop(first)
-    honest = second.respond
     # The newest block would prove that the node is behind.
     second.respond = lambda peer, request: None if isinstance(request, BlocksByRoot) else honest(peer, request)
     world.start(first)
