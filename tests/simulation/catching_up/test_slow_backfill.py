@@ -55,7 +55,8 @@ def test_run_larger_than_a_response(monkeypatch, first_peer_fault):
     node = world.nodes[3]
     forget_finalizations(world, BEACON, range(6, 11))
     world.nodes[0].peer_fault = first_peer_fault
-    node.process.rotation.after_turn = lambda: None  # No state sync ends the need for the blocks.
+    node.process.rotation.after_turn = lambda: None
+    node.core._backfill._is_dripping = lambda gap, last: False  # Both leave the shard no state sync instead.
     monkeypatch.setattr("node.peers.serving.BLOCKS_RESPONSE_BYTES_MAX", 1)
     start_peers(world)
     assert run(world, 100, lambda: not beacon_begins(node.store.read))
