@@ -106,7 +106,7 @@ def test_node_whose_blocks_arrive_after_their_certificates_keeps_finalizing():
     for _ in range(30):
         network.pool(1, 100_000)
         assert network.wait(30, network.is_mined)
-    assert network.mined(3) >= 14
+    assert network.mined(3) >= 22
 
 
 def test_failed_views_on_fast_links_set_no_limit():
