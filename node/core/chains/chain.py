@@ -12,6 +12,7 @@ from consensus.committee import Committee
 from consensus.simplex import events as simplex
 from consensus.simplex.pacing import Pace
 from node.core.chains.blocks import BlockHandler, BlockStore
+from node.core.chains.build_request import BuildRequest
 from node.core.chains.conflict import Conflict
 from node.core.chains.engine import Engine
 from node.core.chains.instances import Instances, Message
@@ -66,7 +67,7 @@ class Chain(BlockHandler[Outcome]):
         """The block that the current commit is writing to disk, or the old head during a rollback. Finalization waits until it is None."""
         replay_blocks_max = None if number == context.parameters.beacon else context.replay_blocks_max
         self.sync = SyncPlanner(context.fetcher, number, context.parameters, replay_blocks_max, self._has_finalization)
-        self._build: simplex.Prepare | simplex.Build | None = None
+        self._build = BuildRequest(self, pacing)
         self._inbox: deque[simplex.Event] = deque()
         self._entered: tuple[int, View] | None = None
         """The last (epoch, view) seen on the consensus engine. It is compared with the current pair to detect a new view."""
@@ -215,7 +216,7 @@ class Chain(BlockHandler[Outcome]):
     @property
     def is_waiting(self) -> bool:
         """True while the chain waits for a block to be fetched, executed or built. Requests to peers may then need retrying."""
-        return self.blocks.is_waiting or self.pending_finalization is not None or self._build is not None or self.sync.is_active
+        return self.blocks.is_waiting or self.pending_finalization is not None or self._build.is_waiting or self.sync.is_active
 
     def awaits_block(self, root: bytes) -> bool:
         """Return whether this node lacks a block that is certified or proposed in the current view, or is an ancestor of one."""
@@ -241,7 +242,7 @@ class Chain(BlockHandler[Outcome]):
             self._enter_next()
         self.blocks.advance_all()
         self.try_final()
-        self._retry_build()
+        self._build.retry()
         self.catch_up()
 
     def _enter_next(self) -> None:
@@ -257,7 +258,7 @@ class Chain(BlockHandler[Outcome]):
         self._inbox.clear()
         self._overtaken.clear()
         self.pending_finalization = None
-        self._build = None
+        self._build.clear()
         self.sync.restart(self.tree.head.info.height)
         self.start_engine(records)
 
@@ -284,7 +285,7 @@ class Chain(BlockHandler[Outcome]):
                         # other peers learn it from their neighbours: gossip would let anyone's stale message trigger a broadcast
                         self.context.emit(Notify(peer, Finality(message)))
                 case simplex.Prepare() | simplex.Build():
-                    self._start_build(effect)
+                    self._build.start(effect)
                 case simplex.Check():
                     self.blocks.start_check(effect)
                 case simplex.CertificateAdded(certificate):
@@ -304,34 +305,6 @@ class Chain(BlockHandler[Outcome]):
                     self.context.new_evidence.append(evidence)
 
     # -- building
-
-    def _start_build(self, build: simplex.Prepare | simplex.Build) -> None:
-        self._build = build
-        self._retry_build()
-
-    def _retry_build(self) -> None:
-        build = self._build
-        if build is None:
-            return
-        parent = self.tree.get(build.parent_root)
-        if parent is None:
-            self.blocks.fetch_block(build.parent_root)
-        elif parent.status is Status.VALID:
-            self._build = None
-            self._build_on(parent, build)
-        elif isinstance(build, simplex.Build):
-            self.blocks.require_executed(build.parent_root, build.parent.view)
-
-    def _build_on(self, parent: BlockEntry[Outcome], build: simplex.Prepare | simplex.Build) -> None:
-        is_ended = parent.info.is_boundary and parent.info.epoch == self.instance.epoch
-        if isinstance(build, simplex.Prepare):
-            if not is_ended and self._pacing.builds_early(self, parent.info.root):
-                self.prepare(parent, build)
-        elif is_ended:
-            self.built(build.parent_root, build.view, None)
-        else:
-            self.started_height = max(self.started_height, parent.info.height + 1)
-            self.build_block(parent, build)
 
     def built(self, parent_root: bytes, view: View, entry: BlockEntry[Outcome] | None) -> None:
         """Store a locally built block and pass it to the engine. `entry` is None if building failed."""
@@ -424,8 +397,7 @@ class Chain(BlockHandler[Outcome]):
                 self.context.emit(Observe("finality_seconds", {"chain": str(self.number)}, seconds))
         self.blocks.finalize(head, certificate.view)
         self._overtaken.drop_until(certificate.view)
-        if self._build is not None and self._build.view <= certificate.view:
-            self._build = None
+        self._build.drop_until(certificate.view)
         if self.pending_finalization is not None and self.pending_finalization.view <= certificate.view:
             self.pending_finalization = None
         self._record_final(head, certificate)

@@ -242,7 +242,7 @@ class BeaconChain(Chain[BeaconState]):
             self._enter_next()
         self.sync.restart(head.info.height)
         self.pending_finalization = None
-        self._build = None
+        self._build.clear()
         self._record_final(head, certificate)
         self._announce_successor(state, head.info.root)
         self.mark_dirty()
