@@ -131,10 +131,6 @@ class PeerMessages:
         for certificate in batch.certificates:
             chain.receive(certificate.instance, simplex.CertificateReceived(peer, certificate))
         for proposal in batch.proposals:
-            # On a slow link, the votes for a block overtake it.
-            is_late = self._context.has_slow_links and proposal.vote.view < chain.engine.view
-            if is_late and proposal.block and chain.awaits_block(proposal.vote.root):
-                chain.blocks.take_late(proposal.vote.root, proposal.block, peer)
             chain.receive(proposal.vote.instance, simplex.ProposalReceived(peer, proposal))
         for vote in batch.votes:
             chain.receive(vote.instance, simplex.VoteReceived(peer, vote))

@@ -207,17 +207,7 @@ class BlockStore(Generic[Outcome]):
         for root in [root for root, check in self._checks.items() if check.view < view]:
             del self._checks[root]
             if not self.awaits(root, view, notarized):
-                self._abandon(root)
-
-    def take_late(self, root: bytes, data: bytes, peer: Peer) -> None:
-        """Store the body of a proposal that has arrived after its view, instead of downloading it again."""
-        if self.insert(root, data, peer):
-            self._abandon(root)
-            self._handler.mark_dirty()
-            self._handler.post(simplex.ChainChanged())
-
-    def _abandon(self, root: bytes) -> None:
-        self._context.effects += self._context.fetcher.abandon(("block", self._number, root))
+                self._context.effects += self._context.fetcher.abandon(("block", self._number, root))
 
     def advance_all(self) -> None:
         """Continue fetching and executing every block that consensus is waiting for."""

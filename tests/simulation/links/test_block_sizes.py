@@ -109,13 +109,6 @@ def test_node_whose_blocks_arrive_after_their_certificates_keeps_finalizing():
     assert network.mined(3) >= 22
 
 
-def test_block_of_a_late_proposal_needs_no_download():
-    network = Network([FAST, FAST, FAST, MBIT])
-    network.world.filter_request = lambda source, target, request, receiver: lambda response: receiver(None)
-    network.pool(1, 100_000)
-    assert network.wait(10, lambda: network.mined(3))
-
-
 def test_failed_views_on_fast_links_set_no_limit():
     network = Network([FAST] * 4)
     network.world.network.stalled.add(0)
