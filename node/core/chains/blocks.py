@@ -89,6 +89,8 @@ class BlockStore(Generic[Outcome]):
         self._checks: dict[bytes, PendingCheck] = {}
         self._required: dict[bytes, int] = {}
         """Notarized or finalized blocks that still have to be executed. Maps each block root to the view of its certificate."""
+        self._missing_in_range: bytes | None = None
+        """Root of the last block that a verified range has lacked."""
 
     @property
     def is_waiting(self) -> bool:
@@ -162,6 +164,8 @@ class BlockStore(Generic[Outcome]):
 
     def fetch_block(self, root: bytes, prefer: Peer | None = None, *, is_for_range: bool = False) -> None:
         """Request a block from peers. Repeat the call until it arrives, because only a block that a range needs is never skipped."""
+        if is_for_range:
+            self._missing_in_range = root
         fetcher = self._context.fetcher
         is_new = not fetcher.is_overdue(("block", self._number, root))
         is_full = is_new and fetcher.blocks_in_flight(self._number) >= FETCHES_WHILE_BEHIND_MAX
@@ -199,8 +203,13 @@ class BlockStore(Generic[Outcome]):
         """Return whether consensus needs a missing block. `view` is the current view, and `notarized` the newest notarized block."""
         if self._tree.get(root) is not None:
             return False
-        is_proposed = root in self._checks and self._checks[root].view >= view
-        return is_proposed or root == notarized or root in self._required or any(entry.info.parent == root for entry in self._tree)
+        # A stored child alone is no reason, because any leader can plant one.
+        branch = {root}
+        for entry in sorted(self._tree, key=lambda entry: entry.info.height):
+            if entry.info.parent in branch:
+                branch.add(entry.info.root)
+        proposed = [each for each, check in self._checks.items() if check.view >= view]
+        return not branch.isdisjoint((*proposed, notarized, *self._required, self._missing_in_range))
 
     def on_view(self, view: int, notarized: bytes) -> None:
         """Stop downloading the proposals of failed views. On slow links, they would make the next views fail too."""

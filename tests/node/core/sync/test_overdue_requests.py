@@ -1,8 +1,11 @@
 """While a request is overdue, other peers are asked too. It goes on until its data is no longer needed."""
 
+from dataclasses import replace
+
 import pytest
 
 from consensus.simplex.events import Check
+from node.core.chains.tree import BlockEntry
 from node.core.effects import CancelRequest, Now, PeerConnected, RequestOverdue, ResponseReceived, SendRequest, SlowTransfer, Tick
 from node.core.sync.fetch import OVERDUE_MAX
 from p2p.messages import BlocksByRoot
@@ -98,3 +101,21 @@ def test_receipts_that_a_peer_drips_come_from_another():
         node.round_trip()
     assert not node.inbound.is_waiting
     assert cancelled(node.effects) == held
+
+
+@pytest.mark.parametrize("is_certified", [False, True])
+def test_only_a_certified_child_keeps_the_download_of_a_failed_views_block(proposal, is_certified):
+    """A leader could otherwise plant children, and hold all of a chain's requests for single blocks by dripping their parents."""
+    core, request = proposal
+    shard = core.shards[0]
+    child = replace(shard.tree.head.info, root=b"\2" * 32, parent=request.request.roots[0], height=10**9)
+    shard.tree.insert(BlockEntry(child, b""))
+    if is_certified:
+        shard.blocks.require_executed(child.root, 2)
+    assert bool(cancelled(leave_view(core))) != is_certified
+
+
+def test_block_that_a_range_lacks_stays_wanted(proposal):
+    core, request = proposal
+    core.shards[0].blocks.fetch_block(request.request.roots[0], is_for_range=True)
+    assert not cancelled(leave_view(core))
