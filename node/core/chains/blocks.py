@@ -43,6 +43,9 @@ class BlockHandler(ABC, Generic[Outcome]):
     def decode(self, data: bytes) -> simplex.BlockInfo:
         """Decode a block into the fields that consensus needs. Raise `InvalidEncoding` if it is not a block of this chain."""
 
+    def verify_body(self, data: bytes) -> None:
+        """Raise `InvalidBlock` if a decodable block has a forged body. That is impossible where the root covers the whole block."""
+
     @abstractmethod
     def validate(self, entry: BlockEntry[Outcome], parent: BlockEntry[Outcome]) -> None:
         """Validate a block whose parent is executed, and pass the result to `BlockStore.set_outcome`.
@@ -162,6 +165,16 @@ class BlockStore(Generic[Outcome]):
         except InvalidEncoding:
             return False
 
+    def is_authentic(self, root: bytes, data: bytes) -> bool:
+        """Return whether `data` is the block with this root, and has its real body. Only such a block may cancel a download."""
+        if not self.is_body(root, data):
+            return False
+        try:
+            self._handler.verify_body(data)
+        except (InvalidBlock, InvalidEncoding):
+            return False
+        return True
+
     def fetch_block(self, root: bytes, prefer: Peer | None = None, *, is_for_range: bool = False) -> None:
         """Request a block from peers. Repeat the call until it arrives, because only a block that a range needs is never skipped."""
         if is_for_range:
@@ -181,13 +194,19 @@ class BlockStore(Generic[Outcome]):
             oldest = min(self._checks, key=lambda root: self._checks[root].view)
             del self._checks[oldest]
         self._checks[check.root] = PendingCheck(check.view, check.parent, check.is_reproposal)
-        if check.block and not self.insert(check.root, check.block, check.peer) and not self.is_body(check.root, check.block):
+        if check.block and not self._take_proposed(check):
             # not the block that the leader's vote names: penalize the sender, and fetch the real body
             self._context.penalize(check.peer, BlockReason.BAD_BODY)
         elif not check.block and self._tree.get(check.root) is None:
             # A large block is proposed without its body. So far, only the proposal's author has it.
             self.fetch_block(check.root, check.peer)
         self.advance(check.root)
+
+    def _take_proposed(self, check: simplex.Check) -> bool:
+        """Store the block of a proposal. Return False if it is not the block that the proposal names."""
+        if self._context.fetcher.is_overdue(("block", self._number, check.root)) and not self.is_authentic(check.root, check.block):
+            return False
+        return self.insert(check.root, check.block, check.peer) or self.is_body(check.root, check.block)
 
     def on_fetch_failed(self, root: bytes, peer: Peer) -> None:
         """Request a proposed block from another peer at once, because its view is running."""

@@ -115,7 +115,9 @@ def _verify_range(chain: Chain[Any], first: int, blocks: Blocks) -> list[simplex
 
 def on_block_response(chain: Chain[Any], peer: Peer, root: bytes, blocks: Blocks) -> None:
     """Store a block that was requested by root, or penalize the peer if it sent anything else."""
-    if len(blocks.blocks) != 1 or not chain.blocks.is_body(root, blocks.blocks[0]):
+    # The executor checks the body too, but only after the block has cancelled other peers' transfers.
+    is_valid = chain.blocks.is_authentic if chain.context.fetcher.is_overdue(("block", chain.number, root)) else chain.blocks.is_body
+    if len(blocks.blocks) != 1 or not is_valid(root, blocks.blocks[0]):
         chain.context.penalize(peer, BlockReason.BAD_BODY)
     elif chain.blocks.insert(root, blocks.blocks[0], peer):
         chain.mark_dirty()

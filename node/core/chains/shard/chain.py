@@ -41,6 +41,7 @@ from primitives.headers import ShardHeader
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Summary
 from primitives.types import Address, View
 from primitives.votes import EMPTY_SIGNATURE, Certificate
+from shard.body import check_body
 from shard.contracts import OUTBOX
 from shard.pool import Pool
 from shard.results import BlockResult, FinalizedBlock, HeadInfo
@@ -117,6 +118,11 @@ class ShardChain(Chain[ShardOutcome]):
 
     def decode(self, data: bytes) -> simplex.BlockInfo:
         return block_info(ShardHeader.decode(decode_block(data).header))
+
+    def verify_body(self, data: bytes) -> None:
+        block = decode_block(data)
+        parameters = self.context.parameters
+        check_body(ShardHeader.decode(block.header), block, parameters.receipt_form, has_edits=parameters.has_edits)
 
     def validate(self, entry: BlockEntry[ShardOutcome], parent: BlockEntry[ShardOutcome]) -> None:
         self.validation.validate(entry, parent, self.inbound)
