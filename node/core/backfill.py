@@ -24,6 +24,7 @@ from node.core.effects import Peer
 from node.core.history.bounds import read_height
 from node.core.history.gaps import Gap, Gaps
 from node.core.sync.fetch import PendingRequest
+from node.core.sync.patience import earned_ms
 from node.core.sync.postponement import Postponement
 from node.core.sync.range_requests import SCAN, RangeRequests
 from node.core.sync.ranges import check_range, is_far
@@ -38,7 +39,7 @@ BACKFILL = "backfill"
 EMPTY_RESPONSES_MAX = 20
 """Number of empty responses without progress after which a peer is scanned, even if other peers have pruned or are dripping."""
 NEXT_PEER_MS = 1_000
-"""Interval at which the next peer is asked. A peer that delivers is also asked again at once."""
+"""Interval at which the next peer is asked. A peer that delivers fast enough is also asked again at once."""
 
 
 def _is_waiting(shard: ShardChain) -> bool:
@@ -57,6 +58,8 @@ class Backfill:
         """The verified blocks of one response that await their replay."""
         self._source: tuple[Peer, int, Certificate] | None = None
         """The sender of the queued blocks, the end of their gap, and the finalization of the response's last block."""
+        self._keeps_turn = True
+        """Whether that sender is asked again at once. On slow links no other peer is asked meanwhile, so it must be fast enough."""
         self._has_written = False
         self._stored_ms = -1
         """Time at which the last block was stored. It outdates the requests for a checkpoint."""
@@ -223,13 +226,16 @@ class Backfill:
             requests.on_failure(sent.peer)
             return
         certificate = response.finalization[0] if isinstance(sent.request, BlocksByRange) else None
-        requests.on_delivery(sent, len(blocks), size_bytes(blocks), context.now.monotonic_ms, is_slow=self._is_slow or sent.is_overdue)
+        is_slow = self._is_slow or sent.is_overdue
+        requests.on_delivery(sent, len(blocks), size_bytes(blocks), context.now.monotonic_ms, is_slow=is_slow)
+        allowed_ms = len(blocks) * context.parameters.block_time_ms // 2 + earned_ms(size_bytes(blocks))
+        self._keeps_turn = not is_slow or context.now.monotonic_ms - sent.sent_ms <= allowed_ms
         if sent.need[-1] == SCAN:
             is_current = requests.is_current(sent)
             if not requests.extend_run(sent, blocks, certificate):
                 context.observe("limit_hits", limit="run_size_max")
             if not requests.run.is_complete:
-                if is_current:
+                if is_current and self._keeps_turn:
                     self._request(sent.peer, gap)
                 return
             blocks = requests.run.take()
@@ -296,7 +302,7 @@ class Backfill:
             self._gaps.shrink(gap, state, decode_block(data)[1])
             context.observe("beacon_blocks_backfilled")
             self._postponement.on_block(len(data), context.now.monotonic_ms)
-        if not self._queue and end in self._gaps.by_end:
+        if self._keeps_turn and not self._queue and end in self._gaps.by_end:
             self._request(peer, self._gaps.by_end[end])
 
     def _state_after(self, gap: Gap, data: bytes) -> BeaconState | None:

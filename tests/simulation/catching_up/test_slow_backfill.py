@@ -3,6 +3,7 @@
 import pytest
 
 from node.core.backfill import BACKFILL
+from node.core.effects import SlowTransfer
 from node.core.history.bounds import beacon_begins
 from shardnet.simulator.faults import HIDES
 from tests.simulation.catching_up.support import SlowLink, forget_finalizations
@@ -60,3 +61,16 @@ def test_run_larger_than_a_response(monkeypatch, first_peer_fault):
     monkeypatch.setattr("node.peers.serving.BLOCKS_RESPONSE_BYTES_MAX", 1)
     start_peers(world)
     assert run(world, 100, lambda: not beacon_begins(node.store.read))
+
+
+def test_peer_that_sends_single_blocks_just_in_time_loses_its_turn():
+    world = stalled_and_skipped()
+    node = world.nodes[3]
+    node.process.rotation.after_turn = lambda: None
+    node.core._backfill._is_dripping = lambda gap, last: False  # Both leave the shard no state sync instead.
+    node.enqueue(SlowTransfer())
+    world.nodes[4].peer_fault = "drips"
+    world.start(world.nodes[4])
+    assert run(world, 20, lambda: node.core._backfill._stored_ms >= 0)
+    start_peers(world)
+    assert run(world, 15, lambda: not beacon_begins(node.store.read))
