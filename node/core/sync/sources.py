@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from node.core.effects import Peer
 from node.core.sync.fetch import Fetcher, PendingRequest
+from node.core.sync.patience import FIRST_WAIT_MS_MAX
 
 RANGE = "range"
 """Request kind of a chain's next final blocks."""
@@ -15,6 +16,8 @@ PATIENCE_MS = 1_000
 """On fast links, a second peer is asked after this many ms, plus twice the duration of the first peer's last response."""
 REQUESTS_MAX = 3
 """Maximum number of range requests in flight per chain on fast links."""
+TRIAL_INTERVAL_MS = 2 * FIRST_WAIT_MS_MAX
+"""On slow links, an unproven peer is preferred to one that is fast enough at most this often. It can hold the ranges for half as long."""
 RETRY_MS = 500
 """Delay before a peer gets another request after a failure. It doubles with each failure in a row, up to `RETRY_MS_MAX`."""
 RETRY_MS_MAX = 4_000
@@ -66,6 +69,7 @@ class Sources:
         self._turns = 0
         self._failures = 0
         """Number of failed requests to any peer since the last delivery, or since a peer was last chosen by its turn."""
+        self._next_trial_ms = 0
         self._heard_ms: int | None = None
         self.connected_ms: int | None = None
         """Time of the first status response since the node started or was last cut off from its peers."""
@@ -102,6 +106,9 @@ class Sources:
         if not is_slow and (len(pending) >= REQUESTS_MAX or any(is_early)):
             return None
         free = [peer for peer in candidates if peer not in pending and self.of(peer).retry_ms <= now_ms]
+        fast = [peer for peer in free if is_slow and self.of(peer).took_ms and self.of(peer).ms_per_block < self._slowest]
+        if fast and now_ms < self._next_trial_ms:
+            free = fast
         # A second request goes to a proven peer, so that a stream of new identities cannot occupy all requests.
         proven = [peer for peer in free if pending and self.of(peer).took_ms and (is_slow or self.of(peer).ms_per_block < self._slowest)]
         chosen = min(proven or free, key=lambda peer: (self.of(peer).ms_per_block, self.of(peer).retry_ms), default=None)
@@ -112,6 +119,8 @@ class Sources:
             # One slow delivery rates a peer below all that fail. It may be the only one with the blocks, so all peers take turns.
             chosen = min(free, key=lambda peer: self.of(peer).turn)
             self._failures = 0
+        if fast and chosen not in fast:
+            self._next_trial_ms = now_ms + TRIAL_INTERVAL_MS
         self.of(chosen).turn = self._next_turn()
         return chosen
 

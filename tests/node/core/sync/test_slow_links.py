@@ -1,5 +1,6 @@
 """The timers and request sizes of catching up, while transfers are slow."""
 
+from functools import partial
 from itertools import count
 
 from node.core.sync.patience import FIRST_WAIT_MS_MAX, TIMEOUT_MS, TRANSFER_MS_MAX, Patience
@@ -9,7 +10,7 @@ from node.core.sync.range_requests import TURN_REQUESTS_MAX
 from node.core.sync.search import Search
 from p2p.limits import REQUEST_FACTOR, REQUEST_LIMITS
 from p2p.messages import BlocksByRange, BlocksByRoot
-from tests.node.core.sync.test_planner import HEAD, SHARD, Shard
+from tests.node.core.sync.test_planner import HEAD, SHARD, Shard, serves
 from tests.node.core.sync.test_ranges import Late
 
 BEHIND = Position(1, HEAD, is_live=False)
@@ -157,3 +158,14 @@ def test_only_bytes_postpone_a_state_sync_beyond_one_transfer():
         assert not postponement.is_over(TRANSFER_MS_MAX)
         postponement.on_block(size_bytes, TRANSFER_MS_MAX)
         assert postponement.is_over(TRANSFER_MS_MAX + 2 * PATIENCE_MS) == is_over
+
+
+def test_new_identities_do_not_take_every_range():
+    shard = Shard(honest=serves(64, 1500))
+    shard.planner.plan = partial(shard.planner.plan, has_slow_links=True)
+    for peer in map(str, range(12)):
+        shard.peers[peer] = serves(1, 5000)
+        shard.fetcher.connect(peer)
+        shard.fetcher.set_heights(peer, {SHARD: HEAD})
+        shard.run(5000)
+    assert shard.final > 2000
