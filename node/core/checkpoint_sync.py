@@ -6,7 +6,7 @@ See docs/reference/protocol/beacon.md#sync-and-restart and docs/reference/protoc
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from consensus.beacon.lineage import check_certificate
 from consensus.beacon.staked import OutgoingReceipt
@@ -124,7 +124,8 @@ class CheckpointSync:
             self._start_round(peers, now_ms)
 
     def _start_round(self, peers: list[Peer], now_ms: int) -> None:
-        pending = self._context.fetcher.pending(CHECKPOINT)
+        # The wait counts from the start of the round. A peer could otherwise renew it with each page of committee changes.
+        pending = [replace(sent, sent_ms=self._round_ms, is_overdue=True) for sent in self._context.fetcher.pending(CHECKPOINT)]
         if self._slow_at is None:
             start = self._rounds * PEERS_ASKED_MAX % len(peers)
             chosen = (peers[start:] + peers[:start])[:PEERS_ASKED_MAX]
