@@ -229,13 +229,21 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             self._inbound[peer] -= 1
             if not self._inbound[peer]:
                 del self._inbound[peer]
-                self._forget_all_subscriptions(peer)
-                for members in self.router.mesh.values():
-                    members.discard(peer)
+                self._leave_topics(peer)
+
+    def _leave_topics(self, peer: ID) -> None:
+        self._forget_all_subscriptions(peer)
+        for members in self.router.mesh.values():
+            members.discard(peer)
 
     async def _serve_bulk(self, stream: INetStream) -> None:
-        """Read a peer's stream of bulk messages. Its end does not affect the peer's subscriptions."""
-        await self._read_frames(stream.muxed_conn.peer_id, stream)
+        """Read a peer's stream of bulk messages. The peer keeps its subscriptions for as long as it has a main stream."""
+        peer = stream.muxed_conn.peer_id
+        try:
+            await self._read_frames(peer, stream)
+        finally:
+            if peer not in self._inbound:  # Buffered frames can subscribe a peer that has disconnected.
+                self._leave_topics(peer)
         await stream.reset()
 
     async def _read_frames(self, peer: ID, stream: INetStream) -> None:

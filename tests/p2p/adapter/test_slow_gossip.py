@@ -125,3 +125,13 @@ async def test_stock_peer_gets_bulk_gossip_on_its_only_stream(tmp_path):
         for count in (1, 2, 3):
             node.network.publish(TOPIC, bytes(100_000))
             await node.until(lambda count=count: streams == [[bytes(100_000)] * count])
+
+
+async def test_bulk_frames_that_outlive_their_connection_leave_no_subscription(tmp_path):
+    node = Node(tmp_path / "node.key")
+    async with running(node), attacking() as stranger:
+        gossip = node.network._session.gossip
+        stream = AsyncMock(read=AsyncMock(side_effect=[hello("late"), b""]))
+        stream.muxed_conn.peer_id = stranger.host.get_id()
+        await gossip._serve_bulk(stream)
+        assert not gossip.peer_topics
