@@ -20,7 +20,7 @@ LAPSE_BLOCKS = 16
 class SizeLimit:
     """Adaptive limit on the bytes of this node's blocks. It follows the time from each of its proposals to the end of the view.
 
-    Only certificates end a view, and the blocks of other leaders do not count. So a minority can neither set nor lower the limit.
+    Only certificates end a view, and the blocks of other leaders do not count. So a minority's votes cannot lower the limit.
     """
 
     def __init__(self, parameters: Parameters) -> None:
