@@ -217,8 +217,8 @@ def _print_health(name: str, health: dict[str, Any] | None) -> None:
             printable(f"{name}  is joining shard {one['shard']} at block {one['height']}: {one['percent']} % of its state is downloaded")
         )
     for one in known["block_size_limits"]:
-        limit = f"slow links limit its blocks of shard {one['shard']} to {one['bytes']} bytes"
-        click.echo(printable(f"{name}  {limit}: see docs/guide/sizing.md#bandwidth"))
+        limit = f"slow links have limited its blocks of shard {one['shard']} to about {one['bytes']} bytes"
+        click.echo(printable(f"{name}  warning: {limit}: see docs/guide/sizing.md#bandwidth"))
     for one in known["faults"]:
         click.echo(printable(f"{name}  active fault: {describe(one)}"))
 

@@ -97,7 +97,7 @@ def test_one_slow_validator_limits_only_its_own_blocks_and_shows_it(capsys):
     for node in network.world.nodes:
         _print_health(node.name, public_health_fields(node.core, None))
     (line,) = [line for line in capsys.readouterr().out.splitlines() if "slow links" in line]
-    assert line.startswith(f"node-3  slow links limit its blocks of shard 0 to {limit} bytes")
+    assert line.startswith(f"node-3  warning: slow links have limited its blocks of shard 0 to about {limit} bytes")
 
 
 def test_node_whose_blocks_arrive_after_their_certificates_keeps_finalizing():
