@@ -107,7 +107,7 @@ def test_every_honest_leader_delivers_although_two_of_seven_censor(monkeypatch):
     censors = {5, 6}
     network = Network(monkeypatch, nodes=7, seed=2)
     for index in censors:
-        network.node(index).core.shards[1].inbound.for_building = lambda *_: {}
+        network.node(index).core.shards[1].inbound.for_building = lambda *_, **__: {}
     assert network.world.run_until(lambda: network.delivered > 0, 30_000)
     first_view, left = network.shard.tree.head.info.view, BACKLOG - network.delivered
     network.drain()

@@ -72,7 +72,7 @@ def miss_gossip(world, node, blocks):
 def test_range_does_not_evict_its_own_blocks_that_gossip_had_delivered(monkeypatch):
     """The node lags until gossip has almost filled its tree. The range then fills two gaps, and the second one needs room."""
     monkeypatch.setattr(tree, "BLOCKS_HELD_MAX", BLOCKS_HELD_MAX)
-    monkeypatch.setattr("node.core.sync.planner.BLOCKS_PER_RESPONSE_MAX", BLOCKS_HELD_MAX // 2)
+    monkeypatch.setattr("node.core.sync.range_requests.BLOCKS_PER_RESPONSE_MAX", BLOCKS_HELD_MAX // 2)
     world = started(epoch_length=1000, observers=1)
     observer = world.nodes[4]
     held = observer.core.beacon.tree
