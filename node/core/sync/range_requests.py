@@ -35,6 +35,8 @@ class _Scan:
     """Start of the scan's current turn, or None while other peers are asked."""
     misses: int = 0
     failures: int = 0
+    retries_range: bool = False
+    """True if the next request is the ordinary range again, because the peer may have refused it only for a while."""
 
 
 class RangeRequests:
@@ -74,7 +76,7 @@ class RangeRequests:
         """Return the next request to a peer that should have the blocks up to height `last`."""
         first = self.run.first
         scan = self._scans.get(peer)
-        if scan is None:
+        if scan is None or scan.retries_range:
             return BlocksByRange(self._chain, first, min(last - first + 1, self.count))
         scan.turn_ms = now_ms if scan.turn_ms is None else scan.turn_ms
         if self.run.blocks and self.run.blocks[0].info.height <= scan.height:
@@ -86,7 +88,7 @@ class RangeRequests:
 
     def key_suffix(self, peer: Peer) -> tuple[str, ...]:
         """Return the end of the key of the next request to a peer."""
-        return (SCAN,) if peer in self._scans else ()
+        return (SCAN,) if peer in self._scans and not self._scans[peer].retries_range else ()
 
     def is_current(self, sent: PendingRequest) -> bool:
         """Return whether no other request has delivered the first block that this one is for."""
@@ -169,6 +171,9 @@ class RangeRequests:
         if request.first_height == scan.height:
             scan.height += request.count
         scan.turn_ms = sent.sent_ms if scan.turn_ms is None else scan.turn_ms
+        if scan.retries_range:
+            scan.retries_range = False
+            return True
         scan.misses += 1
         scan.failures = 0
         if scan.height > self._last_of(peer):
@@ -180,6 +185,7 @@ class RangeRequests:
         """End the turn of a peer's scan, if it has one."""
         if (scan := self._scans.get(peer)) is not None:
             scan.turn_ms = None
+            scan.retries_range = not scan.retries_range
             scan.failures += 1
             if scan.failures >= SCAN_FAILURES_MAX:
                 self.end_scan(peer)
