@@ -1,5 +1,5 @@
 // Finds the mistakes through which a test checks less than its summary says, as shardnet.testing.orders.mistakes does in Python.
-// Each function returns the rest of a sentence about a check or step, or null if it finds nothing.
+// Each finder returns the rest of a sentence about a check or step, or null if it finds nothing.
 import { DIRECTORY } from "./adapter-code.js";
 
 const CLOCK_METHOD = /_(increaseTime|setTime|setNextBlockTimestamp)$/;
@@ -7,10 +7,12 @@ const STATE_METHOD = /_(getBalance|setBalance|setCode|setNonce|setStorageAt)$/;
 /** viem's watchers send these in the background. */
 const POLLING_METHOD = /^eth_(blockNumber|getBlockBy|getLogs|getTransactionReceipt|getTransactionByHash)|Filter/;
 
+export const hasPendingRequest = (requests) => requests.some(({ method, isPending }) => isPending && !POLLING_METHOD.test(method));
+
 /** Find code that a check or step has returned instead of running it, or has not waited for. */
 export function unfinishedWork(result, requests) {
   const hasPromises = Array.isArray(result) && result.some((each) => each instanceof Promise);
-  if (hasPromises || requests.some(({ method, isPending }) => isPending && !POLLING_METHOD.test(method))) {
+  if (hasPromises || hasPendingRequest(requests)) {
     return "is asynchronous, and nothing awaits it: await each request, and use Promise.all for a list";
   }
   if (/Generator|Iterator Helper/.test(Object.prototype.toString.call(result))) {

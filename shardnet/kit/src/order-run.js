@@ -4,7 +4,7 @@ import { deliverMessage } from "./holding.js";
 import { runsAndWaits, watchStep } from "./order-activity.js";
 import { asFailure, revertReason } from "./order-failures.js";
 import { jobsFrom, Scheduler } from "./order-jobs.js";
-import { brokenPromise, ignoredVerdict, ownDelivery, unfinishedWork } from "./order-mistakes.js";
+import { brokenPromise, hasPendingRequest, ignoredVerdict, ownDelivery, unfinishedWork } from "./order-mistakes.js";
 import { recordRequests } from "./order-requests.js";
 
 const MOVES_MAX = 200;
@@ -202,11 +202,13 @@ export class OrderRun {
     let { line } = this.running;
     let success = false;
     let hasWaited = true;
+    let hasPendingWork = false;
     const subject = `The step "${line}"`;
     const requests = [];
     try {
       hasWaited = await runsAndWaits(async () => {
         const result = await recordRequests(this.clients, requests, () => step.run());
+        hasPendingWork = hasPendingRequest(requests);
         this.#note(subject, unfinishedWork(result, requests));
       });
       success = true;
@@ -222,8 +224,9 @@ export class OrderRun {
     // With `always`, no order is skipped.
     if (Number.isInteger(step.shard) && !this.always) this.#note(subject, brokenPromise(requests, step.shard, this.order.backlog.adapters));
     const activity = await finish(success);
-    // A step that did not wait for its transaction may see the one that it sent in an earlier order.
-    activity.isIdle ||= !hasWaited && Boolean(this.idle.get(cause));
+    // A step that did not wait for its transaction may still see it mined, or the one that it sent in an earlier order.
+    // Without a recorded request, a new block may also come from a command that the step ran synchronously.
+    activity.isIdle ||= !hasWaited && (hasPendingWork || Boolean(this.idle.get(cause)));
     if (!activity.isIdle && activity.blocks.some(([before, after], shard) => before !== after && shard !== (step.shard ?? shard))) {
       throw new Error(`The step "${user} ${step.name}" changed a shard other than ${step.shard}: correct or omit its shard argument.`);
     }

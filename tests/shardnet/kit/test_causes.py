@@ -131,4 +131,4 @@ def test_waiting_reports_a_message_before_and_after_its_delivery(network: Networ
 
 def test_viem_finds_the_same_causes(project: Path) -> None:
     shutil.copy(Path(__file__).parent / "planted" / "causes.test.js", project / "test")
-    assert "# pass 5\n" in run(project, "node", "--test", "--test-reporter=tap", "test/causes.test.js")
+    assert "# pass 6\n" in run(project, "node", "--test", "--test-reporter=tap", "test/causes.test.js")

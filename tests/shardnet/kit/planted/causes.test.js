@@ -62,3 +62,16 @@ test("names a step that does not await its transaction, although that arrives du
   await Promise.all(sends);
   assert.match(summary, /\nIn every order, alice pays, which sends no transaction: check that the step returns or awaits it/);
 });
+
+test("names a step that does not await its transaction, although that is mined at once", async (context) => {
+  const sends = [];
+  const run = async () => void sends.push(network.shards[0].sendTransaction({ to: network.accounts[1].address }));
+  const plainFetch = fetch;
+  // The transaction overtakes the request with which the search looks for new blocks.
+  context.mock.method(globalThis, "fetch", async (url, options) => {
+    if (options.body.includes("eth_blockNumber")) await Promise.all(sends);
+    return plainFetch(url, options);
+  });
+  const { summary } = await network.explore({ alice: [{ name: "pays", run, shard: 0 }] }, () => true);
+  assert.match(summary, /\nIn every order, alice pays, which sends no transaction: check that the step returns or awaits it/);
+});
