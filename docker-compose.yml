@@ -43,6 +43,7 @@ x-node: &node
     SHARDNET_MEMPOOL_TRANSACTIONS_MAX:
     SHARDNET_MEMPOOL_TRANSACTIONS_PER_SENDER_MAX:
     SHARDNET_REPLAY_BLOCKS_MAX:
+    SHARDNET_STORAGE:
     SHARDNET_UNLIMITED_CLIENTS:
   # Runs `shardnet`. An image from before `workspace` cannot adapt the host's settings to a container, so the script does it.
   entrypoint:

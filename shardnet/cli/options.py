@@ -116,6 +116,12 @@ network_options = stacked(
         help="From Osaka on, allow a transaction at most 16,777,216 gas, as Ethereum does (EIP-7825).",
     ),
     click.option("--keep", metavar="DURATION", show_default="all", help="History to keep, such as 24h or all. Saved for later runs."),
+    click.option(
+        "--storage",
+        type=click.Choice(["full", "compact"]),
+        show_default="full",
+        help="Format of new records. compact needs less disk. It is permanent, and 0.6.0 cannot read it. Saved for later runs.",
+    ),
     click.option("--rpc-port", type=int, show_default="8545", help="JSON-RPC port; node i serves shard s on this + 100 i + s."),
     click.option("--p2p-port", type=int, show_default="9000", help="Port for other nodes; node i uses this + i."),
     click.option("--metrics-port", type=int, show_default="9100", help="Port for the explorer and metrics; node i uses this + i."),

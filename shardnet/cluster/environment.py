@@ -22,6 +22,7 @@ SHARED = frozenset(
         "mempool_transactions_per_sender_max",
         "replay_blocks_max",
         "keep",
+        "storage",
         "trusted_root",
         "unlimited_clients",
         "upgrade_to",

@@ -18,7 +18,7 @@ from primitives.support.fields import declare_fields
 from primitives.support.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import own_command
-from shardnet.cluster.fork_options import DELAY_OPTIONS, FORK_OPTIONS, SCHEDULE_OPTIONS, check_fork_options
+from shardnet.cluster.fork_options import DELAY_OPTIONS, FORK_OPTIONS, check_fork_options
 from shardnet.cluster.machines import HOSTS_FILE, HOSTS_FOLDER, find_hosts, unusable_hosts
 
 NODES_MAX = 100
@@ -44,7 +44,7 @@ GENESIS_OPTIONS = (
     "committees",
 )
 """Fields of `Options` that cannot change once the genesis file exists. The `FORK_OPTIONS` cannot change either."""
-ACCESS_OPTIONS = ("allow_origin", "faucet")
+NODE_OPTIONS = ("storage", "allow_origin", "faucet")
 """Fields of `Options` that are also settings of each node. Files hold them only if they differ from their defaults."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that come from the folder's other files, and are not stored in `network.json`."""
@@ -82,6 +82,8 @@ class Options:
     metrics_port: int = 9100
     keep: str = KEEP_ALL
     """How much history the nodes store: a duration such as `24h`, or `all`."""
+    storage: str = "full"
+    """The format in which the nodes write new records: `full` or `compact`."""
     allow_origin: str = ANY_ORIGIN
     """Origin of web pages that may call JSON-RPC: `*` for any, or empty for none."""
     faucet: bool = True
@@ -161,7 +163,7 @@ class Options:
             ("gas_limit", 1_000_000, 2**40),
             ("chain_id_base", 1, 2**32 - 1),
         ):
-            _check_range(name, getattr(self, name), least, most)
+            check_range(name, getattr(self, name), least, most)
         if self.chosen_committees not in ("everyone", "sampled", "wide"):
             raise InvalidConfig("--committees", f"must be auto, everyone, sampled or wide, not {self.committees!r}")
         check_fork_options(self.fork_options)
@@ -188,7 +190,7 @@ class Options:
 _DEFAULTS = Options()
 
 
-def _check_range(name: str, value: int, least: int, most: int) -> None:
+def check_range(name: str, value: int, least: int, most: int) -> None:
     """Raise `InvalidConfig` if the value for a field of `Options` is out of range."""
     if not least <= value <= most:
         scale, unit = (1000, " seconds") if name.endswith("_ms") else (1, "")
@@ -196,14 +198,14 @@ def _check_range(name: str, value: int, least: int, most: int) -> None:
         raise InvalidConfig(flag(name), f"must be {least / scale:,.15g} to {most / scale:,.15g}{unit}, not {given}")
 
 
-def changed_access(options: Options) -> dict[str, object]:
-    """Return those of the `ACCESS_OPTIONS` that differ from their defaults, with their values."""
-    return {name: getattr(options, name) for name in ACCESS_OPTIONS if getattr(options, name) != getattr(_DEFAULTS, name)}
+def changed_settings(options: Options) -> dict[str, object]:
+    """Return those of the `NODE_OPTIONS` that differ from their defaults, with their values."""
+    return {name: getattr(options, name) for name in NODE_OPTIONS if getattr(options, name) != getattr(_DEFAULTS, name)}
 
 
 def is_same_place(options: Options, stored: Options) -> bool:
-    """Return whether the options differ at most in `keep` and the `ACCESS_OPTIONS`, which each machine may choose for itself."""
-    return replace(options, **{name: getattr(stored, name) for name in ("keep", *ACCESS_OPTIONS)}) == stored
+    """Return whether the options differ at most in `keep` and the `NODE_OPTIONS`, which each machine may choose for itself."""
+    return replace(options, **{name: getattr(stored, name) for name in ("keep", *NODE_OPTIONS)}) == stored
 
 
 def _bracketed(host: str) -> str:
@@ -316,7 +318,7 @@ def read_options(layout: Layout) -> Options | None:
         return _with_hosts(layout, read_copied(layout))
     try:
         # Older releases did not store the fork options and `keep`.
-        defaults = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep", *ACCESS_OPTIONS)}
+        defaults = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep", *NODE_OPTIONS)}
         stored: Any = defaults | json.loads(read_text(layout.network))
         if "network_delay_ms" not in stored:
             stored["network_delay_ms"] = _genesis_delay_ms(layout)
@@ -390,69 +392,8 @@ def require_options(layout: Layout, remedy: str = "") -> Options:
 
 def write_options(layout: Layout, options: Options) -> None:
     """Store the network's options in its folder, atomically."""
-    stored = {name: value for name, value in asdict(options).items() if name not in (*_DERIVED_FIELDS, *ACCESS_OPTIONS)}
-    replace_file(layout.network, json.dumps(stored | changed_access(options), indent=2) + "\n")
-
-
-def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
-    """Return a copy of `base`, overridden by the options that the user gave.
-
-    If the user gave no idle block time, it is made at least as long as the block time.
-    If the user gave one of the `SCHEDULE_OPTIONS`, the old values of all of them are discarded.
-    Raises `InvalidConfig` if the given network delay is out of range.
-    """
-    if "network_delay_ms" in given:
-        # `Options.check` also runs on resuming, and an existing genesis file may have any delay.
-        _check_range("network_delay_ms", given["network_delay_ms"], NETWORK_DELAY_MS_MIN, NETWORK_DELAY_MS_MAX)
-    if given.keys() & SCHEDULE_OPTIONS:
-        cleared: dict[str, Any] = dict.fromkeys(SCHEDULE_OPTIONS)
-        base = replace(base, **cleared)
-    options = replace(base, **given)
-    if "idle_block_time_ms" not in given and options.block_time_ms > options.idle_block_time_ms:
-        options = replace(options, idle_block_time_ms=options.block_time_ms)
-    return options
-
-
-def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
-    """Return the options for recreating a network with --fresh. Options that are not in `given` keep their previous values.
-
-    Raises `StartupRefused` if the network also runs on other machines, because recreating it would delete its keys.
-    """
-    try:
-        stored = read_options(layout)
-    except StartupRefused:
-        if is_copied(layout):
-            raise
-        # Starting fresh is the way to replace a damaged network.
-        stored = None
-    if stored is not None and stored.only is not None:
-        raise StartupRefused(
-            f"--fresh would delete the keys of a multi-machine network: resume it with {own_command('up', layout.folder)}, "
-            "or choose another --data-dir for a new network"
-        )
-    return new_options(given, stored or _DEFAULTS)
-
-
-def merge_options(stored: Options, given: dict[str, Any]) -> Options:
-    """Return the options for restarting a network: `stored`, overridden by `given`.
-
-    Raises `StartupRefused` if `given` changes an option that was fixed at genesis. In a multi-machine network, only `keep` and the
-    `ACCESS_OPTIONS` may change. Fork options are ignored here; `require_same_forks` checks them.
-    """
-    given = {name: value for name, value in given.items() if name not in FORK_OPTIONS}
-    if stored.only is not None and not is_same_place(replace(stored, **given), stored):
-        raise StartupRefused("the options differ from those of this multi-machine network: omit them (set ports in node.toml)")
-    for name in GENESIS_OPTIONS:
-        if name in given and given[name] != getattr(stored, name):
-            raise StartupRefused(
-                f"this network was created with {flag(name)} {_shown(name, getattr(stored, name))}, not {_shown(name, given[name])}: "
-                f"leave {flag(name)} out to resume it, choose another --data-dir for a second network, or delete the chains with --fresh"
-            )
-    return replace(stored, **given)
-
-
-def _shown(name: str, value: object) -> str:
-    return f"{value / 1000:g}" if name.endswith("_ms") and isinstance(value, int) else str(value)
+    stored = {name: value for name, value in asdict(options).items() if name not in (*_DERIVED_FIELDS, *NODE_OPTIONS)}
+    replace_file(layout.network, json.dumps(stored | changed_settings(options), indent=2) + "\n")
 
 
 def read_copied(layout: Layout) -> Options:
@@ -480,6 +421,7 @@ def read_copied(layout: Layout) -> Options:
             p2p_port=int(settings["p2p_port"]) - node,
             metrics_port=int(settings["metrics_port"]) - node,
             keep=str(settings.get("keep") or KEEP_ALL),
+            storage=str(settings.get("storage", defaults.storage)),
             allow_origin=str(settings.get("allow_origin", ANY_ORIGIN)),
             faucet=settings.get("faucet") is not False,
             only=nodes if len(nodes) < count else None,

@@ -19,7 +19,8 @@ from shardnet.cluster.accounts.stored import Accounts
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery, forgery_fields
 from shardnet.cluster.generation.growth import describe_growth, new_nodes
 from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
-from shardnet.cluster.layout import Layout, Options, new_options
+from shardnet.cluster.given import new_options
+from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.machines import is_host
 
 

@@ -28,24 +28,14 @@ from shardnet.cluster.accounts.stored import PUBLIC, Accounts, is_funded
 from shardnet.cluster.copies import require_intact_copies
 from shardnet.cluster.environment import PREFIX
 from shardnet.cluster.fork_options import require_same_forks
-from shardnet.cluster.generation.access import allows_any_origin, store_access, supply_faucet_keys
+from shardnet.cluster.generation.access import allows_any_origin, store_settings, supply_faucet_keys
 from shardnet.cluster.generation.configs import update_configs
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery
 from shardnet.cluster.generation.growth import configured_nodes, describe_growth
 from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, store_keep
 from shardnet.cluster.generation.rebuild import rebuild_nodes
-from shardnet.cluster.layout import (
-    ACCESS_OPTIONS,
-    Layout,
-    Options,
-    fresh_options,
-    how_to_start,
-    is_same_place,
-    merge_options,
-    new_options,
-    read_hosts,
-    read_options,
-)
+from shardnet.cluster.given import fresh_options, merge_options, new_options
+from shardnet.cluster.layout import NODE_OPTIONS, Layout, Options, how_to_start, is_same_place, read_hosts, read_options
 from shardnet.cluster.processes import require_free_ports
 from shardnet.cluster.supervisor import Supervisor, lock_folder, require_room, start_detached
 from shardnet.cluster.upgrading.adopted import stored_upgrade
@@ -123,7 +113,7 @@ def up(
         _write(layout, options, stored, accounts)
         if stored is not None and "keep" in given:
             store_keep(layout, options)
-        _apply_access(layout, options, [name for name in ACCESS_OPTIONS if name in given], accounts)
+        _apply_settings(layout, options, [name for name in NODE_OPTIONS if name in given], accounts)
         for warning in update_configs(layout, options, misbehaving, log_format):
             click.echo(f"warning: {printable(warning)}", err=True)
         _warn_of_access(layout, options, accounts)
@@ -191,12 +181,12 @@ def _check_accounts(
     return accounts
 
 
-def _apply_access(layout: Layout, options: Options, given: list[str], accounts: Accounts | None) -> None:
-    """Save the `given` access options, which override their environment variables. Restore missing faucet keys."""
+def _apply_settings(layout: Layout, options: Options, given: list[str], accounts: Accounts | None) -> None:
+    """Save the `given` settings of the nodes, which override their environment variables. Restore missing faucet keys."""
     for name in given:
         os.environ.pop(PREFIX + name.upper(), None)
     if given:
-        store_access(layout, options, given)
+        store_settings(layout, options, given)
     if accounts is not None:
         supply_faucet_keys(layout, options, accounts)
 

@@ -1,4 +1,4 @@
-"""Writes the settings that limit strangers into the nodes' folders: the allowed origin, and the faucet's switch and key."""
+"""Writes optional settings into the nodes' folders: the storage format, the allowed origin, and the faucet's switch and key."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from shardnet.cluster.accounts.stored import Accounts
 from shardnet.cluster.environment import PREFIX
 from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.toml_edits import add_setting, remove_setting, set_values
-from shardnet.cluster.layout import Layout, Options, changed_access, is_copied, replace_file, write_options
+from shardnet.cluster.layout import Layout, Options, changed_settings, is_copied, replace_file, write_options
 
 
-def store_access(layout: Layout, options: Options, names: Collection[str]) -> None:
-    """Write the `ACCESS_OPTIONS` in `names` to every node's config file. A default value is removed, so older releases can read it."""
-    changed = changed_access(options)
+def store_settings(layout: Layout, options: Options, names: Collection[str]) -> None:
+    """Write the `NODE_OPTIONS` in `names` to every node's config file. A default value is removed, so older releases can read it."""
+    changed = changed_settings(options)
 
     def edit(text: str) -> str:
         for name in names:

@@ -29,7 +29,7 @@ from shardnet.cluster.generation.access import supply_faucet_keys
 from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.keep import check_keep
 from shardnet.cluster.generation.toml_edits import Key, set_values
-from shardnet.cluster.layout import Layout, Options, changed_access, replace_file, require_options, write_options
+from shardnet.cluster.layout import Layout, Options, changed_settings, replace_file, require_options, write_options
 
 STAKE_COINS = 1_000
 """Initial stake of each genesis validator."""
@@ -119,7 +119,7 @@ def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, o
         "validator_keys": "validator-keys.json",
         **_ports(options, node),
         **({} if is_unlimited(options.keep) else {"keep": options.keep}),
-        **changed_access(options),
+        **changed_settings(options),
         "peers": [peer for i, peer in enumerate(everyone) if i != node],
     }
     if options.is_sampled and node == 0 and has_spare:

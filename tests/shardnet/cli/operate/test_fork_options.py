@@ -13,7 +13,8 @@ from primitives.forks import GENESIS_VERSION, UPGRADES
 from primitives.genesis import parse_genesis
 from shard.database import LevelDatabase
 from shardnet.cluster.fork_options import FORK_OPTIONS, describe_forks, require_same_forks
-from shardnet.cluster.layout import Layout, Options, fresh_options, merge_options, read_options
+from shardnet.cluster.given import fresh_options, merge_options
+from shardnet.cluster.layout import Layout, Options, read_options
 from shardnet.cluster.upgrading.adopted import stored_upgrade
 from tests.shardnet.cli.test_commands import run
 

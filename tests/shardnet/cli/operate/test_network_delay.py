@@ -5,7 +5,8 @@ import json
 import pytest
 
 from shardnet.cluster.generation.files import write_network
-from shardnet.cluster.layout import Layout, Options, fresh_options, merge_options, require_options
+from shardnet.cluster.given import fresh_options, merge_options
+from shardnet.cluster.layout import Layout, Options, require_options
 from tests.shardnet.cli.operate.test_fork_options import created
 from tests.shardnet.cli.test_commands import run
 

@@ -15,7 +15,8 @@ from primitives.genesis import GenesisAccount
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES, INBOX, OUTBOX
 from shardnet.cluster import layout as folders
 from shardnet.cluster.generation.files import move_network, write_network
-from shardnet.cluster.layout import Layout, Options, fresh_options, merge_options, new_options, read_options, require_options
+from shardnet.cluster.given import fresh_options, merge_options, new_options
+from shardnet.cluster.layout import Layout, Options, read_options, require_options
 
 
 def test_well_known_accounts_derive_from_the_mnemonic() -> None:

@@ -10,7 +10,8 @@ from node.config import load_config
 from primitives.errors import InvalidConfig, StartupRefused
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.generation.hosts import Host, parse_hosts, write_hosts
-from shardnet.cluster.layout import Layout, Options, fresh_options, how_to_start, merge_options, read_copied, read_hosts, read_options
+from shardnet.cluster.given import fresh_options, merge_options
+from shardnet.cluster.layout import Layout, Options, how_to_start, read_copied, read_hosts, read_options
 
 NAMES = ["10.0.0.1", "10.0.0.1", "b.example", "::1"]
 OPTIONS = Options(nodes=4, validators_per_node=2, shards=3, block_time_ms=700, listen_host="0.0.0.0", rpc_port=7_000, p2p_port=6_000)
