@@ -87,6 +87,7 @@ services:
       # Only to warn of an open faucet.
       SHARDNET_FAUCET:
       # Only to warn that the nodes do not get them.
+      SHARDNET_CHECKPOINT_START:
       SHARDNET_TRUSTED_ROOT:
       SHARDNET_UPGRADE_TO:
     entrypoint: ["/bin/sh", "-euc"]

@@ -14,7 +14,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_valida
 from primitives.errors import InvalidConfig
 from primitives.settings.origins import ANY_ORIGIN, parse_origin
 from primitives.settings.retention import is_unlimited
-from primitives.settings.trust import parse_trusted_root
+from primitives.settings.trust import TRUST_REMEDY, parse_trusted_root
 from primitives.support.texts import decode_text
 from primitives.upgrades import parse_version, version_name
 from shard.pool import PoolLimits
@@ -112,6 +112,11 @@ class NodeConfig(BaseModel):
     """
     trusted_root: str | None = None
     """A beacon block that the node's chain must contain, as `shardnet status` prints it: `HEIGHT:0xROOT`."""
+    checkpoint_start: bool = False
+    """Whether the node skips to a recent checkpoint instead of replaying the beacon chain. It needs `trusted_root`.
+
+    The node then lacks the older history. It skips again after an absence of more than 2,048 beacon blocks.
+    """
     upgrade_to: str | None = None
     """An upgrade that the node's validators vote for, such as `rules 3, amsterdam`. `shardnet upgrade` accepts one without a restart."""
     log_format: Literal["text", "json"] = "text"
@@ -168,6 +173,12 @@ class NodeConfig(BaseModel):
     def _distinct_ports(self) -> Self:
         if len({self.rpc_port, self.metrics_port, self.p2p_port}) < 3:
             raise ValueError("at least two of rpc_port, metrics_port and p2p_port are equal: give each its own port")
+        return self
+
+    @model_validator(mode="after")
+    def _checkpoint_is_trusted(self) -> Self:
+        if self.checkpoint_start and self.trusted_root is None:
+            raise ValueError(f"checkpoint_start needs trusted_root (--trusted-root): {TRUST_REMEDY}")
         return self
 
     def pool_limits(self) -> PoolLimits:

@@ -207,6 +207,7 @@ def make_core(
         now=now,
         replay_blocks_max=replay_blocks_max(config, genesis),
         trusted=_trusted_block(config, genesis, block.hash_tree_root()),
+        checkpoint_start=config.checkpoint_start,
         has_lost_votes=has_lost_votes,
     )
 

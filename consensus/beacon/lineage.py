@@ -125,6 +125,15 @@ def next_committee(
         InvalidProof: BAD_CERTIFICATE, BAD_BRANCH or BAD_HANDOVER.
     """
     check_final(handover.header, handover.finalization, instance, committee, verifier)
+    return successor_of(genesis, handover, epoch)
+
+
+def successor_of(genesis: Genesis, handover: Handover, epoch: int) -> EpochSet:
+    """Return the validator set that takes over after a handover's block, later than `epoch`. The caller must know that the block is final.
+
+    Raises:
+        InvalidProof: BAD_BRANCH or BAD_HANDOVER.
+    """
     check_set(handover.successor, handover.header.state_root)
     members = handover.successor.members
     beacon = genesis.parameters.beacon

@@ -25,6 +25,12 @@ def pruned_error(begins: int) -> InvalidQuery:
     return InvalidQuery(QueryReason.HISTORY_BEGINS, f"the history of the beacon chain begins at block {begins} here")
 
 
+def skipped_committees_error(epoch: int) -> InvalidQuery:
+    """Return the error for a proof that needs the beacon committees before `epoch`, which a checkpoint start has skipped."""
+    why = f"this node started from a checkpoint, and lacks the beacon committees before epoch {epoch}: ask a node that has them"
+    return InvalidQuery(QueryReason.HISTORY_BEGINS, why)
+
+
 class BeaconReads:
     """The daemon's implementation of `node.backend.beacon_interface.BeaconBackend`."""
 

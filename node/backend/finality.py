@@ -9,8 +9,10 @@ import trio
 from consensus.beacon.committees import instance_of
 from consensus.beacon.lineage import BeaconHeader, SetProof, header_of, prove_set
 from consensus.beacon.state import FrozenMember, ShardRecord
+from node.backend.beacon_reads import skipped_committees_error
 from node.backend.values import BlockRef
 from node.core.core import Core
+from node.core.history.bounds import lineage_begins
 from node.core.records import beacon_block_key, certificate_key, set_proof_key
 from node.driver.store import NodeStore
 from primitives.blocks import SHARDS_MAX, BeaconBlock
@@ -49,7 +51,17 @@ class FinalityReads:
         self._beacon = core.beacon.number
 
     async def find(self, shard: int, epoch: int | None) -> FinalityView | None:
-        """Return the newest finality proof of `shard` for a light client that trusts the committee begun in `epoch`, or None."""
+        """Return the newest finality proof of `shard` for a light client that trusts the committee begun in `epoch`, or None.
+
+        Raises:
+            InvalidQuery: the proof may need committees that this node has skipped (HISTORY_BEGINS).
+        """
+        found = await self._find(shard, epoch)
+        if found is None and epoch is not None and epoch < (begins := lineage_begins(self._store.read)):
+            raise skipped_committees_error(begins)
+        return found
+
+    async def _find(self, shard: int, epoch: int | None) -> FinalityView | None:
         head = self._core.beacon.tree.head
         newest = self._certificate(head.info.height)
         if newest is None:
@@ -93,7 +105,8 @@ class FinalityReads:
             await trio.lowlevel.checkpoint()
             began = int.from_bytes(record[0][_CHAIN_PREFIX_BYTES:], "big")
             certificate = self._certificate(began * self._core.context.parameters.epoch_length)
-            assert certificate is not None, "a boundary has a finalization of its own"
+            if certificate is None or self._members(certificate.instance.epoch) is None:
+                break  # A checkpoint start has skipped the committee that ended here.
             signers = self._signers(known, certificate)
             if signers is not None:
                 found = certificate, signers, SetProof.decode(record[1])

@@ -10,6 +10,7 @@ from node.core.chains.shard.chain import ShardChain
 from node.core.core import Core
 from node.core.effects import Now
 from node.core.history.bounds import beacon_begins
+from node.core.sync.checkpoint_start import NO_CHECKPOINT
 from primitives.parameters import Parameters
 
 STALL_VIEWS = 8
@@ -141,6 +142,8 @@ class HealthMonitor:
         trusted = self._core.context.trusted
         if chain is not beacon and beacon.is_behind:
             return "it waits for the beacon chain"
+        if chain is beacon and beacon.checkpoint_start.skips_root(beacon.tree.head.info.height):
+            return NO_CHECKPOINT
         if chain is beacon and trusted is not None and max(beacon.lineage_height, beacon.tree.head.info.height) < trusted.height:
             return f"no peer proves block {trusted.height} of the trusted_root: connect the node that printed it, or correct the setting"
         return _unserved_finalization(chain) or chain.sync.obstacle(chain.tree.head.info.height)

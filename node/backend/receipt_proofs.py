@@ -8,9 +8,9 @@ import trio
 
 from consensus.beacon.lineage import Handover, SetProof, genesis_committee, header_of, needed_changes
 from consensus.beacon.receipt_proof import PROOF_HEADERS_MAX, PROOF_IDS_MAX, ReceiptProof, build_receipt_proof
-from node.backend.beacon_reads import find_crosslink, pruned_error
+from node.backend.beacon_reads import find_crosslink, pruned_error, skipped_committees_error
 from node.core.core import Core
-from node.core.history.bounds import beacon_begins
+from node.core.history.bounds import beacon_begins, lineage_begins
 from node.core.records import beacon_block_key, certificate_key, set_proof_key
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
@@ -84,6 +84,8 @@ class ReceiptProofs:
 
     async def _handovers(self, epoch: int) -> list[Handover]:
         """Return proofs of the beacon committee changes that a light client needs to get from genesis to `epoch`."""
+        if begins := lineage_begins(self._store.read):
+            raise skipped_committees_error(begins)
         parameters = self._core.context.parameters
         found = list[tuple[int, Certificate, SetProof]]()
         prefix = set_proof_key(self._beacon, 0)[:_CHAIN_PREFIX_BYTES]

@@ -127,6 +127,13 @@ class Backfill:
         trusted = self._context.trusted
         return max(read_height(self._context.read, records.BEGINS_KEY), 0 if trusted is None else trusted.height)
 
+    def _is_unwanted(self, gap: Gap) -> bool:
+        """Return whether a replay of a gap would undo a checkpoint start. A database near its shard's crosslink may be the last copy."""
+        if not self._beacon.checkpoint_start.is_worth(gap.end, gap.state.height):
+            return False
+        positions = [shard.position() for shard in self._shards.values() if _is_waiting(shard)]
+        return gap.state.height == 0 or all(is_far(at.proven, at.final) for at in positions)
+
     # -- requests
 
     @property
@@ -156,7 +163,7 @@ class Backfill:
 
     def _request(self, peer: Peer, gap: Gap) -> None:
         context = self._context
-        if gap.state.height < self._height_min:
+        if gap.state.height < self._height_min or self._is_unwanted(gap):
             self._on_refusal(peer, gap, has_pruned=True)
         elif not context.fetcher.pending(BACKFILL, peer, gap.end):
             requests = self._requests_of(gap)

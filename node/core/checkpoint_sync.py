@@ -1,4 +1,4 @@
-"""Checkpoint sync: skips ahead to a recent beacon state when all peers have pruned the blocks that this node needs next.
+"""Checkpoint sync: skips ahead to a recent beacon state if peers have pruned the next blocks, or the operator asks for it.
 
 Each beacon committee vouches for the next. So the node must trust all committees since its head, or since a configured trusted block.
 See docs/reference/protocol/beacon.md#sync-and-restart and docs/reference/protocol/consensus.md#known-limits.
@@ -19,6 +19,7 @@ from node.core.context import Context
 from node.core.effects import Peer
 from node.core.history.checkpoints import decode_state
 from node.core.history.gaps import Gaps
+from node.core.sync.checkpoint_start import RETRY_MS
 from node.core.sync.fetch import PendingRequest
 from node.core.sync.patience import TIMEOUT_MS, Patience
 from node.core.sync.ranges import is_far
@@ -63,7 +64,7 @@ def verified_state(context: Context, checkpoint: Checkpoint, members: EpochSet) 
 
 
 class CheckpointSync:
-    """Fetches, verifies and adopts a beacon checkpoint. Used when `SyncPlanner` decides not to sync block by block."""
+    """Fetches, verifies and adopts a beacon checkpoint. Used when `SyncPlanner` or `CheckpointStart` decides to skip blocks."""
 
     def __init__(self, context: Context, beacon: BeaconChain, gaps: Gaps) -> None:
         self._gaps = gaps
@@ -85,14 +86,16 @@ class CheckpointSync:
     def _peers(self) -> list[Peer]:
         """Return the peers to ask, or [] if no checkpoint is needed. A slow download outlasts a late status or a few dripped blocks."""
         sync = self._beacon.sync
-        return sync.pruned_peers() if sync.must_skip or self._slow_at is not None else []
+        pruned = sync.pruned_peers() if sync.must_skip or self._slow_at is not None else []
+        return pruned + [peer for peer in self._beacon.start_peers() if peer not in pruned]
 
     def _follow_slow_requests(self) -> None:
         sync = self._beacon.sync
         final = self._beacon.tree.head.info.height
-        if self._slow_at is not None and (is_far(final, self._slow_at) or not sync.pruned_peers()):
+        is_requested = bool(self._beacon.start_peers())
+        if self._slow_at is not None and not is_requested and (is_far(final, self._slow_at) or not sync.pruned_peers()):
             self._slow_at = None
-        if sync.must_skip and any(sent.is_overdue for sent in self._context.fetcher.pending(CHECKPOINT)):
+        if (sync.must_skip or is_requested) and any(sent.is_overdue for sent in self._context.fetcher.pending(CHECKPOINT)):
             self._slow_at = final
 
     def is_wanted(self, sent: PendingRequest) -> bool:
@@ -108,6 +111,7 @@ class CheckpointSync:
 
     def advance(self) -> None:
         """Take the next step of checkpoint sync: request checkpoints from peers, or adopt the best one received."""
+        self._beacon.checkpoint_start.advance(is_wanted=bool(self._beacon.start_peers()))
         self._follow_slow_requests()
         peers = self._peers()
         now_ms = self._context.now.monotonic_ms
@@ -120,8 +124,13 @@ class CheckpointSync:
             is_near = not is_far(self._offer.state.height, self._beacon.tree.head.info.height)
             if (all(self._asked.values()) and not is_near) or now_ms - self._round_ms >= OFFERS_WAIT_MS:
                 self._adopt(self._offer)
-        elif now_ms - self._round_ms >= (2 * self._context.parameters.delta_ms if all(self._asked.values()) else OFFERS_WAIT_MS):
+        elif now_ms - self._round_ms >= self._round_interval_ms():
             self._start_round(peers, now_ms)
+
+    def _round_interval_ms(self) -> int:
+        if self._beacon.checkpoint_start.is_overdue and not self._beacon.sync.must_skip:
+            return RETRY_MS
+        return 2 * self._context.parameters.delta_ms if all(self._asked.values()) else OFFERS_WAIT_MS
 
     def _start_round(self, peers: list[Peer], now_ms: int) -> None:
         # The wait counts from the start of the round. A peer could otherwise renew it with each page of committee changes.
@@ -141,7 +150,7 @@ class CheckpointSync:
             self._request(peer)
 
     def _request(self, peer: Peer) -> None:
-        self._context.request_from(peer, (CHECKPOINT, peer), CheckpointAfter(self._lineage.newest(peer).members.epoch))
+        self._context.request_from(peer, (CHECKPOINT, peer), CheckpointAfter(self._lineage.known_epoch(peer)))
 
     def on_page(self, peer: Peer, epoch: int, page: CheckpointPage | None) -> None:
         """Process a peer's response during checkpoint sync. Penalize the peer if the response is invalid."""
@@ -193,6 +202,8 @@ class CheckpointSync:
         """Return whether this node is far enough behind to skip to a checkpoint at `height`."""
         beacon = self._beacon
         final = beacon.tree.head.info.height
+        if beacon.start_peers() and not beacon.sync.must_skip:
+            return beacon.checkpoint_start.is_worth(height, final)
         is_live = beacon.position().is_live
         return not beacon.halted and (is_far(height, final) if is_live else height > final)
 
@@ -210,6 +221,7 @@ class CheckpointSync:
         self._prefers_oldest = False
         context.observe("checkpoints_adopted", height=str(height), skipped=str(height - beacon.tree.head.info.height - 1))
         self._gaps.open(beacon.final_state, beacon.tree.head.info.root, height)
+        self._lineage.on_skip()
         older, newer = records.CHECKPOINT_KEYS
         context.persist(older, None)
         context.persist(newer, offer.checkpoint.encode())

@@ -96,6 +96,8 @@ class Context:
     """
     trusted: TrustedBlock | None = None
     """A beacon block that the operator vouches for. The node follows no chain without it."""
+    checkpoint_start: bool = False
+    """True if the operator prefers a checkpoint to a long replay. It has no effect without `trusted`."""
     accepted_version: int | None = None
     """The block version that the operator has accepted as an upgrade, or None."""
     known_versions: frozenset[int] = field(default_factory=upgrades.known_versions)

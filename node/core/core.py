@@ -67,6 +67,7 @@ class Core:
         replay_blocks_max: int | None = None,
         has_peers: bool = True,
         trusted: TrustedBlock | None = None,
+        checkpoint_start: bool = False,
         has_lost_votes: bool = False,
         accepted_version: int | None = None,
         unknown_versions: frozenset[int] = frozenset(),
@@ -87,6 +88,7 @@ class Core:
             has_peers=has_peers,
             on_imbalance=self._abstain,
             trusted=trusted,
+            checkpoint_start=checkpoint_start,
             known_versions=known_versions() - unknown_versions,
         )
         self._beacon_genesis = (genesis_block, genesis_state)

@@ -39,6 +39,8 @@ PRUNED_KEY = b"P"
 """Store key for the height of the next beacon block that pruning deletes (8 bytes)."""
 JUMP_KEY = b"J"
 """Store key for the height of the last checkpoint that this node skipped to (8 bytes). It lacks the beacon blocks just below."""
+ANCHOR_KEY = b"A"
+"""Store key for the `BeaconHandover` of the trusted block, if a checkpoint start has skipped the changes of committee before it."""
 CHECKPOINT_KEYS = b"C0", b"C1"
 """Store keys of the older and the newer beacon `Checkpoint` that this node offers to peers."""
 

@@ -56,6 +56,7 @@ _WARNINGS = (
     "supply_differs",
     "transaction_dropped",
     "checkpoints_adopted",
+    "checkpoints_missed",
     "shards_outdated",
     "untrusted_lineages",
 )

@@ -10,6 +10,7 @@ SHARED = frozenset(
         "abi",
         "allow_origin",
         "allowed_hosts",
+        "checkpoint_start",
         "engine",
         "executor",
         "faucet",

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from consensus.beacon.lineage import SetProof
 from consensus.beacon.state import BeaconState
 from node.core import records
 from node.core.context import Scan
+from p2p.messages import BeaconHandover
 from primitives.blocks import BeaconBlock
 from primitives.headers import ShardHeader
 
@@ -22,6 +24,12 @@ def read_height(read: Read, key: bytes) -> int:
 def beacon_begins(read: Read) -> int:
     """Return the height at which this node's unbroken history of beacon blocks starts. It is 0 if none are missing."""
     return max(read_height(read, records.BEGINS_KEY), read_height(read, records.JUMP_KEY))
+
+
+def lineage_begins(read: Read) -> int:
+    """Return the first epoch from which this node knows every beacon committee. It is 0 unless a checkpoint start has skipped some."""
+    anchor = read(records.ANCHOR_KEY)
+    return 0 if anchor is None else SetProof.decode(BeaconHandover.decode(anchor).successor).members.epoch
 
 
 def shard_height_min(read: Read, state: BeaconState, shard: int) -> int:

@@ -1,7 +1,7 @@
 """Saves recent beacon states as checkpoints, so that a peer that is far behind can skip the earlier beacon blocks.
 
 Syncing a shard requires the beacon blocks that the shard's blocks refer to. A checkpoint is *ripe* once a peer can sync every shard without
-the skipped blocks. This node serves its newest ripe checkpoint.
+the skipped blocks. This node serves its newest ripe checkpoint. Only pruning saves checkpoints, so any other node serves its head.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from consensus.beacon.staked import OutgoingReceipt, StakedState
 from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import apply_block
 from node.core import records
-from node.core.history.bounds import beacon_begins, crosslink_reference, read_height
+from node.core.history.bounds import Read, beacon_begins, crosslink_reference, lineage_begins, read_height
 from p2p.messages import CHECKPOINT_BYTES_MAX, HANDOVERS_PER_RESPONSE_MAX, BeaconHandover, Checkpoint, CheckpointPage
 from primitives.blocks import BeaconBlock
 from primitives.parameters import Parameters
@@ -26,6 +26,8 @@ Change = tuple[bytes, bytes | None]
 STATES_DECODED_MAX = 4
 """Size of the cache of stored beacon states. Each request of a peer reads the head and both checkpoints, on the node's loop."""
 BLOCKS_PER_STEP = 256
+CHECKPOINT_AGE_BLOCKS_MAX = 1_024
+"""A saved checkpoint is no longer offered once every shard refers to a beacon block that is this much newer. Pruning renews it sooner."""
 
 
 class Store(Protocol):
@@ -57,9 +59,22 @@ def final_state(store: Store, parameters: Parameters) -> BeaconState | None:
 
 def saved_checkpoints(store: Store, parameters: Parameters) -> list[tuple[Checkpoint, BeaconState]]:
     """Return the saved checkpoints with their decoded states, oldest first. Skip any whose beacon block has been pruned."""
-    found = [Checkpoint.decode(stored) for key in records.CHECKPOINT_KEYS if (stored := store.read(key)) is not None]
+    return _saved(store.read, parameters)
+
+
+def _saved(read: Read, parameters: Parameters) -> list[tuple[Checkpoint, BeaconState]]:
+    found = [Checkpoint.decode(stored) for key in records.CHECKPOINT_KEYS if (stored := read(key)) is not None]
     decoded = [(checkpoint, _decode_stored(checkpoint.state, parameters.rules.has_staking)) for checkpoint in found]
-    return [(checkpoint, state) for checkpoint, state in decoded if state.height >= beacon_begins(store.read)]
+    return [(checkpoint, state) for checkpoint, state in decoded if state.height >= beacon_begins(read)]
+
+
+def offered_checkpoints(read: Read, parameters: Parameters, state: BeaconState) -> list[tuple[Checkpoint, BeaconState]]:
+    """Return the saved checkpoints that peers may get, oldest first, or [] if they get the head, whose state is `state`."""
+    saved = _saved(read, parameters)
+    if not saved:
+        return []
+    referenced = min(crosslink_reference(read, state, shard) or 0 for shard in range(state.beacon))
+    return [] if referenced > saved[-1][1].height + CHECKPOINT_AGE_BLOCKS_MAX else saved
 
 
 def advance_checkpoints(store: Store, parameters: Parameters) -> list[Change]:
@@ -105,16 +120,24 @@ def checkpoint_page(store: Store, parameters: Parameters, epoch: int) -> Checkpo
     """Return the next response for a peer that is downloading our beacon checkpoint.
 
     The peer needs the committee changes after `epoch` to verify the checkpoint. So those are sent first, and the checkpoint last.
+    Return None if this node lacks some of them.
     """
     state = final_state(store, parameters)
-    saved = saved_checkpoints(store, parameters)
-    if state is None or not saved:
+    if state is None:
         return None
-    checkpoint = saved[-1][0] if is_ripe(store, saved[-1][1], state) else saved[0][0]
+    if saved := offered_checkpoints(store.read, parameters, state):
+        checkpoint: Checkpoint | None = saved[-1][0] if is_ripe(store, saved[-1][1], state) else saved[0][0]
+    else:
+        checkpoint = checkpoint_of_head(store, state)
+    if checkpoint is None or epoch + 1 < (begins := lineage_begins(store.read)):
+        return None
     last = checkpoint.finalization.instance.epoch
     if last <= epoch:
         return CheckpointPage((), (checkpoint,))
-    return CheckpointPage(tuple(_handovers(store, parameters, epoch + 1, last)), ())
+    if epoch + 1 == begins:
+        return CheckpointPage((BeaconHandover.decode(_stored(store, records.ANCHOR_KEY)),), ())
+    handovers = tuple(_handovers(store, parameters, epoch + 1, last))
+    return CheckpointPage(handovers, ()) if handovers else None  # The only change may still be being written.
 
 
 def _handovers(store: Store, parameters: Parameters, first: int, last: int) -> Iterator[BeaconHandover]:

@@ -44,6 +44,8 @@ class Position:
     """Height at which the next committee takes over, if one is announced. A range never spans two committees."""
     awaits_beacon: bool = False
     """True for a shard while the beacon chain is still syncing. The shard's current committee and crosslink are then unknown."""
+    awaits_checkpoint: bool = False
+    """True while the beacon chain expects a checkpoint that the operator has asked for. No range is requested meanwhile."""
 
     @property
     def lacks_proven(self) -> bool:
@@ -119,7 +121,8 @@ class SyncPlanner:
         # A status may be old. So before the node gives up, it also asks the peers that have not reported the block.
         least = max(at.proven, first) if self.search.is_running else 0
         holders = {peer: max(height, least) for peer, height in self.sources.claims().items() if max(height, least) >= first}
-        is_wanted = bool(holders) and not self.ranges.is_full and (at.last is None or first <= at.last)
+        has_room = not self.ranges.is_full and (at.last is None or first <= at.last)
+        is_wanted = bool(holders) and has_room and not at.awaits_checkpoint
         refusing = self._count_refusing(at, first, list(holders), now_ms)
         is_paused = not is_wanted or (at.awaits_beacon and bool(self.ranges))
         is_stalled = is_wanted and not self.ranges and (refusing == len(holders) or now_ms - self._missing_ms >= SEARCH_MS_MIN)
@@ -185,7 +188,7 @@ class SyncPlanner:
         return bool(peers) and not self.ranges and all(_refuses(self.sources.of(peer), at) for peer in peers)
 
     def pruned_peers(self) -> list[Peer]:
-        """Return the peers that have reported the next blocks as pruned. Only they offer a beacon checkpoint."""
+        """Return the peers that have reported the next blocks as pruned. They offer a beacon checkpoint in every release."""
         return [peer for peer in self.sources.claims() if self.sources.of(peer).has_pruned]
 
     def obstacle(self, final: int) -> str:

@@ -47,7 +47,7 @@ class Source:
     refusals: int = 0
     """Number of consecutive failed range requests that were not caused by the connection, as a later status response showed."""
     has_pruned: bool = False
-    """True if the peer has responded that it lacks the old blocks. Only such peers understand a request for a checkpoint."""
+    """True if the peer has responded that it lacks the old blocks."""
 
     @property
     def is_refusing(self) -> bool:

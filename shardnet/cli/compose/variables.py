@@ -30,8 +30,11 @@ VARIABLES = {
     "--mnemonic": MNEMONIC_VARIABLE,
     "--funded-accounts": FUNDING_VARIABLE,
 }
-WITHHELD = ("SHARDNET_TRUSTED_ROOT", "SHARDNET_UPGRADE_TO")
-"""Settings that the nodes do not get. A value that was exported for another network would halt this one, or upgrade it for good."""
+WITHHELD = ("SHARDNET_CHECKPOINT_START", "SHARDNET_TRUSTED_ROOT", "SHARDNET_UPGRADE_TO")
+"""Settings that the nodes do not get. A value that was exported for another network would halt this one, or upgrade it for good.
+
+A checkpoint start needs the trusted root.
+"""
 
 
 @contextmanager

@@ -30,6 +30,7 @@ from shardnet.cli.warnings import check_abis
 @click.option("--metrics-port", type=int, help="Port for the explorer, metrics and health.")
 @click.option("--keep", metavar="DURATION", help="History to keep in this run, such as 24h or all.")
 @click.option("--trusted-root", metavar="HEIGHT:0xROOT", help="Beacon block that the chain must contain, from `shardnet status`.")
+@click.option("--checkpoint-start", is_flag=True, default=None, help="Skip the old blocks instead of replaying them; needs --trusted-root.")
 @click.option("--executor", help="process or inline.")
 @click.option("--engine", help="fast or reference.")
 @click.option("--log-level", help="debug, info, warning or error.")

@@ -88,6 +88,7 @@ class NodeProcess:
             transition=world.transition,
             replay_blocks_max=settings.replay_blocks_max,
             trusted=settings.trusted,
+            checkpoint_start=settings.checkpoint_start,
             has_lost_votes=folder.has_lost_votes,
             accepted_version=settings.accepted_version,
             unknown_versions=settings.unknown_versions,

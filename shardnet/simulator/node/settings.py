@@ -23,6 +23,7 @@ class Settings:
     """The history that the node keeps, or None for all of it."""
     replay_blocks_max: int | None = None
     trusted: TrustedBlock | None = None
+    checkpoint_start: bool = False
     accepted_version: int | None = None
     unknown_versions: frozenset[int] = frozenset()
     """The block versions that the node's release lacks."""

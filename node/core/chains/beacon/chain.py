@@ -26,6 +26,7 @@ from node.core.chains.upgrades import Upgrades, encoded_version
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.receipts.outgoing import Outgoing
+from node.core.sync.checkpoint_start import CheckpointStart
 from node.core.sync.planner import Position
 from primitives.blocks import BeaconBlock, Evidence, ShardReference
 from primitives.errors import BlockReason, InvalidBlock
@@ -72,6 +73,7 @@ class BeaconChain(Chain[BeaconState]):
         """First epoch of each shard's current committee, as of the newest final beacon block. It is kept to detect committee changes."""
         self.lineage_height = 0
         """Height of the newest beacon committee change that this node has verified during checkpoint sync."""
+        self.checkpoint_start = CheckpointStart(context)
         self.is_backfilling = False
         """True while shards should wait for skipped beacon blocks instead of downloading a newer state."""
         self.has_more = False
@@ -180,6 +182,11 @@ class BeaconChain(Chain[BeaconState]):
         self.has_more = self.has_more or self._policy.hurries_after(parent.info.height + 1)
         assert entry.status is Status.VALID, "a block of our own making is valid"
         self.built(build.parent_root, build.view, entry)
+
+    def try_final(self) -> None:
+        """Finalize the blocks that are ready, unless a checkpoint start is about to skip the trusted block that would prove them."""
+        if not self.checkpoint_start.skips_root(self.tree.head.info.height):
+            super().try_final()
 
     def commit(self, path: list[BlockEntry[BeaconState]], certificate: Certificate) -> None:
         """Write newly final beacon blocks to the node's store, and make the last one the head. Unlike on a shard, this is synchronous."""
@@ -319,7 +326,13 @@ class BeaconChain(Chain[BeaconState]):
         trusted = self.context.trusted
         certified = None if pending is None else self.tree.get(pending.root)
         proven = max(self.lineage_height, 0 if certified is None else certified.info.height, 0 if trusted is None else trusted.height)
-        return Position(self.tree.head.info.height, proven, self.context.is_recent(self.final_state.timestamp))
+        state = self.final_state
+        awaits_checkpoint = self.checkpoint_start.holds_ranges(state.height, state.timestamp)
+        return Position(self.tree.head.info.height, proven, self.context.is_recent(state.timestamp), awaits_checkpoint=awaits_checkpoint)
+
+    def start_peers(self) -> list[Peer]:
+        """Return the peers that the setting `checkpoint_start` makes this node ask for a checkpoint."""
+        return [] if self.halted else self.checkpoint_start.peers(self.final_state.height, self.final_state.timestamp)
 
     def on_view(self) -> None:
         """Do nothing. The beacon chain has nothing to record when a new view starts."""

@@ -1,17 +1,22 @@
-"""Verifies peers' proofs of beacon committee changes, so that a node that is far behind can learn the current committee."""
+"""Verifies peers' proofs of beacon committee changes, so that a node that is far behind can learn the current committee.
+
+With `checkpoint_start`, the proofs begin at the trusted block, the *anchor*. Its root vouches for its state, and so for the next committee.
+Nothing vouches for the committee before it. So the anchor's finalization cannot be verified, and is not stored as a certificate.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from consensus.beacon.lineage import Handover, SetProof, header_of, next_committee
+from consensus.beacon.lineage import Handover, SetProof, header_of, next_committee, successor_of
 from node.core import records
 from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.beacon.records import decode_block
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.history.bounds import beacon_begins
-from p2p.messages import BeaconHandover, Checkpoint
+from node.core.history.checkpoints import offered_checkpoints
+from p2p.messages import BeaconHandover
 from primitives.settings.trust import TrustedBlock
 from primitives.votes import Instance
 
@@ -21,8 +26,8 @@ def provable_block(beacon: BeaconChain) -> TrustedBlock:
     context = beacon.context
     epoch = beacon.instance.epoch
     if beacon_begins(context.read):
-        saved = [Checkpoint.decode(data) for data in map(context.read, records.CHECKPOINT_KEYS) if data is not None]
-        epoch = min([epoch, *[checkpoint.finalization.instance.epoch for checkpoint in saved]])
+        saved = offered_checkpoints(context.read, context.parameters, beacon.final_state)
+        epoch = min([epoch, *[checkpoint.finalization.instance.epoch for checkpoint, _ in saved]])
     height = epoch * context.parameters.epoch_length
     running = beacon.instances.running
     return TrustedBlock(height, beacon.root_at(height) or running.base_root)  # a block of this turn is not readable yet
@@ -38,6 +43,7 @@ class Lineage:
         """The newest proven committee, if it is ahead of the local chain."""
         self._unconfirmed: dict[Peer, list[tuple[records.Opening, BeaconHandover]]] = {}
         """Verified committee changes, by peer, that have not reached the trusted block yet. There is at most one change per epoch."""
+        self._anchor: BeaconHandover | None = None
 
     def newest(self, peer: Peer | None = None) -> records.Opening:
         """Return the newest beacon committee that this node has verified.
@@ -49,6 +55,19 @@ class Lineage:
         known += [opening for opening, _ in ([] if peer is None else self._unconfirmed.get(peer, []))[-1:]]
         return max(known, key=lambda opening: opening.members.epoch)
 
+    def known_epoch(self, peer: Peer) -> int:
+        """Return the epoch after which a peer should send the changes of committee."""
+        trusted = self._context.trusted
+        if trusted is not None and self._needs_anchor:
+            return trusted.height // self._context.parameters.epoch_length - 1
+        return self.newest(peer).members.epoch
+
+    def on_skip(self) -> None:
+        """Record that the chain is about to skip to a checkpoint. If that passes the anchor, the earlier changes stay unknown."""
+        trusted = self._context.trusted
+        if self._anchor is not None and trusted is not None and self._beacon.tree.head.info.height < trusted.height:
+            self._context.persist(records.ANCHOR_KEY, self._anchor.encode())
+
     def extend(self, peer: Peer, epoch: int, handovers: Sequence[BeaconHandover]) -> bool:
         """Verify the beacon committee changes that a peer sent, from `epoch` on. Return False if they contradict the trusted block.
 
@@ -57,6 +76,11 @@ class Lineage:
         """
         context = self._context
         trusted = self._context.trusted
+        if self._needs_anchor and not self._set_anchor(handovers[0]):
+            context.observe("untrusted_lineages", peer=peer)
+            return False
+        if context.checkpoint_start and trusted is not None and decode_block(handovers[0].block)[1] == trusted.root:
+            handovers = handovers[1:]
         known_epoch = self.newest(peer).members.epoch
         self._unconfirmed = {other: found for other, found in self._unconfirmed.items() if other in context.fetcher.peers}
         for handover in handovers:
@@ -99,14 +123,31 @@ class Lineage:
     def _is_anchored(self) -> bool:
         return self._context.trusted is None or self.newest().base_height >= self._context.trusted.height
 
+    @property
+    def _needs_anchor(self) -> bool:
+        return self._context.checkpoint_start and not self._is_anchored
+
+    def _set_anchor(self, handover: BeaconHandover) -> bool:
+        """Take the committee that the trusted block names. Return False if the handover has another block."""
+        context = self._context
+        block, root = decode_block(handover.block)
+        if (block.height, root) != context.trusted:
+            return False
+        change = Handover(header_of(block), handover.finalization, SetProof.decode(handover.successor))
+        self._store_committee(records.Opening(successor_of(context.genesis, change, 0), block.height, root), handover)
+        self._anchor = handover
+        return True
+
     def _store(self, changes: list[tuple[records.Opening, BeaconHandover]]) -> None:
         """Write verified beacon committee changes to the store, in the same format that block sync uses."""
-        context = self._context
-        number = self._beacon.number
         self._unconfirmed.clear()
         for opening, handover in changes:
-            context.persist(records.beacon_block_key(number, opening.base_height), handover.block)
-            context.persist(records.certificate_key(number, opening.base_height), handover.finalization.encode())
-            context.persist(records.set_proof_key(number, opening.members.epoch), handover.successor)
-            self._proven = opening
-            self._beacon.lineage_height = opening.base_height
+            self._context.persist(records.certificate_key(self._beacon.number, opening.base_height), handover.finalization.encode())
+            self._store_committee(opening, handover)
+
+    def _store_committee(self, opening: records.Opening, handover: BeaconHandover) -> None:
+        number = self._beacon.number
+        self._context.persist(records.beacon_block_key(number, opening.base_height), handover.block)
+        self._context.persist(records.set_proof_key(number, opening.members.epoch), handover.successor)
+        self._proven = opening
+        self._beacon.lineage_height = opening.base_height

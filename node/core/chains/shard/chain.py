@@ -300,8 +300,13 @@ class ShardChain(Chain[ShardOutcome]):
         if not self.is_lost and not self.forks.is_outdated:
             super().catch_up()
             # If only its peers say so, the shard keeps asking for ranges while `ShardRotation` downloads a state beside it.
-            if self.sync.must_skip and not self.tree.head.info.height and self._cannot_replay():
+            if (self.sync.must_skip or self._has_skipped_on_request()) and not self.tree.head.info.height and self._cannot_replay():
                 self.forks.mark_outdated()
+
+    def _has_skipped_on_request(self) -> bool:
+        """Return whether the operator has chosen to do without the beacon blocks that the shard's first blocks refer to."""
+        context = self.context
+        return context.checkpoint_start and self.beacon.final_state.shards[self.number].height > 0 and beacon_begins(context.read) > 0
 
     def _cannot_replay(self) -> bool:
         """Return whether this node's own settings or beacon history rule out executing the shard from genesis."""

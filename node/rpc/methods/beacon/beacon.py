@@ -185,7 +185,7 @@ def _shard(context: Context, argument: object) -> int:
     return shard
 
 
-@network_method("beacon_getFinality(shard, epoch?) -> object|null", cost=Cost.HEAVY)
+@network_method("beacon_getFinality(shard, epoch?) -> object|null", cost=Cost.HEAVY, forwarding=Forwarding.IF_PRUNED)
 async def get_finality(context: Context, arguments: list[object]) -> object:
     """Newest final beacon block, with the data that a light client needs to verify it."""
     epoch = None if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 64)

@@ -62,7 +62,8 @@ def test_nothing_is_pruned_without_a_checkpoint():
     store = make_store(())
     write(store, run().contents[1].items())
     assert prune(store) == 0
-    assert checkpoint_page(store, run().parameters, 0) is None
+    (offered,) = checkpoint_page(store, run().parameters, LAST_EPOCH).checkpoint
+    assert offered.state == store.read(records.beacon_state_key(run().beacon)), "the head is offered instead"
 
 
 def test_old_checkpoint_is_served_until_shards_can_sync_from_the_new_one():

@@ -1,0 +1,74 @@
+"""Decides when the setting `checkpoint_start` makes a node skip beacon blocks (docs/decisions/0065-checkpoint-start.md).
+
+Blocks below the trusted root are unproven until a replay reaches it, so a node either replays all of them or none. Above the root, only a
+peer's claim shows a gap. The wait for a checkpoint then ends after `WAIT_MS`, once per run, and the node replays while it keeps asking.
+"""
+
+from __future__ import annotations
+
+from node.core.context import Context
+from node.core.effects import Peer
+from node.core.sync.ranges import is_far
+
+REPLAY_BLOCKS_MAX = 2_048
+"""A node with blocks replays a gap of at most this many beacon blocks. So a short stop costs no history."""
+WAIT_MS = 20_000
+"""Time in ms after which a missing checkpoint is reported, and no longer delays the blocks above the trusted root."""
+RETRY_MS = 10_000
+"""Interval in ms between the rounds of requests for a checkpoint after that wait."""
+NO_CHECKPOINT = (
+    "no peer offers a checkpoint that follows from the trusted_root: check that value and connect the node that printed it, "
+    "or replay without checkpoint_start; a peer of 0.6.0 offers one only if it has the setting keep"
+)
+
+
+def _is_long(height: int, final: int) -> bool:
+    return height > final + REPLAY_BLOCKS_MAX if final else is_far(height, final)
+
+
+class CheckpointStart:
+    """The operator's request to skip to a checkpoint. Without the setting, it names no peers and delays nothing.
+
+    `final` is the height of the node's final beacon block.
+    """
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self._trusted = context.trusted if context.checkpoint_start else None
+        self._since_ms: int | None = None
+        """Time at which a peer first claimed a height that is worth skipping to."""
+        self.is_overdue = False
+        """True once the wait has ended."""
+        self._has_warned = False
+
+    def skips_root(self, final: int) -> bool:
+        """Return whether the trusted block is too far ahead for a replay. The node then finalizes no block before its checkpoint."""
+        return self._trusted is not None and _is_long(self._trusted.height, final)
+
+    def is_worth(self, height: int, final: int) -> bool:
+        """Return whether the node should skip to `height`."""
+        if self._trusted is None or height < self._trusted.height:
+            return False
+        return _is_long(self._trusted.height if final < self._trusted.height else height, final)
+
+    def peers(self, final: int, timestamp: int) -> list[Peer]:
+        """Return the peers that claim a height that is worth skipping to. A recent `timestamp` of the final block disproves them."""
+        context = self._context
+        if self._trusted is None or (context.is_recent(timestamp) and not self.skips_root(final)):
+            return []
+        return [peer for peer, height in context.fetcher.heights(context.parameters.beacon).items() if self.is_worth(height, final)]
+
+    def holds_ranges(self, final: int, timestamp: int) -> bool:
+        """Return whether the node expects a checkpoint, and so requests no ranges of beacon blocks."""
+        return self.skips_root(final) or (not self.is_overdue and bool(self.peers(final, timestamp)))
+
+    def advance(self, *, is_wanted: bool) -> None:
+        """Start or end the wait. Warn once if a checkpoint `is_wanted` after its end."""
+        now_ms = self._context.now.monotonic_ms
+        if is_wanted and self._since_ms is None:
+            self._since_ms = now_ms
+        elif self._since_ms is not None and now_ms - self._since_ms >= WAIT_MS:
+            self.is_overdue = True
+        if is_wanted and self.is_overdue and not self._has_warned:
+            self._has_warned = True
+            self._context.observe("checkpoints_missed", why=NO_CHECKPOINT)
