@@ -18,6 +18,7 @@ from shardnet.client.files import create_file, replace_file
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import check_shards
 from shardnet.client.sender import load_account
+from shardnet.client.staking.limits import check_deposit, minimum_stake
 from shardnet.client.staking.requests import StakingClient, approximate_coins, release_epochs, require_shard, shares_text, validator_key
 from shardnet.client.tracker import Step
 
@@ -45,7 +46,7 @@ def stake() -> None:
 @stake.command("list", epilog="Example: shardnet stake list")
 @on_network
 def list_validators(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Show all validators with their stakes, commissions and votes."""
+    """Show all validators with their stakes, commissions and votes, and the present minimum deposit."""
     found = open_client(data_dir, node, rpc).call("beacon_getStakes")
     if as_json:
         print_json(found)
@@ -59,7 +60,7 @@ def list_validators(data_dir: Path, node: int, rpc: str | None, as_json: bool) -
             f"commission {int(v['commission'], 16) / 100:g} %{rise}, {100 * int(v['votes'], 16) / votes:.0f} % of the votes"
             + "".join(f", {state}" for state in states)
         )
-    click.echo(f"epoch {int(found['epoch'], 16)}; a new validator needs {approximate_coins(found['bond'])} coins")
+    click.echo(f"epoch {int(found['epoch'], 16)}; a new validator needs {minimum_stake(found)} coins")
 
 
 @stake.command(epilog="Example: shardnet stake show 0")
@@ -144,7 +145,7 @@ def settle(key: str, validator: int, shard: int, timeout: float, data_dir: Path,
 
 @stake.command(epilog="Example: shardnet stake deposit --from 0 --value 1000 --keys new-validator.json")
 @_KEY
-@click.option("--value", "--amount", type=COINS, required=True, help="Coins of the owner's stake, like 1000.")
+@click.option("--value", "--amount", type=COINS, required=True, help="Coins of the owner's stake. `stake list` shows the minimum.")
 @click.option("--commission", type=FloatRange(0, 100), default=5.0, show_default=True, help="Percent of the rewards of delegators.")
 @click.option("--keys", type=click.Path(dir_okay=False, path_type=Path), required=True, help="New file for the validator's key.")
 @_SHARD
@@ -178,6 +179,7 @@ def deposit(
     check_shards(staking.client, {"--shard": shard})  # before the key file is written
     proof = signer.sign(deposit_message(signer.public_key, shard, owner))
     rate = round(commission * 100)
+    check_deposit(staking.stakes(), value, rate)
 
     def steps() -> Iterator[Step]:
         # Save the key before sending anything: losing it would lose the coins.
@@ -259,7 +261,7 @@ def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Cal
     "reduce", "--validator 3 --value 100", click.option("--value", "--amount", type=COINS, required=True, help="Coins, like 100.")
 )
 def reduce(value: int) -> Fields:
-    """Withdraw part of a validator's own stake. At least the minimum stake must remain."""
+    """Withdraw part of a validator's own stake. The minimum deposit, which `stake list` shows, must remain."""
     return "REDUCE", {"value": value}
 
 

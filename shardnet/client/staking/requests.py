@@ -16,6 +16,7 @@ from shardnet.client.idle_chains import end_epoch_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import Client
 from shardnet.client.sender import POLL_SECONDS, NotCompleted
+from shardnet.client.staking.limits import advise_deposit, check_reduction
 from shardnet.client.tracker import ADVICE, Step, TransactionRequest, TransactionTracker
 
 if TYPE_CHECKING:
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
 Found = TypeVar("Found")
 REFUSALS = {
     "fee_short": "it did not pay the fee of a call: attach more coins",
-    "bond_short": "the stake is less than the bond: shardnet stake list shows the bond",
     "known_key": "this key is registered already: use another",
     "bad_proof": "the key did not sign for this owner and shard",
     "commission_too_high": "the commission is too high: choose a lower one",
@@ -53,7 +53,11 @@ class StakingClient:
     @property
     def call_fee(self) -> int:
         """The fee in wei that a validator's owner pays for each staking request, such as a deposit or a top-up."""
-        return int(self.client.call("beacon_getStakes")["callFee"], 16)
+        return int(self.stakes()["callFee"], 16)
+
+    def stakes(self) -> Any:
+        """Return the result of `beacon_getStakes`: the validators, and the present limits of the economy."""
+        return self.client.call("beacon_getStakes")
 
     def call(self, key: str, method: str, *arguments: object, value: int = 0) -> Iterator[Step]:
         """Call a method of the Staking contract, and yield the transaction's progress until it is included in a block."""
@@ -67,7 +71,7 @@ class StakingClient:
 
     def validator(self, index: int) -> Any:
         """Return a validator's entry from `beacon_getStakes`. Raise `InvalidConfig` if there is no such validator."""
-        known = self.client.call("beacon_getStakes")["validators"]
+        known = self.stakes()["validators"]
         if index >= len(known):
             raise InvalidConfig("--validator", f"there is no validator {index}: see `shardnet stake list`")
         return known[index]
@@ -172,9 +176,9 @@ class StakingClient:
         poll = lambda: self.client.call("beacon_getStakingOperation", operation)  # noqa: E731
         response = self.wait(poll, f"the beacon chain has not answered yet: check later with beacon_getStakingOperation and {operation}")
         if not response["done"]:
-            raise NotCompleted(
-                f"the beacon chain rejected the request (any coins are refunded): {REFUSALS.get(response['outcome'], response['outcome'])}"
-            )
+            outcome = response["outcome"]
+            reason = advise_deposit(self.stakes()) if outcome == "bond_short" else REFUSALS.get(outcome, outcome)
+            raise NotCompleted(f"the beacon chain rejected the request (any coins are refunded): {reason}")
         validator = int(response["validator"], 16)
         return Step("done", f"{what}: validator {validator}", {"validator": validator, "operation": operation})
 
@@ -190,7 +194,10 @@ class StakingClient:
         """Sign a staking or governance request with a validator's key, send it to the beacon chain, and yield its progress."""
         from shardnet.client.staking.instructions import sign_instruction
 
-        signed = sign_instruction(secret_key, self.client.call("beacon_getParameters"), self.validator(validator), kind, **values)
+        signer = self.validator(validator)
+        if kind == "REDUCE":
+            check_reduction(self.stakes(), validator, values["value"])
+        signed = sign_instruction(secret_key, self.client.call("beacon_getParameters"), signer, kind, **values)
         operation = str(self.client.call("beacon_sendOperation", signed))
         yield Step("sent", f"sent to the beacon chain: {operation}", {"hash": operation})
         done = self.await_outcome(operation, "done")

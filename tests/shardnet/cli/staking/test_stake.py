@@ -1,8 +1,10 @@
 """`stake` and `gov` on `shardnet dev`, and messages to the beacon chain."""
 
 import json
+import re
 import subprocess
 from collections.abc import Iterator
+from decimal import Decimal
 from pathlib import Path
 
 import pytest
@@ -134,6 +136,48 @@ def test_viem_kit_waits_for_the_outcome_of_a_beacon_message(dev: Dev) -> None:
     assert json.loads(subprocess.check_output(words, cwd=PACKAGES.parent, timeout=HANG_TIMEOUT_SECONDS)) == [
         ["beacon", False, "not_the_owner"]
     ]
+
+
+def bond(dev: Dev) -> int:
+    return int(dev("beacon_getStakes")["bond"], 16)
+
+
+@pytest.mark.long
+def test_deposit_below_the_grown_minimum_sends_nothing_and_names_an_amount_that_works(dev: Dev, command, tmp_path: Path, capsys) -> None:
+    first = bond(dev)
+    pass_epochs(dev, 3)
+    assert bond(dev) > first
+    keys = tmp_path / "keys.json"
+    deposit = ("stake", "deposit", "--from", 0, "--keys", keys, "--rpc", dev.url, "--value")
+    shown = re.findall(r"needs ([\d,.]+) coins", command("stake list"))[0]
+    assert 0 <= Decimal(shown.replace(",", "")) * COIN - bond(dev) < COIN // 100
+    nonce = dev("eth_getTransactionCount", SENDER, "pending")
+    assert run(*deposit, Decimal(first) / COIN) == 1
+    refusal = capsys.readouterr().err
+    assert f"the minimum deposit is now {shown} coins" in refusal
+    assert run(*deposit, refusal.split()[-1], "--commission", 30.01) == 1
+    assert "the maximum commission is now 30 %" in capsys.readouterr().err
+    assert (keys.exists(), dev("eth_getTransactionCount", SENDER, "pending")) == (False, nonce)
+    assert run(*deposit, refusal.split()[-1], "--commission", 30) == 0
+
+
+@pytest.mark.long
+def test_deposit_that_the_beacon_chain_finds_too_small_names_the_minimum(dev: Dev, tmp_path: Path, monkeypatch, capsys) -> None:
+    monkeypatch.setattr("shardnet.cli.staking.stake.check_deposit", lambda *_: None)  # as if the minimum rose after the check
+    assert run("stake", "deposit", "--from", 0, "--value", 1, "--keys", tmp_path / "keys.json", "--rpc", dev.url) == 1
+    assert "refunded): the minimum deposit is now" in capsys.readouterr().err
+
+
+@pytest.mark.long
+def test_reduction_below_the_minimum_names_an_amount_that_works(dev: Dev, command, tmp_path: Path, capsys) -> None:
+    keys = tmp_path / "keys.json"
+    command(f"stake deposit --from 0 --value 2000 --keys {keys}")
+    pass_epochs(dev, 2)
+    reduce = ("stake", "reduce", "--validator", json.loads(keys.read_text())[0]["index"], "--keys", keys, "--rpc", dev.url, "--value")
+    assert run(*reduce, 2000) == 1
+    (most,) = re.findall(r"must keep the minimum stake, .* at most --value ([\d.]+),", capsys.readouterr().err)
+    assert run(*reduce, Decimal(most) + Decimal("0.01")) == 1
+    assert run(*reduce, most) == 0
 
 
 @pytest.mark.long
