@@ -81,9 +81,12 @@ services:
       GENESIS_SHARDS:
       GENESIS_BLOCK_TIME:
       GENESIS_IDLE_BLOCK_TIME:
+      GENESIS_EPOCHS_PER_YEAR:
       GENESIS_CHAIN_ID_BASE:
       PRIVATE_NETWORK:
       EMULATE_SHARDNET:
+      # Saved in each node's configuration.
+      SHARDNET_STORAGE:
       # Only to warn of an open faucet.
       SHARDNET_FAUCET:
       # Only to warn that the nodes do not get them.
@@ -94,21 +97,26 @@ services:
     command:
       - |
         set -- --nodes 4 --shards 2 --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0
-        if python -Pc 'import shardnet.cli.compose' 2>/dev/null; then
-          exec python -Pm shardnet.cli.compose "$$@"
-        fi
-        echo 'warning: the image is older than this clone: run `docker compose up --build`' >&2
         refuse() {
           [ -z "$$(printenv "$$1")" ] || { echo "this image would ignore $$1: add --build, or unset the variable" >&2; exit 1; }
         }
+        require() {
+          [ -z "$$(printenv "$$1")" ] || shardnet genesis --help | grep -q -e "$$2" || refuse "$$1"
+        }
+        require SHARDNET_STORAGE --storage
+        if python -Pc 'import shardnet.cli.compose' 2>/dev/null; then
+          [ -e .complete ] || require GENESIS_EPOCHS_PER_YEAR --epochs-per-year
+          exec python -Pm shardnet.cli.compose "$$@"
+        fi
+        echo 'warning: the image is older than this clone: run `docker compose up --build`' >&2
         printenv PRIVATE_NETWORK | grep -Eiqx ' *(false|f|no|n|off|0) *' || refuse PRIVATE_NETWORK
         for path in .complete network/node-*/node network/node-*/shard-*; do
           [ ! -e "$$path" ] || exit 0
         done
-        for name in GENESIS_SHARDS GENESIS_BLOCK_TIME GENESIS_IDLE_BLOCK_TIME GENESIS_CHAIN_ID_BASE; do
+        for name in GENESIS_SHARDS GENESIS_BLOCK_TIME GENESIS_IDLE_BLOCK_TIME GENESIS_EPOCHS_PER_YEAR GENESIS_CHAIN_ID_BASE; do
           refuse "$$name"
         done
-        [ -z "$${SHARDNET_MNEMONIC:-}" ] || shardnet genesis --help | grep -q -e --mnemonic || refuse SHARDNET_MNEMONIC
+        require SHARDNET_MNEMONIC --mnemonic
         rm -rf network
         printenv FUNDED_ACCOUNTS | shardnet genesis --out network "$$@" \
           $${COMMITTEES:+--committees "$$COMMITTEES"} $${FUNDED_ACCOUNTS:+--funded-accounts /dev/stdin}

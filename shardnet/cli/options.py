@@ -93,6 +93,12 @@ network_options = stacked(
         help="Delay between nodes that consensus timeouts assume, 0.1 to 2.",
     ),
     click.option("--epoch-length", type=int, show_default="60", help="Beacon blocks per epoch."),
+    click.option(
+        "--epochs-per-year",
+        type=int,
+        show_default="365",
+        help="Epochs over which a year's new coins are issued, 1 to 100000. With more, stakes and the minimum deposit grow more slowly.",
+    ),
     click.option("--gas-limit", type=int, show_default="150000000", help="Gas limit of a block."),
     click.option("--chain-id-base", type=int, show_default="735700", help="Chain id of shard 0; shard s has this + s."),
     click.option(
@@ -119,6 +125,8 @@ network_options = stacked(
     click.option(
         "--storage",
         type=click.Choice(["full", "compact"]),
+        envvar="SHARDNET_STORAGE",
+        show_envvar=True,
         show_default="full",
         help="Format of new records. compact needs less disk. It is permanent, and 0.6.0 cannot read it. Saved for later runs.",
     ),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import os
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import click
@@ -14,6 +15,7 @@ from shardnet.client.abis import Abis, Contract, load_abis
 from shardnet.client.abis.freshness import stale_warning
 from shardnet.cluster.environment import explain_ignored
 from shardnet.cluster.fork_options import schedule_of
+from shardnet.cluster.generation.storage import COMPACT, FULL, NOT_FOR_DEVELOPMENT
 from shardnet.cluster.layout import Options
 from shardnet.cluster.upgrading.consequences import LARGEST_GAS, describe_low_gas_limit
 
@@ -53,6 +55,14 @@ def warn_of_low_gas_limit(options: Options) -> None:
     has_state_gas = any(fork.prices.has_state_gas for fork in schedule_of(options.fork_options))
     if has_state_gas and (problem := describe_low_gas_limit(options.gas_limit)):
         click.echo(f"warning: {problem}: for larger ones, create the network with --gas-limit {LARGEST_GAS} or more", err=True)
+
+
+def with_usable_storage(options: Options, is_development: bool) -> Options:
+    """Return the options with the format that the nodes will write. Warn if a development chain cannot have the one selected."""
+    if not is_development or options.storage != COMPACT:
+        return options
+    click.echo(f"warning: {NOT_FOR_DEVELOPMENT}", err=True)
+    return replace(options, storage=FULL)
 
 
 def _is_loopback(host: str) -> bool:

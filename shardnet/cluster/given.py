@@ -9,6 +9,8 @@ from primitives.errors import StartupRefused
 from shardnet.client.hints import own_command
 from shardnet.cluster.fork_options import FORK_OPTIONS, SCHEDULE_OPTIONS
 from shardnet.cluster.layout import (
+    EPOCHS_PER_YEAR,
+    EPOCHS_PER_YEAR_MAX,
     GENESIS_OPTIONS,
     NETWORK_DELAY_MS_MAX,
     NETWORK_DELAY_MS_MIN,
@@ -21,6 +23,7 @@ from shardnet.cluster.layout import (
     read_options,
 )
 
+NO_ECONOMY = "rules that have no economy"
 _DEFAULTS = Options()
 
 
@@ -29,11 +32,15 @@ def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
 
     If the user gave no idle block time, it is made at least as long as the block time.
     If the user gave one of the `SCHEDULE_OPTIONS`, the old values of all of them are discarded.
-    Raises `InvalidConfig` if the given network delay is out of range.
+    Raises `InvalidConfig` if the given network delay or year is out of range.
     """
     if "network_delay_ms" in given:
         # `Options.check` also runs on resuming, and an existing genesis file may have any delay.
         check_range("network_delay_ms", given["network_delay_ms"], NETWORK_DELAY_MS_MIN, NETWORK_DELAY_MS_MAX)
+    if "epochs_per_year" in given:
+        check_range("epochs_per_year", given["epochs_per_year"], 1, EPOCHS_PER_YEAR_MAX)
+    if base.epochs_per_year is None:
+        base = replace(base, epochs_per_year=EPOCHS_PER_YEAR)  # Every new network has an economy.
     if given.keys() & SCHEDULE_OPTIONS:
         cleared: dict[str, Any] = dict.fromkeys(SCHEDULE_OPTIONS)
         base = replace(base, **cleared)
@@ -74,8 +81,10 @@ def merge_options(stored: Options, given: dict[str, Any]) -> Options:
         raise StartupRefused("the options differ from those of this multi-machine network: omit them (set ports in node.toml)")
     for name in GENESIS_OPTIONS:
         if name in given and given[name] != getattr(stored, name):
+            actual = getattr(stored, name)
+            created = NO_ECONOMY if actual is None else f"{flag(name)} {_shown(name, actual)}, not {_shown(name, given[name])}"
             raise StartupRefused(
-                f"this network was created with {flag(name)} {_shown(name, getattr(stored, name))}, not {_shown(name, given[name])}: "
+                f"this network was created with {created}: "
                 f"leave {flag(name)} out to resume it, choose another --data-dir for a second network, or delete the chains with --fresh"
             )
     return replace(stored, **given)

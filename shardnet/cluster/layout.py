@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, ClassVar, get_args, get_type_hints
 
 from primitives.errors import InvalidConfig, StartupRefused
+from primitives.rules import VERSIONS
 from primitives.settings.origins import ANY_ORIGIN
 from primitives.settings.retention import KEEP_ALL
 from primitives.support.fields import declare_fields
@@ -31,6 +32,9 @@ NETWORK_DELAY_MS_MIN = 100
 """Lowest `--network-delay`. Timeouts must also cover a node's own work, and the rounding of timestamps to seconds."""
 NETWORK_DELAY_MS_MAX = 2_000
 """Highest `--network-delay`. A round trip must fit into the fixed timeouts of pings (4 s) and requests (6 s)."""
+EPOCHS_PER_YEAR = 365
+"""Default of the genesis field `economy.year`. Copied, like its maximum, from `primitives.economy`, which is slow to import."""
+EPOCHS_PER_YEAR_MAX = 100_000
 GENESIS_OPTIONS = (
     "nodes",
     "validators_per_node",
@@ -39,6 +43,7 @@ GENESIS_OPTIONS = (
     "idle_block_time_ms",
     "network_delay_ms",
     "epoch_length",
+    "epochs_per_year",
     "gas_limit",
     "chain_id_base",
     "committees",
@@ -48,6 +53,8 @@ NODE_OPTIONS = ("storage", "allow_origin", "faucet")
 """Fields of `Options` that are also settings of each node. Files hold them only if they differ from their defaults."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that come from the folder's other files, and are not stored in `network.json`."""
+_SPARSE_FIELDS = ("epochs_per_year", *NODE_OPTIONS)
+"""Fields of `Options` that `network.json` holds only if they differ from their defaults."""
 _FLAGS = {"listen_host": "--host"}
 
 
@@ -63,6 +70,8 @@ class Options:
     network_delay_ms: int = 250
     """The genesis parameter `delta_ms`. The default suits processes on one machine, with a margin for load."""
     epoch_length: int = 60
+    epochs_per_year: int | None = EPOCHS_PER_YEAR
+    """The genesis field `economy.year`. None if the rules of an existing network have no economy."""
     gas_limit: int = 150_000_000
     chain_id_base: int = 735_700
     committees: str = "auto"
@@ -318,10 +327,11 @@ def read_options(layout: Layout) -> Options | None:
         return _with_hosts(layout, read_copied(layout))
     try:
         # Older releases did not store the fork options and `keep`.
-        defaults = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep", *NODE_OPTIONS)}
+        defaults = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep", *_SPARSE_FIELDS)}
         stored: Any = defaults | json.loads(read_text(layout.network))
         if "network_delay_ms" not in stored:
             stored["network_delay_ms"] = _genesis_delay_ms(layout)
+        stored["epochs_per_year"] = _genesis_year(layout, stored["epochs_per_year"])
         options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _DERIVED_FIELDS})
         _check_types(layout, options)
         return _with_hosts(layout, options)
@@ -337,6 +347,15 @@ def _genesis_delay_ms(layout: Layout) -> int:
     with suppress(OSError, ValueError, KeyError, TypeError, OverflowError):  # the node reports a bad genesis
         return int(json.loads(layout.genesis.read_bytes())["parameters"]["delta_ms"])
     return _DEFAULTS.network_delay_ms
+
+
+def _genesis_year(layout: Layout, fallback: int | None) -> int | None:
+    """Return the epochs per year in the genesis file, or None if its rules have no economy. Return `fallback` if it is unreadable."""
+    with suppress(OSError, ValueError, KeyError, TypeError, AttributeError, OverflowError):  # the node reports a bad genesis
+        parameters = json.loads(layout.genesis.read_bytes())["parameters"]
+        has_economy = VERSIONS[parameters.get("rules_version", 1)].has_staking
+        return int(parameters.get("economy", {}).get("year", EPOCHS_PER_YEAR)) if has_economy else None
+    return fallback
 
 
 def _check_types(layout: Layout, options: Options) -> None:
@@ -392,8 +411,9 @@ def require_options(layout: Layout, remedy: str = "") -> Options:
 
 def write_options(layout: Layout, options: Options) -> None:
     """Store the network's options in its folder, atomically."""
-    stored = {name: value for name, value in asdict(options).items() if name not in (*_DERIVED_FIELDS, *NODE_OPTIONS)}
-    replace_file(layout.network, json.dumps(stored | changed_settings(options), indent=2) + "\n")
+    omitted = {*_DERIVED_FIELDS, *(name for name in _SPARSE_FIELDS if getattr(options, name) in (None, getattr(_DEFAULTS, name)))}
+    stored = {name: value for name, value in asdict(options).items() if name not in omitted}
+    replace_file(layout.network, json.dumps(stored, indent=2) + "\n")
 
 
 def read_copied(layout: Layout) -> Options:
@@ -416,6 +436,7 @@ def read_copied(layout: Layout) -> Options:
             validators_per_node=hosted,
             shards=parameters["shard_count"],
             network_delay_ms=_genesis_delay_ms(layout),
+            epochs_per_year=_genesis_year(layout, EPOCHS_PER_YEAR),
             listen_host=settings["listen_host"],
             rpc_port=int(settings["rpc_port"]) - defaults.rpc_port_of(node) + defaults.rpc_port,
             p2p_port=int(settings["p2p_port"]) - node,

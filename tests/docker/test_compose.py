@@ -196,7 +196,8 @@ def test_manual_says_when_each_variable_is_read(compose: dict[str, Any]) -> None
 def test_services_get_every_variable_that_they_read_and_no_per_node_setting(compose: dict[str, Any], nodes: dict[str, Any]) -> None:
     common = "PRIVATE_NETWORK", "EMULATE_SHARDNET"
     settings = {f"SHARDNET_{name.upper()}" for name in SHARED - {"checkpoint_start", "trusted_root", "upgrade_to"}}
-    assert compose["services"]["genesis"]["environment"].keys() == {*common, "SHARDNET_FAUCET", *WITHHELD, *VARIABLES.values()}
+    shared_with_nodes = "SHARDNET_FAUCET", "SHARDNET_STORAGE"
+    assert compose["services"]["genesis"]["environment"].keys() == {*common, *shared_with_nodes, *WITHHELD, *VARIABLES.values()}
     for service in nodes.values():
         assert service["environment"].keys() == {*common, "COMPOSE_WORKSPACE", *settings}
         assert service["volumes"][1].endswith(f":{service['environment']['COMPOSE_WORKSPACE']}/out:ro")
@@ -220,6 +221,16 @@ def test_older_image_creates_a_network_with_the_variables_that_it_knows(compose:
     older = _older_image(tmp_path, f'exec "{ROOT}/.venv/bin/shardnet" "$@"')
     _check_own_accounts(compose, tmp_path, PRIVATE_NETWORK="False", GENESIS_SHARDS="", **older)
     assert (tmp_path / ".complete").exists()
+
+
+@pytest.mark.parametrize("name", ["GENESIS_EPOCHS_PER_YEAR", "SHARDNET_STORAGE"])
+def test_image_with_the_service_but_without_an_option_refuses_its_variable(compose: dict[str, Any], tmp_path: Path, name: str) -> None:
+    older = _older_image(tmp_path, "echo --epoch-length")
+    (tmp_path / "python").write_text("#!/bin/sh\nexit 0\n")
+    assert f"ignore {name}" in _run_genesis(compose, tmp_path, code=1, **older, **{name: "1"})
+    _run_genesis(compose, tmp_path, **older, **{name: ""})
+    (tmp_path / "shardnet").write_text("#!/bin/sh\necho --epochs-per-year --storage\n")
+    _run_genesis(compose, tmp_path, **older, **{name: "1"})
 
 
 def test_older_image_creates_no_network_with_a_variable_that_it_would_ignore(compose: dict[str, Any], tmp_path: Path) -> None:

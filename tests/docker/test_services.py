@@ -25,7 +25,7 @@ TRUFFLE_PHRASE = "candy maple cake sugar pudding cream honey rich smooth crumble
 TRUFFLE_ACCOUNT = "0x627306090abab3a6e1400e9345bc60c78a8bef57"
 TEAM = f"0x{'c4' * 20} 5"
 CHOICES = {"GENESIS_SHARDS": "3", "GENESIS_BLOCK_TIME": "0.5", "GENESIS_IDLE_BLOCK_TIME": "9", "GENESIS_CHAIN_ID_BASE": "900"}
-CHOICES |= {"COMMITTEES": "wide", "SHARDNET_MNEMONIC": PHRASE, "FUNDED_ACCOUNTS": TEAM}
+CHOICES |= {"COMMITTEES": "wide", "SHARDNET_MNEMONIC": PHRASE, "FUNDED_ACCOUNTS": TEAM, "GENESIS_EPOCHS_PER_YEAR": "9000"}
 CONFIG = Path("network/node-0/node.toml")
 GENESIS = Path("network/genesis.json")
 
@@ -76,6 +76,7 @@ def test_variables_shape_a_new_network_and_later_starts_are_silent(genesis):
     assert PHRASE not in genesis(**CHOICES)
     wanted = {"shard_count": 3, "block_time_ms": 500, "idle_block_time_ms": 9000, "chain_id_base": 900, "committees": "wide"}
     assert wanted.items() <= json.loads(GENESIS.read_text())["parameters"].items()
+    assert json.loads(GENESIS.read_text())["parameters"]["economy"]["year"] == 9000
     assert genesis(**CHOICES) == genesis() == genesis(**dict.fromkeys(CHOICES, "")) == ""
     assert "the value 3" in genesis(GENESIS_SHARDS="2")
     assert "another mnemonic" in genesis(SHARDNET_MNEMONIC=OTHER_PHRASE)
@@ -86,6 +87,20 @@ def test_statement_about_disk_growth_names_variables_in_place_of_options(genesis
     (line,) = (line for line in genesis(GENESIS_IDLE_BLOCK_TIME="60").splitlines() if "90 MB of disk per day" in line)
     assert line.startswith("without SHARDNET_KEEP,")
     assert line.endswith("GENESIS_IDLE_BLOCK_TIME")
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+def test_compact_storage_is_saved_and_permanent(genesis, is_new):
+    if not is_new:
+        assert "--" not in genesis(SHARDNET_STORAGE="")
+        assert genesis(SHARDNET_STORAGE="full") == ""
+        assert "SHARDNET_STORAGE" in genesis(SHARDNET_STORAGE="small")
+        assert settings_with().storage == "full"
+    assert "ignored" not in genesis(SHARDNET_STORAGE="compact")
+    before = files()
+    assert genesis() == ""
+    assert "compact storage is permanent" in genesis(SHARDNET_STORAGE="full")
+    assert (files(), settings_with().storage) == (before, "compact")
 
 
 def test_each_contradicting_variable_warns_and_changes_nothing(genesis):

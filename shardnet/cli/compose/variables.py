@@ -25,6 +25,7 @@ VARIABLES = {
     "--shards": "GENESIS_SHARDS",
     "--block-time": "GENESIS_BLOCK_TIME",
     "--idle-block-time": "GENESIS_IDLE_BLOCK_TIME",
+    "--epochs-per-year": "GENESIS_EPOCHS_PER_YEAR",
     "--chain-id-base": "GENESIS_CHAIN_ID_BASE",
     "--committees": "COMMITTEES",
     "--mnemonic": MNEMONIC_VARIABLE,

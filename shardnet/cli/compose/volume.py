@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import io
 import os
+import re
 import shutil
 from collections.abc import Iterator, Sequence
 from contextlib import redirect_stdout, suppress
@@ -23,9 +24,13 @@ from shardnet.cli.compose import privacy
 from shardnet.cli.compose.variables import VARIABLES, WITHHELD, genesis_context, name_variables, translated_warnings
 from shardnet.cli.operate.genesis import genesis
 from shardnet.cli.options import given_options
+from shardnet.cli.warnings import with_usable_storage
 from shardnet.cluster.accounts.choosing import accounts_of
 from shardnet.cluster.accounts.stored import is_funded, own_accounts
+from shardnet.cluster.generation.access import store_settings
 from shardnet.cluster.generation.keep import KEEP_VARIABLE
+from shardnet.cluster.generation.storage import COMPACT, FULL, STORAGE_VARIABLE, configured_compact, is_development_chain
+from shardnet.cluster.given import NO_ECONOMY
 from shardnet.cluster.layout import GENESIS_OPTIONS, Layout, Options, flag, require_options
 
 NETWORK = Layout(Path("network"))
@@ -46,7 +51,7 @@ def prepare_volume(arguments: tuple[str, ...]) -> None:
         privacy.MARKER.unlink(missing_ok=True)
     # A network that was restored into an empty volume has databases, but no marker.
     if COMPLETE.exists() or any(any(NETWORK.folder.glob(f"node-*/{name}")) for name in (STORE, "shard-*")):
-        _warn_of_differences(arguments)
+        _apply_to_existing(arguments)
         if is_private and _is_known_public():
             raise privacy.public_network_error()
     else:
@@ -75,17 +80,35 @@ def _create(arguments: Sequence[str], is_private: bool) -> None:
             raise StartupRefused(f"{problem}: replace them with secret ones")
     for line in summary.getvalue().splitlines():
         if str(NETWORK.hosts) not in line:  # Containers share the volume, so nothing needs to be copied to a host.
-            click.echo(name_variables(line).replace("--keep", KEEP_VARIABLE) if "--keep" in line else line)
+            click.echo(_with_variables(line))
 
 
-def _warn_of_differences(arguments: Sequence[str]) -> None:
+def _with_variables(line: str) -> str:
+    """Return a line of the output of `shardnet genesis`, with variables in place of the options that it recommends."""
+    line = re.sub(r"--storage(?: (compact|full))?", lambda found: STORAGE_VARIABLE + (f"={found[1]}" if found[1] else ""), line)
+    return name_variables(line).replace("--keep", KEEP_VARIABLE)
+
+
+def _apply_to_existing(arguments: Sequence[str]) -> None:
+    """Warn of settings that contradict the volume's network, and save a change to compact storage."""
     try:
         with genesis_context(arguments) as context:
             for option, actual in _differences(context.params):
                 problem = f"{name_variables(option)} is ignored, because the volume's network was created with {actual}"
                 click.echo(f"warning: {problem}: remove the setting, or {privacy.RESET}", err=True)
+            _apply_storage(context.params["storage"])
     except (UserError, OSError) as error:
         click.echo(f"warning: the settings were not compared with the volume's network: {printable(str(error))}", err=True)
+
+
+def _apply_storage(storage: str | None) -> None:
+    """Save compact storage for all nodes, or warn that it is permanent. Running nodes lock their databases, so the files decide."""
+    options = require_options(NETWORK)
+    if storage == COMPACT:
+        store_settings(NETWORK, with_usable_storage(replace(options, storage=COMPACT), is_development_chain(NETWORK)), ["storage"])
+    elif storage == FULL and configured_compact(NETWORK, options):
+        problem = f"{STORAGE_VARIABLE} is ignored, because compact storage is permanent"
+        click.echo(f"warning: {problem}: remove the setting, or {privacy.RESET}", err=True)
 
 
 def _differences(values: dict[str, Any]) -> Iterator[tuple[str, str]]:
@@ -98,7 +121,8 @@ def _differences(values: dict[str, Any]) -> Iterator[tuple[str, str]]:
         wanted = replace(stored, **{name: given.get(name, getattr(stored, name))})
         field = "chosen_committees" if name == "committees" else name
         if (actual := getattr(stored, field)) != getattr(wanted, field):
-            yield flag(name), f"the value {actual / 1000:g}" if name.endswith("_ms") else f"the value {actual}"
+            value = f"{actual / 1000:g}" if name.endswith("_ms") else actual
+            yield flag(name), NO_ECONOMY if actual is None else f"the value {value}"
     if "mnemonic" in given and not is_funded(NETWORK, accounts_of(given["mnemonic"])):
         yield "--mnemonic", "publicly known accounts" if privacy.is_public(NETWORK) else "another mnemonic"
     if "funding" in given:

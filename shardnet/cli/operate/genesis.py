@@ -13,12 +13,13 @@ from click.core import ParameterSource
 from primitives.errors import InvalidConfig
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts
 from shardnet.cli.options import as_json, given_options, network_options, print_json
-from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, warn_of_open_access
+from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, warn_of_open_access, with_usable_storage
 from shardnet.client.hints import node_command
 from shardnet.cluster.accounts.stored import Accounts
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery, forgery_fields
 from shardnet.cluster.generation.growth import describe_growth, new_nodes
 from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
+from shardnet.cluster.generation.year import describe_year
 from shardnet.cluster.given import new_options
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.machines import is_host
@@ -56,6 +57,7 @@ def genesis(
     given = given_options(values)
     names = None if hosts is None else parse_hosts(hosts)
     options = new_options(given if names is None else {"nodes": len(names)} | given)
+    options = with_usable_storage(options, options.nodes == 1)
     if not is_host(options.listen_host):
         raise InvalidConfig("--listen-host", f"{options.listen_host!r} is not a host name or address: write one like 0.0.0.0")
     is_image_given = click.get_current_context().get_parameter_source("image") is not ParameterSource.DEFAULT
@@ -107,7 +109,7 @@ def _print_outlook(options: Options) -> None:
         click.echo(describe_odds(options.validators, options.shards, is_wide=options.is_wide))
     click.echo(describe_committees(options))
     click.echo(describe_forgery(options))
-    for line in describe_growth(options, new_nodes(options)):
+    for line in (*describe_year(options), *describe_growth(options, new_nodes(options))):
         click.echo(line)
 
 

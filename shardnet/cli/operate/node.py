@@ -29,6 +29,7 @@ from shardnet.cli.warnings import check_abis
 @click.option("--p2p-port", type=int, help="Port for other nodes.")
 @click.option("--metrics-port", type=int, help="Port for the explorer, metrics and health.")
 @click.option("--keep", metavar="DURATION", help="History to keep in this run, such as 24h or all.")
+@click.option("--storage", help="full or compact. Compact databases stay compact.")
 @click.option("--trusted-root", metavar="HEIGHT:0xROOT", help="Beacon block that the chain must contain, from `shardnet status`.")
 @click.option("--checkpoint-start", is_flag=True, default=None, help="Skip the old blocks instead of replaying them; needs --trusted-root.")
 @click.option("--executor", help="process or inline.")

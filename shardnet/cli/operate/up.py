@@ -20,7 +20,7 @@ from primitives.support.texts import printable
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, print_addresses, ready_after
 from shardnet.cli.options import as_json, data_dir, given_options, network_options, print_json, require_node
-from shardnet.cli.warnings import check_abis, warn_of_ignored_variables, warn_of_low_gas_limit, warn_of_open_access
+from shardnet.cli.warnings import check_abis, warn_of_ignored_variables, warn_of_low_gas_limit, warn_of_open_access, with_usable_storage
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
 from shardnet.cluster.accounts.choosing import resume_accounts
@@ -34,6 +34,8 @@ from shardnet.cluster.generation.forgery import describe_committees, describe_fo
 from shardnet.cluster.generation.growth import configured_nodes, describe_growth
 from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, store_keep
 from shardnet.cluster.generation.rebuild import rebuild_nodes
+from shardnet.cluster.generation.storage import STORAGE_VARIABLE, is_development_chain
+from shardnet.cluster.generation.year import describe_year
 from shardnet.cluster.given import fresh_options, merge_options, new_options
 from shardnet.cluster.layout import NODE_OPTIONS, Layout, Options, how_to_start, is_same_place, read_hosts, read_options
 from shardnet.cluster.processes import require_free_ports
@@ -97,6 +99,7 @@ def up(
         options = fresh_options(layout, given) if stored is None else merge_options(stored, given)
         options.check()
         _check_keep(layout, options, stored, "keep" in given)
+        options = with_usable_storage(options, options.nodes == 1 if stored is None else is_development_chain(layout))
         accounts = _check_accounts(layout, options, stored, mnemonic, funding)
         misbehaving = parse_personas(personas, options.nodes)
         for node in misbehaving:
@@ -135,6 +138,7 @@ def up(
 
 def _export_settings(log_format: str | None, engine: str | None, abi_paths: tuple[Path, ...]) -> None:
     """Set the environment variables of the given options. All child processes inherit them, including a detached supervisor."""
+    os.environ.pop(STORAGE_VARIABLE, None)  # It is read as --storage, and reaches the nodes through their files.
     if log_format is not None:
         os.environ["SHARDNET_LOG_FORMAT"] = log_format
     if engine is not None:
@@ -148,7 +152,7 @@ def _announce(layout: Layout, options: Options, followers: list[int], misbehavin
     click.echo(f"starting {counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}")
     click.echo(describe_committees(options))
     click.echo(describe_forgery(options))
-    for line in describe_growth(options, configured_nodes(layout, options, os.environ)):
+    for line in (*describe_year(options), *describe_growth(options, configured_nodes(layout, options, os.environ))):
         click.echo(line)
     for node in followers:
         click.echo(f"node {node} starts from scratch and does not vote, because its validator keys were deleted")

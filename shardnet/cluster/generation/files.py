@@ -17,6 +17,7 @@ from node.hosting.predeployed import PREDEPLOYED
 from p2p.node_key import load_or_create_identity
 from primitives import bls
 from primitives.dev_accounts import COIN
+from primitives.economy import EconomyRules
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.genesis import SUPPLY_LIMIT, Genesis, GenesisAccount, GenesisValidator
 from primitives.hashing import sha256
@@ -200,6 +201,7 @@ def _make_genesis(options: Options, secret_keys: Sequence[bytes], accounts: Acco
         execution_budget_ms=budget_ms,
         build_budget_ms=max(1, budget_ms // 4),
         epoch_length=options.epoch_length,
+        economy=EconomyRules() if options.epochs_per_year is None else EconomyRules(year=options.epochs_per_year),
         committees=Committees(options.chosen_committees),
         gas_limit=options.gas_limit,
         inbound_call_gas_max=min(1_000_000, options.gas_limit // 2),
