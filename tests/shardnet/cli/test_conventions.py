@@ -121,7 +121,7 @@ def test_malformed_host_gives_a_one_line_error(words: str, tmp_path: Path, capsy
 
 def test_node_config_loads_without_warnings_when_cli_environment_variables_are_set(tmp_path: Path) -> None:
     write_network(tmp_path, Options(nodes=1))
-    variables = {each.envvar: "127.0.0.1" for _, each in parameters() if each.envvar}
+    variables = {each.envvar: getattr(each.type, "choices", ["127.0.0.1"])[0] for _, each in parameters() if each.envvar}
     assert "SHARDNET_KEY" in variables
     assert load_config(Layout(tmp_path).config(0), variables).rpc_port == 8545
     assert explain_ignored(variables) == []
