@@ -86,7 +86,9 @@ async def _run_node(
     persona_type = wiring.persona_type(config, identity)
     snapshots = wiring.recover_snapshots(config, identity)
     losses = wiring.make_losses(config, identity)
-    store = losses.open_store()
+    store = losses.open_store(is_compact=config.storage == "compact" and not identity.genesis.parameters.developer_controls)
+    if store.is_compact:  # The folder stays compact, also in the shard databases that it gets later.
+        config = config.model_copy(update={"storage": "compact"})
     shards = wiring.shards_at_start(config, identity, store)
     links = Links({shard: wiring.make_link(config, identity, shard) for shard in sorted(shards)})
     core: Core | None = None  # The node may be stopped before the core exists.

@@ -1,6 +1,7 @@
 """Keys and records of the node's store, which has consensus and beacon data. Shard blocks and state are in the executors' stores.
 
 A key starts with one byte for the kind of record. Most keys continue with the chain number, and then a suffix that depends on the kind.
+A compact store holds some records in another form, which `node.driver.compact_records` hides from their readers.
 """
 
 from __future__ import annotations
@@ -18,6 +19,8 @@ from primitives.votes import Certificate
 
 GENESIS_KEY = b"g"
 """Store key for `genesis_marker`, which identifies the network that this store belongs to."""
+COMPACT_MARK = 255
+"""Takes the block version's place in the marker of a compact store. No release knows such a version, so those up to 0.6.0 refuse it."""
 WRITE_COUNT_KEY = b"W"
 """Store key for the number of synced writes (8 bytes). Only the daemon keeps it (`node.driver.write_count`)."""
 LEARNED_PEERS_KEY = b"a"
@@ -67,8 +70,20 @@ def genesis_marker(genesis_root: bytes, version: int) -> bytes:
 
 
 def marked_version(marker: bytes) -> int:
-    """Return the block version in a result of `genesis_marker`."""
+    """Return the block version in a result of `genesis_marker` or `compact_marker`."""
+    if compact_beacon(marker) is not None:
+        return marker[33]
     return marker[32] if len(marker) > 32 else GENESIS_VERSION
+
+
+def compact_marker(marker: bytes, beacon: int) -> bytes:
+    """Return `marker` for a store with compact records: the genesis root, `COMPACT_MARK`, the block version and the beacon's number."""
+    return marker[:32].ljust(32, b"\0") + bytes([COMPACT_MARK, marked_version(marker), beacon])
+
+
+def compact_beacon(marker: bytes) -> int | None:
+    """Return the beacon chain's number in a result of `compact_marker`, or None for any other marker."""
+    return marker[34] if len(marker) == 35 and marker[32] == COMPACT_MARK else None
 
 
 def is_of_chain(key: bytes, chain: int) -> bool:

@@ -13,6 +13,7 @@ from consensus.beacon.state import BeaconState
 from node.core.history.checkpoints import final_state
 from node.core.records import WRITE_COUNT_KEY, HeadRecord, beacon_state_key, head_key
 from node.core.sync.older_store import is_store_older
+from node.driver.compact_records import COMPACT_BLOCK_BYTES
 from node.driver.store import NodeStore
 from node.driver.write_count import CountingDatabase, recorded_writes
 from node.hosting.names import STORE, restore_advice, store_of
@@ -21,6 +22,7 @@ from primitives.genesis import Genesis
 from primitives.headers import ShardHeader
 from primitives.support.log_events import LogEvent
 from shard.database.files import holds_database
+from shard.database.level import TABLE_BLOCK_BYTES
 from shard.results import HeadInfo
 
 _LOG = logging.getLogger("shardnet.node")
@@ -74,20 +76,20 @@ class Losses:
         self.has_lost_votes = False
         """True if `open_store` found that the store has lost synced writes."""
 
-    def open_store(self) -> NodeStore:
+    def open_store(self, *, is_compact: bool = False) -> NodeStore:
         """Open the node's store. Raise StartupRefused if it is damaged, or if a database is lost and no peer can replace it."""
         path = self._folder / STORE
         is_missing = not holds_database(path)
         absent = [shard for shard in self._shards if not holds_database(self._folder / store_of(shard))]
         if is_missing and (any(recorded_writes(path, self._genesis.root)) or len(absent) < len(self._shards)):
             self._report(STORE, MISSING)
-        database = CountingDatabase(path, self.remedy, self._genesis.root)
+        database = CountingDatabase(path, self.remedy, self._genesis.root, COMPACT_BLOCK_BYTES if is_compact else TABLE_BLOCK_BYTES)
         try:
             self.has_lost_votes = database.is_behind
             problem = None if is_missing else store_problem(database, self._genesis)
             if problem == EMPTY:  # before `NodeStore` writes its first records
                 self._report(STORE, problem)
-            store = NodeStore(database, self._genesis.root, str(path))
+            store = NodeStore(database, self._genesis.root, str(path), is_compact=is_compact)
             self._is_alone = self._is_alone and self._is_alone_in(final_state(store, self._genesis.parameters))
             if problem == OLDER:
                 self._report(STORE, problem)

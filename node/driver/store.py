@@ -10,6 +10,7 @@ import trio
 
 from node.core.effects import Persist
 from node.core.records import GENESIS_KEY, marked_version
+from node.driver.compact_records import COMPACT_BLOCK_BYTES, CompactRecords
 from primitives.errors import Busy, StartupRefused
 from primitives.types import Root
 from primitives.upgrades import known_versions
@@ -24,8 +25,10 @@ class NodeStore:
     while a snapshot or revert has closed the database.
     """
 
-    def __init__(self, database: Database, genesis_root: Root, where: str) -> None:
+    def __init__(self, database: Database, genesis_root: Root, where: str, *, is_compact: bool = False) -> None:
+        """`is_compact` requests the compact format for new records. A store that has such records keeps that format in any case."""
         self._database = database
+        self._records = CompactRecords(database, is_requested=is_compact)
         self._unwritten: dict[bytes, bytes | None] = {}
         self._writing = trio.Lock()
         self._is_held = False
@@ -38,6 +41,9 @@ class NodeStore:
             raise StartupRefused(f"{where} was created with another genesis file: use that file, or a different data folder")
         elif (version := marked_version(known)) not in known_versions():
             raise StartupRefused(f"the network in {where} was upgraded to version {version}: install a newer shardnet")
+        self.is_compact = self._records.is_compact
+        if self.is_compact and isinstance(database, LevelDatabase):
+            database.set_block_bytes(COMPACT_BLOCK_BYTES)
 
     @classmethod
     def open(cls, path: Path, genesis_root: Root) -> NodeStore:
@@ -52,12 +58,12 @@ class NodeStore:
         self._check_held()
         if key in self._unwritten:
             return self._unwritten[key]
-        return self._database.get(key)
+        return self._records.get(key)
 
     def scan(self, prefix: bytes, start: bytes = b"") -> Mapping[bytes, bytes]:
         """Return the records whose keys have this prefix and are >= `start`, in key order. New keys that are being written come last."""
         self._check_held()
-        found = dict(self._database.iterate(max(prefix, start), prefix_end(prefix)))
+        found = dict(self._records.iterate(max(prefix, start), prefix_end(prefix)))
         for key, value in self._unwritten.items():
             if key.startswith(prefix) and key >= start:
                 if value is None:
@@ -69,17 +75,17 @@ class NodeStore:
     def first_from(self, start: bytes, prefix: bytes) -> tuple[bytes, bytes] | None:
         """Return the first (key, value) at or after `start` whose key starts with `prefix`, or None. It may miss a write in progress."""
         self._check_held()
-        return next(iter(self._database.iterate(start, prefix_end(prefix))), None)
+        return next(iter(self._records.iterate(start, prefix_end(prefix))), None)
 
     def last_below(self, stop: bytes, prefix: bytes) -> tuple[bytes, bytes] | None:
         """Return the last (key, value) before `stop` whose key starts with `prefix`, or None. It may miss a write in progress."""
         self._check_held()
-        return next(iter(self._database.iterate(prefix, stop, reverse=True)), None)
+        return next(iter(self._records.iterate(prefix, stop, reverse=True)), None)
 
     def entries(self, start: bytes, stop: bytes, count: int) -> list[tuple[bytes, bytes]]:
         """Return the first `count` (key, value) pairs with start <= key < stop. A write that is in progress may not be visible."""
         self._check_held()
-        return list(islice(self._database.iterate(start, stop), count))
+        return list(islice(self._records.iterate(start, stop), count))
 
     async def write(self, records: Sequence[Persist], times_held: int | None = None) -> None:
         """Write records in a worker thread, with fsync if any is marked durable.
@@ -96,7 +102,7 @@ class NodeStore:
                 raise Busy("store_held", "the write was cancelled, because a snapshot was taken or restored meanwhile")
             self._unwritten.update(items)
             try:
-                await trio.to_thread.run_sync(self._database.write_batch, items, any(record.durable for record in records))
+                await trio.to_thread.run_sync(self._records.write_batch, items, any(record.durable for record in records))
             finally:
                 self._unwritten.clear()
 

@@ -13,6 +13,7 @@ from node.core.sync.vote_recovery import EMPTY_START_KEY, KNOWN_LOSS
 from node.hosting.names import STORE_RECORD
 from primitives.types import Root
 from shard.database import Item, LevelDatabase
+from shard.database.level import TABLE_BLOCK_BYTES
 from shard.database.record_file import RecordFile, read_record
 
 
@@ -27,10 +28,10 @@ class CountingDatabase(LevelDatabase):
     A revert to a snapshot lowers the count, but every release counts reverts in the store. So the pair (reverts, writes) only grows.
     """
 
-    def __init__(self, path: Path, remedy: str, genesis_root: Root) -> None:
+    def __init__(self, path: Path, remedy: str, genesis_root: Root, block_bytes: int = TABLE_BLOCK_BYTES) -> None:
         self._recorded = recorded_writes(path, genesis_root)
         self._record = RecordFile(path.with_name(STORE_RECORD), genesis_root)
-        super().__init__(path, remedy)
+        super().__init__(path, remedy, block_bytes=block_bytes)
 
     def reopen(self) -> None:
         super().reopen()

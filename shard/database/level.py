@@ -32,6 +32,8 @@ GROWING_BUFFER_BYTES = 32 * 1024 * 1024
 """Size of the write buffer and of the table files of a shard that keeps its history (docs/decisions/0048-growing-state.md)."""
 TABLE_BYTES = 2 * 1024 * 1024
 """Size of the table files of other databases. It is LevelDB's default."""
+TABLE_BLOCK_BYTES = 4096
+"""LevelDB's default for the unit in which tables are compressed and read."""
 OPEN_FILES_MAX = 1000
 """Limit on the table files that LevelDB keeps open. They are memory-mapped, so they use no file descriptors.
 
@@ -88,17 +90,21 @@ class LevelDatabase:
         remedy: advice appended to the error message when the files are damaged.
         compresses: whether the tables that are written from now on are compressed. Both kinds can always be read.
         grows: True for a shard that is never pruned. It compacts less, for more memory and a longer write-ahead log.
+        block_bytes: the unit of compression of the tables that are written from now on. Tables of any unit can always be read.
 
     Raises:
         StartupRefused: the folder is locked by another process, cannot be opened, or is damaged. A damaged folder loses no data.
         StorageFailed: the disk is full.
     """
 
-    def __init__(self, path: Path, remedy: str = REMEDY, *, compresses: bool = True, grows: bool = False) -> None:
+    def __init__(
+        self, path: Path, remedy: str = REMEDY, *, compresses: bool = True, grows: bool = False, block_bytes: int = TABLE_BLOCK_BYTES
+    ) -> None:
         self._path = path
         self._remedy = remedy
         self._compresses = compresses
         self._grows = grows
+        self._block_bytes = block_bytes
         self._log: int | None = None
         """File descriptor of LevelDB's current write-ahead log. It is None while a compaction may replace the log at any time."""
         self._log_number = 0
@@ -111,6 +117,13 @@ class LevelDatabase:
         """Record that the folder of this closed database was renamed to `path`. The next `reopen` uses it."""
         self._path = path
         self._synced = RecordFile(path / SYNCED)
+
+    def set_block_bytes(self, block_bytes: int) -> None:
+        """Change the unit of compression of new tables. A change reopens the database, so no other thread may use it meanwhile."""
+        if block_bytes != self._block_bytes:
+            self._block_bytes = block_bytes
+            self.close()
+            self.reopen()
 
     def reopen(self) -> None:
         path = self._path
@@ -173,6 +186,7 @@ class LevelDatabase:
             lru_cache_size=BLOCK_CACHE_BYTES,
             write_buffer_size=GROWING_BUFFER_BYTES if self._grows else WRITE_BUFFER_BYTES,
             max_file_size=GROWING_BUFFER_BYTES if self._grows else TABLE_BYTES,
+            block_size=self._block_bytes,
             max_open_files=OPEN_FILES_MAX,
             bloom_filter_bits=BLOOM_BITS_PER_KEY,
             compression="snappy" if self._compresses else None,

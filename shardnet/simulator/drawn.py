@@ -66,6 +66,8 @@ UPGRADED_SHARE = 0.5
 """Probability that a random network changes its rules or its fork while it runs."""
 RESTORED_SHARE = 0.2
 """Probability that a random network is backed up and restored at the end of its run."""
+COMPACT_SHARE = 0.4
+"""Probability that a node of a random network writes the compact storage format. That changes no event of the run."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -248,6 +250,9 @@ def run_drawn(
     )
     for node in world.nodes[: len(world.nodes) - has_observer]:
         node.settings.follows_seats = drawn.is_sampled
+    storage_rng = random.Random(f"storage {seed}")
+    for node in world.nodes:
+        node.settings.is_compact = storage_rng.random() < COMPACT_SHARE
     if drawn.upgrades is not None:
         Upgrading(world, drawn.upgrades)
     world.plan(views)

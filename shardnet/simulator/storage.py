@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from node.core.effects import Persist
+from node.driver.compact_records import CompactRecords
 from shard.database import Item, MemoryDatabase
 from shard.database.interface import prefix_end
 
@@ -46,20 +47,21 @@ class SimulatedStore:
 
     def __init__(self) -> None:
         self.database = CrashingDatabase()
+        self.records = CompactRecords(self.database)
         self.times_held = 0
 
     async def write(self, records: Sequence[Persist], times_held: int | None = None) -> None:
         if records:
-            self.database.write_batch([(record.key, record.value) for record in records], any(record.durable for record in records))
+            self.records.write_batch([(record.key, record.value) for record in records], any(record.durable for record in records))
 
     async def reclaim(self) -> None:
         """Do nothing, because deleted records take no space."""
 
     def read(self, key: bytes) -> bytes | None:
-        return self.database.get(key)
+        return self.records.get(key)
 
     def scan(self, prefix: bytes, start: bytes = b"") -> Mapping[bytes, bytes]:
-        return dict(self.database.iterate(max(prefix, start), prefix_end(prefix)))
+        return dict(self.records.iterate(max(prefix, start), prefix_end(prefix)))
 
     def entries(self, start: bytes, stop: bytes, count: int) -> list[tuple[bytes, bytes]]:
-        return list(self.database.iterate(start, stop))[:count]
+        return list(self.records.iterate(start, stop))[:count]

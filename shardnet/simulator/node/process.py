@@ -71,6 +71,7 @@ class NodeProcess:
         self._callbacks = callbacks
         self._decode = world.transaction
         self._is_withheld = functools.partial(world.network.withholds, index)
+        folder.store.records.is_requested = settings.is_compact
         self.shards = OpenShards(folder.disks)
         heads = {shard: executor.head() for shard, executor in self.shards.followed.items()}
         block, state = world.beacon_genesis

@@ -21,6 +21,8 @@ class Settings:
     """True if the node starts and stops hosting shards as its validator joins and leaves their committees."""
     retention: Retention | None = None
     """The history that the node keeps, or None for all of it."""
+    is_compact: bool = False
+    """True if the node writes the compact storage format."""
     replay_blocks_max: int | None = None
     trusted: TrustedBlock | None = None
     checkpoint_start: bool = False

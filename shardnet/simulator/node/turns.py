@@ -89,7 +89,7 @@ class Turns:
                     is_durable = is_durable or effect.durable
                 else:
                     others.append(effect)
-            self._folder.store.database.write_batch(records, sync=False)
+            self._folder.store.records.write_batch(records, sync=False)
             if is_durable:
                 if self.armed_crash is not None and self.armed_crash.effects_kept is None:
                     self._crash(self.armed_crash.down_ms)
