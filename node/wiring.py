@@ -156,10 +156,11 @@ def make_link(config: NodeConfig, identity: Identity, shard: int, folder: Path |
     compresses = config.keep is None
     genesis = identity.genesis
     remedy = make_losses(config, identity).remedy
+    is_compact = config.storage == "compact"
     if config.executor == "inline":
         database = LevelDatabase(folder, remedy, compresses=compresses, grows=compresses)
-        return InlineExecutor(genesis, shard, database, engine=config.engine)
-    return ExecutorLink(genesis, shard, folder, engine=config.engine, compresses=compresses, remedy=remedy)
+        return InlineExecutor(genesis, shard, database, engine=config.engine, is_compact=is_compact)
+    return ExecutorLink(genesis, shard, folder, engine=config.engine, compresses=compresses, remedy=remedy, is_compact=is_compact)
 
 
 def recover_snapshots(config: NodeConfig, identity: Identity) -> Snapshots:

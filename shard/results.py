@@ -16,6 +16,8 @@ from shard.views import Big, DeliveryNote
 
 NO_ROOM = "no_room"
 """Code of a `RejectedTransaction` whose turn it was in a long view, but for which the block had too little gas or too few bytes left."""
+NEEDS_REBUILD = "recent_states_max"
+"""Limit of the `Busy` error of a quick read that needs the rings of an old state, in a compact database. A slow read can rebuild them."""
 
 
 class SlowWork(msgspec.Struct, frozen=True, kw_only=True):
@@ -265,6 +267,8 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     """Number of deliveries left out of `noted` because of its size limit."""
     native_reruns: int = 0
     """Number of messages that were too large for the native interpreter, since the previous `FinalizedBlock`."""
+    state_rebuilds: int = 0
+    """Number of old states whose ring buffers were rebuilt from a compact database, since the previous `FinalizedBlock`."""
 
 
 class HeadInfo(msgspec.Struct, frozen=True):

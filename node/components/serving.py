@@ -146,6 +146,7 @@ def create_peer_server(base: Base, book: AddressBook, router: RpcRouter, gate: B
         answer_rpc=PeerRpc(router, base.metrics.observe).answer,
         hear=base.inbox.hear,
         gate=gate,
+        on_limit=base.metrics.limit_hit,
     )
 
 

@@ -25,7 +25,6 @@ from shard.executor.queries.parity_traces import ParityTraces
 from shard.executor.queries.reads import ShardReader, account_view
 from shard.executor.queries.tracing import BlockTracer
 from shard.executor.queries.users import UserSearch
-from shard.executor.store.schema import StateReader
 from shard.pruning.pruner import Pruner
 from shard.results import BlockResult
 from shard.simulations import BlockToSimulate, SimulatedBlock
@@ -95,7 +94,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
         return None if bundle is None else bundle.encode()
 
     def state_parts(wanted: tuple[tuple[int, bytes], ...], bytes_max: int) -> bytes:
-        return join(read_parts(StateReader(executor.store.database).get, wanted, bytes_max, gate.pause))
+        return join(read_parts(executor.nodes_for_peer(wanted), wanted, bytes_max, gate.pause))
 
     joining = ShardJoin(executor)
     copies = StorageCopies(executor)
@@ -125,6 +124,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     on(work.OutgoingBundle)(outgoing_bundle)
     on(work.Ancestry)(executor.ancestry)
     on(work.StateParts)(state_parts)
+    on(calls.RebuildState)(executor.rebuild_for_peers)
     on(work.StorageUnderWay)(copies.under_way)
     on(work.CopyStorage)(copies.step)
     on(work.BeginJoining)(joining.begin)

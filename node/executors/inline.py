@@ -56,13 +56,21 @@ class InlineExecutor(Executor):
     """
 
     def __init__(
-        self, genesis: Genesis, shard: int, database: Database, *, call_deadline_ms: int = CALL_DEADLINE_MS, engine: str = DEFAULT_ENGINE
+        self,
+        genesis: Genesis,
+        shard: int,
+        database: Database,
+        *,
+        call_deadline_ms: int = CALL_DEADLINE_MS,
+        engine: str = DEFAULT_ENGINE,
+        is_compact: bool = False,
     ) -> None:
         self._genesis = genesis
         self._shard = shard
         self._database = database
         self._call_deadline_ms = call_deadline_ms
         self._engine = engine
+        self._is_compact = is_compact
         self._service: Service | None = None
         self._limiters = {lane: trio.CapacityLimiter(1) for lane in Lane}
         self._held: Counter[Lane] = Counter()
@@ -103,7 +111,7 @@ class InlineExecutor(Executor):
             self._held[lane] -= 1
 
     def _open(self) -> Service:
-        return Service(self._genesis, self._shard, self._database, self._call_deadline_ms, self._engine)
+        return Service(self._genesis, self._shard, self._database, self._call_deadline_ms, self._engine, is_compact=self._is_compact)
 
     def _perform(self, request: Request[Result], generation: int) -> Result:
         service = self._service

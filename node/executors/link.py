@@ -53,6 +53,7 @@ class ExecutorLink(Executor):
         engine: str = DEFAULT_ENGINE,
         compresses: bool = True,
         remedy: str = REMEDY,
+        is_compact: bool = False,
     ) -> None:
         self._shard = shard
         self._name = f"the executor of shard {shard}"
@@ -65,6 +66,7 @@ class ExecutorLink(Executor):
             os.getpid(),
             compresses=compresses,
             remedy=remedy,
+            is_compact=is_compact,
         )
         self._connection: Connection | None = None
         self._up = trio.Event()

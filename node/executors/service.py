@@ -16,13 +16,14 @@ from node.executors.requests.base import CLIENTS, Lane, Request, Result
 from primitives.errors import Busy, Interrupted
 from primitives.genesis import Genesis
 from shard.database import Database, LevelDatabase
+from shard.engine.interface import Meter
 from shard.engine.native.loading import COMPILATION
 from shard.engine.precompiles.self_check import check_precompiles
 from shard.engines import make_engine, preload_engine
 from shard.executor.blocks.crashes import CrashRecord
 from shard.executor.executor import ShardExecutor
 from shard.executor.store.schema import StateReader
-from shard.results import HeadInfo
+from shard.results import NEEDS_REBUILD, HeadInfo
 
 ACCESS_TIMEOUT_SECONDS = 60.0
 """Maximum time that an operation waits for a closed database to reopen."""
@@ -78,13 +79,20 @@ class DatabaseGuard:
         return generation is not None and generation != self.times_closed
 
 
+class _Running(threading.local):
+    lane = Lane.BLOCK
+    """The queue of the request that this thread runs."""
+
+
 class Service:
     """Runs requests on a shard's database. Only one request per queue (`Lane`) may run at a time.
 
     Client calls must go through `self.calls`. The constructor raises StartupRefused if the database or a precompile fails its check.
     """
 
-    def __init__(self, genesis: Genesis, shard: int, database: Database, call_deadline_ms: int, engine_name: str) -> None:
+    def __init__(
+        self, genesis: Genesis, shard: int, database: Database, call_deadline_ms: int, engine_name: str, *, is_compact: bool = False
+    ) -> None:
         check_precompiles()
         self.native_problem = preload_engine(engine_name)
         """The reason why the fast engine cannot run native code, or None."""
@@ -93,6 +101,8 @@ class Service:
         self._shard = shard
         self._database = database
         self._engine_name = engine_name
+        self._is_compact = is_compact
+        self._running = _Running()
         self._gate = Gate(call_deadline_ms, time.monotonic)
         self._guard = DatabaseGuard()
         self._handlers = Handlers()
@@ -109,10 +119,25 @@ class Service:
         shard = self._shard
         database = self._database
         engine = make_engine(self._engine_name, genesis.parameters, shard, StateReader(database))
-        self._executor = ShardExecutor(database, genesis, shard, engine, time.monotonic, time.thread_time, crashes=self.crashes)
+        self._executor = ShardExecutor(
+            database, genesis, shard, engine, time.monotonic, time.thread_time, crashes=self.crashes, is_compact=self._is_compact
+        )
+        if self._executor.store.rings is not None:
+            self._executor.store.rings.reader.begin_rebuild = self._begin_rebuild
         add_block_work(self._handlers, self._executor, self._gate)
         add_reads(self._handlers, self._executor, self._gate)
         self._builder = GuardedBuilder(self._executor, self._handlers)
+
+    def _begin_rebuild(self) -> Meter:
+        """Return the meter for rebuilding an old state on the calling thread.
+
+        A call's rebuild pauses for blocks and has the call's deadline. A quick read is refused, because others wait behind it.
+        """
+        if self._running.lane is Lane.CALL:
+            return self._gate.meter()
+        if self._running.lane is Lane.BLOCK:
+            return lambda: None
+        raise Busy(NEEDS_REBUILD)
 
     @property
     def times_held(self) -> int:
@@ -129,6 +154,7 @@ class Service:
             InvalidBlock, InvalidTransaction, InvalidQuery, Interrupted: see the request type.
             Busy: the database stayed closed for too long (limit `use_seconds_max`).
         """
+        self._running.lane = request.lane
         if request.lane is Lane.CONTROL:
             return self._handlers.answer(request)
         with self._guard.one(generation if request.lane is Lane.CALL else None):

@@ -242,7 +242,8 @@ def serve_node() -> int:
         import_engine(opening.engine)
     try:
         database = LevelDatabase(Path(opening.path), opening.remedy, compresses=opening.compresses, grows=opening.compresses)
-        service = Service(Genesis.model_validate_json(opening.genesis), opening.shard, database, opening.call_deadline_ms, opening.engine)
+        genesis = Genesis.model_validate_json(opening.genesis)
+        service = Service(genesis, opening.shard, database, opening.call_deadline_ms, opening.engine, is_compact=opening.is_compact)
     except (StartupRefused, StorageFailed) as error:
         output.send(wire.failure(wire.OPENING_ID, error))
         return error.exit_code

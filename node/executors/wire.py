@@ -53,6 +53,8 @@ class Opening(msgspec.Struct, frozen=True, array_like=True):
     """Whether the database compresses its tables. It does unless it is pruned, and then also has a larger write buffer."""
     remedy: str = REMEDY
     """Advice for the operator if the database is damaged."""
+    is_compact: bool = False
+    """Whether to change the database to the compact format."""
 
 
 class Opened(msgspec.Struct, frozen=True, array_like=True):

@@ -15,9 +15,10 @@ from node.core.records import CHECKPOINT_KEYS, beacon_block_key, beacon_root_key
 from node.driver.runtime import TRIO, Runtime
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
-from node.executors.requests import work
+from node.executors.requests import calls, work
 from node.faults.bundle_gate import BundleGate
 from node.peers.addresses import AddressBook
+from node.peers.rebuilds import RebuildLimit
 from p2p.messages import (
     ANCESTORS_PER_RESPONSE_MAX,
     BLOCKS_PER_RESPONSE_MAX,
@@ -42,10 +43,11 @@ from p2p.messages import (
     decode_request,
 )
 from p2p.network import PeerId
-from primitives.errors import Unavailable
+from primitives.errors import Busy, Interrupted, Unavailable
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, Summary
 from primitives.votes import Certificate
 from shard.pool import Pool
+from shard.results import NEEDS_REBUILD
 
 AnswerRpc = Callable[[str, int, bytes], Awaitable[bytes]]
 """A function (peer, chain, body) that serves a JSON-RPC batch from a peer. It returns the encoded response, or empty bytes to decline."""
@@ -54,26 +56,53 @@ AnswerRpc = Callable[[str, int, bytes], Awaitable[bytes]]
 class SyncServer:
     """Handles the state sync requests of peers."""
 
-    def __init__(self, core: Core, runtime: Runtime) -> None:
+    def __init__(self, core: Core, runtime: Runtime, on_limit: Callable[[str], None]) -> None:
         self._core = core
+        self._runtime = runtime
+        self._on_limit = on_limit
+        self._rebuilds: defaultdict[int, RebuildLimit] = defaultdict(RebuildLimit)
         self._reading: defaultdict[int, AbstractAsyncContextManager[object]] = defaultdict(runtime.lock)
         """One lock per shard, which lets peers run only one state read at a time.
 
         Peers' reads share an executor queue with the node's own reads, and must not crowd them out.
         """
 
-    async def answer(self, request: AncestryOf | StateOf | Pooled, link: Executor) -> bytes:
+    async def answer(self, peer: str, request: AncestryOf | StateOf | Pooled, link: Executor) -> bytes:
         """Return the encoded response to a sync request for a hosted shard, or empty bytes if the data is unavailable."""
         match request:
             case AncestryOf(_, root):
                 headers, summary = await link.request(work.Ancestry(root, ANCESTORS_PER_RESPONSE_MAX))
                 return Ancestry(headers, Summary.decode(summary)).encode() if summary else b""
             case StateOf(chain, parts):
-                async with self._reading[chain]:
-                    nodes = await link.request(work.StateParts(tuple((part.kind, part.hash) for part in parts), STATE_BYTES_MAX))
+                wanted = work.StateParts(tuple((part.kind, part.hash) for part in parts), STATE_BYTES_MAX)
+                nodes = await self._read_state(chain, wanted, link)
+                if nodes is None and await self._rebuild(peer, chain, parts[0].hash, link):
+                    nodes = await self._read_state(chain, wanted, link)
                 return StateNodes(nodes).encode() if nodes else b""
             case Pooled(chain, after):
                 return _pooled(self._core.shards[chain].pool, after)
+
+    async def _read_state(self, shard: int, wanted: work.StateParts, link: Executor) -> bytes | None:
+        """Return the encoded trie nodes, or None if the request names the root of a state that must be rebuilt first."""
+        try:
+            async with self._reading[shard]:
+                return await link.request(wanted)
+        except Busy as error:
+            if error.limit != NEEDS_REBUILD:
+                raise
+            return None
+
+    async def _rebuild(self, peer: str, shard: int, state_root: bytes, link: Executor) -> bool:
+        """Rebuild an old state for a peer. Return False if a limit prevents that."""
+        if not self._rebuilds[shard].take(peer, self._runtime.now()):
+            self._on_limit("rebuild_interval_seconds")
+            return False
+        try:
+            await link.request(calls.RebuildState(state_root))
+        except Interrupted as error:
+            self._on_limit(error.limit)
+            return False
+        return True
 
 
 def _pooled(pool: Pool, after: bytes) -> bytes:
@@ -98,6 +127,7 @@ class Server:
         hear: Callable[[str, Certificate], None] = lambda peer, certificate: None,
         gate: BundleGate | None = None,
         runtime: Runtime = TRIO,
+        on_limit: Callable[[str], None] = lambda limit: None,
     ) -> None:
         """Create the server. `links` has each shard's executor, `hear` receives peers' certificates, and `gate` injects bundle faults."""
         self._core = core
@@ -107,7 +137,7 @@ class Server:
         self._answer_rpc = answer_rpc
         self._hear = hear
         self._gate = gate
-        self._sync = SyncServer(core, runtime)
+        self._sync = SyncServer(core, runtime, on_limit)
 
     async def answer(self, peer: str, payload: bytes) -> bytes:
         """Return the encoded response to a peer's request. Raise InvalidEncoding if the request is malformed."""
@@ -158,7 +188,7 @@ class Server:
                     return b""
                 if not isinstance(request, Pooled):
                     self._core.joiners.on_request(peer, request.chain, self._core.beacon.final_state.shards[request.chain].height)
-                return await self._sync.answer(request, self._links[request.chain])
+                return await self._sync.answer(peer, request, self._links[request.chain])
             case CheckpointAfter(epoch):
                 offered = checkpoint_page(self._store, self._core.context.parameters, epoch)
                 return b"" if offered is None else offered.encode()

@@ -44,6 +44,8 @@ BLOCK_HASHES_CODE = bytes.fromhex(
     "f35b5f5ffd5b5f35611fff60014303065500"
 )
 """Runtime code of the block hash history contract, from EIP-2935."""
+RINGS = (BEACON_ROOTS, BLOCK_HASHES)
+"""The contracts whose storage is a ring buffer that every block writes to."""
 DEPLOYER_ADDRESS = Address(bytes.fromhex(DEPLOYER[2:]))
 DEPLOYER_CODE = bytes.fromhex("7f" + "ff" * 31 + "e0" + "3601600081602082378035828234f58015156039578182fd5b8082525050506014600cf3")
 """Runtime code of the standard CREATE2 factory, which Amsterdam requires (EIP-7997)."""

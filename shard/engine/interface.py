@@ -7,7 +7,7 @@ collide and can be stored at any time, and every state root stays readable.
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Protocol
 
 import msgspec
@@ -51,6 +51,22 @@ class NodeReader(Protocol):
 
     def get(self, key: bytes) -> bytes | None:
         """Return the trie node or code whose keccak is `key`, or None if it is not stored."""
+
+
+def reader_at(reader: NodeReader, state_root: bytes) -> NodeReader:
+    """Return a reader that has all nodes of one state. The reader of a compact database must know the state to rebuild its nodes."""
+    at = getattr(reader, "at", None)
+    return reader if at is None else at(state_root)
+
+
+@dataclass(slots=True)
+class RingChanges:
+    """The changes of one block to the ring buffers of EIP-4788 and EIP-2935."""
+
+    words: dict[tuple[bytes, int], int] = field(default_factory=dict)
+    """The written words by address and slot."""
+    nodes: set[bytes] = field(default_factory=set)
+    """Hashes of the new trie nodes that only the rings have written. Another contract can copy a ring's words, and so its nodes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,6 +173,7 @@ class ExecutionResult:
     """New trie nodes and code to store, keyed by their keccak. If developer controls are on, also the preimages of trie keys."""
     next_base_fee: int | None = None
     """Base fee for the next block in wei per gas, if a developer has overridden it. None means that EIP-1559 decides."""
+    rings: RingChanges = field(default_factory=RingChanges, compare=False)
 
     @property
     def imbalance(self) -> int:
@@ -281,6 +298,9 @@ class Engine(Protocol):
 
     def edit(self, state_root: bytes, number: int, operations: Sequence[Operation]) -> EditedState:
         """Apply a developer's edits to the state after block `number`. Raise `InvalidControl` (IMPOSSIBLE) if one is invalid."""
+
+    def with_reader(self, reader: NodeReader) -> Engine:
+        """Return an engine that reads all state through `reader`. Use it instead of this one."""
 
     def with_overlay(self, writes: Mapping[bytes, bytes]) -> Engine:
         """Return an engine that can also read `writes`, which holds trie nodes and code that are not in the database.

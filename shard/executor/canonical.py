@@ -8,8 +8,9 @@ from primitives.parameters import Parameters
 from shard.engine.interface import ANCESTORS_MAX
 from shard.executor.store.chain import blocks_above, path_to, read_ancestry
 from shard.executor.store.load import LoadCounter
+from shard.executor.store.rings.writer import oldest_recent_height
 from shard.executor.store.schema import StoredBlock, StoredGenesis
-from shard.executor.store.store import BlockStore, finalized_of
+from shard.executor.store.store import BlockStore, finalized_of, state_root_of
 from shard.results import FinalizedBlock, HeadInfo
 
 
@@ -25,6 +26,19 @@ class CanonicalChain:
         self.finalized_number = self._store.finalized_height()
         """Height of the newest shard block that the beacon chain has crosslinked."""
         self.load = LoadCounter(self._store, shard, self._parameters, is_lazy=counts_lazily)
+        self._load_states(oldest_recent_height(self.latest.result.number, self.finalized_number))
+
+    def _load_states(self, first: int) -> None:
+        """In a compact database, bring the states from height `first` to the head into memory, and drop some old ones."""
+        rings = self._store.rings
+        if rings is None:
+            return
+        head = self.latest.result.number
+        for height in range(max(first, self._store.begins - 1), head + 1):
+            block = self._store.block(self._store.canonical(height) or b"")
+            assert block is not None, "the history has no gaps"
+            rings.load(state_root_of(block))
+        rings.expire(head, self.finalized_number)
 
     def head(self) -> HeadInfo:
         """Return the head, the crosslinked height and the genesis block, which the node needs at startup."""
@@ -67,6 +81,7 @@ class CanonicalChain:
         if path:
             self._store.make_canonical(path)
             self.latest = path[-1]
+            self._load_states(path[0].result.number)
         return [self.load.finalized(made) for made in path]
 
     def truncate(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
@@ -87,6 +102,7 @@ class CanonicalChain:
             self.latest = newest
             self._store.undo_canonical(undone, block_hash)
             self.load.on_rollback()
+            self._load_states(newest.result.number)
         return tuple(finalized_of(gone) for gone in undone)
 
     def set_finalized(self, height: int) -> None:

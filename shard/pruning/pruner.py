@@ -68,6 +68,8 @@ class Pruner:
         elif first_undeleted(store) >= store.begins:
             return
         yield from self._collect(store.begins - 1)
+        if store.rings is not None:
+            yield from store.rings.log.prune(store.begins - 1)
         yield from delete_blocks(store, self._executor.parameters.rules)
         store.database.reclaim()
 
@@ -91,11 +93,22 @@ class Pruner:
         inner = [each.end - 1 for each in skipped.all if base < each.end and each.first <= last]  # The blocks of a range share one state.
         for height in (0, *inner, *skipped.other_heights(base, last + 1)):
             for root in self._state_roots(height):
-                yield from collector.mark(Kind.ACCOUNTS, root)
+                for kind, stored in self._stored_tries(root):
+                    yield from collector.mark(kind, stored)
         stamps.set_unstamped(0)
         yield from collector.mark_imports()
         yield from collector.sweep(is_all_stamped=self._has_swept)
         self._has_swept = True
+
+    def _stored_tries(self, state_root: bytes) -> list[tuple[Kind, bytes]]:
+        """Return the kind and root of each trie that a state needs. A compact database rebuilds its state from those of earlier ones."""
+        tries = [(Kind.ACCOUNTS, state_root)]
+        logged = None if self._store.rings is None else self._store.rings.log.find(state_root)
+        if logged is not None:
+            tries += [(Kind.STORAGE, root) for root in logged.entry.origin]
+            if logged.entry.accounts:
+                tries.append((Kind.ACCOUNTS, logged.entry.accounts))
+        return tries
 
     def _state_roots(self, height: int) -> list[bytes]:
         """Return all state roots at a height, including those of non-canonical blocks and those made by developer edits."""

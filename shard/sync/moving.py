@@ -6,10 +6,9 @@ from collections.abc import Sequence
 from functools import partial
 
 from primitives.errors import InvalidEncoding
-from primitives.headers import ShardHeader
 from shard.executor.executor import ShardExecutor
-from shard.executor.store.schema import StoredBlock
 from shard.executor.store.stamps import is_whole
+from shard.executor.store.store import state_root_of
 from shard.moving.records import GROUP_MAX, Stage, pending_moves, required_storage
 from shard.results import CopyStep, Leaving, MovingStorage, RequiredStorage
 from shard.sync.nodes import Part, split
@@ -25,7 +24,7 @@ def leaving(executor: ShardExecutor) -> tuple[Leaving, ...]:
     """Return the contracts that are about to leave the shard, as of its newest final block."""
     block = executor.latest
     engine = executor.engine
-    root = _state_root(block)
+    root = state_root_of(block)
     found = []
     for move in pending_moves(partial(engine.storage, root)):
         for contract in move.group if move.stage == Stage.REQUESTED else ():
@@ -33,10 +32,6 @@ def leaving(executor: ShardExecutor) -> tuple[Leaving, ...]:
             here = RequiredStorage(contract, account.code_hash, account.storage_root, executor.shard)
             found.append(Leaving(move.shard, max(0, move.due - block.result.number), here))
     return tuple(found)
-
-
-def _state_root(block: StoredBlock) -> bytes:
-    return ShardHeader.decode(block.result.header).state_root
 
 
 class StorageCopies:
@@ -56,7 +51,7 @@ class StorageCopies:
         if block is None:
             return MovingStorage((), ())
         database = self._executor.store.database
-        read = partial(self._executor.engine.storage, _state_root(block))
+        read = partial(self._executor.engine.storage, state_root_of(block))
         # Callers name a block only when its child could not be executed because storage was missing.
         closed = required_storage(read, is_complete=block_hash is not None)
         arrived = tuple(one for one in closed if not is_whole(database, one.storage_root, one.code_hash))

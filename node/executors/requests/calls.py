@@ -41,6 +41,12 @@ class Proof(ClientCall[AccountProof | None], frozen=True):
     slots: tuple[Big, ...]
 
 
+class RebuildState(ClientCall[None], frozen=True):
+    """Request to rebuild an old state of a compact database, so that a peer can download it."""
+
+    state_root: bytes
+
+
 class Logs(ClientCall[tuple[LogView, ...]], frozen=True):
     """Request for the logs that match a filter, in chain order. May fail with InvalidQuery (BAD_RANGE, BEYOND_HEAD)."""
 

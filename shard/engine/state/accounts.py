@@ -12,8 +12,8 @@ from typing import Any
 from primitives.errors import OriginFailed
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT
-from shard.contracts import BEACON_ROOTS, BEACON_ROOTS_CODE, BLOCK_HASHES, BLOCK_HASHES_CODE, DEVELOPER
-from shard.engine.interface import AccountState, NodeReader
+from shard.contracts import BEACON_ROOTS, BEACON_ROOTS_CODE, BLOCK_HASHES, BLOCK_HASHES_CODE, DEVELOPER, RINGS
+from shard.engine.interface import AccountState, NodeReader, RingChanges, reader_at
 from shard.engine.origin import HISTORY_SLOTS, RESERVE_WEI, Origin, origin_of
 from shard.engine.state.account import EMPTY_ACCOUNT, Account, decode_account, encode_account, is_delegation
 from shard.engine.state.storage import Storage
@@ -27,7 +27,7 @@ class Accounts:
     """The revertible world state that py-evm works on: accounts, storage, code, warm addresses and transient storage."""
 
     def __init__(self, reader: NodeReader, state_root: bytes) -> None:
-        self._reader = reader
+        self._reader = reader_at(reader, state_root)
         self.origin = None if state_root == EMPTY_TRIE_ROOT else origin_of(reader)
         """The forked chain, which supplies accounts that are missing from the trie.
 
@@ -35,7 +35,7 @@ class Accounts:
         """
         self.inherited_wei = 0
         """Total balance, in wei, of the accounts that were read from the forked chain and are not yet written to the trie."""
-        self._trie = Trie(reader.get, state_root)
+        self._trie = Trie(self._reader.get, state_root)
         self._accounts: dict[bytes, Account | None] = {}
         self._storages: dict[bytes, Storage] = {}
         self._codes: dict[bytes, bytes] = {}
@@ -59,6 +59,8 @@ class Accounts:
         """The transient storage of the current transaction, by address and slot (EIP-1153)."""
         self.destroyed = 0
         """Wei destroyed by SELFDESTRUCT in this block."""
+        self.rings = RingChanges()
+        """The changes to the ring buffers that `commit` has written."""
 
     # -- snapshots
 
@@ -303,8 +305,11 @@ class Accounts:
 
         Fetching them first would make every block depend on the remote chain, which may even lack a block that old.
         """
-        if self.origin is None:
-            return
+        if self.origin is not None:
+            self.clear_overwritten_history(number, timestamp)
+
+    def clear_overwritten_history(self, number: int, timestamp: int) -> None:
+        """Clear the words that the system calls of a new block overwrite. Reading the old ones could need a fetch or a rebuild."""
         if self.get_code(BLOCK_HASHES) == BLOCK_HASHES_CODE:
             self.storage_of(BLOCK_HASHES).clear_unread((number - 1) % HISTORY_SLOTS)
         if self.get_code(BEACON_ROOTS) == BEACON_ROOTS_CODE:
@@ -389,13 +394,16 @@ class Accounts:
         """
         writes |= self._early
         inherited = 0
+        ring_nodes: dict[bytes, bytes] = {}
         for address, old in self.before.items():
             if meter is not None:
                 meter()
             account = self.get(address)
             storage = self._storages.get(address)
             if account is not None and storage is not None and storage.changed:
-                root = storage.commit(writes, meter)
+                if address in RINGS:
+                    self.rings.words.update({(address, slot): storage.words[slot] for slot in sorted(storage.changed)})
+                root = storage.commit(ring_nodes if address in RINGS else writes, meter)
                 if root != account.storage_root:
                     account = account.with_storage(root)
                     self._accounts[address] = account
@@ -414,7 +422,10 @@ class Accounts:
         self.before.clear()
         self._new_codes.clear()
         self.end_transaction()
-        return self._trie.commit(writes)
+        state_root = self._trie.commit(writes)
+        self.rings.nodes.update([key for key in ring_nodes if key not in writes])
+        writes.update(ring_nodes)
+        return state_root
 
     def _adopt(self, address: bytes, old: Account | None, writes: dict[bytes, bytes]) -> int:
         """On a forked shard, copy a remote account to local storage at its first change. Return the balance copied, or 0 if none was."""

@@ -74,6 +74,8 @@ class BlockRunner:
             supply=self.supply_after(before),
             is_whole=may_open,
         )
+        if self._store.rings is not None:
+            self._store.rings.load(root)
         self.crashes.height = context.number
         engine = self._engine.fallback() if self.crashes.needs_fallback(context.number) else self._engine
         return engine.begin(root, context)
@@ -87,5 +89,5 @@ class BlockRunner:
     def store(self, executed: ExecutedBlock, seconds: float) -> BlockResult:
         """Store a block whose execution took `seconds`, and return its result."""
         block, transactions, outgoing, load = records_of(executed, self.shard, self.parameters, round(seconds * 1000))
-        self._store.put_block(block, executed.body, transactions, outgoing, executed.result.writes, load)
+        self._store.put_block(block, executed.body, transactions, outgoing, executed.result.writes, load, executed.result.rings)
         return block.result

@@ -13,7 +13,6 @@ from shard.engine.interface import Meter
 from shard.engine.trie import Trie
 from shard.executor.executor import ShardExecutor
 from shard.executor.queries.reads import ShardReader, require_block
-from shard.executor.store.schema import StateReader
 from shard.placement.delegation import ADDRESS_MASK, BEACON_SLOT, IMPLEMENTATION, IMPLEMENTATION_SLOTS, Origin, Slot, search_delegation
 from shard.views import UsersPage
 
@@ -33,7 +32,7 @@ class UserSearch:
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
         self._executor = executor
         self._reader = reader
-        self._read = StateReader(executor.store.database).get
+        self._read = executor.nodes.get
 
     def page(self, group: tuple[bytes, ...], after: bytes | None, meter: Meter) -> UsersPage:
         """Find the addresses in `group` that other contracts may DELEGATECALL, or hold in their code or storage.

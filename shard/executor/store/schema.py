@@ -1,7 +1,7 @@
 """Layout of a shard's database. Tables have one-letter prefixes, and numbers are big-endian so that keys sort numerically.
 
 - `M name`: metadata, see the *_KEY constants
-- `B hash`: the SSZ-encoded ShardBlock
+- `B hash`: the SSZ-encoded ShardBlock; a compact database omits that of an empty block
 - `R hash`: StoredBlock
 - `T hash index`: StoredTransaction
 - `O hash`: list of StoredOutgoing, the cross-shard receipts that the block sent
@@ -19,6 +19,7 @@
 - `c key`: empty; a peer sent this entry as code, so if it is also a trie node, its children may be missing
 - `w root`: a stamp, or empty; the storage trie of a moved contract is complete under this root
 - `t key`: the stamp of a trie node or code, once the database has been pruned (shard/executor/store/stamps.py)
+- `D height sibling`: in a compact database, the ring log's entry of a state; `d root`: its place (shard/executor/store/rings/log.py)
 """
 
 from __future__ import annotations
@@ -35,6 +36,8 @@ from shard.views import Big, DeliveryNote
 STORE_VERSION = 3
 UPGRADED_STORE_VERSION = 4
 """The same format, once it holds a final block of an upgraded network. Releases up to 0.3.0 refuse it."""
+COMPACT_STORE_VERSION = 5
+"""The format that logs the ring buffers, and omits the bodies of empty blocks. Releases up to 0.6.0 refuse it."""
 GENESIS_KEY = b"Mgenesis"
 LATEST_KEY = b"Mlatest"
 FINALIZED_KEY = b"Mfinalized"
@@ -46,6 +49,10 @@ STAMPS_KEY = b"Mstamps"
 """Database key for two heights that pruning needs: `Stamps.highest` and `Stamps.unstamped`."""
 ROUND_KEY = b"Mround"
 """Database key for the number of the newest round of pruning."""
+RECENT_STATES_KEY = b"Mrecent"
+"""Database key for the trie nodes that a compact database held in memory when it was closed. It is absent after a crash."""
+RING_LOG_TABLE = b"D"
+RING_INDEX_TABLE = b"d"
 STAMP_TABLE = b"t"
 EDITS_TABLE = b"E"
 INHERITED_ACCOUNTS_TABLE = b"A"

@@ -19,9 +19,10 @@ from primitives.headers import ShardHeader
 from primitives.receipts import Bundle, ReceiptForm
 from shard.database import Database, Item
 from shard.engine.encoding import EMPTY_BLOOM
-from shard.engine.interface import ANCESTORS_MAX
+from shard.engine.interface import ANCESTORS_MAX, RingChanges
 from shard.executor.store import schema
 from shard.executor.store.index import entries_of
+from shard.executor.store.rings.writer import RingWriter
 from shard.executor.store.schema import BlockLocation, StoredBlock, StoredGenesis, StoredOutgoing, StoredTransaction
 from shard.executor.store.skipped import SkippedRange, SkippedRanges, empty_body
 from shard.executor.store.stamps import Stamps
@@ -63,6 +64,8 @@ class BlockStore:
         """Height of the oldest block stored with its transactions. It is 0 unless the node has pruned, or started by state sync."""
         self.stamps = Stamps(database)
         self.skipped = SkippedRanges(database)
+        self.rings: RingWriter | None = None
+        """The log of the ring buffers, if the database is compact."""
 
     def genesis(self, expected: Genesis, shard: int) -> StoredGenesis | None:
         """Return the stored genesis, or None for a new database. Raise `StartupRefused` on a wrong version, network or shard."""
@@ -70,7 +73,7 @@ class BlockStore:
         if data is None:
             return None
         stored = _genesis(data)
-        if stored.version not in (schema.STORE_VERSION, schema.UPGRADED_STORE_VERSION):
+        if stored.version not in (schema.STORE_VERSION, schema.UPGRADED_STORE_VERSION, schema.COMPACT_STORE_VERSION):
             raise StartupRefused(
                 f"shard {shard}'s database has format {stored.version}, not {schema.STORE_VERSION}: "
                 "run the release that wrote it, or choose a different data folder"
@@ -85,6 +88,14 @@ class BlockStore:
                 f"the data folder of shard {shard} holds the data of shard {stored.shard}: check whether folders were mixed up"
             )
         return stored
+
+    def choose_format(self, stored: StoredGenesis, *, is_compact: bool) -> None:
+        """Write compact records from now on, if `is_compact` is set or the database has such records. `stored` is its genesis."""
+        was_compact = stored.version == schema.COMPACT_STORE_VERSION
+        if is_compact and not was_compact:
+            self.database.write_batch([_version_item(stored, schema.COMPACT_STORE_VERSION)], sync=True)
+        if is_compact or was_compact:
+            self.rings = RingWriter(self.database)
 
     def is_genesis(self, block_hash: bytes) -> bool:
         """Return whether a block is the genesis block. On a forked shard of `shardnet dev`, the genesis block's height is above 0."""
@@ -123,9 +134,9 @@ class BlockStore:
     def _upgrade_items(self, newest: BlockResult) -> list[Item]:
         """Return the write that marks the database as upgraded, if the new head `newest` is its first block of an upgraded network."""
         data = None if ShardHeader.decode(newest.header).version == GENESIS_VERSION else self.database.get(schema.GENESIS_KEY)
-        if data is None or _genesis(data).version == schema.UPGRADED_STORE_VERSION:
+        if data is None or _genesis(data).version >= schema.UPGRADED_STORE_VERSION:
             return []
-        return [(schema.GENESIS_KEY, _encode(msgspec.structs.replace(_genesis(data), version=schema.UPGRADED_STORE_VERSION)))]
+        return [_version_item(_genesis(data), schema.UPGRADED_STORE_VERSION)]
 
     def skip_to(self, block: StoredBlock, skipped: SkippedRange, state: Mapping[bytes, bytes]) -> None:
         """Append a skipped range and the empty `block` above it to the canonical chain, with their new state, in one batch."""
@@ -158,6 +169,9 @@ class BlockStore:
         data = self.database.get(b"B" + block_hash)
         if data is None and (block := self.skipped.block(block_hash)) is not None:
             return empty_body(block.result.header)
+        if data is None and self.rings is not None and (block := self.block(block_hash)) is not None:
+            empty = empty_body(block.result.header)
+            return empty if block.size == len(empty) and block.result.number >= self.begins else None
         return data
 
     def put_block(
@@ -168,10 +182,19 @@ class BlockStore:
         outgoing: tuple[StoredOutgoing, ...],
         state: Mapping[bytes, bytes],
         load: BlockLoad | None = None,
+        rings: RingChanges | None = None,
     ) -> None:
         """Store an executed block and its new state in one unsynced batch."""
-        items = self.stamps.items(state.items(), block.result.number) + _block_items(block, body, transactions, outgoing, load)
-        self.database.write_batch(items, sync=False)
+        result = block.result
+        items = _block_items(block, body, transactions, outgoing, load)
+        if self.rings is not None and body == empty_body(result.header):
+            items.remove((b"B" + result.hash, body))
+        if self.rings is not None and rings is not None and self._has_crosslinked_block():
+            parent = self.block(result.parent)
+            assert parent is not None, "the parent of a stored block is stored"
+            state, logged = self.rings.add(result.number, state_root_of(parent), state_root_of(block), state, rings)
+            items += logged
+        self.database.write_batch(self.stamps.items(state.items(), result.number) + items, sync=False)
         if load is not None:
             self._new_loads[block.result.hash] = load
             if len(self._new_loads) > NEW_BLOCKS_MAX:
@@ -182,6 +205,10 @@ class BlockStore:
         self._new[block.result.hash] = transactions
         if len(self._new) > NEW_BLOCKS_MAX:
             del self._new[next(iter(self._new))]
+
+    def _has_crosslinked_block(self) -> bool:
+        """Return whether the chain can never return to its genesis block. Only from there can a state sync begin."""
+        return min(self.finalized_height(), self.latest().result.number) > 0
 
     def replace_block(self, block: StoredBlock) -> None:
         """Overwrite the record of a stored block."""
@@ -340,6 +367,15 @@ class BlockStore:
                 items += [(place, None) for place, _ in self.database.iterate(*schema.transactions_range(block_hash))]
                 self._recent.pop(block_hash, None)
         return items
+
+
+def _version_item(stored: StoredGenesis, version: int) -> Item:
+    return schema.GENESIS_KEY, _encode(msgspec.structs.replace(stored, version=version))
+
+
+def state_root_of(block: StoredBlock) -> bytes:
+    """Return the state root in a block's header."""
+    return ShardHeader.decode(block.result.header).state_root
 
 
 def _block_items(

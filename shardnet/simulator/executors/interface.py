@@ -46,6 +46,9 @@ class Executor(Protocol):
     def state_parts(self, wanted: Sequence[Part]) -> bytes:
         """Return the response to a peer's state sync request, or empty bytes. See `shard.sync.serving.read_parts`."""
 
+    def rebuild_for_peers(self, state_root: bytes) -> None:
+        """Make an old state of a compact database available to `state_parts`."""
+
     def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool) -> None:
         """Start downloading a final block's state from peers. `shard.sync.joining.ShardJoin.begin` explains the arguments."""
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from msgspec.structs import astuple
 
-from node.executors.requests import reads, work
+from node.executors.requests import calls, reads, work
 from primitives.blocks import ShardReference
 from primitives.errors import ExecutorLost
 from primitives.receipts import Bundle
@@ -70,6 +70,8 @@ class Link:
                 return executor.prune(Retention(seconds, blocks), fetched)
             case work.StateParts(wanted):
                 return executor.state_parts(wanted)
+            case calls.RebuildState(root):
+                return executor.rebuild_for_peers(root)
             case work.BeginJoining():
                 return executor.begin_join(*astuple(request))
             case work.Join():

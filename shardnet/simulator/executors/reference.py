@@ -9,9 +9,10 @@ from primitives.headers import ShardHeader
 from primitives.receipts import Bundle
 from primitives.settings.retention import Retention
 from shard.database import Database
+from shard.engine.interface import reader_at
 from shard.engines import make_engine
 from shard.executor.executor import ShardExecutor
-from shard.executor.store.schema import STATE_TABLE, StateReader
+from shard.executor.store.schema import StateReader
 from shard.pruning.pruner import Pruner
 from shard.results import HeadInfo, JoinStep, PruneStep
 from shard.sync.joining import ShardJoin
@@ -26,21 +27,23 @@ STATE_BYTES_MAX = 16_384
 class ReferenceDisk(CrashingDatabase):
     """The in-memory database of one shard on one node. Its `open` method returns a real executor that uses it."""
 
-    def __init__(self, genesis: Genesis, shard: int, engine: str = "reference") -> None:
+    def __init__(self, genesis: Genesis, shard: int, engine: str = "reference", is_compact: bool = False) -> None:
         super().__init__()
         self._genesis = genesis
         self._shard = shard
         self._engine = engine
+        self._is_compact = is_compact
 
     def open(self) -> ReferenceExecutor:
-        return ReferenceExecutor(self, self._genesis, self._shard, self._engine)
+        return ReferenceExecutor(self, self._genesis, self._shard, self._engine, self._is_compact)
 
 
 class ReferenceExecutor(ShardExecutor):
     """The real shard executor, with its pruner, its state sync and the queries that the simulator's checks need."""
 
-    def __init__(self, database: Database, genesis: Genesis, shard: int, engine: str) -> None:
-        super().__init__(database, genesis, shard, make_engine(engine, genesis.parameters, shard, StateReader(database)), lambda: 0.0)
+    def __init__(self, database: Database, genesis: Genesis, shard: int, engine: str, is_compact: bool = False) -> None:
+        made = make_engine(engine, genesis.parameters, shard, StateReader(database))
+        super().__init__(database, genesis, shard, made, lambda: 0.0, is_compact=is_compact)
         self._pruner = Pruner(self)
         self._join = ShardJoin(self)
 
@@ -51,7 +54,7 @@ class ReferenceExecutor(ShardExecutor):
         return self.store.begins
 
     def state_parts(self, wanted: Sequence[Part]) -> bytes:
-        return join(read_parts(StateReader(self.store.database).get, wanted, STATE_BYTES_MAX))
+        return join(read_parts(self.nodes_for_peer(wanted), wanted, STATE_BYTES_MAX))
 
     def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool) -> None:
         self._join.begin(above, headers, summary, is_direct)
@@ -71,12 +74,14 @@ class ReferenceExecutor(ShardExecutor):
             result = self.result(self.canonical(height) or b"")
             if result is None:
                 return height
-            waiting: list[tuple[int, bytes]] = [(int(Kind.ACCOUNTS), ShardHeader.decode(result.header).state_root)]
+            root = ShardHeader.decode(result.header).state_root
+            read = reader_at(self.nodes, root).get
+            waiting: list[tuple[int, bytes]] = [(int(Kind.ACCOUNTS), root)]
             while waiting:
                 part = waiting.pop()
                 if part not in seen:
                     seen.add(part)
-                    data = self.store.database.get(STATE_TABLE + part[1])
+                    data = read(part[1])
                     if data is None:
                         return height
                     waiting += parts_below(part[0], data)
@@ -94,7 +99,8 @@ class ReferenceExecutor(ShardExecutor):
     def holds_state(self, block_hash: bytes) -> bool:
         result = self.result(block_hash)
         assert result is not None, "asked of a block executed here"
-        return self.store.database.get(STATE_TABLE + ShardHeader.decode(result.header).state_root) is not None
+        root = ShardHeader.decode(result.header).state_root
+        return reader_at(self.nodes, root).get(root) is not None
 
     def total_wei(self, block_hash: bytes) -> int | None:
         result = self.result(block_hash)

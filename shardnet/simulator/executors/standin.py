@@ -385,6 +385,9 @@ class StandIn:
         block = blocks.get(key) or next((other for other in blocks.values() if other.state.root == key), None)
         return b"" if block is None else join([block.body])
 
+    def rebuild_for_peers(self, state_root: bytes) -> None:
+        """Do nothing, because every state is in memory."""
+
     def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool) -> None:
         self._target = above if is_direct else ShardHeader.decode(headers[0]).parent_hash
         self._joined = None

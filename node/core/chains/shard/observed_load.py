@@ -48,6 +48,7 @@ def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:
         ("pending_ms_max", block.pending_cuts),
         ("read_cache_entries_max", block.read_evictions),
         ("native_arena_bytes_max", block.native_reruns),
+        ("recent_states_max", block.state_rebuilds),
     )
     for limit, count in (*zip(LIMITS, block.load_dropped, strict=True), *of_execution):
         if count:

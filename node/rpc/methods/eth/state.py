@@ -11,9 +11,10 @@ from node.rpc.history import first_block
 from node.rpc.limits import PROOF_SLOTS_MAX, STORAGE_VALUES_MAX
 from node.rpc.params.forms import data, parse_address, parse_array, parse_block, parse_object, parse_slot, quantity
 from node.rpc.pending import is_pending, next_block_to_read, read_code
-from primitives.errors import InvalidControl
+from primitives.errors import Busy, InvalidControl
 from primitives.headers import ShardHeader
-from shard.views import BlockSelector, NextBlock, big
+from shard.results import NEEDS_REBUILD
+from shard.views import BlockSelector, NextBlock, big, small
 
 _WORD_CHARACTERS = 66
 
@@ -125,7 +126,18 @@ async def get_storage_at(context: Context, arguments: list[object]) -> object:
     selector = parse_block(arguments[2], "argument 2")
     if (pending := next_block_to_read(context, arguments[2])) is not None:
         return (await _pending_words(context, pending, {address: [slot]}))[data(address)][0]
-    return data(require_block(await context.shard().request(Storage(selector, address, big(slot)))))
+    return data(require_block(await _read_word(context, selector, address, slot)))
+
+
+async def _read_word(context: Context, selector: BlockSelector, address: bytes, slot: int) -> bytes | None:
+    """Return a storage word, or None if the block is unknown. One that needs a rebuild has the limits of an expensive call."""
+    try:
+        return await context.shard().request(Storage(selector, address, big(slot)))
+    except Busy as error:
+        if error.limit != NEEDS_REBUILD:
+            raise
+    proof = await context.execute(Proof(selector, address, (big(slot),)))
+    return None if proof is None else small(proof.slots[0].word).to_bytes(32, "big")
 
 
 async def _pending_words(context: Context, block: NextBlock, wanted: dict[bytes, list[int]]) -> dict[str, list[str]]:
@@ -162,7 +174,7 @@ async def get_storage_values(context: Context, arguments: list[object]) -> objec
     number = ShardHeader.decode(header).number
     found = dict[str, list[str]]()
     for address, slots in wanted.items():
-        words = [await shard.request(Storage(number, address, big(slot))) for slot in slots]
+        words = [await _read_word(context, number, address, slot) for slot in slots]
         if None in words:
             raise header_not_found()
         found[data(address)] = [data(word) for word in words if word is not None]

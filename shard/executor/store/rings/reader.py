@@ -1,0 +1,103 @@
+"""Reads the trie nodes of a compact database: from memory, from disk, or rebuilt from the log."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Sequence
+
+from primitives.errors import Busy
+from shard.database import Database
+from shard.engine.interface import Meter, NodeReader
+from shard.executor.store.rings.log import Logged, RingLog
+from shard.executor.store.rings.rebuild import Rebuilder
+from shard.executor.store.rings.recent import RecentStates
+from shard.executor.store.rings.tries import Nodes, replace_rings
+from shard.executor.store.schema import StateReader
+from shard.results import NEEDS_REBUILD
+
+SERVED_STATES_MAX = 2
+"""Number of rebuilt states that stay in memory while peers download them."""
+
+
+class RingReader:
+    """A `NodeReader` for all states of a compact database. Any thread may use it."""
+
+    def __init__(self, database: Database, recent: RecentStates) -> None:
+        self.log = RingLog(database)
+        self.stored = StateReader(database).get
+        self.rebuilder = Rebuilder(self.log, self.stored)
+        self.begin_rebuild: Callable[[], Meter] = lambda: lambda: None
+        """Returns the meter for a rebuild that a read on the calling thread needs. It may refuse by raising `Busy`."""
+        self.has_served = False
+        """Set whenever a peer requests nodes. The writer resets it."""
+        self._recent = recent
+        self._served = deque[tuple[bytes, Nodes]](maxlen=SERVED_STATES_MAX)
+
+    def get(self, key: bytes) -> bytes | None:
+        """Return a trie node or code that is stored, or that belongs to a recent state."""
+        return self._recent.nodes.get(key) or self.stored(key)
+
+    def at(self, state_root: bytes) -> NodeReader:
+        """Return a reader that has all nodes of one state, however old it is."""
+        return _StateView(self, state_root)
+
+    def account_nodes(self, logged: Logged) -> Nodes:
+        """Return the nodes of a state's account trie that the database lacks. This is quick."""
+        entry = logged.entry
+        return replace_rings(self.stored, entry.accounts, entry.roots)[1] if entry.accounts else {}
+
+    def ring_nodes(self, logged: Logged) -> Nodes:
+        """Return the nodes of a state's rings that the database lacks, rebuilding them if necessary."""
+        nodes = self.rebuilder.cached(logged)
+        return self.rebuilder.rebuild(logged, self.begin_rebuild()) if nodes is None else nodes
+
+    def for_peer(self, wanted: Sequence[tuple[int, bytes]]) -> Callable[[bytes], bytes | None]:
+        """Return the function that reads nodes for a peer's request. It never rebuilds a state.
+
+        A request names nodes, but not their state. Only the first one of a download does, because it has the state root alone.
+
+        Raises:
+            Busy: `NEEDS_REBUILD`, if the request is for the root of an old state. Call `rebuild_for_peers`, and repeat it.
+        """
+        self.has_served = True
+        served = dict(tuple(self._served))
+        logged = self.log.find(wanted[0][1]) if len(wanted) == 1 else None
+        if logged is not None and logged.place not in self._recent and logged.place not in served:
+            raise Busy(NEEDS_REBUILD)
+        return lambda key: self.get(key) or next((nodes[key] for nodes in served.values() if key in nodes), None)
+
+    def rebuild_for_peers(self, state_root: bytes) -> None:
+        """Rebuild an old state, and keep it for `for_peer`."""
+        logged = self.log.find(state_root)
+        if logged is not None:
+            self._served.append((logged.place, self.ring_nodes(logged) | self.account_nodes(logged)))
+
+    def drop_served(self) -> None:
+        """Free the states that were rebuilt for peers."""
+        self._served.clear()
+
+
+class _StateView:
+    """Reads the nodes of one state. It rebuilds the account nodes at the first miss, and the rings only if that was not enough."""
+
+    __slots__ = ("_accounts", "_reader", "_rings", "_state_root")
+
+    def __init__(self, reader: RingReader, state_root: bytes) -> None:
+        self._reader = reader
+        self._state_root = state_root
+        self._accounts: Nodes | None = None
+        self._rings: Nodes | None = None
+
+    def get(self, key: bytes) -> bytes | None:
+        return self._reader.get(key) or self._rebuilt(key)
+
+    def _rebuilt(self, key: bytes) -> bytes | None:
+        if self._accounts is None:
+            logged = self._reader.log.find(self._state_root)
+            self._accounts = {} if logged is None else self._reader.account_nodes(logged)
+        if key in self._accounts:
+            return self._accounts[key]
+        if self._rings is None:
+            logged = self._reader.log.find(self._state_root)
+            self._rings = {} if logged is None else self._reader.ring_nodes(logged)
+        return self._rings.get(key)

@@ -1,0 +1,111 @@
+"""A node with a compact database rebuilds an old state only as a slow call, for a client and for a peer."""
+
+from contextlib import asynccontextmanager, closing
+from types import SimpleNamespace
+
+import pytest
+import trio
+
+from node.executors.inline import InlineExecutor
+from node.executors.link import ExecutorLink
+from node.executors.requests import calls, reads, work
+from node.peers import rebuilds
+from node.peers.serving import SyncServer
+from node.rpc.methods.eth.state import get_storage_at
+from p2p.messages import StateNodes, StateOf, StatePart
+from primitives.errors import Busy, Interrupted
+from primitives.hashing import keccak256
+from primitives.headers import ShardHeader
+from shard.contracts import BLOCK_HASHES
+from shard.database import LevelDatabase, MemoryDatabase
+from shard.executor.store import schema
+from shard.results import NEEDS_REBUILD
+from shard.sync.nodes import Kind, split
+from shard.views import big
+from tests.node.executors.support import GENESIS, NEVER_MS, add_block, started
+from tests.shard.compact.support import shorten_memory
+from tests.shard.executor.support import address
+
+BLOCKS = 12
+
+
+async def mine(executor, count):
+    """Add crosslinked blocks, and return their headers by height."""
+    headers = {}
+    for _ in range(count):
+        built, _ = await add_block(executor, view=(await executor.request(work.Head())).result.number + 1)
+        await executor.request(work.SetFinalized(built.result.number))
+        headers[built.result.number] = ShardHeader.decode(built.result.header)
+    return headers
+
+
+@asynccontextmanager
+async def aged(monkeypatch, call_deadline_ms=NEVER_MS):
+    """Provide an executor that has only its last states in memory, and its headers."""
+    shorten_memory(monkeypatch)
+    async with started(InlineExecutor(GENESIS, 0, MemoryDatabase(), call_deadline_ms=call_deadline_ms, is_compact=True)) as executor:
+        yield executor, await mine(executor, BLOCKS)
+
+
+async def test_quick_read_never_rebuilds_and_json_rpc_repeats_it_as_a_call(monkeypatch):
+    async with aged(monkeypatch) as (executor, headers):
+        assert (await executor.request(reads.Account(5, address(0)))).nonce == 0
+        with pytest.raises(Busy) as refused:
+            await executor.request(reads.Storage(5, BLOCK_HASHES, big(3)))
+        assert refused.value.limit == NEEDS_REBUILD
+        executed = []
+
+        async def execute(request):
+            executed.append(request)
+            return await executor.request(request)
+
+        context = SimpleNamespace(shard=lambda: executor, execute=execute)
+        for height in (5, BLOCKS):
+            word = await get_storage_at(context, ["0x" + BLOCK_HASHES.hex(), "0x3", hex(height)])
+            assert word == "0x" + headers[3].hash().hex()
+        assert [request.selector for request in executed] == [5]
+
+
+async def test_rebuild_has_the_deadline_of_a_call(monkeypatch):
+    async with aged(monkeypatch, call_deadline_ms=0) as (executor, headers):
+        with pytest.raises(Interrupted) as aborted:
+            await executor.request(calls.RebuildState(headers[5].state_root))
+        assert aborted.value.limit == "call_deadline_ms"
+
+
+async def test_peers_get_old_states_at_a_limited_rate_and_recent_ones_at_once(monkeypatch):
+    clock = SimpleNamespace(seconds=0.0)
+    limits = []
+    runtime = SimpleNamespace(now=lambda: clock.seconds, lock=trio.Lock)
+    server = SyncServer(None, runtime, limits.append)
+    async with aged(monkeypatch) as (executor, headers):
+
+        async def is_served(peer, height):
+            root = headers[height].state_root
+            response = await server.answer(peer, StateOf(0, (StatePart(int(Kind.ACCOUNTS), root),)), executor)
+            return bool(response) and keccak256(split(StateNodes.decode(response).nodes)[0]) == root
+
+        assert await is_served("first", 4)
+        assert await is_served("second", 4), "it is already rebuilt"
+        assert await is_served("first", BLOCKS)
+        assert not limits
+        assert not await is_served("second", 5)
+        clock.seconds = rebuilds.SHARD_INTERVAL_SECONDS
+        assert not await is_served("first", 5)
+        assert await is_served("second", 5)
+        clock.seconds = rebuilds.PEER_INTERVAL_SECONDS
+        assert await is_served("first", 6)
+        assert limits == ["rebuild_interval_seconds"] * 2
+
+
+@pytest.mark.long
+async def test_executor_process_writes_the_compact_format_and_saves_its_states_when_it_stops(tmp_path):
+    async with started(ExecutorLink(GENESIS, 0, tmp_path, is_compact=True)) as executor:
+        headers = await mine(executor, 4)
+    with closing(LevelDatabase(tmp_path)) as database:
+        assert database.get(schema.STATE_TABLE + headers[4].state_root) is None
+        assert database.get(schema.RECENT_STATES_KEY) is not None
+    async with started(ExecutorLink(GENESIS, 0, tmp_path)) as executor:
+        assert await executor.request(reads.Storage(4, BLOCK_HASHES, big(3))) == headers[3].hash()
+        _, block = await add_block(executor, view=5)
+        assert block.state_rebuilds == 0

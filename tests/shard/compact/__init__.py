@@ -1,0 +1,1 @@
+"""The compact format of a shard's database."""
