@@ -20,6 +20,7 @@ from rich.console import Console
 from rich.table import Table
 
 from benchmarks.abuse import measure_endless_calls, measure_endless_flood
+from benchmarks.age.command import age
 from benchmarks.cluster import running_cluster
 from benchmarks.cross_shard import SECONDS, SHARDS, SHARES, measure_matrix
 from benchmarks.load.command import load
@@ -76,6 +77,7 @@ OWN_COMMANDS = {
     "dev": dev,
     "fork": fork,
     "soak": soak,
+    "age": age,
     "cost-per-gas": cost_per_gas,
 }
 """Benchmarks that are separate click commands with their own options, by name."""
@@ -120,6 +122,7 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
     shardnet bench dev --help the steps of a test suite, shardnet bench fork --help a fork of another chain,
     shardnet bench network --help the cost and latency of the default network,
     shardnet bench cost-per-gas --help the time of each instruction and precompile,
+    shardnet bench age --help what an old network costs,
     and shardnet bench soak --help memory and restarts over a long run.""",
     epilog="Example: shardnet bench latency crossing --out figures.json   (or: shardnet bench cross-shard --shards 2 --share 50)",
     context_settings=CONTEXT_SETTINGS,

@@ -137,7 +137,13 @@ AREAS = {
         ),
     ),
     "bench": Area(
-        tests=("tests/benchmarks/", "tests/e2e/test_benchmarks.py", "tests/e2e/test_load.py", "tests/e2e/test_soak.py"),
+        tests=(
+            "tests/benchmarks/",
+            "tests/e2e/test_age.py",
+            "tests/e2e/test_benchmarks.py",
+            "tests/e2e/test_load.py",
+            "tests/e2e/test_soak.py",
+        ),
         sources=("benchmarks/",),
     ),
 }

@@ -96,7 +96,12 @@ class Network:
                 stack.enter_context(_suspended(self.processes(node)[0]))
                 for child in self.processes(node)[1:]:
                     stack.enter_context(_suspended(child))
-            shutil.copytree(self.cluster.folder, folder, copy_function=_link_or_copy, ignore=_logs_and_special_files)
+            copy_folder(self.cluster.folder, folder)
+
+
+def copy_folder(source: Path, target: Path) -> None:
+    """Copy the folder of a network or node without its logs. The databases' tables are linked, so both must be on one file system."""
+    shutil.copytree(source, target, copy_function=_link_or_copy, ignore=_logs_and_special_files)
 
 
 @contextmanager
