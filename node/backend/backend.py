@@ -14,8 +14,9 @@ from node.backend.feed import Feed
 from node.backend.finality import FinalityReads, FinalityView
 from node.backend.health import HealthMonitor, conflict_problems, stall_timeout_ms
 from node.backend.receipt_proofs import ReceiptProofs
+from node.backend.replays import ReplayMonitor
 from node.backend.shard_reads import ShardReads, Submit
-from node.backend.values import BeaconHead, BlockRef, CrosslinkView, ReceiptProgress, SupplyTerms
+from node.backend.values import BeaconHead, BlockRef, CrosslinkView, ReceiptProgress, Replay, SupplyTerms
 from node.backend.versions import versions_of
 from node.core.chains.beacon.records import decode_block
 from node.core.core import Core
@@ -99,6 +100,7 @@ class NodeBackend:
         self._more_problems = more_problems
         self._now = now
         self._health_monitor = HealthMonitor(core, now())
+        self._replay_monitor = ReplayMonitor(core)
         self._core = core
         self._links = links
         self._store = store
@@ -124,6 +126,9 @@ class NodeBackend:
     def joining(self, shard: int) -> float | None:
         progress = None if self._state_sync is None else self._state_sync.progress.get(shard)
         return None if progress is None else progress.share
+
+    def replays(self) -> list[Replay]:
+        return self._replay_monitor.replays()
 
     def serves(self, shard: int) -> bool:
         if shard not in self._shards or shard in self._kept:
@@ -155,9 +160,11 @@ class NodeBackend:
             reads.follow(self._core.shards[shard])
 
     def after_turn(self) -> None:
-        """Notify subscribers of new heads and update the health monitor. Called after the core handles each batch of events."""
+        """Notify subscribers of new heads and update the monitors. Called after the core handles each batch of events."""
         self.feed.after_turn()
-        self._health_monitor.update(self._now())
+        now = self._now()
+        self._health_monitor.update(now)
+        self._replay_monitor.update(now.monotonic_ms)
 
     def _state(self) -> BeaconState:
         return self._core.beacon.final_state

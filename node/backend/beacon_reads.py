@@ -27,7 +27,7 @@ def pruned_error(begins: int) -> InvalidQuery:
 
 def skipped_committees_error(epoch: int) -> InvalidQuery:
     """Return the error for a proof that needs the beacon committees before `epoch`, which a checkpoint start has skipped."""
-    why = f"this node started from a checkpoint, and lacks the beacon committees before epoch {epoch}: ask a node that has them"
+    why = f"this node started from a checkpoint, and lacks the beacon committees before epoch {epoch}"
     return InvalidQuery(QueryReason.HISTORY_BEGINS, why)
 
 

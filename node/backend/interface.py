@@ -13,7 +13,17 @@ from node.admission.rollback_gate import RollbackGate
 from node.backend.beacon_interface import BeaconBackend, ChannelBackend, VersionsView
 from node.backend.controls_interface import ControlsBackend
 from node.backend.finality import FinalityView
-from node.backend.values import BeaconHead, FeedListener, Heads, PoolCounts, PooledTransaction, PoolView, ReceiptProgress, SupplyTerms
+from node.backend.values import (
+    BeaconHead,
+    FeedListener,
+    Heads,
+    PoolCounts,
+    PooledTransaction,
+    PoolView,
+    ReceiptProgress,
+    Replay,
+    SupplyTerms,
+)
 from node.executors.requests.base import ClientRequest, Result
 from primitives.blocks import Evidence
 from primitives.genesis import Genesis
@@ -162,6 +172,10 @@ class NetworkBackend(Protocol):
 
     def joining(self, shard: int) -> float | None:
         """Return the fraction of a shard's accounts that state sync has downloaded, or None if the shard is not syncing."""
+        ...
+
+    def replays(self) -> list[Replay]:
+        """Return the progress of each chain that is replaying its peers' blocks."""
         ...
 
     def versions(self) -> VersionsView | None:

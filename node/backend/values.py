@@ -157,3 +157,17 @@ class Reverted:
 FeedEvent = HeadMoved | TransactionPooled | Reverted
 FeedListener = Callable[[FeedEvent], None]
 """A callback for feed events. It runs on the event loop and must not block or raise."""
+
+
+@dataclass(frozen=True, slots=True)
+class Replay:
+    """The progress of a chain that executes the blocks that it has missed."""
+
+    chain: int
+    height: int
+    target: int
+    """Height of the chain at the node's peers."""
+    seconds_left: int | None
+    """None if the node is not gaining on its peers."""
+    advice: str | None
+    """A way to save the time of a long replay."""

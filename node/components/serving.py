@@ -26,6 +26,7 @@ from node.driver.state_sync import StateSync
 from node.explorer.mount import explorer_response
 from node.explorer.site import AbiSource, Site
 from node.faults.bundle_gate import BundleGate
+from node.monitoring.catching_up import catching_up_fields, log_replays, log_skipped_history
 from node.monitoring.health import log_problems, public_health_fields
 from node.monitoring.http_metrics import serve_metrics
 from node.monitoring.pending_receipts import PendingReceipts
@@ -131,9 +132,15 @@ def create_router(base: Base, services: Services, forwarder: Forwarder) -> RpcRo
         observe=base.metrics,
         remote=forwarder,
         call_gate=services.call_gate,
-        more_health=lambda: base.metrics.health_fields(is_public=True) | public_health_fields(base.core, config.keep),
+        more_health=lambda: (
+            base.metrics.health_fields(is_public=True) | public_health_fields(base.core, config.keep) | _catching_up(base, services.backend)
+        ),
         adapt=lambda methods: operator.adapt(methods) | upgrades,
     )
+
+
+def _catching_up(base: Base, backend: NodeBackend) -> dict[str, object]:
+    return catching_up_fields(base.core, base.metrics.pruned_below, backend.replays())
 
 
 def create_peer_server(base: Base, book: AddressBook, router: RpcRouter, gate: BundleGate | None) -> Server:
@@ -167,8 +174,14 @@ async def start_http_servers(
     listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]
     await nursery.start(functools.partial(serve_router, unlimited_clients=config.unlimited_clients), router, listeners, base.metrics)
     nursery.start_soon(log_problems, backend.health)
+    nursery.start_soon(log_replays, backend.replays)
+    nursery.start_soon(log_skipped_history, base.core)
     nursery.start_soon(base.metrics.disk.run, config.data_dir)
     serve = functools.partial(
-        serve_metrics, host=config.listen_host, port=config.metrics_port, more=more_health, unlimited_clients=config.unlimited_clients
+        serve_metrics,
+        host=config.listen_host,
+        port=config.metrics_port,
+        more=lambda: more_health() | _catching_up(base, backend),
+        unlimited_clients=config.unlimited_clients,
     )
     await nursery.start(serve, backend, base.metrics, site)

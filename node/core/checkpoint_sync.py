@@ -222,6 +222,7 @@ class CheckpointSync:
         context.observe("checkpoints_adopted", height=str(height), skipped=str(height - beacon.tree.head.info.height - 1))
         self._gaps.open(beacon.final_state, beacon.tree.head.info.root, height)
         self._lineage.on_skip()
+        beacon.checkpoint_start.restart()
         older, newer = records.CHECKPOINT_KEYS
         context.persist(older, None)
         context.persist(newer, offer.checkpoint.encode())

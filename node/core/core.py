@@ -120,9 +120,9 @@ class Core:
         self._index_chains()
         self.contents.inbox.fetch()  # from the shards that are now hosted
         self.bundles = BundleRouter(self.shards, self.beacon, self.contents.inbox)
-        gaps = Gaps(self.context)
-        self.checkpoints = CheckpointSync(self.context, self.beacon, gaps)
-        self._backfill = Backfill(self.context, self.beacon, self.shards, gaps)
+        self.gaps = Gaps(self.context)
+        self.checkpoints = CheckpointSync(self.context, self.beacon, self.gaps)
+        self._backfill = Backfill(self.context, self.beacon, self.shards, self.gaps)
         self._lost_votes = LostVotes(self.context, self.beacon, self.shards, is_sole_producer=lambda: self.production.is_sole_producer)
         self.joiners = Joiners(self.context)
         if self.context.imbalance:

@@ -21,8 +21,8 @@ from prometheus_client.registry import Collector
 from consensus.beacon.supply import imbalance
 from node.backend.health import stall_timeout_ms
 from node.core.core import Core
-from node.core.history.bounds import beacon_begins
 from node.driver.loop import clocks
+from node.monitoring.catching_up import oldest_blocks
 from node.monitoring.clock_offsets import ClockOffsets
 from node.monitoring.collectors import (
     UsageCollector,
@@ -383,9 +383,8 @@ class _CoreCollector(Collector):
 
 def _oldest_blocks(core: Core, pruned_below: Mapping[str, int]) -> GaugeMetricFamily:
     oldest = GaugeMetricFamily("shardnet_oldest_block_height", "Height from which a chain's blocks are stored.", labels=("chain",))
-    oldest.add_metric((str(core.beacon.number),), beacon_begins(core.context.read))
-    for shard, chain in core.shards.items():
-        oldest.add_metric((str(shard),), max(chain.began, pruned_below.get(str(shard), 0)))
+    for chain, height in oldest_blocks(core, pruned_below).items():
+        oldest.add_metric((str(chain),), height)
     return oldest
 
 

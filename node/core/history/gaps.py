@@ -47,6 +47,11 @@ class Gaps:
             end = int.from_bytes(key[1:], "big")
             self.by_end[end] = Gap(decode_state(data[40:], context.parameters), Root(data[8:40]), int.from_bytes(data[:8], "big"), end)
 
+    @property
+    def skipped_below(self) -> int:
+        """Height of the newest checkpoint below which blocks are missing, or 0."""
+        return self._jump
+
     def open(self, state: BeaconState, root: Root, end: int) -> None:
         """Record a jump from the final head (`state` and `root`) to the checkpoint at height `end`."""
         for pruned in [gap for gap in self.by_end.values() if gap.end <= read_height(self._context.read, records.BEGINS_KEY)]:

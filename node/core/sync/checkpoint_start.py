@@ -1,7 +1,7 @@
 """Decides when the setting `checkpoint_start` makes a node skip beacon blocks (docs/decisions/0065-checkpoint-start.md).
 
 Blocks below the trusted root are unproven until a replay reaches it, so a node either replays all of them or none. Above the root, only a
-peer's claim shows a gap. The wait for a checkpoint then ends after `WAIT_MS`, once per run, and the node replays while it keeps asking.
+peer's claim shows a gap. The wait for a checkpoint then ends after `WAIT_MS`, and the node replays while it keeps asking.
 """
 
 from __future__ import annotations
@@ -61,6 +61,11 @@ class CheckpointStart:
     def holds_ranges(self, final: int, timestamp: int) -> bool:
         """Return whether the node expects a checkpoint, and so requests no ranges of beacon blocks."""
         return self.skips_root(final) or (not self.is_overdue and bool(self.peers(final, timestamp)))
+
+    def restart(self) -> None:
+        """Allow a new wait, because a checkpoint has arrived."""
+        self._since_ms = None
+        self.is_overdue = False
 
     def advance(self, *, is_wanted: bool) -> None:
         """Start or end the wait. Warn once if a checkpoint `is_wanted` after its end."""

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from node.backend.controls_interface import ControlsBackend
 from node.backend.shard_reads import ShardReads
-from node.backend.values import BeaconHead, BlockRef, CrosslinkView, FeedEvent, FeedListener, Heads, ReceiptProgress, SupplyTerms
+from node.backend.values import BeaconHead, BlockRef, CrosslinkView, FeedEvent, FeedListener, Heads, ReceiptProgress, Replay, SupplyTerms
 from node.executors.executor import Executor
 from node.executors.requests.base import ClientRequest, Result
 from node.executors.requests.calls import EstimateGas
@@ -163,6 +163,9 @@ class RollupBackend:
 
     def committee(self, chain: int) -> tuple[int, ...]:
         return ()
+
+    def replays(self) -> list[Replay]:
+        return []
 
     def joining(self, shard: int) -> None:
         return

@@ -29,6 +29,7 @@ from shardnet.cluster.upgrading.versions import Version, Versions
 
 PIPE_COLUMNS = 200
 """Room for the table if the output is not a terminal. Every number fits on one line."""
+_HEALTH_LISTS = ("problems", "warnings", "faults", "waiting", "joining", "block_size_limits", "history_begins", "replaying")
 _OLD_NODE_HALT = "is final although it is invalid here"
 """Part of the health problem that releases up to 0.3.0 report at the first block of an upgrade."""
 
@@ -193,7 +194,7 @@ def _print_quorum(fields: Mapping[str, Any], nodes: Mapping[int, int]) -> None:
 
 def _health_fields(health: dict[str, Any] | None) -> dict[str, Any]:
     known = health or {}
-    lists = {name: known.get(name, []) for name in ("problems", "warnings", "faults", "waiting", "joining", "block_size_limits")}
+    lists = {name: known.get(name, []) for name in _HEALTH_LISTS}
     return lists | {name: known.get(name) for name in ("disk", "keep", "trusted_root")}
 
 
@@ -203,6 +204,11 @@ def _print_health(name: str, health: dict[str, Any] | None) -> None:
         click.echo(printable(f"{name}  keeps {known['keep']} of history"))
     if known["trusted_root"] is not None:
         click.echo(printable(f"{name}  trusted root  {known['trusted_root']}"))
+    if known["history_begins"]:
+        oldest = ", ".join(f"{one['name']} below block {one['height']}" for one in known["history_begins"])
+        click.echo(printable(f"{name}  lacks the history of {oldest}"))
+    for one in known["replaying"]:
+        click.echo(printable(f"{name}  {_replay(one)}"))
     for problem in known["problems"]:
         click.echo(printable(f"{name}  unhealthy: {problem}"))
     for warning in known["warnings"]:
@@ -221,6 +227,19 @@ def _print_health(name: str, health: dict[str, Any] | None) -> None:
         click.echo(printable(f"{name}  warning: {limit}: see docs/guide/sizing.md#bandwidth"))
     for one in known["faults"]:
         click.echo(printable(f"{name}  active fault: {describe(one)}"))
+
+
+def _replay(one: Mapping[str, Any]) -> str:
+    seconds = one["seconds_left"]
+    left = "not gaining on its peers" if seconds is None else f"about {_rough_time(seconds)} left"
+    advice = "" if one["advice"] is None else f"; {one['advice']}"
+    return f"is replaying {one['name']}: block {one['height']} of {one['target']}, {left}{advice}"
+
+
+def _rough_time(seconds: int) -> str:
+    if seconds < 120:
+        return f"{seconds} s"
+    return f"{round(seconds / 60)} min" if seconds < 7200 else f"{seconds / 3600:.1f} h"
 
 
 def _print_status(

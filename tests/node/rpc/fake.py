@@ -20,6 +20,7 @@ from node.backend.values import (
     PooledTransaction,
     PoolView,
     ReceiptProgress,
+    Replay,
     SupplyTerms,
 )
 from node.executors.requests.calls import Call, CreateAccessList, DumpState, EstimateGas, FeeHistory, FindUsers, Logs
@@ -361,6 +362,9 @@ class FakeNode:
 
     def committee(self, chain) -> tuple[int, ...]:
         return (0,)
+
+    def replays(self) -> list[Replay]:
+        return []
 
     def joining(self, shard: int) -> float | None:
         return None

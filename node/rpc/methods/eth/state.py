@@ -11,6 +11,7 @@ from node.rpc.history import first_block
 from node.rpc.limits import PROOF_SLOTS_MAX, STORAGE_VALUES_MAX
 from node.rpc.params.forms import data, parse_address, parse_array, parse_block, parse_object, parse_slot, quantity
 from node.rpc.pending import is_pending, next_block_to_read, read_code
+from node.rpc.replays import replay_fields
 from primitives.errors import Busy, InvalidControl
 from primitives.headers import ShardHeader
 from shard.results import NEEDS_REBUILD
@@ -40,7 +41,8 @@ async def syncing(context: Context, arguments: list[object]) -> object:
     if context.backend.is_ready():
         return False
     recorded = context.backend.beacon_head().crosslinks[context.chain].block.number
-    return {"startingBlock": hex(context.cache.starting_block), "currentBlock": hex(current), "highestBlock": hex(max(current, recorded))}
+    blocks = {"startingBlock": context.cache.starting_block, "currentBlock": current, "highestBlock": max(current, recorded)}
+    return {name: hex(number) for name, number in blocks.items()} | replay_fields(context.backend)
 
 
 @shard_method("eth_capabilities() -> object")

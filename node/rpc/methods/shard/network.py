@@ -16,6 +16,7 @@ from node.rpc.errors import RpcError, invalid_params
 from node.rpc.limits import ACCOUNTS_PER_PAGE_MAX
 from node.rpc.methods.beacon.beacon import ref
 from node.rpc.params.forms import data, parse_address, parse_hash, parse_number_or_tag, parse_quantity, quantity
+from node.rpc.replays import replay_fields
 
 
 def _shard_entry(context: Context, number: int, shard: ShardBackend | None, head: BeaconHead) -> dict[str, object]:
@@ -72,7 +73,7 @@ async def get_network(context: Context, arguments: list[object]) -> object:
             "committee": [hex(index) for index in backend.committee(parameters.beacon)],
         },
         "shards": [_shard_entry(context, number, shard, head) for number, shard in context.hosted()],
-    }
+    } | replay_fields(backend)
 
 
 async def _account(context: Context, number: int, shard: ShardBackend | None, address: bytes, tag: int | str) -> tuple[int, int] | None:
