@@ -319,7 +319,7 @@ class Pooled(Container):
 
 @dataclass(frozen=True, slots=True)
 class CheckpointAfter(Container):
-    """Request for a recent beacon state. A node sends it when its peers have pruned the next beacon block that the node needs."""
+    """Request for a recent beacon state. A node sends it when its peers have pruned its next beacon block, or for a checkpoint start."""
 
     encoded_bytes_max: ClassVar[int] = 16
 

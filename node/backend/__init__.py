@@ -2,7 +2,8 @@
 
 `interface`, `beacon_interface` and `controls_interface` define the protocols that JSON-RPC is written against, and `values` their
 results. `node.backend.backend.NodeBackend` implements them from the core's heads, the node's store and the executors. `feed` pushes new
-heads and pooled transactions to subscriptions. `probes` builds the contents of /health and /ready.
+heads and pooled transactions to subscriptions. `probes` builds the contents of /health and /ready. `replays` estimates the time to
+catch up.
 
 Invariants:
 

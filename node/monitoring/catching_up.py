@@ -1,4 +1,4 @@
-"""Reports the progress of replays, and the history that a node has skipped (docs/guide/joining.md)."""
+"""Reports the progress of replays, and the history that a node has skipped (docs/guide/configuration.md#checkpoint-start)."""
 
 from __future__ import annotations
 

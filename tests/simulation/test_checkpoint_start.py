@@ -7,7 +7,9 @@ from node.core import records
 from node.core.chains.beacon.lineage import provable_block
 from node.core.history.bounds import beacon_begins, lineage_begins
 from node.core.sync import checkpoint_start
+from p2p.messages import CheckpointAfter
 from primitives.parameters import Committees
+from shardnet.simulator.node.folder import Folder
 from shardnet.simulator.world import QUICK_ECONOMY, World, newest_parameters
 
 EPOCH_LENGTH = 6
@@ -19,17 +21,16 @@ def height(node):
     return node.core.beacon.final_state.height
 
 
-def aged(blocks=30, nodes=4, shards=1, committees=Committees.EVERYONE, **options):
+def aged(blocks=30, **options):
     """Return a running network whose beacon committee has changed in its first three epochs."""
-    parameters = newest_parameters(shards, EPOCH_LENGTH, committees=committees, economy=QUICK_ECONOMY)
-    first = frozenset(range(nodes - 1))
-    world = World(1, nodes, shards, "none", "fast", "stand-in", parameters, first, observers_join_ms=NEVER_MS, **options)
+    parameters = newest_parameters(1, EPOCH_LENGTH, Committees.EVERYONE, QUICK_ECONOMY)
+    world = World(1, 4, 1, "none", "fast", "stand-in", parameters, frozenset({0, 1, 2}), observers_join_ms=NEVER_MS, **options)
     run_to(world, blocks)
     return world
 
 
 def run_to(world, blocks):
-    assert world.run_until(lambda: world.nodes[0].is_alive and height(world.nodes[0]) >= blocks, world.now_ms + 10 * LIMIT_MS)
+    assert world.run_until(lambda: world.nodes[0].is_alive and height(world.nodes[0]) >= blocks, 10 * LIMIT_MS)
 
 
 def start_from_checkpoint(world, node, source):
@@ -46,7 +47,7 @@ def reaches_head(world, node):
         chains = node.core.chains if node.is_alive else ()
         return len(chains) == len(heights) and all(chain.tree.head.info.height > heights[chain.number] for chain in chains)
 
-    return world.run_until(has_passed, world.now_ms + LIMIT_MS)
+    return world.run_until(has_passed, LIMIT_MS)
 
 
 def stored_heights(node):
@@ -54,6 +55,7 @@ def stored_heights(node):
     return [int.from_bytes(key[-8:], "big") for key in node.store.scan(prefix)]
 
 
+@pytest.mark.long
 def test_joiner_gets_no_block_below_its_trusted_root_and_can_lead_another_joiner():
     world = aged(observers=[(0,), (0,)])
     first, second = world.nodes[-2:]
@@ -74,19 +76,19 @@ def test_joiner_gets_no_block_below_its_trusted_root_and_can_lead_another_joiner
 
 def only_checkpoints_of(node):
     def screen(source, target, request, resume):
-        is_dropped = type(request).__name__ == "CheckpointAfter" and target != node.index
+        is_dropped = isinstance(request, CheckpointAfter) and target != node.index
         return (lambda response: resume(None)) if is_dropped else resume
 
     return screen
 
 
 @pytest.mark.long
-def test_validator_survives_a_crash_at_each_write_of_its_join_and_is_then_needed_for_the_quorum():
+def test_validator_survives_a_crash_at_each_stage_of_its_join_and_is_then_needed_for_the_quorum():
     world = aged(blocks=1)
     joiner = world.nodes[3]
     world.crash(joiner, NEVER_MS)
     run_to(world, 30)
-    joiner.folder = type(joiner.folder)(lambda shard: world.new_disk(shard, joiner.index), [0])
+    joiner.folder = Folder(lambda shard: world.new_disk(shard, joiner.index), [0])
     start_from_checkpoint(world, joiner, world.nodes[0])
     stages = (
         lambda: joiner.core.beacon.lineage_height > 0,
@@ -95,7 +97,7 @@ def test_validator_survives_a_crash_at_each_write_of_its_join_and_is_then_needed
         lambda: 0 in joiner.core.shards and joiner.core.shards[0].tree.head.info.height > 0,
     )
     for stage in stages:
-        assert world.run_until(lambda stage=stage: joiner.is_alive and stage(), world.now_ms + LIMIT_MS)
+        assert world.run_until(lambda stage=stage: joiner.is_alive and stage(), LIMIT_MS)
         world.crash(joiner, 500)
     assert reaches_head(world, joiner)
     assert stored_heights(joiner)[1] >= joiner.settings.trusted.height
@@ -104,7 +106,7 @@ def test_validator_survives_a_crash_at_each_write_of_its_join_and_is_then_needed
         committees = [committee_of(joiner.core.beacon.final_state, chain) for chain in (0, 1)]
         return all(one.has_quorum([at for at, member in enumerate(one.members) if member.index != 2]) for one in committees)
 
-    assert world.run_until(can_spare_a_node, world.now_ms + 10 * LIMIT_MS)
+    assert world.run_until(can_spare_a_node, 10 * LIMIT_MS)
     world.crash(world.nodes[2], NEVER_MS)
     for _ in range(3):
         assert reaches_head(world, joiner)
@@ -129,3 +131,17 @@ def test_node_skips_after_a_long_absence_but_not_after_a_short_one(has_new_root,
         assert reaches_head(world, node)
         assert (left_at + 5 not in stored_heights(node)) == has_skipped
     assert not world.checks.violations
+
+
+@pytest.mark.long
+def test_node_joins_while_a_shard_is_stalled_and_follows_it_afterwards():
+    world = aged(blocks=20, observers=[(0,)])
+    node = world.nodes[-1]
+    world.network.stalled.add(0)
+    run_to(world, 30)
+    start_from_checkpoint(world, node, world.nodes[0])
+    crosslinked = world.nodes[0].core.beacon.final_state.shards[0].height
+    assert world.run_until(lambda: 0 in node.core.shards and node.core.shards[0].tree.head.info.height >= crosslinked, LIMIT_MS)
+    world.network.stalled.clear()
+    assert reaches_head(world, node)
+    assert stored_heights(node)[1] >= node.settings.trusted.height

@@ -7,5 +7,6 @@
 - `joiners` delays pruning while a peer downloads a shard's state.
 
 Invariant: pruning never deletes a beacon committee's last block, that block's finalization, or the proof of the next committee.
-Receipt proofs, bridges and new nodes need these records to verify every committee change since genesis.
+Receipt proofs, bridges and new nodes need these records to verify every committee change since genesis. A node that started from a
+checkpoint on request has them only from its trusted block on (`bounds.lineage_begins`).
 """

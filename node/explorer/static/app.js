@@ -128,12 +128,17 @@ async function refresh() {
   }
 }
 
+function replayText({ currentBlock, highestBlock, secondsLeft }) {
+  const left = secondsLeft ? `, with about ${Math.ceil(int(secondsLeft) / 60)} min left` : "";
+  return ` It has replayed ${int(currentBlock)} of ${int(highestBlock)} blocks${left}.`;
+}
+
 function stateOf(network) {
   if (!network.status) return ["none"];
   if (network.error instanceof CallRefused) return ["bad", "The node refuses to answer.", visible(network.error.message)];
   if (network.failures) return ["bad", "The node does not answer.", `${app.rpc.base} is asked again until it does; what is shown is the last that was heard.`];
   if (!network.status.ready && !int(network.status.peers)) return ["bad", "This node is cut off.", "It has no peers, so it cannot tell whether newer blocks exist; its log says why."];
-  if (!network.status.ready) return ["wait", "This node is catching up.", "Newer blocks may exist."];
+  if (!network.status.ready) return ["wait", "This node is catching up.", `Newer blocks may exist.${(network.status.replaying ?? []).slice(-1).map(replayText).join("")}`];
   if (current?.failed) return ["wait", "This view is not up to date.", visible(current.failed.message)];
   const limit = STALL_SECONDS * 1000 + 3 * app.config.idleBlockTimeMs;
   if (!app.config.minesOnDemand && Date.now() - network.lastGrowth > limit) return ["wait", "No new blocks.", "No chain has grown for a while. A third of the validators or more may be offline, or their machines are too busy."];

@@ -54,8 +54,8 @@ def forging(**fields):
 
 
 class Joiner:
-    def __init__(self, store=None, trusted=None, **peers):
-        self.trusted = trusted
+    def __init__(self, store=None, trusted=None, checkpoint_start=False, **peers):
+        self.trusted, self.checkpoint_start, self.observed = trusted, checkpoint_start, []
         self.store, self.peers, self.now_ms = store or SimulatedStore(), peers, 0
         self.blamed, self.asked, self.published = set(), [], []
         self.start()
@@ -75,6 +75,7 @@ class Joiner:
             scan=self.store.scan,
             now=self.now,
             trusted=self.trusted,
+            checkpoint_start=self.checkpoint_start,
         )
         self.perform(self.core.start())
         for peer in self.peers:
@@ -97,6 +98,8 @@ class Joiner:
             match effect:
                 case fx.Penalize(peer):
                     self.blamed.add(peer)
+                case fx.Observe(name):
+                    self.observed.append(name)
                 case fx.Publish():
                     self.published += getattr(effect.message, "votes", ())
                 case fx.SendRequest(request_id, peer, request):
