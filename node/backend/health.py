@@ -10,7 +10,7 @@ from node.core.chains.shard.chain import ShardChain
 from node.core.core import Core
 from node.core.effects import Now
 from node.core.history.bounds import beacon_begins
-from node.core.sync.checkpoint_start import NO_CHECKPOINT
+from node.core.history.checkpoint_start import NO_CHECKPOINT
 from primitives.parameters import Parameters
 
 STALL_VIEWS = 8

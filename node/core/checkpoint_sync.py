@@ -17,9 +17,9 @@ from node.core.chains.beacon.lineage import Lineage
 from node.core.chains.beacon.records import decode_block
 from node.core.context import Context
 from node.core.effects import Peer
+from node.core.history.checkpoint_start import RETRY_MS
 from node.core.history.checkpoints import decode_state
 from node.core.history.gaps import Gaps
-from node.core.sync.checkpoint_start import RETRY_MS
 from node.core.sync.fetch import PendingRequest
 from node.core.sync.patience import TIMEOUT_MS, Patience
 from node.core.sync.ranges import is_far

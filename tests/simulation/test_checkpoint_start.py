@@ -5,8 +5,8 @@ import pytest
 from consensus.beacon.committees import committee_of
 from node.core import records
 from node.core.chains.beacon.lineage import provable_block
+from node.core.history import checkpoint_start
 from node.core.history.bounds import beacon_begins, lineage_begins
-from node.core.sync import checkpoint_start
 from p2p.messages import CheckpointAfter
 from primitives.parameters import Committees
 from shardnet.simulator.node.folder import Folder

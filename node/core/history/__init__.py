@@ -3,6 +3,7 @@
 - `bounds` reports the oldest stored beacon block, and which beacon blocks the shards still need.
 - `pruning` lists the records to delete. `node.driver.pruning` writes its batches.
 - `checkpoints` saves, recomputes and serves a beacon state. `node.core.checkpoint_sync` is the receiving side.
+- `checkpoint_start` says when the operator wants a checkpoint, although peers have the blocks.
 - `gaps` remembers the blocks that a checkpoint skipped. `node.core.backfill` fetches them.
 - `joiners` delays pruning while a peer downloads a shard's state.
 

@@ -3,7 +3,6 @@
 Invariant: an honest node catches up as long as it can reach one honest, synced peer.
 
 - `planner` decides, per chain, between a range of blocks, a state sync and a checkpoint. It also says whether the chain is behind.
-- `checkpoint_start` says when the operator wants a checkpoint, although peers have the blocks.
 - `sources` ranks the peers by what they deliver, and `ranges` verifies and queues their blocks.
 - `range_requests` fits ranges to the link and looks for a finalization, and `runs` collects the blocks before it.
 - `patience`, `search` and `postponement` are the timers for asking another peer, for skipping, and for awaiting skipped blocks.

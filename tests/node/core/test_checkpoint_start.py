@@ -13,8 +13,8 @@ from node.core import records
 from node.core.chains.beacon.lineage import provable_block
 from node.core.chains.beacon.records import decode_block
 from node.core.history import checkpoints
+from node.core.history.checkpoint_start import WAIT_MS
 from node.core.history.checkpoints import checkpoint_page
-from node.core.sync.checkpoint_start import WAIT_MS
 from node.driver.store import NodeStore
 from p2p.messages import BlocksByRange
 from primitives.errors import InvalidConfig, InvalidQuery, QueryReason

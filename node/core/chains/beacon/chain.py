@@ -25,8 +25,8 @@ from node.core.chains.tree import BlockEntry, Status
 from node.core.chains.upgrades import Upgrades, encoded_version
 from node.core.context import Context
 from node.core.effects import Peer
+from node.core.history.checkpoint_start import CheckpointStart
 from node.core.receipts.outgoing import Outgoing
-from node.core.sync.checkpoint_start import CheckpointStart
 from node.core.sync.planner import Position
 from primitives.blocks import BeaconBlock, Evidence, ShardReference
 from primitives.errors import BlockReason, InvalidBlock
