@@ -87,6 +87,9 @@ async def _run_node(
     snapshots = wiring.recover_snapshots(config, identity)
     losses = wiring.make_losses(config, identity)
     store = losses.open_store(is_compact=config.storage == "compact" and not identity.genesis.parameters.developer_controls)
+    if "storage" in config.model_fields_set and store.is_compact != (config.storage == "compact"):
+        reason = "the databases are compact, which is permanent" if store.is_compact else "a development chain keeps the full format"
+        _LOG.warning(LogEvent("storage_ignored", storage=config.storage, reason=reason))
     if store.is_compact:  # The folder stays compact, also in the shard databases that it gets later.
         config = config.model_copy(update={"storage": "compact"})
     shards = wiring.shards_at_start(config, identity, store)

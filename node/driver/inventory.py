@@ -29,6 +29,8 @@ class Inventory:
 
     folder: Path
     has_store: bool = False
+    is_compact: bool = False
+    """True if the store has compact records, so that the node writes that format whatever its setting says."""
     has_later_validators: bool = False
     """True if validators that joined after the genesis vote, according to the store."""
     refusal: str | None = None
@@ -82,6 +84,7 @@ def _read_store(found: Inventory, genesis: Genesis) -> None:
         store = NodeStore(database, genesis.root, str(found.folder / STORE))
         state = final_state(store, genesis.parameters)
         found.has_store = True
+        found.is_compact = store.is_compact
         found.has_later_validators = not runs_all_validators(range(len(genesis.validators)), genesis, state)
         for shard in range(genesis.parameters.shard_count):
             found.reached[shard] = final_height(store, state, shard)

@@ -18,13 +18,10 @@ if TYPE_CHECKING:
     from node.driver.inventory import Inventory
 
 
-def require_intact_copies(layout: Layout, options: Options) -> list[str]:
-    """Raise `NetworkFailed` if a database is damaged, or is intact on no node. Return a warning if some must catch up from peers.
-
-    The only node of a network checks itself. If other machines run some of the nodes, they may have the intact copies.
-    """
+def take_inventories(layout: Layout, options: Options) -> dict[int, Inventory]:
+    """Return the state of each node's databases, by node. Return none for the only node of a network, which checks itself."""
     if options.nodes == 1:
-        return []
+        return {}
     with long_lived():
         from node.driver.inventory import take_inventory  # slow to import, and a new network does not need it
         from node.hosting.genesis import load_genesis
@@ -32,8 +29,15 @@ def require_intact_copies(layout: Layout, options: Options) -> list[str]:
     try:
         genesis = load_genesis(layout.genesis)
     except UserError:
-        return []  # every node reports this before it opens a database
-    nodes = [take_inventory(layout.node(node), genesis) for node in options.here]
+        return {}  # every node reports this before it opens a database
+    return {node: take_inventory(layout.node(node), genesis) for node in options.here}
+
+
+def require_intact_copies(layout: Layout, options: Options, nodes: list[Inventory]) -> list[str]:
+    """Raise `NetworkFailed` if a database is damaged, or is intact on no node. Return a warning if some must catch up from peers.
+
+    If other machines run some of the nodes, they may have the intact copies.
+    """
     if options.only is None and (lost := lost_databases(nodes, options.shards)):
         raise NetworkFailed(f"{'; '.join(lost)}, and no peer has a copy: {restore_advice(f'each {layout.folder}/node-N')}")
     if damaged := damaged_databases(nodes):

@@ -22,7 +22,7 @@ from primitives.errors import ControlReason, InvalidControl, StartupRefused
 from primitives.votes import Instance, base_certificate
 from shard.database import LevelDatabase
 from shard.executor.store import schema
-from shardnet.cluster.copies import require_intact_copies
+from shardnet.cluster.copies import require_intact_copies, take_inventories
 from shardnet.cluster.fleet import NetworkFailed
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
@@ -30,6 +30,10 @@ from tests.damage import damage
 
 VOTE = Persist(b"~vote", b"1")
 FINAL_BLOCK = Persist(head_key(0), HeadRecord(bytes(32), 7, base_certificate(Instance(0, 0), bytes(32))).encode())
+
+
+def check_copies(layout: Layout, options: Options) -> list[str]:
+    return require_intact_copies(layout, options, list(take_inventories(layout, options).values()))
 
 
 class Stopped:
@@ -206,18 +210,18 @@ def test_damaged_snapshot_is_not_restored(alone):
 
 def test_network_is_refused_only_if_no_node_has_an_intact_store(among_peers):
     network = among_peers.layout, among_peers.options
-    require_intact_copies(*network)
+    check_copies(*network)
     among_peers.run(VOTE)
     shutil.copytree(among_peers.folder / "node", among_peers.layout.node(1) / "node")
     damage(among_peers.folder, "node/*.log", "missing", among_peers.folder)
     with pytest.raises(NetworkFailed, match=r"node-0/node is damaged .*: move this folder aside"):
-        require_intact_copies(*network)
+        check_copies(*network)
     damage(among_peers.layout.node(1), "node/*.log", "missing", among_peers.folder)
     with pytest.raises(NetworkFailed, match="node/ is damaged, older or missing on every node"):
-        require_intact_copies(*network)
+        check_copies(*network)
     damage(among_peers.layout.folder, "node-*/node", "missing", among_peers.folder)
     with pytest.raises(NetworkFailed, match="node/ is missing on every node"):
-        require_intact_copies(*network)
+        check_copies(*network)
 
 
 def end_shard_at(folder: Path, height: int) -> None:
@@ -239,16 +243,14 @@ def test_network_whose_shard_is_older_on_every_node_is_refused_every_time(among_
     among_peers.run(FINAL_BLOCK)
     end_shard_at(among_peers.folder, 7)
     peer = copy_to_peer(among_peers)
-    assert require_intact_copies(*network) == []
+    assert check_copies(*network) == []
     (peer / "shard-0").rename(peer / "shard-0.next")  # a crash in the middle of a switch
     end_shard_at(among_peers.folder, 2)
-    assert require_intact_copies(*network) == [
-        f"{among_peers.folder}/shard-0 ends at block 2, but block 7 was final: catching up from peers"
-    ]
+    assert check_copies(*network) == [f"{among_peers.folder}/shard-0 ends at block 2, but block 7 was final: catching up from peers"]
     end_shard_at(peer, 6)
     for _ in range(2):
         with pytest.raises(NetworkFailed, match=r"shard-0/ is damaged, older or missing on every node .* restore it from a backup"):
-            require_intact_copies(*network)
+            check_copies(*network)
 
 
 def test_network_whose_store_is_older_on_every_node_is_refused_every_time(among_peers):
@@ -257,7 +259,7 @@ def test_network_whose_store_is_older_on_every_node_is_refused_every_time(among_
     copy_to_peer(among_peers)
     for _ in range(2):
         with pytest.raises(NetworkFailed, match=r"node/ is damaged, older or missing on every node \(.* is older than"):
-            require_intact_copies(among_peers.layout, among_peers.options)
+            check_copies(among_peers.layout, among_peers.options)
 
 
 def test_all_damaged_databases_are_named_at_once(among_peers):
@@ -267,10 +269,10 @@ def test_all_damaged_databases_are_named_at_once(among_peers):
     peer = copy_to_peer(among_peers)
     damage(peer, "*/*.log", "missing", peer)
     with pytest.raises(NetworkFailed, match=r"node-1/node is damaged .*node-1/shard-0 is damaged .* move these folders aside"):
-        require_intact_copies(*network)
+        check_copies(*network)
     for name in ("node", "shard-0"):
         (peer / name).rename(peer / f"aside-{name}")
-    assert require_intact_copies(*network) == [f"{peer}/node is missing: catching up from peers"]
+    assert check_copies(*network) == [f"{peer}/node is missing: catching up from peers"]
 
 
 def test_shard_lacks_final_blocks_until_it_reaches_the_crosslink_of_its_start(among_peers):

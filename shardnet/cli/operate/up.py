@@ -7,6 +7,7 @@ import os
 import shutil
 import sys
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -25,7 +26,7 @@ from shardnet.client.format import counted
 from shardnet.client.hints import own_command
 from shardnet.cluster.accounts.choosing import resume_accounts
 from shardnet.cluster.accounts.stored import PUBLIC, Accounts, is_funded
-from shardnet.cluster.copies import require_intact_copies
+from shardnet.cluster.copies import require_intact_copies, take_inventories
 from shardnet.cluster.environment import PREFIX
 from shardnet.cluster.fork_options import require_same_forks
 from shardnet.cluster.generation.access import allows_any_origin, store_settings, supply_faucet_keys
@@ -34,7 +35,15 @@ from shardnet.cluster.generation.forgery import describe_committees, describe_fo
 from shardnet.cluster.generation.growth import configured_nodes, describe_growth
 from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, store_keep
 from shardnet.cluster.generation.rebuild import rebuild_nodes
-from shardnet.cluster.generation.storage import STORAGE_VARIABLE, is_development_chain
+from shardnet.cluster.generation.storage import (
+    COMPACT,
+    FULL,
+    STORAGE_VARIABLE,
+    configured_compact,
+    is_development_chain,
+    refuse_full,
+    restore_compact,
+)
 from shardnet.cluster.generation.year import describe_year
 from shardnet.cluster.given import fresh_options, merge_options, new_options
 from shardnet.cluster.layout import NODE_OPTIONS, Layout, Options, how_to_start, is_same_place, read_hosts, read_options
@@ -99,7 +108,7 @@ def up(
         options = fresh_options(layout, given) if stored is None else merge_options(stored, given)
         options.check()
         _check_keep(layout, options, stored, "keep" in given)
-        options = with_usable_storage(options, options.nodes == 1 if stored is None else is_development_chain(layout))
+        options = _check_storage(layout, options, stored)
         accounts = _check_accounts(layout, options, stored, mnemonic, funding)
         misbehaving = parse_personas(personas, options.nodes)
         for node in misbehaving:
@@ -109,7 +118,7 @@ def up(
 
             check_personas(misbehaving, options.nodes, slashed_nodes(layout, options))
         require_free_ports(options)
-        followers = [] if stored is None else _check_and_rebuild(layout, stored)
+        followers = [] if stored is None else _check_and_rebuild(layout, stored, given.get("storage"))
         if fresh:
             _clear(layout, yes)
         require_room(layout.folder)
@@ -117,8 +126,7 @@ def up(
         if stored is not None and "keep" in given:
             store_keep(layout, options)
         _apply_settings(layout, options, [name for name in NODE_OPTIONS if name in given], accounts)
-        for warning in update_configs(layout, options, misbehaving, log_format):
-            click.echo(f"warning: {printable(warning)}", err=True)
+        _warn(update_configs(layout, options, misbehaving, log_format))
         _warn_of_access(layout, options, accounts)
         warn_of_low_gas_limit(options)
         warn_of_ignored_variables()
@@ -170,6 +178,15 @@ def _check_keep(layout: Layout, options: Options, stored: Options | None, is_giv
         check_other_keeps(None if stored is None else layout, options, os.environ)
 
 
+def _check_storage(layout: Layout, options: Options, stored: Options | None) -> Options:
+    """Return the options with the storage format that the network can have. Warn if a development chain is set to another."""
+    if stored is None:
+        return with_usable_storage(options, options.nodes == 1)
+    if not is_development_chain(layout):
+        return options
+    return with_usable_storage(replace(options, storage=COMPACT) if configured_compact(layout, options) else options, True)
+
+
 def _check_accounts(
     layout: Layout, options: Options, stored: Options | None, mnemonic: str | None, funding: Path | None
 ) -> Accounts | None:
@@ -205,11 +222,21 @@ def _warn_of_access(layout: Layout, options: Options, accounts: Accounts | None)
         click.echo("warning: any web page that you open can reset these chains: prevent that with --no-cors or --allow-origin", err=True)
 
 
-def _check_and_rebuild(layout: Layout, stored: Options) -> list[int]:
-    """Check that an existing network can resume, and recreate its missing files. Return the nodes that have lost their validator keys."""
-    for warning in require_intact_copies(layout, stored):
+def _check_and_rebuild(layout: Layout, stored: Options, storage: str | None) -> list[int]:
+    """Check that an existing network can resume with the given `storage`, and repair its files. Return the nodes that lost their keys."""
+    inventories = take_inventories(layout, stored)
+    compact = [node for node, inventory in inventories.items() if inventory.is_compact]
+    if storage == FULL:
+        refuse_full(layout, compact)
+    _warn(require_intact_copies(layout, stored, list(inventories.values())))
+    followers = rebuild_nodes(layout, stored)
+    _warn(restore_compact(layout, stored, compact))
+    return followers
+
+
+def _warn(warnings: list[str]) -> None:
+    for warning in warnings:
         click.echo(f"warning: {printable(warning)}", err=True)
-    return rebuild_nodes(layout, stored)
 
 
 def _run(layout: Layout, options: Options, as_json: bool) -> None:
