@@ -7,6 +7,7 @@ import os
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
@@ -206,8 +207,9 @@ class LevelDatabase:
 
     def iterate(self, start: bytes, stop: bytes, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
         try:
-            with self._level.iterator(start=start, stop=stop, reverse=reverse, verify_checksums=True) as iterator:
-                yield from iterator
+            # Going backwards, plyvel skips the key `start` if it is the only one in the range. So that bound is checked here.
+            with self._level.iterator(start=None if reverse else start, stop=stop, reverse=reverse, verify_checksums=True) as iterator:
+                yield from takewhile(lambda item: item[0] >= start, iterator) if reverse else iterator
         except plyvel.Error as error:
             raise self._unreadable(error) from error
 

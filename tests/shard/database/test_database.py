@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import itertools
 import shutil
 import subprocess
 import sys
@@ -29,6 +30,15 @@ def test_iteration_returns_the_latest_written_values_in_key_order(database):
     assert database.get(b"gone") is None
     assert list(database.iterate(b"a", b"z")) == [(b"a", b"1"), (b"b", b"2"), (b"c", b"4")]
     assert list(database.iterate(b"a", b"c", reverse=True)) == [(b"b", b"2"), (b"a", b"1")]
+
+
+def test_every_range_yields_its_keys_in_both_directions(database):
+    keys = [b"b", b"d", b"dd", b"f"]
+    database.write_batch([(key, b"") for key in keys], sync=False)
+    for start, stop in itertools.product([*keys, b"a", b"c", b"e", b"g"], repeat=2):
+        wanted = [(key, b"") for key in keys if start <= key < stop]
+        assert list(database.iterate(start, stop)) == wanted
+        assert list(database.iterate(start, stop, reverse=True)) == wanted[::-1], (start, stop)
 
 
 def test_an_iteration_does_not_see_later_writes(database):
