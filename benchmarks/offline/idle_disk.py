@@ -1,8 +1,9 @@
 """Measures the disk growth of an idle network whose ring buffers are full (docs/reference/performance.md#disk).
 
-Every shard block writes three words to the ring buffers of EIP-4788 and EIP-2935. Their trie nodes are most of the growth, and get larger
-until the buffers are full, after 11 idle hours. A real node accepts no edit of these contracts. So a simulated network, with the real
-executor and real signatures, starts with full buffers. The records that one node adds are written to LevelDB, and compacted.
+Every shard block writes three words to the ring buffers of EIP-4788 and EIP-2935. In the full storage format, their trie nodes are most
+of the growth, and get larger until the buffers are full, after 11 idle hours. A real node accepts no edit of these contracts. So a
+simulated network, with the real executor and real signatures, starts with full buffers. The records that one node adds are written to
+LevelDB, and compacted.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from typing import NamedTuple
 from unittest.mock import patch
 
 from benchmarks.statistics import Figure
+from node.driver.compact_records import COMPACT_BLOCK_BYTES
 from node.hosting.predeployed import PREDEPLOYED
 from primitives.genesis import Genesis, GenesisAccount
 from primitives.parameters import Committees, Parameters
@@ -23,10 +25,12 @@ from primitives.settings.retention import is_unlimited
 from shard import system
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES
 from shard.database import Item, LevelDatabase, MemoryDatabase
+from shard.database.level import TABLE_BLOCK_BYTES
 from shard.engine.origin import HISTORY_SLOTS
 from shard.executor.store.schema import STATE_TABLE
 from shardnet.cluster.accounts.stored import PUBLIC
 from shardnet.cluster.fork_options import fork_parameters
+from shardnet.cluster.generation.storage import COMPACT
 from shardnet.cluster.layout import Options
 from shardnet.simulator.executors.reference import ReferenceDisk, ReferenceExecutor
 from shardnet.simulator.world import GENESIS_TIME, World
@@ -75,8 +79,8 @@ def _aged_records(genesis: Genesis, shard: int) -> dict[bytes, bytes]:
 class _AgedDisk(ReferenceDisk):
     """A shard's database that starts with `records`. Their trie nodes stay outside it, because its scans sort all keys."""
 
-    def __init__(self, genesis: Genesis, shard: int, records: dict[bytes, bytes]) -> None:
-        super().__init__(genesis, shard, ENGINE)
+    def __init__(self, genesis: Genesis, shard: int, records: dict[bytes, bytes], *, is_compact: bool) -> None:
+        super().__init__(genesis, shard, ENGINE, is_compact)
         self._records = records
         self.write_batch([(key, value) for key, value in records.items() if not key.startswith(STATE_TABLE)], sync=True)
 
@@ -99,7 +103,10 @@ class _AgedWorld(World):
             base_fee_initial=IDLE_BASE_FEE_WEI,
         )
         self._records: dict[int, dict[bytes, bytes]] = {}
+        self._is_compact = options.storage == COMPACT
         super().__init__(1, options.validators, options.shards, "none", signatures="bls", executors=ENGINE, parameters=parameters)
+        # Only this node is measured.
+        self.nodes[0].settings.is_compact = self._is_compact
 
     def _make_genesis(self, parameters: Parameters, key_seeds: Sequence[bytes]) -> Genesis:
         funded = [GenesisAccount(address=bytes.fromhex(address[2:]), balance=wei) for address, wei in PUBLIC.balances.items()]
@@ -108,7 +115,7 @@ class _AgedWorld(World):
     def new_disk(self, shard: int, node: int = 0) -> ReferenceDisk:
         if shard not in self._records:
             self._records[shard] = _aged_records(self.genesis, shard)
-        return _AgedDisk(self.genesis, shard, self._records[shard])
+        return _AgedDisk(self.genesis, shard, self._records[shard], is_compact=self._is_compact and node == 0)
 
     def idle(self, blocks: float) -> None:
         """Let `blocks` idle block times pass."""
@@ -127,12 +134,12 @@ class _Additions:
         self._expiring = expiring
         self._old_keys = set(database.copy())
 
-    def bytes_on_disk(self, *, compresses: bool) -> int:
+    def bytes_on_disk(self, *, compresses: bool, block_bytes: int = TABLE_BLOCK_BYTES) -> int:
         """Return the size of the records in a compacted LevelDB."""
         records = self._database.copy().items()
         added: list[Item] = [(key, value) for key, value in records if key not in self._old_keys and key[0] not in self._expiring]
         with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
-            with closing(LevelDatabase(Path(folder), compresses=compresses)) as database:
+            with closing(LevelDatabase(Path(folder), compresses=compresses, block_bytes=block_bytes)) as database:
                 database.write_batch(added, sync=False)
                 database.reclaim()
                 database.await_reclaim()
@@ -155,11 +162,12 @@ def measure_growth(options: Options, blocks: int) -> Growth:
         shards.append(_Additions(executor.store.database, EXPIRING_SHARD_TABLES))
     world.idle(blocks)
     days = blocks * options.idle_block_time_ms / 86_400_000
-    return Growth(store.bytes_on_disk(compresses=True) / days, sum(shard.bytes_on_disk(compresses=not prunes) for shard in shards) / days)
+    store_bytes = store.bytes_on_disk(compresses=True, block_bytes=COMPACT_BLOCK_BYTES if options.storage == COMPACT else TABLE_BLOCK_BYTES)
+    return Growth(store_bytes / days, sum(shard.bytes_on_disk(compresses=not prunes) for shard in shards) / days)
 
 
 def measure_idle_disk() -> list[Figure]:
-    """Measure the daily disk growth of an idle default network."""
-    options = Options()
-    per_day = options.nodes * sum(measure_growth(options, BLOCKS))
-    return [Figure(NAME, "databases of an idle default network, without keep", per_day / 1e6, "MB per day")]
+    """Measure the daily disk growth of an idle default network, in both storage formats."""
+    label = "databases of an idle default network, without keep"
+    cases = {label: Options(), f"{label}, with compact storage": Options(storage=COMPACT)}
+    return [Figure(NAME, name, each.nodes * sum(measure_growth(each, BLOCKS)) / 1e6, "MB per day") for name, each in cases.items()]

@@ -16,18 +16,33 @@ from primitives.settings.retention import KEEP_ALL, is_unlimited, kept_blocks, p
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.forgery import DAY_MS
 from shardnet.cluster.generation.keep import KEEP_VARIABLE
+from shardnet.cluster.generation.storage import COMPACT
 from shardnet.cluster.layout import Layout, Options
 
-STORE_BYTES = (560, 570, 4.5)
-"""Bytes per beacon block in a node's store: fixed, per shard, and per pair of shards. They include the certificates of all chains."""
+
+class Sizes(NamedTuple):
+    """The bytes on disk of one storage format."""
+
+    store: tuple[float, ...]
+    """Per beacon block in a node's store: fixed, per shard, and per pair of shards. They include the certificates of all chains."""
+    shard: tuple[float, ...]
+    """Per empty shard block: fixed, and per shard of the network."""
+    pruned_shard: tuple[float, ...]
+    """The same on a pruning node, which stamps its trie nodes and does not compress its shards."""
+    timestamp_share: float
+    """Share of a shard block's bytes that a block saves if it repeats its parent's timestamp."""
+    shard_epoch: int = 0
+    """Further bytes per epoch in a shard, whose state then changes outside the ring buffers."""
+    ring_log: int = 0
+    """The entries of a shard's ring log that pruning keeps beyond `keep`."""
+
+
+FULL_SIZES = Sizes(store=(560, 570, 4.5), shard=(6800, 12), pruned_shard=(9100, 145), timestamp_share=0.3)
+COMPACT_SIZES = Sizes(
+    store=(610, 280, 5.1), shard=(660, 12), pruned_shard=(1530, 145), timestamp_share=0.15, shard_epoch=2300, ring_log=7_000_000
+)
 EPOCH_BYTES = 700
 """Further bytes per epoch in a node's store."""
-SHARD_BYTES = (6800, 12)
-"""Bytes per empty shard block: fixed, and per shard of the network."""
-PRUNED_SHARD_BYTES = (9100, 145)
-"""`SHARD_BYTES` on a pruning node, which stamps its trie nodes and does not compress them."""
-TIMESTAMP_SHARE = 0.3
-"""Share of a shard block's bytes that a block saves if it repeats its parent's timestamp."""
 KEPT_PERIODS_MAX = 1.2
 """History just before a round of pruning, in multiples of `keep`."""
 
@@ -38,24 +53,37 @@ class NodeStorage(NamedTuple):
     shards: int
     """Number of shards that the node hosts permanently. The others are deleted whenever its validators leave their committees."""
     keep: str
+    is_compact: bool = False
+
+    @property
+    def sizes(self) -> Sizes:
+        return COMPACT_SIZES if self.is_compact else FULL_SIZES
 
 
 def bytes_per_day(options: Options, node: NodeStorage) -> float:
     """Return the bytes that an idle day adds to a node's databases, before any pruning."""
+    sizes = node.sizes
     store, shard = (
-        sum(size * options.shards**power for power, size in enumerate(sizes))
-        for sizes in (STORE_BYTES, SHARD_BYTES if is_unlimited(node.keep) else PRUNED_SHARD_BYTES)
+        sum(size * options.shards**power for power, size in enumerate(terms))
+        for terms in (sizes.store, sizes.shard if is_unlimited(node.keep) else sizes.pruned_shard)
     )
     store += EPOCH_BYTES / (options.epoch_length + 1)
+    shard += sizes.shard_epoch / (options.epoch_length + 1)
     repeating = max(0, 1 - options.idle_block_time_ms / 1000)
     # The end of an epoch costs about one more block.
     blocks = DAY_MS / options.idle_block_time_ms * (1 + 1 / options.epoch_length)
-    return float(blocks * (store + node.shards * shard * (1 - TIMESTAMP_SHARE * repeating)))
+    return float(blocks * (store + node.shards * shard * (1 - sizes.timestamp_share * repeating)))
 
 
 def new_nodes(options: Options) -> list[NodeStorage]:
     """Return the settings of a new network's nodes. Node 0 hosts all shards."""
-    return [NodeStorage(options.shards, options.keep), *[NodeStorage(_lasting_seats(options), options.keep)] * (options.nodes - 1)]
+    first = NodeStorage(options.shards, options.keep, _is_compact(options, options.storage))
+    return [first, *[first._replace(shards=_lasting_seats(options))] * (options.nodes - 1)]
+
+
+def _is_compact(options: Options, storage: object) -> bool:
+    """Return whether a node with the setting `storage` writes the compact format. A network of one node is a development chain."""
+    return storage == COMPACT and options.nodes > 1
 
 
 def configured_nodes(layout: Layout, options: Options, environment: Mapping[str, str]) -> list[NodeStorage]:
@@ -68,7 +96,7 @@ def configured_nodes(layout: Layout, options: Options, environment: Mapping[str,
             keep = environment.get(KEEP_VARIABLE, str(config.get("keep", KEEP_ALL)))
             if not is_unlimited(keep):
                 parse_keep(keep)
-            nodes.append(NodeStorage(max(seats, len(config.get("shards", ()))), keep))
+            nodes.append(NodeStorage(max(seats, len(config.get("shards", ()))), keep, _is_compact(options, config.get("storage"))))
     return nodes
 
 
@@ -86,19 +114,26 @@ def _lasting_seats(options: Options) -> int:
 
 def describe_growth(options: Options, nodes: Sequence[NodeStorage]) -> list[str]:
     """Return a line on the nodes that keep all history, and one on those that prune. Omit a line that applies to no node."""
-    growing = [bytes_per_day(options, node) for node in nodes if is_unlimited(node.keep)]
-    bounded = [bytes_per_day(options, node) * _kept_days(options, node.keep) for node in nodes if not is_unlimited(node.keep)]
-    slower = "create the network with a longer --idle-block-time"
+    growing = [node for node in nodes if is_unlimited(node.keep)]
+    bounded = [node for node in nodes if not is_unlimited(node.keep)]
     lines = []
     if growing:
-        lines.append(f"without --keep, idle chains add about {_total(growing, ' of disk per day')}: add --keep 24h, or {slower}")
+        total = _total([bytes_per_day(options, node) for node in growing], " of disk per day")
+        lines.append(f"without --keep, idle chains add about {total}: add --keep 24h, {_other_remedies(options, growing)}")
     if bounded:
-        lines.append(f"with --keep, idle history levels off at about {_total(bounded, ' of disk')}: for less, lower --keep, or {slower}")
+        total = _total([_kept_bytes(options, node) for node in bounded], " of disk")
+        lines.append(f"with --keep, idle history levels off at about {total}: for less, lower --keep, {_other_remedies(options, bounded)}")
     return lines
 
 
-def _kept_days(options: Options, keep: str) -> float:
-    return max(KEPT_PERIODS_MAX * 1000 * parse_keep(keep), kept_blocks(options) * options.idle_block_time_ms) / DAY_MS
+def _other_remedies(options: Options, nodes: Sequence[NodeStorage]) -> str:
+    may_compact = _is_compact(options, COMPACT) and not all(node.is_compact for node in nodes)
+    return f"use --storage {COMPACT}, " * may_compact + "or create the network with a longer --idle-block-time"
+
+
+def _kept_bytes(options: Options, node: NodeStorage) -> float:
+    kept_ms = max(KEPT_PERIODS_MAX * 1000 * parse_keep(node.keep), kept_blocks(options) * options.idle_block_time_ms)
+    return bytes_per_day(options, node) * kept_ms / DAY_MS + node.shards * node.sizes.ring_log
 
 
 def _total(sizes: Sequence[float], suffix: str) -> str:

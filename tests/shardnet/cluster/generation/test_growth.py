@@ -20,6 +20,7 @@ def statement(**values):
     [
         (Options(), [2] * 4),
         (Options(committees="sampled"), [2] * 4),
+        (Options(storage="compact"), [2] * 4),
         (Options(nodes=8), [2] + [0] * 7),
         (Options(nodes=2, validators_per_node=12, committees="sampled"), [2] * 2),
     ],
@@ -38,6 +39,14 @@ def test_invalid_configuration_is_left_for_its_node_to_report(text, tmp_path):
     assert describe_growth(options, configured_nodes(Layout(tmp_path), options, {})) == []
 
 
+@pytest.mark.parametrize("keep", ["all", "24h"])
+def test_compact_storage_is_recommended_only_where_it_would_help(keep):
+    assert "--storage compact" in statement(keep=keep)
+    assert "--storage" not in statement(keep=keep, storage="compact")
+    assert "--storage" not in statement(keep=keep, nodes=1)
+    assert statement(keep=keep, nodes=1, storage="compact") == statement(keep=keep, nodes=1)
+
+
 def test_kept_history_includes_a_round_of_pruning_and_the_blocks_that_always_stay():
     assert KEPT_PERIODS_MAX == 1 + 1 / ROUNDS_PER_PERIOD
     assert statement(keep="2m") == statement(keep="8m") != statement(keep="20m")
@@ -46,7 +55,12 @@ def test_kept_history_includes_a_round_of_pruning_and_the_blocks_that_always_sta
 @pytest.mark.parametrize(
     ("page", "values"),
     [(page, values) for page in ("sizing", "compose") for values in ({}, {"keep": "24h"}, {"idle_block_time_ms": 60_000})]
-    + [("sizing", {"nodes": 8}), ("sizing", {"shards": 32}), ("kubernetes", {"nodes": 1})],
+    + [("sizing", {"nodes": 8}), ("sizing", {"shards": 32}), ("kubernetes", {"nodes": 1})]
+    + [
+        ("sizing", {"storage": "compact", **values})
+        for values in ({"keep": "24h"}, {"idle_block_time_ms": 60_000}, {"nodes": 8}, {"shards": 32})
+    ]
+    + [(page, {"storage": "compact"}) for page in ("sizing", "compose")],
 )
 def test_manual_gives_the_printed_sizes(page, values):
     size = statement(**values).partition("about")[2].partition(" of disk")[0]
