@@ -143,7 +143,7 @@ class HealthMonitor:
         if chain is not beacon and beacon.is_behind:
             return "it waits for the beacon chain"
         if chain is beacon and beacon.checkpoint_start.skips_root(beacon.tree.head.info.height):
-            return NO_CHECKPOINT
+            return f"{NO_CHECKPOINT}; to replay instead, remove checkpoint_start"
         if chain is beacon and trusted is not None and max(beacon.lineage_height, beacon.tree.head.info.height) < trusted.height:
             return f"no peer proves block {trusted.height} of the trusted_root: connect the node that printed it, or correct the setting"
         return _unserved_finalization(chain) or chain.sync.obstacle(chain.tree.head.info.height)

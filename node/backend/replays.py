@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from node.backend.values import Replay
 from node.core.chains.chain import Chain
 from node.core.core import Core
+from node.core.history.checkpoint_start import NO_CHECKPOINT
 from node.core.sync.ranges import is_far
 
 SAMPLE_INTERVAL_MS = 2_000
@@ -69,6 +70,10 @@ class ReplayMonitor:
         growth = min(max(0, last.target - first.target), elapsed_ms / context.parameters.block_time_ms)
         gained = last.height - first.height - growth
         seconds = math.ceil((last.target - last.height) * elapsed_ms / gained / 1000) if gained > 0 else None
-        can_skip = chain is self._core.beacon and not context.checkpoint_start
-        is_long = seconds is None or seconds > LONG_SECONDS
-        return Replay(chain.number, last.height, last.target, seconds, SKIP_ADVICE if can_skip and is_long else None)
+        is_long = chain is self._core.beacon and (seconds is None or seconds > LONG_SECONDS)
+        return Replay(chain.number, last.height, last.target, seconds, self._advice() if is_long else None)
+
+    def _advice(self) -> str | None:
+        if not self._core.context.checkpoint_start:
+            return SKIP_ADVICE
+        return NO_CHECKPOINT if self._core.beacon.start_peers() else None

@@ -17,8 +17,8 @@ WAIT_MS = 20_000
 RETRY_MS = 10_000
 """Interval in ms between the rounds of requests for a checkpoint after that wait."""
 NO_CHECKPOINT = (
-    "no peer offers a checkpoint that follows from the trusted_root: check that value and connect the node that printed it, "
-    "or replay without checkpoint_start; a peer of 0.6.0 offers one only if it has the setting keep"
+    "no peer offers a checkpoint that follows from the trusted_root: check that value and connect the node that printed it; "
+    "a peer of 0.6.0 offers one only if it has the setting keep"
 )
 
 
@@ -76,4 +76,4 @@ class CheckpointStart:
             self.is_overdue = True
         if is_wanted and self.is_overdue and not self._has_warned:
             self._has_warned = True
-            self._context.observe("checkpoints_missed", why=NO_CHECKPOINT)
+            self._context.observe("checkpoints_missed", seconds=str(WAIT_MS // 1000))

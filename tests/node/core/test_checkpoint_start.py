@@ -6,6 +6,7 @@ import pytest
 
 from consensus.beacon.lineage import SetProof
 from node.backend.finality import FinalityReads
+from node.backend.health import HealthMonitor, stall_timeout_ms
 from node.backend.receipt_proofs import ReceiptProofs
 from node.config import load_config
 from node.core import effects as fx
@@ -13,7 +14,7 @@ from node.core import records
 from node.core.chains.beacon.lineage import provable_block
 from node.core.chains.beacon.records import decode_block
 from node.core.history import checkpoints
-from node.core.history.checkpoint_start import WAIT_MS
+from node.core.history.checkpoint_start import NO_CHECKPOINT, WAIT_MS
 from node.core.history.checkpoints import checkpoint_page
 from node.driver.store import NodeStore
 from p2p.messages import BlocksByRange
@@ -112,6 +113,13 @@ def test_genesis_committee_cannot_finalize_a_block_that_the_skip_would_leave_unp
     beacon.mark_dirty()
     node.handle(fx.Tick())
     assert node.height == (0 if is_skipping else 1)
+
+
+def test_node_that_waits_in_vain_names_the_remedies():
+    node = starting(old=full_peer(lambda page: None))
+    monitor = HealthMonitor(node.core, node.now)
+    node.wait(stall_timeout_ms(run().parameters) + 1000)
+    assert any(NO_CHECKPOINT in problem for problem in monitor.problems(node.now))
 
 
 def test_node_at_its_trusted_root_replays_if_no_peer_offers_a_checkpoint():
