@@ -49,8 +49,8 @@ class Transition(Protocol):
 class Scan(Protocol):
     """The type of a function that reads a range of the node's store."""
 
-    def __call__(self, prefix: bytes, start: bytes = b"", /) -> Mapping[bytes, bytes]:
-        """Return the records whose key starts with `prefix` and is not below `start`."""
+    def __call__(self, prefix: bytes, start: bytes = b"", count: int | None = None, /) -> Mapping[bytes, bytes]:
+        """Return the records whose key starts with `prefix` and is not below `start`. With `count`, return at most the first so many."""
         ...
 
 

@@ -60,17 +60,21 @@ class NodeStore:
             return self._unwritten[key]
         return self._records.get(key)
 
-    def scan(self, prefix: bytes, start: bytes = b"") -> Mapping[bytes, bytes]:
-        """Return the records whose keys have this prefix and are >= `start`, in key order. New keys that are being written come last."""
+    def scan(self, prefix: bytes, start: bytes = b"", count: int | None = None) -> Mapping[bytes, bytes]:
+        """Return the records whose keys have this prefix and are >= `start`, in key order. With `count`, return at most the first so many.
+
+        Without `count`, new keys that are being written come last.
+        """
         self._check_held()
-        found = dict(self._records.iterate(max(prefix, start), prefix_end(prefix)))
+        read_max = None if count is None else count + len(self._unwritten)  # The write may delete some.
+        found = dict(islice(self._records.iterate(max(prefix, start), prefix_end(prefix)), read_max))
         for key, value in self._unwritten.items():
             if key.startswith(prefix) and key >= start:
                 if value is None:
                     found.pop(key, None)
                 else:
                     found[key] = value
-        return found
+        return found if count is None else dict(sorted(found.items())[:count])
 
     def first_from(self, start: bytes, prefix: bytes) -> tuple[bytes, bytes] | None:
         """Return the first (key, value) at or after `start` whose key starts with `prefix`, or None. It may miss a write in progress."""

@@ -60,8 +60,8 @@ class SimulatedStore:
     def read(self, key: bytes) -> bytes | None:
         return self.records.get(key)
 
-    def scan(self, prefix: bytes, start: bytes = b"") -> Mapping[bytes, bytes]:
-        return dict(self.records.iterate(max(prefix, start), prefix_end(prefix)))
+    def scan(self, prefix: bytes, start: bytes = b"", count: int | None = None) -> Mapping[bytes, bytes]:
+        return dict(list(self.records.iterate(max(prefix, start), prefix_end(prefix)))[:count])
 
     def entries(self, start: bytes, stop: bytes, count: int) -> list[tuple[bytes, bytes]]:
         return list(self.records.iterate(start, stop))[:count]

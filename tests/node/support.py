@@ -63,7 +63,7 @@ def make_core(
         scheme=BlsScheme({0: KEY}),
         local=tuple(map(ValidatorIndex, local)),
         read=lambda key: None,
-        scan=lambda prefix, start=b"": {},
+        scan=lambda prefix, start=b"", count=None: {},
         now=now or Now(1_000, 1_000_000),
         production=production,
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import OrderedDict, deque
 
 from consensus.committee import Committee
@@ -20,6 +21,8 @@ EARLY_MESSAGES_PER_PEER_MAX = 16
 """Maximum number of one peer's consensus messages buffered for committees that have not taken over yet. The rest are dropped."""
 EARLY_BYTES_MAX = 2 * 1024 * 1024
 """Maximum total size in bytes of the proposed blocks buffered per chain for a future committee. Further proposals are dropped."""
+OPENINGS_PER_READ_MAX = 64
+"""Maximum number of upcoming committees that are read from the store at once. A new shard database is behind all that there ever were."""
 
 Message = simplex.ProposalReceived | simplex.VoteReceived | simplex.CertificateReceived | simplex.WakeReceived
 
@@ -33,7 +36,11 @@ class Instances:
         self._chain = chain
         self.running = first
         self.next: deque[Opening] = deque()
-        """Committees that the beacon chain has announced but that have not taken over on this node yet, oldest first."""
+        """Committees that the beacon chain has announced but that have not taken over on this node yet, oldest first.
+
+        It always starts with the next one, but lacks the stored ones from `_unread_epoch` on.
+        """
+        self._unread_epoch: int | None = None
         self._early: deque[tuple[Instance, Message]] = deque()
         self._notified_ms: OrderedDict[Peer, int] = OrderedDict()
         self._swept_below = b""
@@ -50,10 +57,28 @@ class Instances:
             self.running = self._opening(head.epoch, first)
             if self.running.members.epoch != head.epoch:
                 # The head is a downloaded state, and the last block of a committee that this node has skipped.
-                known = map(Opening.decode, context.scan(instance_key(chain)).values())
+                known = map(Opening.decode, context.scan(instance_key(chain), instance_key(chain, head.epoch)).values())
                 self.running = next((opening for opening in known if opening.base_root == head.root), self.running)
-        upcoming = context.scan(instance_key(chain), instance_key(chain, self.running.members.epoch + 1))
-        self.next.extend(map(Opening.decode, upcoming.values()))
+        self._read_upcoming()
+
+    def _read_upcoming(self) -> None:
+        """Queue the first stored committees after the current one."""
+        start = instance_key(self._chain, self.running.members.epoch + 1)
+        stored = list(map(Opening.decode, self._context.scan(instance_key(self._chain), start, OPENINGS_PER_READ_MAX).values()))
+        self._unread_epoch = stored[-1].members.epoch + 1 if len(stored) == OPENINGS_PER_READ_MAX else None
+        for opening in stored:
+            self._queue(opening)
+
+    def _queue(self, opening: Opening) -> None:
+        epoch = opening.members.epoch
+        if not self.next or self.next[-1].members.epoch < epoch:
+            self.next.append(opening)
+            return
+        # Skipped committees are announced late.
+        place = bisect_left(self.next, epoch, key=lambda queued: queued.members.epoch)
+        if self.next[place].members.epoch == epoch:
+            del self.next[place]
+        self.next.insert(place, opening)
 
     def _opening(self, epoch: int, first: Opening) -> Opening:
         if not epoch:
@@ -125,12 +150,13 @@ class Instances:
     def announce(self, opening: Opening) -> None:
         """Store and queue the next committee. It takes over once this node has finalized the previous committee's last block."""
         self._context.persist(instance_key(self._chain, opening.members.epoch), opening.encode())
-        queued = {known.members.epoch: known for known in (*self.next, opening)}  # Skipped committees are announced late.
-        self.next = deque(queued[epoch] for epoch in sorted(queued))
+        self._queue(opening)
 
     def enter(self) -> None:
         """Make the next queued committee the current one, and persist the switch."""
         self.running = self.next.popleft()
+        if self._unread_epoch is not None and self.running.members.epoch + 1 >= self._unread_epoch:
+            self._read_upcoming()
         self._notified_ms.clear()
         self._context.persist(running_key(self._chain), self.running.members.epoch.to_bytes(8, "big"))
         self._context.observe("instances_entered", chain=str(self._chain))

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from itertools import islice
 from pathlib import Path
 
 from node.core.history import restoring
@@ -134,8 +135,8 @@ def _differences_before_refusal(backup: Path, warn: copying.Warn) -> Iterator[No
 def _mark(store: Path, backup: Path, restore_id: str, *, has_lost_votes: bool, clears_conflicts: bool) -> None:
     with closing(LevelDatabase(store, _REMEDY)) as database:
 
-        def scan(prefix: bytes, start: bytes = b"") -> dict[bytes, bytes]:
-            return dict(database.iterate(max(prefix, start), prefix_end(prefix)))
+        def scan(prefix: bytes, start: bytes = b"", count: int | None = None) -> dict[bytes, bytes]:
+            return dict(islice(database.iterate(max(prefix, start), prefix_end(prefix)), count))
 
         earlier = (database.get(RESTORE_KEY) or b"").decode()
         if restore_id[:-_RANDOM_CHARACTERS] < earlier[:-_RANDOM_CHARACTERS]:

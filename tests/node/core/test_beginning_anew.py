@@ -13,8 +13,8 @@ VOTE = engine_key(0, 0, vote_key(1, VoteKind.NULLIFY, 0))
 
 
 class Disk(dict):
-    def scan(self, prefix, start=b""):
-        return {key: value for key, value in self.items() if key.startswith(prefix) and key >= start}
+    def scan(self, prefix, start=b"", count=None):
+        return dict([(key, value) for key, value in self.items() if key.startswith(prefix) and key >= start][:count])
 
     def write(self, effects):
         for effect in effects:

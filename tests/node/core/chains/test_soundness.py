@@ -51,7 +51,9 @@ def core_with(genesis, heads, state_changes, store=None):
         local=(ValidatorIndex(0),),
         read=store.get,
         now=START,
-        scan=lambda prefix, start=b"": {key: value for key, value in store.items() if key.startswith(prefix) and key >= start},
+        scan=lambda prefix, start=b"", count=None: dict(
+            [(key, value) for key, value in store.items() if key.startswith(prefix) and key >= start][:count]
+        ),
     )
 
 
