@@ -7,7 +7,7 @@ import { watchHeads } from "./lib/heads.js";
 import { CURSOR } from "./lib/history.js";
 import { Network } from "./lib/network.js";
 import { failure, notFound } from "./lib/parts.js";
-import { CallRefused, Rpc, rpcBase } from "./lib/rpc.js";
+import { CallRefused, isPruned, Rpc, rpcBase } from "./lib/rpc.js";
 import { watchSearch } from "./lib/search.js";
 import { addressView } from "./views/address.js";
 import { beaconBlockView, beaconView } from "./views/beacon.js";
@@ -91,7 +91,7 @@ async function show() {
     await built.update?.();
   } catch (error) {
     if (ownId !== navigationId) return;
-    built = { title: "Error", element: failure(error), retry: true };
+    built = { title: "Error", element: failure(error), retry: !isPruned(error) };
   }
   if (ownId !== navigationId) return;
   current = { ...built, showsChainData: !FORMS.includes(view) };

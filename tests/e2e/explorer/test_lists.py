@@ -61,7 +61,7 @@ def test_address_page_shows_token_balances_and_events_linked_to_transactions(pag
     assert deployed.returncode == 0, deployed.stdout + deployed.stderr
     step = next(one for one in lines_of(deployed) if one["step"] == "deployed")
     page.open(f"{home}#/address/{OWNER}")
-    page.wait_text("PBL", "1,234.5", "Tokens without a transfer in these blocks are missing")
+    page.wait_text("PBL", "1,234.5", "Tokens without a transfer in the searched blocks are missing")
     page.open(f"{home}#/address/{step['address']}")
     page.wait_text("Events on", "Transfer", "value 1,234,500,000,000,000,000,000")
     page.click(".logs a", step["hash"][:8])
@@ -69,30 +69,27 @@ def test_address_page_shows_token_balances_and_events_linked_to_transactions(pag
 
 
 ALONE = """import('/views/tokens.js').then(async ({ tokensOf }) => {
-  const asked = [], given = GIVEN;
+  const { CallRefused } = await import('/lib/rpc.js'), given = GIVEN;
   const answer = async (method, [first]) => {
     if (method === 'eth_call') return given.text;
-    asked.push([Number(first.fromBlock), Number(first.toBlock)]);
-    if (asked.length <= 2) throw new (await import('/lib/rpc.js')).CallRefused(method, { message: 'too many logs' });
-    return first.topics[1] ? [given.log] : [];
+    if (Number(first.fromBlock) < 49001) throw new CallRefused(method, { code: 4444, message: 'the history begins at block 49001' });
+    return first.topics[1] && Number(first.toBlock) === 50000 ? [given.log] : [];
   };
   const network = { shardCount: 1, head: () => 50000 }, rpc = { shard: (shard, method, ...rest) => answer(method, rest) };
-  const { element, follow } = tokensOf({ network, rpc }, given.owner);
-  const rest = () => new Promise((done) => setTimeout(done, 100));
-  for (let i = 0; i < 3; i++) { follow(); await rest(); }
-  return { asked, text: element.textContent, isMarkup: Boolean(element.querySelector('img, script')) };
+  const { element, update } = tokensOf({ network, rpc }, given.owner);
+  await update();
+  return { text: element.textContent, isMarkup: Boolean(element.querySelector('img, script')) };
 })"""
 
 
-def test_failed_token_transfer_search_is_retried_over_fewer_blocks(page: Page, home: str) -> None:
+def test_token_panel_names_the_blocks_that_a_pruned_node_has(page: Page, home: str) -> None:
     page.open(home)
     page.wait_text("Shard 0")
     place = {"address": OUTBOX, "blockNumber": "0x5", "blockTimestamp": "0x5", "logIndex": "0x0", "transactionHash": word(1)}
     log = place | {"topics": [TRANSFER, word(OWNER), word(OTHER)], "data": word(5)}
     given = {"log": log, "owner": OWNER.lower(), "text": "0x" + encode(("string",), (HOSTILE,)).hex()}
     told = page.evaluate(ALONE.replace("GIVEN", json.dumps(given)))
-    assert told["asked"] == [[40_001, 50_000]] * 2 + [[49_001, 50_000]] * 2
-    assert "Searched the newest blocks for transfers: 1,000 of shard 0." in told["text"]
+    assert "Searched blocks 49,001 to 50,000 of shard 0. This node lacks older blocks of shard 0." in told["text"]
     assert HOSTILE[:24] in told["text"]
     assert not told["isMarkup"]
 

@@ -34,34 +34,36 @@ async function inState({ rpc, config, network }, shard, wanted) {
 
 const contractsIn = (frames) => (frames ?? []).flatMap(({ action, result }) => result?.address ?? (action.to && action.input !== "0x" ? action.to : [])).reverse();
 
-/** Return the contracts of the deterministic deployer's newest transactions, and those that were created or called in recent blocks. */
+/** Return the `addresses` of the deterministic deployer's newest contracts and of those created or called in recent blocks, with the `range` of those blocks. */
 async function inHistory({ rpc, network }, shard) {
   const deadline = Date.now() + HISTORY_MS_MAX, head = network.head(shard);
   const deployments = (await attempt(rpc, shard, "ots_searchTransactionsBefore", DEPLOYER, 0, DEPLOYMENTS_MAX))?.txs.slice(0, DEPLOYMENTS_MAX) ?? [];
   const traces = await Promise.all(deployments.map(({ hash }) => attempt(rpc, shard, "trace_transaction", hash)));
-  const found = new Set(traces.flatMap(contractsIn));
+  const found = new Set(traces.flatMap(contractsIn)), range = { shard, first: head + 1, last: head };
   for (let last = head; last > Math.max(0, head - BLOCKS_MAX) && found.size < CANDIDATES_MAX; last -= BLOCKS_PER_REQUEST) {
     const filter = { fromBlock: hex(Math.max(1, last - BLOCKS_PER_REQUEST + 1)), toBlock: hex(last), count: FRAMES_PER_REQUEST_MAX };
     const frames = await attempt(rpc, shard, "trace_filter", filter);
     for (const address of contractsIn(frames)) found.add(address);
+    if (frames) range.first = Number(filter.fromBlock);
     if (!frames || Date.now() > deadline) break;
   }
-  return [...found];
+  return { addresses: [...found], range };
 }
 
 async function onShard(app, shard, wanted) {
-  const all = await inState(app, shard, wanted), candidates = [...new Set(all ?? await inHistory(app, shard))];
+  const all = await inState(app, shard, wanted), history = all ? null : await inHistory(app, shard), candidates = [...new Set(all ?? history.addresses)];
   const accounts = await Promise.all(candidates.slice(0, CANDIDATES_MAX).map((address) => latestAccount(app, shard, address)));
   const found = accounts.flatMap(({ address, owners }) => {
     const name = owners.find((owner) => wanted.has(owner));
     return name ? { address, name, shard, isProxy: name !== owners[0], hasFunctions: functionsOf(owners).length > 0 } : [];
   });
-  return { found, isComplete: Boolean(all) && candidates.length <= CANDIDATES_MAX };
+  return { found, range: history?.range, isComplete: Boolean(all) && candidates.length <= CANDIDATES_MAX };
 }
 
 /**
  * Search for the contracts named `text`, or else for those whose names contain it. Return the project's `names` that match, the
- * `contracts` with their `address`, `name` and `shards` (none for a system address), and whether the search `isComplete`.
+ * `contracts` with their `address`, `name` and `shards` (none for a system address), whether the search `isComplete`,
+ * and the `ranges` of blocks that it has read.
  */
 export async function contractsNamed(app, text) {
   const system = namedAddresses(), known = [...projectNames(), ...system.map(([, name]) => name)];
@@ -79,5 +81,5 @@ export async function contractsNamed(app, text) {
     if (!contracts.has(key)) contracts.set(key, { ...one, shards: [] });
     contracts.get(key).shards.push(one.shard);
   }
-  return { names, contracts: [...contracts.values()], isComplete: searches.every(({ isComplete }) => isComplete) };
+  return { names, contracts: [...contracts.values()], isComplete: searches.every(({ isComplete }) => isComplete), ranges: searches.flatMap(({ range }) => range ?? []) };
 }

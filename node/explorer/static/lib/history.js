@@ -5,7 +5,7 @@
 
 import { cached } from "./cache.js";
 import { int } from "./format.js";
-import { CallRefused, orNull, unlessPruned } from "./rpc.js";
+import { CallRefused, historyStart, isTransient, orNull, Unreachable, unlessPruned } from "./rpc.js";
 
 export const PAGE_ROWS = 25;
 export const CURSOR = "((?:x|\\d{1,15}\\.\\d{1,6})(?:-(?:x|\\d{1,15}\\.\\d{1,6}))*)";
@@ -33,12 +33,13 @@ export const blockSource = ({ network }) => async (shard, height) => {
   const blocks = await Promise.all(numbers.map((number, i) => (i ? unlessPruned(network.block(shard, number)) : network.block(shard, number))));
   const found = blocks.filter(Boolean);
   const rows = found.flatMap((block) => block.transactions.map((hash, index) => ({ shard, hash, height: int(block.number), index, time: int(block.timestamp) })).reverse());
-  return { rows, next: found.length ? height - numbers.length : -1, oldestTime: found.length ? int(found.at(-1).timestamp) : 0 };
+  return { rows, next: found.length ? int(found.at(-1).number) - 1 : -1, oldestTime: found.length ? int(found.at(-1).timestamp) : 0 };
 };
 
 /** Read a page's worth of one shard's rows. If a limit on blocks ends the search early, unread rows may be as new as `horizon`. */
 async function readShard(network, source, shard, position, { rowsMax, blocksMax }) {
   const read = { shard, rows: [], next: position ? Math.min(position[0], network.head(shard)) : -1, horizon: 0 };
+  read.last = read.next;
   const lowest = read.next - (network.shard(shard).latest ? blocksMax : FORWARDED_BLOCKS_PER_PAGE_MAX);
   try {
     while (read.next >= 0 && read.rows.length < rowsMax && !read.horizon) {
@@ -48,8 +49,8 @@ async function readShard(network, source, shard, position, { rowsMax, blocksMax 
       if (oldestTime && next >= 0 && next <= lowest) read.horizon = oldestTime;
     }
   } catch (error) {
-    if (!(error instanceof CallRefused)) throw error;
-    read.refusal = error.message;
+    if (!(error instanceof CallRefused || error instanceof Unreachable)) throw error;
+    Object.assign(read, { refusal: error.message, isTransient: isTransient(error), begins: historyStart(error) });
   }
   return read;
 }
@@ -66,7 +67,16 @@ async function breakTies(network, reads, rowsMax) {
 
 const isNewer = (row, other) => (row.time - other.time || int(row.beaconHeight ?? 0) - int(other.beaconHeight ?? 0)) > 0;
 
-/** Return a page's `rows`, the cursor of the next page as `older` (or null), and the shards that could not be read as `refused`. */
+/** Return the blocks of a shard that a page covers, after its rows were taken from `read`. */
+function rangeOf({ shard, rows, next, last, begins }) {
+  // The index of an address reports missing history only after its oldest stored transaction.
+  return { shard, last, first: rows.length ? rows[0].height + 1 : begins ? Math.min(begins, next + 1) : next + 1 };
+}
+
+/**
+ * Return a page's `rows`, the cursor of the next page as `older` (or null), and the shards that could not be read as `refused`.
+ * `ranges` has the blocks of each shard whose transactions are all on the page.
+ */
 export async function readPage(network, source, cursorText, size = { rowsMax: PAGE_ROWS, blocksMax: BLOCKS_PER_PAGE_MAX }) {
   const shards = [...Array(network.shardCount).keys()], reads = [];
   const cursor = cursorText ? parseCursor(cursorText) : shards.map((shard) => [network.head(shard), LAST_INDEX]);
@@ -84,5 +94,5 @@ export async function readPage(network, source, cursorText, size = { rowsMax: PA
   }
   const rest = reads.map((read) => (read.rows.length ? [read.rows[0].height, read.rows[0].index] : read.next >= 0 ? [read.next, LAST_INDEX] : null));
   const hasMore = reads.some((read, shard) => rest[shard] && (read.rows.length || !read.refusal));
-  return { rows, older: hasMore ? formatCursor(rest) : null, refused: reads.filter((read) => read.refusal) };
+  return { rows, older: hasMore ? formatCursor(rest) : null, ranges: reads.map(rangeOf), refused: reads.filter((read) => read.refusal) };
 }

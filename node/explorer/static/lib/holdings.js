@@ -3,15 +3,17 @@
 import { stringIn } from "./decode.js";
 import { eventOf, isCoinTransfer, TRANSFER_TOPIC } from "./events.js";
 import { int } from "./format.js";
-import { CallRefused, storedLogs } from "./rpc.js";
+import { LogFeed } from "./log_search.js";
 
 export const TRANSFERS_MAX = 25;
-const BLOCKS_MAX = 10_000, TOKENS_MAX = 20;
+const BLOCKS_MAX = 10_000, LOGS_MAX = 1000, TOKENS_MAX = 20;
 const BALANCE_OF = "0x70a08231", SYMBOL = "0x95d89b41", DECIMALS = "0x313ce567";
 const DECIMALS_MAX = 77n, LETTERS_MAX = 24;
 
-const quantity = (number) => `0x${number.toString(16)}`;
 const numberIn = (hex) => (/^0x[0-9a-f]{64}$/.test(hex) ? BigInt(hex) : null);
+const isTokenTransfer = (log) => !isCoinTransfer(log) && Boolean(eventOf(log));
+const isNftTransfer = (log) => log.topics.length === 4;
+const placeOf = (log) => `${log?.blockNumber} ${log?.logIndex}`;
 
 export class Holdings {
   constructor(rpc, network, shard, address) {
@@ -20,43 +22,36 @@ export class Holdings {
     this.transfers = [];
     /** By contract: its symbol, decimals and the address's balance. A value that the contract does not report is null. */
     this.tokens = new Map();
-    /** The range of blocks that was searched. */
-    this.first = 0;
-    this.last = -1;
-    this.span = BLOCKS_MAX;
-    this.isFollowing = false;
+    const feed = (...topics) => new LogFeed(rpc, shard, { filter: { topics: [TRANSFER_TOPIC, ...topics] }, logsMax: LOGS_MAX, blocksMax: BLOCKS_MAX, keep: isTokenTransfer });
+    this.feeds = [feed(this.padded), feed(null, this.padded)];
+    /** Changes with `transfers` and `tokens`. */
+    this.version = "";
   }
 
-  /** Search at most `span` new blocks. If the node rejects the query, use a smaller span next time, as there may be too many logs. */
+  /** The search of both directions as one `LogFeed`: the blocks that both cover, and the trouble of either. */
+  get search() {
+    const [out, into] = this.feeds, shorter = out.first >= into.first ? out : into;
+    return { ...shorter, last: Math.min(out.last, into.last), failure: out.failure ?? into.failure };
+  }
+
+  /** Search the new blocks, and read the balance of each token that has moved. */
   async follow() {
-    const head = this.network.head(this.shard), first = Math.max(0, this.last + 1, head - this.span + 1);
-    if (this.isFollowing || first > head) return;
-    this.isFollowing = true;
-    try {
-      const request = (...topics) => storedLogs(this.rpc, this.shard, { fromBlock: quantity(first), toBlock: quantity(head), topics: [TRANSFER_TOPIC, ...topics] });
-      const [out, into] = await Promise.all([request(this.padded), request(null, this.padded)]);
-      await this.addTransfers([...out.logs, ...into.logs.filter((log) => log.topics[1] !== this.padded)]);
-      const searched = Math.max(first, out.first ?? 0, into.first ?? 0);
-      if (searched > this.last + 1) this.first = searched;
-      this.last = head;
-    } catch (error) {
-      if (!(error instanceof CallRefused)) throw error;
-      this.span = Math.ceil(this.span / 10);
-    } finally {
-      this.isFollowing = false;
-    }
-  }
-
-  async addTransfers(logs) {
-    const found = logs.filter((log) => !isCoinTransfer(log)).map((log) => ({ log, event: eventOf(log) })).filter((one) => one.event).map(({ log, event }) => {
-      const [from, to, units] = event.values.map((one) => one.value);
-      return { shard: this.shard, log, from, to, units, isNft: log.topics.length === 4 };
-    }).sort((a, b) => int(b.log.blockNumber) - int(a.log.blockNumber) || int(b.log.logIndex) - int(a.log.logIndex));
-    let room = TOKENS_MAX - this.tokens.size;
-    const moved = [...new Map(found.map((one) => [one.log.address, one.isNft]))].filter(([token]) => this.tokens.has(token) || room-- > 0);
-    const described = await Promise.all(moved.map(([token, isNft]) => this.describe(token, isNft)));
-    moved.forEach(([token], i) => this.tokens.set(token, described[i]));
-    this.transfers = [...found, ...this.transfers].slice(0, TRANSFERS_MAX);
+    await Promise.all(this.feeds.map((feed) => feed.follow(this.network.head(this.shard))));
+    const version = this.feeds.map(({ logs }) => `${logs.length} ${placeOf(logs[0])}`).join();
+    if (version === this.version) return;
+    const [out, into] = this.feeds;
+    const found = [...out.logs, ...into.logs.filter((log) => log.topics[1] !== this.padded)]
+      .sort((a, b) => int(b.blockNumber) - int(a.blockNumber) || int(b.logIndex) - int(a.logIndex));
+    const newest = [...new Set(found.map((log) => log.address))].slice(0, TOKENS_MAX).map((token) => found.find((log) => log.address === token));
+    this.tokens = new Map(await Promise.all(newest.map(async (log) => {
+      const known = this.tokens.get(log.address), movedAt = placeOf(log);
+      return [log.address, known?.movedAt === movedAt ? known : { ...await this.describe(log.address, isNftTransfer(log)), movedAt }];
+    })));
+    this.transfers = found.slice(0, TRANSFERS_MAX).map((log) => {
+      const [from, to, units] = eventOf(log).values.map((one) => one.value);
+      return { shard: this.shard, log, from, to, units, isNft: isNftTransfer(log) };
+    });
+    this.version = version;
   }
 
   async describe(token, isNft) {

@@ -21,10 +21,10 @@ export const worstJob = (jobs = []) => Object.keys(LABELS).flatMap((state) => jo
 /** Return a text that changes when the display of any of `jobs` does. */
 export const jobsKey = (jobs = []) => jobs.map(({ id, state, failures, copy }) => `${id} ${state} ${failures} ${copy}`).join();
 
-/** Return a job with its `attempts`, and with the `account` of its application. */
+/** Return a job with the fields of `attemptsOf`, and with the `account` of its application. */
 export async function withDetails(rpc, job) {
-  const [attempts, account] = await Promise.all([attemptsOf(rpc, job), job.app && accountAt(rpc, job.shard, job.app, `0x${(job.triedIn || job.queuedIn).toString(16)}`)]);
-  return { ...job, attempts, account };
+  const [search, account] = await Promise.all([attemptsOf(rpc, job), job.app && accountAt(rpc, job.shard, job.app, `0x${(job.triedIn || job.queuedIn).toString(16)}`)]);
+  return { ...job, ...search, account };
 }
 
 /** Render why a job from `withDetails` has not succeeded. */
@@ -51,5 +51,6 @@ export function jobRows(job) {
     h("p", { class: "frame job" }, pill(...jobLabel(job)), " ", h("span", { class: "mono", title: job.id }, short(job.id)), " ", callOf(job), !isSettled(job) && [causeOf(job), " "], failures),
     job.origin && h("p", { class: "frame quiet job" }, "It was queued by ", transactionLink(job.shard, job.origin), ", which shows the earlier part."),
     job.omitted > 0 && h("p", { class: "frame quiet job" }, `Earlier attempts that are not shown: ${count(job.omitted)}`),
+    job.searchedFrom > 0 && h("p", { class: "frame quiet job" }, `Attempts before block ${count(job.searchedFrom)} of shard ${job.source ?? job.shard} were not searched.`),
     remedyOf(job) && h("p", { class: "frame quiet job" }, remedyOf(job))];
 }

@@ -8,9 +8,10 @@ import { cached, chainMap } from "./cache.js";
 import { keccak } from "./checksum.js";
 import { addressIn, word } from "./decode.js";
 import { int, sizeOf } from "./format.js";
-import { orNull, storedLogs } from "./rpc.js";
+import { newestLogs } from "./log_search.js";
+import { isTransient, orNull } from "./rpc.js";
 
-const JOBS_MAX = 64, CACHED_MAX = 500;
+const JOBS_MAX = 64, LOGS_MAX = 1000, CACHED_MAX = 500;
 const JOB_WORDS = 12, DONE = 2;
 const [QUEUED, SUCCEEDED, FAILED, RESENT] = ["JobQueued(bytes32,address,bytes4)", "JobDone(bytes32)", "JobFailed(bytes32,bytes)", "Resent(bytes32,uint32,uint64)"]
   .map((signature) => `0x${keccak(signature)}`);
@@ -19,7 +20,6 @@ const FUNCTIONS = { "13137d65": "lzReceive", d0a10260: "lzCompose", "56d5d475": 
   "475b6d9e": "nativeDrop" };
 const finished = chainMap(), searches = cached(CACHED_MAX);
 
-const hex = (number) => `0x${number.toString(16)}`;
 const numberAt = (data, index) => Number(BigInt(`0x${word(data, index)}`));
 const read = (rpc, shard, to, selector, ...values) =>
   orNull(rpc.shard(shard, "eth_call", { to, data: selector + values.map((one) => BigInt(one).toString(16).padStart(64, "0")).join("") }, "latest"));
@@ -80,25 +80,36 @@ async function lostJob(rpc, progress, { adapter, id, part }) {
   const hasArrived = Boolean(missing) && sizeOf(missing) === 64, isUndelivered = !hasArrived && (!latest || isLost(latest));
   const { noCode, error } = (latest ?? progress).delivery ?? {};
   return { shard, adapter, id, state: isUndelivered ? "undelivered" : "resent", source, part, copy, isResent: latest !== progress, sentIn: int(progress.sent.block.number),
-    reason: noCode ? `shard ${shard} lacked the adapter` : error ?? "its delivery failed" };
+    resentIn: latest ? int(latest.sent.block.number) : null, reason: noCode ? `shard ${shard} lacked the adapter` : error ?? "its delivery failed" };
 }
 
-/** Return a job's logs from block `first` to `last`. If the node rejects that range, search only `last`. `version` changes with the result. */
-async function logsOf(rpc, shard, { adapter, id }, topics, first, last, version) {
-  const search = (fromBlock) => orNull(storedLogs(rpc, shard, { address: adapter, topics: [topics, id], fromBlock, toBlock: last }));
-  return (await searches(`${shard} ${adapter} ${id} ${topics} ${first} ${version}`, async () => await search(hex(first)) ?? search(last)))?.logs ?? [];
-}
+/**
+ * Return a job's newest `logs` from block `first` to `last`, oldest first. `searchedFrom` is set if older blocks were left out.
+ * `version` changes with the result.
+ */
+const logsOf = (rpc, shard, { adapter, id }, topics, first, last, version) => searches(`${shard} ${adapter} ${id} ${topics} ${first} ${version}`, async () => {
+  const found = await newestLogs(rpc, shard, { filter: { address: adapter, topics: [topics, id] }, logsMax: LOGS_MAX }, first, last);
+  if (found.error && (found.first > last || isTransient(found.error))) throw found.error;
+  return { logs: found.logs.reverse(), searchedFrom: found.first > first ? found.first : null };
+});
 
-/** Return a job's attempts, oldest first: the `shard` and `hash` of each, and the revert data of a `failure`. For a lost part, return its resends. */
+/**
+ * Return a job's `attempts`, oldest first: the `shard` and `hash` of each, and the revert data of a `failure`. For a lost part, return its resends.
+ * Attempts before the block `searchedFrom` are missing.
+ */
 export async function attemptsOf(rpc, job) {
   if (job.part !== undefined) {
-    const resends = job.isResent ? await logsOf(rpc, job.source, job, [RESENT], job.sentIn, "latest", job.copy) : [];
-    return resends.filter(({ data }) => numberAt(data, 0) === job.shard && numberAt(data, 1) === job.part).map((log) => ({ shard: job.source, hash: log.transactionHash }));
+    if (!job.isResent || job.resentIn === null) return { attempts: [] };
+    const { logs, searchedFrom } = await logsOf(rpc, job.source, job, [RESENT], job.sentIn, job.resentIn, job.copy);
+    const resends = logs.filter(({ data }) => numberAt(data, 0) === job.shard && numberAt(data, 1) === job.part);
+    return { attempts: resends.map((log) => ({ shard: job.source, hash: log.transactionHash })), searchedFrom };
   }
-  const found = job.triedIn ? await logsOf(rpc, job.shard, job, [SUCCEEDED, FAILED], job.queuedIn, hex(job.triedIn), `${job.state} ${job.failures}`) : [];
-  return found.map(({ transactionHash, topics, data }) =>
+  if (!job.triedIn) return { attempts: [] };
+  const { logs, searchedFrom } = await logsOf(rpc, job.shard, job, [SUCCEEDED, FAILED], job.queuedIn, job.triedIn, `${job.state} ${job.failures}`);
+  const attempts = logs.map(({ transactionHash, topics, data }) =>
     ({ shard: job.shard, hash: transactionHash, failure: topics[0] === FAILED ? `0x${data.slice(130, 130 + 2 * numberAt(data, 1))}` : null }));
+  return { attempts, searchedFrom };
 }
 
 /** Return the hash of the delivery or transaction that queued a job, if the node has its block. */
-export const originOf = async (rpc, job) => (job.queuedIn ? await logsOf(rpc, job.shard, job, [QUEUED], job.queuedIn, hex(job.queuedIn), "") : [])[0]?.transactionHash;
+export const originOf = async (rpc, job) => (job.queuedIn ? (await logsOf(rpc, job.shard, job, [QUEUED], job.queuedIn, job.queuedIn, "")).logs : [])[0]?.transactionHash;

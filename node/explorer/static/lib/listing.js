@@ -7,6 +7,7 @@ import { h, link, slot } from "./dom.js";
 import { coins, int, visible } from "./format.js";
 import { readPage } from "./history.js";
 import { failedJobsIn, isSettled } from "./jobs.js";
+import { guarded, searchedText } from "./panels.js";
 import { minedTransaction } from "./related.js";
 import { addressLink, blockLink, chainName, empty, pill, table, timeAgo, transactionLink, chainWords } from "./parts.js";
 import { abiName, ambiguityMark } from "./signatures.js";
@@ -44,31 +45,36 @@ async function rowOf(rpc, row) {
 }
 
 /**
- * Return a paged list of the transactions of `source`, whose first page is at the route `base`. `update` resolves to the rows, if it read
- * any. With `excerpt`, the list has no pages: it shows up to `rowsMax` rows from each shard's last `blocksMax` blocks.
+ * Return a paged list of the transactions of `source`, whose first page is at the route `base`. `rows` returns those that it shows.
+ * With `excerpt`, the list has no pages: it shows up to `rowsMax` rows from each shard's last `blocksMax` blocks.
  */
 export function transactionList({ network, rpc }, source, base, cursor, nothing, excerpt) {
-  const body = slot(h("div", { class: "transactions" }, empty("Reading transactions…")));
-  let shown = null, isUpdating = false;
-  const update = async () => {
-    const version = cursor ?? network.blocks.map((blocks) => blocks.find((block) => block.transactions.length)?.hash).join();
-    if (isUpdating || version === shown) return null;
-    isUpdating = true;
-    try {
-      const { rows, older, refused } = await readPage(network, source, cursor, excerpt);
-      const cells = await Promise.all(rows.map((row) => rowOf(rpc, row)));
-      body.set(JSON.stringify([rows.map((row) => row.hash), older, refused.length]), () => [
-        table(["Transaction", "Block", "Age", "Kind", "From", "To", "Value"], cells,
-          older && !excerpt ? "These blocks have no transactions. Older blocks may have some."
-            : refused.length ? "The blocks that could be read have none." : nothing),
-        ...refused.map(({ shard, refusal }) => empty(`Transactions of shard ${shard} are missing: ${visible(refusal)}`)),
-        !excerpt && (cursor || older) && h("nav", { class: "pager", "aria-label": "Pages" },
-          cursor && link(base, null, "← Newest"), older && link(`${base}/from/${older}`, { rel: "next" }, "Older →"))]);
-      if (!refused.some(({ refusal }) => refusal.startsWith("busy"))) shown = version;
-      return rows;
-    } finally {
-      isUpdating = false;
-    }
+  const body = slot(h("div")), range = slot(h("p", { class: "searched-range" }));
+  let shown = null, page = { rows: [], ranges: [] };
+  const read = async () => {
+    const found = await readPage(network, source, cursor, excerpt), { rows, older, refused } = found;
+    const cells = await Promise.all(rows.map((row) => rowOf(rpc, row)));
+    body.set(JSON.stringify([rows.map((row) => row.hash), older, refused.map(({ refusal }) => refusal)]), () => [
+      table(["Transaction", "Block", "Age", "Kind", "From", "To", "Value"], cells,
+        older && !excerpt ? "These blocks have no transactions. Older blocks may have some."
+          : refused.length ? "The blocks that could be read have none." : nothing),
+      ...refused.map(({ shard, refusal }) => empty(`Transactions of shard ${shard} are missing: ${visible(refusal)}`)),
+      !excerpt && (cursor || older) && h("nav", { class: "pager", "aria-label": "Pages" },
+        cursor && link(base, null, "← Newest"), older && link(`${base}/from/${older}`, { rel: "next" }, "Older →"))]);
+    return found;
   };
-  return { element: body.element, update };
+  const status = guarded(async () => {
+    // During a poll, the blocks are ahead of the heads, at which the search starts.
+    const recent = network.blocks.map((blocks, shard) => blocks.filter((block) => int(block.number) <= network.head(shard)));
+    const version = cursor ?? [network.jumps, ...recent.map((blocks) => blocks.find((block) => block.transactions.length)?.hash)].join();
+    if (version !== shown) {
+      page = await read();
+      if (!page.refused.some(({ isTransient }) => isTransient)) shown = version;
+    } else if (!cursor) {
+      // The version is unchanged, so the new blocks are empty.
+      for (const one of page.ranges.filter(({ first, last }) => first <= last)) one.last = Math.max(one.last, int(recent[one.shard][0]?.number ?? 0));
+    }
+    range.set(searchedText(page.ranges), () => searchedText(page.ranges));
+  });
+  return { element: h("div", { class: "transactions" }, status.element, body.element, range.element), update: status.update, rows: () => page.rows };
 }

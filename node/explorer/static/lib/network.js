@@ -1,10 +1,14 @@
 // The live state of the network: heads, supply and the newest blocks of every chain. It is polled every second while the page is visible.
+//
+// A poll fails only if the node's status does. Every other part is read by itself, and keeps its last value and its error if it fails.
 
 import { cached, clearCaches } from "./cache.js";
 import { OUTBOX, SENT_TOPIC, sentOf } from "./decode.js";
 import { int } from "./format.js";
+import { LogFeed } from "./log_search.js";
 import { setShardCount } from "./parts.js";
-import { CallRefused, storedLogs, unlessPruned } from "./rpc.js";
+import { unlessPruned } from "./rpc.js";
+import { briefly } from "./waiting.js";
 
 const POLL_MS = 1000;
 const PAUSE_MS_MIN = 250;
@@ -14,7 +18,8 @@ const RATE_SECONDS = 30;
 const CHANNELS_MAX = 12;
 /** A nonce beyond every message, so that the response has only a channel's counts. */
 const NONCE_MAX = "0xffffffffffffffff";
-const MESSAGE_BLOCKS = 500, MESSAGES_KEPT = 50;
+export const MESSAGES_KEPT = 50;
+const MESSAGES = { filter: { address: OUTBOX, topics: [SENT_TOPIC] }, logsMax: MESSAGES_KEPT, blocksMax: 10_000 };
 const BLOCKS_CACHED_MAX = 2000;
 const olderBlocks = cached(BLOCKS_CACHED_MAX);
 
@@ -31,10 +36,13 @@ export class Network {
     setShardCount(this.shardCount);
     this.status = null;
     this.supply = null;
-    this.blocks = config.shards.map(() => []);
-    this.beaconBlocks = [];
-    this.messages = [];
+    this.clear();
+    /** By part, the error of its last read. The parts are "supply", "channels", "beacon" and the number of each shard. */
+    this.errors = new Map();
+    this.reading = new Map();
+    this.jumps = 0; // times that a chain grew by more blocks than are kept, as while the tab was hidden
     this.pending = 0;
+    this.uncounted = 0; // channels that could not be read
     this.closed = 0; // channels that are full
     this.reverts = 0; // times that the development chain was seen to lose blocks
     this.lastPollTime = 0;
@@ -70,16 +78,14 @@ export class Network {
 
   async poll() {
     try {
-      const [status, supply] = await Promise.all([this.rpc.beacon("shard_getNetwork"), this.rpc.beacon("shard_getSupply")]);
+      const supply = this.read("supply", async () => { this.supply = await this.rpc.beacon("shard_getSupply"); });
+      const status = await this.rpc.beacon("shard_getNetwork");
       if (!this.status && status.genesisRoot !== this.config.genesisRoot) throw new OtherNetwork();
       if (this.config.devnet && await this.wasReverted(status)) this.reset();
-      const channels = this.channels(supply).map(([source, destination]) => this.rpc.beacon("shard_getPendingReceipts", source, destination, NONCE_MAX).catch(() => null));
-      await Promise.all([...status.shards.map((entry) => this.fetchBlocks(entry)), this.fetchBeacon(int(status.beacon.head.number))]);
-      const views = await Promise.all(channels);
-      this.closed = views.filter((channel) => channel?.closed).length;
-      this.pending = views.reduce((sum, channel) => sum + (channel ? int(channel.sent) - int(channel.delivered) : 0), 0);
+      await briefly(Promise.all([supply.then(() => this.read("channels", () => this.fetchChannels())),
+        this.read("beacon", () => this.fetchBeacon(int(status.beacon.head.number))),
+        ...status.shards.flatMap((entry, shard) => [this.read(shard, () => this.fetchBlocks(shard, headOf(entry))), this.fetchMessages(shard, headOf(entry))])]));
       this.status = status;
-      this.supply = supply;
       this.failures = 0;
       this.error = null;
       const heights = JSON.stringify([status.beacon.head, status.shards.map((entry) => entry.latest)]);
@@ -93,17 +99,32 @@ export class Network {
     for (const listener of [...this.listeners]) listener();
   }
 
+  /** Run `load` unless the last one for this part is still running, and record its outcome in `errors`. */
+  read(part, load) {
+    if (!this.reading.has(part)) {
+      this.reading.set(part, load().then(() => this.errors.delete(part), (error) => this.errors.set(part, error)).finally(() => this.reading.delete(part)));
+    }
+    return this.reading.get(part);
+  }
+
   /** Whether a known block has left its chain, as after evm_revert or a restart of `shardnet dev`. */
   async wasReverted(status) {
+    // A block that cannot be read, for example because it was pruned while the tab was hidden, is no sign of a revert.
     const isGone = async ([known], head, read) => Boolean(known && head) && known.hash !== head.hash
-      && (int(known.number) >= int(head.number) || known.hash !== (await unlessPruned(read(known.number)))?.hash);
+      && (int(known.number) >= int(head.number) || known.hash !== (await read(known.number).catch(() => known))?.hash);
     const gone = await Promise.all([isGone(this.beaconBlocks, status.beacon.head, (number) => this.rpc.beacon("beacon_getBlock", number)),
       ...status.shards.map((entry, shard) => isGone(this.blocks[shard], entry.latest, (number) => this.rpc.shard(shard, "eth_getBlockByNumber", number, false)))]);
     return gone.includes(true);
   }
 
+  clear() {
+    const { shards } = this.config;
+    Object.assign(this, { blocks: shards.map(() => []), beaconBlocks: [], messages: [], messageFeeds: shards.map((_, shard) => new LogFeed(this.rpc, shard, MESSAGES)) });
+  }
+
   reset() {
-    Object.assign(this, { blocks: this.blocks.map(() => []), beaconBlocks: [], messages: [], reverts: this.reverts + 1 });
+    this.clear();
+    this.reverts += 1;
     clearCaches();
   }
 
@@ -118,36 +139,34 @@ export class Network {
     const shards = this.config.shards.map((entry) => `0x${entry.shard.toString(16)}`);
     const all = shards.flatMap((source) => shards.filter((destination) => destination !== source).map((destination) => [source, destination]));
     if (all.length <= CHANNELS_MAX) return all;
-    const held = supply.inFlight.map((flow) => [flow.source, flow.destination]);
+    const held = (supply?.inFlight ?? []).map((flow) => [flow.source, flow.destination]);
     return held.filter((pair) => pair.every((chain) => int(chain) < this.shardCount)).slice(0, CHANNELS_MAX);
   }
 
-  /** Fetch a shard's new blocks and messages. If the node cannot serve the shard now, keep the known ones. */
-  async fetchBlocks(entry) {
-    try {
-      await this.fetchNew(entry);
-    } catch (error) {
-      if (!(error instanceof CallRefused)) throw error;
-    }
+  async fetchChannels() {
+    const outcomes = await Promise.allSettled(this.channels(this.supply).map(([source, destination]) => this.rpc.beacon("shard_getPendingReceipts", source, destination, NONCE_MAX)));
+    const views = outcomes.map(({ value }) => value);
+    // A node refuses a channel if it hosts neither end.
+    this.uncounted = outcomes.filter(({ status }) => status === "rejected").length;
+    if (this.uncounted && this.uncounted === outcomes.length) throw outcomes[0].reason;
+    this.closed = views.filter((channel) => channel?.closed).length;
+    this.pending = views.reduce((sum, channel) => sum + (channel ? int(channel.sent) - int(channel.delivered) : 0), 0);
   }
 
-  async fetchNew(entry) {
-    const shard = int(entry.shard), head = headOf(entry);
-    const seen = this.blocks[shard].length ? int(this.blocks[shard][0].number) : Math.max(-1, head - MESSAGE_BLOCKS);
-    if (head > seen) await this.fetchMessages(shard, seen + 1, head);
-    this.blocks[shard] = await this.extend(this.blocks[shard], head, (number) =>
-      this.rpc.shard(shard, "eth_getBlockByNumber", `0x${number.toString(16)}`, false));
+  async fetchBlocks(shard, head) {
+    const { blocks } = this; // A reset replaces this list, which discards a late result.
+    blocks[shard] = await this.extend(blocks[shard], head, (number) => this.rpc.shard(shard, "eth_getBlockByNumber", `0x${number.toString(16)}`, false));
   }
 
-  async fetchMessages(shard, first, last) {
-    const range = { address: OUTBOX, topics: [SENT_TOPIC], fromBlock: `0x${first.toString(16)}`, toBlock: `0x${last.toString(16)}` };
-    const { logs } = await storedLogs(this.rpc, shard, range);
-    const found = logs.map((log) => ({ ...sentOf(log), source: shard }));
-    this.messages = [...found, ...this.messages].sort((a, b) => b.time - a.time || b.block - a.block).slice(0, MESSAGES_KEPT);
+  async fetchMessages(shard, head) {
+    await this.messageFeeds[shard].follow(head);
+    const found = this.messageFeeds.flatMap((feed) => feed.logs.map((log) => ({ ...sentOf(log), source: feed.shard })));
+    this.messages = found.sort((a, b) => b.time - a.time || b.block - a.block).slice(0, MESSAGES_KEPT);
   }
 
   async fetchBeacon(head) {
-    this.beaconBlocks = await this.extend(this.beaconBlocks, head, (number) => this.rpc.beacon("beacon_getBlock", `0x${number.toString(16)}`));
+    const { reverts } = this, blocks = await this.extend(this.beaconBlocks, head, (number) => this.rpc.beacon("beacon_getBlock", `0x${number.toString(16)}`));
+    if (reverts === this.reverts) this.beaconBlocks = blocks;
   }
 
   /** Fetch the blocks that are missing up to `head`. Return the newest blocks, newest first. */
@@ -158,7 +177,9 @@ export class Network {
     const wanted = [];
     for (let number = head; number >= first; number--) wanted.push(unlessPruned(fetchBlock(number)));
     const found = (await Promise.all(wanted)).filter(Boolean);
-    return [...found, ...known].slice(0, BLOCKS_KEPT);
+    const hasJumped = known.length > 0 && first > top + 1;
+    if (hasJumped) this.jumps += 1;
+    return [...found, ...(hasJumped ? [] : known)].slice(0, BLOCKS_KEPT);
   }
 
   /** Return the timestamp of the newest block of any chain in ms, but no later than now. */

@@ -31,7 +31,7 @@ export async function outcomeOf({ rpc, network }, shard, receipt) {
     if (!isSettled(job) && isNew(`${job.shard} ${job.adapter} ${job.id} open`)) outcome.jobs.push(job);
     if (seen.size > ENTRIES_MAX) outcome.isPartial = true;
     // Only a job's last attempt can have had an effect. Any copy of a lost part may be the one that arrived.
-    const attempts = seen.size > ENTRIES_MAX ? [] : (await attemptsOf(rpc, job)).slice(job.part === undefined ? -1 : -RESENDS_FOLLOWED_MAX);
+    const attempts = seen.size > ENTRIES_MAX ? [] : (await attemptsOf(rpc, job)).attempts.slice(job.part === undefined ? -1 : -RESENDS_FOLLOWED_MAX);
     return Promise.all(attempts.map(async (one) => sentAfter(one.shard, (await minedTransaction(rpc, one.shard, one.hash))?.receipt)));
   }))).flat(2);
   const follow = async (message) => {

@@ -103,8 +103,8 @@ export const abiAdvice = () => ["pass its artifact to ", h("code", null, "shardn
   h("code", null, "--abi PATH"), ". With Compose, put it in ", h("code", null, "docker/contracts"), "."];
 
 /** Render an error with the node's message. */
-export function failure(error) {
-  return h("div", { class: "notice bad", role: "alert" }, h("strong", null, "This could not be read."), h("p", null, visible(error.message)));
+export function failure(error, title = "This could not be read.") {
+  return h("div", { class: "notice bad", role: "alert" }, h("strong", null, title), h("p", null, visible(error.message)));
 }
 
 export const notFound = (title, sentence) => h("div", { class: "nothing" }, h("h1", null, title), h("p", null, sentence), h("p", null, link("/", null, "Back to the overview")));

@@ -2,6 +2,8 @@
 
 const CALLS_PER_BATCH_MAX = 200;
 const TIMEOUT_SECONDS = 10;
+/** A batch returns when its slowest call does. So each of these methods is batched only with itself. */
+const SEARCHES = new Set(["eth_getLogs", "ots_searchTransactionsBefore", "trace_filter", "shard_getRevenue", "shard_getMove", "shard_advisePlacement"]);
 const FORBIDDEN = 403, REFUSAL_CHARACTERS_MAX = 300;
 
 /** The node responded with an error. */
@@ -23,27 +25,20 @@ export const orNull = (call) => call.catch((error) => {
   throw error;
 });
 
-const PRUNED = 4444, LOG_ATTEMPTS_MAX = 3;
-const isPruned = (error) => error instanceof CallRefused && error.code === PRUNED;
+const PRUNED = 4444, BUSY = -32005;
+export const isPruned = (error) => error instanceof CallRefused && error.code === PRUNED;
+
+/** Whether the same call may succeed later. */
+export const isTransient = (error) => error instanceof Unreachable || (error instanceof CallRefused && error.code === BUSY);
+
+/** Return the node's oldest block if an error says that it lacks older ones, and otherwise 0. */
+export const historyStart = (error) => (isPruned(error) ? Number(/begins at block (\d+)/.exec(error.message)?.[1] ?? 0) : 0);
 
 /** Await a call. Return null if the data is older than the node's history. */
 export const unlessPruned = (call) => call.catch((error) => {
   if (isPruned(error)) return null;
   throw error;
 });
-
-/** Return the `logs` that match a filter. If the history begins after the filter's first block, `first` is where the search began. */
-export async function storedLogs(rpc, shard, filter) {
-  for (let attempt = 1, first = null; ; attempt++) {
-    try {
-      return { logs: await rpc.shard(shard, "eth_getLogs", first === null ? filter : { ...filter, fromBlock: `0x${first.toString(16)}` }), first };
-    } catch (error) {
-      const begins = isPruned(error) && /begins at block (\d+)/.exec(error.message);
-      if (!begins || attempt === LOG_ATTEMPTS_MAX) throw error;
-      first = Number(begins[1]);
-    }
-  }
-}
 
 /** Return the URL below which the browser reaches the endpoints. A page from the metrics port must assume an unchanged port number. */
 export const rpcBase = ({ rpcPath, rpcPort }) =>
@@ -67,17 +62,17 @@ export class Rpc {
 
   call(path, method, params) {
     return new Promise((resolve, reject) => {
-      const queue = this.queues.get(path);
+      const key = SEARCHES.has(method) ? `${path} ${method}` : path, queue = this.queues.get(key);
       const entry = { method, params, resolve, reject };
       if (queue) return queue.push(entry);
-      this.queues.set(path, [entry]);
-      queueMicrotask(() => this.flush(path));
+      this.queues.set(key, [entry]);
+      queueMicrotask(() => this.flush(path, key));
     });
   }
 
-  flush(path) {
-    const queue = this.queues.get(path);
-    this.queues.delete(path);
+  flush(path, key) {
+    const queue = this.queues.get(key);
+    this.queues.delete(key);
     for (let at = 0; at < queue.length; at += CALLS_PER_BATCH_MAX) this.send(path, queue.slice(at, at + CALLS_PER_BATCH_MAX));
   }
 

@@ -3,7 +3,8 @@
 import { chainWords } from "./parts.js";
 import { addressError, withChecksum } from "./checksum.js";
 import { contractsNamed } from "./deployments.js";
-import { int } from "./format.js";
+import { int, visible } from "./format.js";
+import { searchedText } from "./panels.js";
 
 const NUMBER = /^(?:#?\s*\d{1,15}|0x[0-9a-f]{1,12})$/i;
 const NAMES_SHOWN_MAX = 3;
@@ -33,16 +34,19 @@ export async function find(app, text) {
   const listed = (matches) => ({ matches, note: !matches.length && NOTHING });
   if (/^0x[0-9a-f]{40}$/i.test(text)) return { matches: addressError(text) ? [] : [{ route: `/address/${text.toLowerCase()}`, name: "Address" }], note: addressError(text) };
   if (NUMBER.test(text)) return listed(byNumber(app, Number(text.replace(/^#\s*/, ""))));
-  if (/^(?:0x)?[0-9a-f]{64}$/i.test(text)) return listed(await byHash(app, text.toLowerCase().replace(/^(?!0x)/, "0x")));
+  if (/^(?:0x)?[0-9a-f]{64}$/i.test(text)) {
+    const { matches, error } = await byHash(app, text.toLowerCase().replace(/^(?!0x)/, "0x"));
+    return error && !matches.length ? { matches, note: `Nothing was found, but not every chain could be searched: ${visible(error.message)}` } : listed(matches);
+  }
   return byName(app, text);
 }
 
 async function byName(app, text) {
-  const { names, contracts, isComplete } = await contractsNamed(app, text);
+  const { names, contracts, isComplete, ranges } = await contractsNamed(app, text);
   const matches = contracts.map(({ address, name, shards, isProxy, hasFunctions }) => ({
     route: hasFunctions ? `/contract/${address}${shards.length ? `/${shards[0]}` : ""}` : `/address/${address}`, name: isProxy ? `Proxy of ${name}` : name,
     detail: `${withChecksum(address)} on ${shards.length ? `${shards.length > 1 ? "shards" : "shard"} ${shards.join(", ")}` : "every shard"}` }));
-  if (!isComplete) return { matches, note: "Not every contract could be checked, and anyone can deploy the same code. Compare the address, or search for it." };
+  if (!isComplete) return { matches, note: `Not every contract could be checked, and anyone can deploy the same code. Compare the address, or search for it. ${searchedText(ranges)}`.trim() };
   if (matches.length) return { matches };
   if (names.length) return { matches, note: `No deployed code matches the current build of ${names.slice(0, NAMES_SHOWN_MAX).join(" or ")}, so deploy it first.` };
   return { matches, note: /^[a-z_$][\w$]*$/i.test(text) ? "No known contract has this name: build the project, or pass its artifact with --abi PATH." : INVALID };
@@ -56,17 +60,23 @@ function byNumber({ network }, number) {
   return found;
 }
 
+/** Return the `matches` of a hash, and the `error` of a lookup that failed. */
 async function byHash({ network, rpc }, hash) {
-  const ifFound = (promise, entry) => promise.then((result) => (result ? [entry] : []), () => []);
+  let error = null;
+  const failed = (cause) => {
+    error = cause;
+    return [];
+  };
+  const ifFound = (promise, entry) => promise.then((result) => (result ? [entry] : []), failed);
   const shards = [...Array(network.shardCount).keys()];
   const transactionOn = async (shard) => await rpc.shard(shard, "eth_getTransactionByHash", hash) ?? rpc.shard(shard, "shard_getDroppedTransaction", hash);
   const found = await Promise.all([
     ...shards.map((shard) => ifFound(transactionOn(shard), { route: `/shard/${shard}/tx/${hash}`, name: `Transaction on shard ${shard}` })),
     ...shards.map((shard) => ifFound(rpc.shard(shard, "eth_getBlockByHash", hash, false), { route: `/shard/${shard}/block/${hash}`, name: `Block of shard ${shard}` })),
-    rpc.beacon("shard_getCrossShardTransaction", hash).then((progress) => (progress ?.receipts ?? []).map((one) => ({ route: `/message/${one.id}`, name: `Message from shard ${int(one.source)} to ${chainWords(int(one.destination))}` })), () => []),
+    rpc.beacon("shard_getCrossShardTransaction", hash).then((progress) => (progress ?.receipts ?? []).map((one) => ({ route: `/message/${one.id}`, name: `Message from shard ${int(one.source)} to ${chainWords(int(one.destination))}` })), failed),
     ifFound(rpc.beacon("beacon_getBlock", hash), { route: `/beacon/block/${hash}`, name: "Block of the beacon chain" })]);
   // The page of a message links to its delivery, which has the same hash. The page of a transaction lists its messages.
   const matches = found.flat(), own = matches.filter(({ route }) => route.endsWith(hash));
   const message = own.find(({ route }) => route.startsWith("/message/"));
-  return message ? [message] : own.length ? own : matches;
+  return { matches: message ? [message] : own.length ? own : matches, error };
 }

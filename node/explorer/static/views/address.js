@@ -10,38 +10,34 @@ import { addressSource } from "../lib/history.js";
 import { transactionList } from "../lib/listing.js";
 import { messageStatuses } from "../lib/progress.js";
 import { stringIn } from "../lib/decode.js";
-import { amount, chainName, copyButton, heading, nameOf, panel, pill, table } from "../lib/parts.js";
+import { amount, chainName, copyButton, empty, heading, nameOf, panel, pill, table } from "../lib/parts.js";
 import { logs } from "../lib/logs.js";
 import { tokensOf } from "./tokens.js";
-import { storedLogs } from "../lib/rpc.js";
+import { LogFeed } from "../lib/log_search.js";
+import { guarded, searchNotes, updateAll } from "../lib/panels.js";
 
 const NAME_CALL = "0x06fdde03", SYMBOL_CALL = "0x95d89b41";
-const LOG_BLOCKS = 200, LOGS_SHOWN = 20;
+const LOG_BLOCKS = 10_000, LOGS_SHOWN = 20;
 const COLUMNS = ["Shard", "Balance", "Nonce", "Waiting", "Code"];
 
 export async function addressView(app, address, cursor) {
   const { network, rpc } = app;
   const shards = [...Array(network.shardCount).keys()];
   const written = withChecksum(address);
-  const total = slot(h("div")), rows = slot(h("div")), alias = slot(h("div", { class: "stack" })), eventPanels = slot(h("div", { class: "stack" })), tokens = tokensOf(app, address);
+  const total = slot(h("div")), rows = slot(h("div")), alias = slot(h("div", { class: "stack" })), tokens = tokensOf(app, address);
   const notices = slot(h("div", { class: "stack" }));
   const history = transactionList(app, addressSource(app, address), `/address/${address}`, cursor, "It has no transactions.");
-  const details = await Promise.all(shards.map((shard) => describe(rpc, network, shard, address)));
+  const details = await Promise.all(shards.map((shard) => describe(rpc, shard, address)));
+  const events = details.filter((one) => one.code && one.code !== "0x").map((one) => eventsOf(app, one.shard, address));
   const names = [...new Set(details.map((one) => one.contract).filter(Boolean))].join(", ");
   const functions = details.some((one) => one.code && one.code !== "0x") && link(`/contract/${address}`, { class: "button" }, "Read and write");
-  const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), "On all shards", total.element, functions),
-    h("p", { class: "whole mono" }, written, copyButton(written, "the address")), alias.element, notices.element,
-    panel(null, rows.element), panel("Transactions", history.element), tokens.element, eventPanels.element);
-  const showAlias = async (listed) => {
-    const delivery = listed?.find(({ transaction }) => transaction.from === address && isDeliveredCall(transaction));
-    const [progress] = delivery ? await messageStatuses(rpc, [{ id: delivery.hash }]) : [];
+  const origin = guarded(async () => {
+    await history.update();
+    const delivery = history.rows().find(({ transaction }) => transaction.from === address && isDeliveredCall(transaction));
+    const [progress] = delivery && !alias.element.firstChild ? await messageStatuses(rpc, [{ id: delivery.hash }]) : [];
     if (progress) alias.set("known", () => h("p", null, aliasOf(progress), ". Calls from there arrive with this address as msg.sender. Nobody has its key."));
-  };
-  eventPanels.set("once", () => details.filter((one) => one.events.length).map((one) =>
-    panel(["Events on ", chainName(one.shard, false), ` in the last ${LOG_BLOCKS} blocks`], logs(one.events, one.shard))));
-  const update = async () => {
-    tokens.follow();
-    await showAlias(await history.update());
+  }, { isQuiet: true });
+  const balances = guarded(async () => {
     const [held, ...pending] = await Promise.all([rpc.beacon("shard_getBalances", address, "latest"),
       ...shards.map((shard) => rpc.shard(shard, "eth_getTransactionCount", address, "pending").catch(() => null))]);
     const gaps = await Promise.all(shards.map((shard) => gapOf(app, shard, address)));
@@ -53,19 +49,36 @@ export async function addressView(app, address, cursor) {
       return [chainName(i), amount(entry.balance), h("span", { class: "num" }, count(int(entry.nonce))),
         waiting > 0 ? pill("wait", `${count(waiting)} in the pool`) : h("span", { class: "quiet" }, "none"), code(details[i])];
     }), "There are no shards."));
-  };
-  return { title: "Address", element, update };
+  });
+  const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), "On all shards", total.element, functions),
+    h("p", { class: "whole mono" }, written, copyButton(written, "the address")), origin.element, alias.element, notices.element,
+    panel(null, [balances.element, rows.element]), panel("Transactions", history.element), tokens.element, events.map((one) => one.element));
+  return { title: "Address", element, update: () => updateAll(balances, origin, tokens, ...events) };
 }
 
-async function describe(rpc, network, shard, address) {
+/** Return the panel with a contract's newest events on a shard, and a function that updates it. */
+function eventsOf({ rpc, network }, shard, address) {
+  const feed = new LogFeed(rpc, shard, { filter: { address }, logsMax: LOGS_SHOWN, blocksMax: LOG_BLOCKS });
+  const list = slot(h("div")), notes = searchNotes("events");
+  let shown = null;
+  const status = guarded(async () => {
+    await feed.follow(network.head(shard));
+    notes.show([feed]);
+    const key = feed.logs.map((log) => `${log.blockNumber} ${log.logIndex}`).join();
+    if (key === shown || feed.failure) return;
+    const found = await withOwners(rpc, shard, feed.logs);
+    list.set(key, () => (found.length ? logs(found, shard) : empty("It has no events in the searched blocks.")));
+    shown = key;
+  });
+  return { element: panel(["Events on ", chainName(shard, false)], [status.element, list.element, notes.element]), update: status.update };
+}
+
+async function describe(rpc, shard, address) {
   const code = await rpc.shard(shard, "eth_getCode", address, "latest").catch(() => null);
-  if (code === "0x" || code === null) return { shard, code, events: [] };
-  const first = `0x${Math.max(0, network.head(shard) - LOG_BLOCKS + 1).toString(16)}`;
+  if (code === "0x" || code === null) return { shard, code };
   const callString = (input) => rpc.shard(shard, "eth_call", { to: address, input }, "latest").then(stringIn, () => null);
-  const [name, symbol, events] = await Promise.all([callString(NAME_CALL), callString(SYMBOL_CALL),
-    storedLogs(rpc, shard, { address, fromBlock: first, toBlock: "latest" })
-      .then((found) => withOwners(rpc, shard, found.logs.slice(-LOGS_SHOWN).reverse())).catch(() => [])]);
-  return { shard, code, contract: contractName(code), name, symbol, events };
+  const [name, symbol] = await Promise.all([callString(NAME_CALL), callString(SYMBOL_CALL)]);
+  return { shard, code, contract: contractName(code), name, symbol };
 }
 
 function code(one) {

@@ -1,37 +1,19 @@
 // The beacon chain: its blocks and the crosslinks in them.
 
+import { blockPages } from "../lib/block_pages.js";
 import { h, link, slot } from "../lib/dom.js";
 import { clock, count, int, short } from "../lib/format.js";
-import { blockLink, chainMark, chainName, chainTabs, facts, heading, notFound, pager, panel, pill, tight, timeAgo } from "../lib/parts.js";
-import { unlessPruned } from "../lib/rpc.js";
-
-const SIZE = 25;
+import { updateAll } from "../lib/panels.js";
+import { blockLink, chainMark, chainName, chainTabs, facts, heading, notFound, panel, pill, tight, timeAgo } from "../lib/parts.js";
 
 export async function beaconView(app, fromText) {
   const { network, rpc } = app;
-  const list = slot(h("div"));
+  const read = async (number) => network.beaconBlocks.find((block) => int(block.number) === number) ?? rpc.beacon("beacon_getBlock", `0x${number.toString(16)}`);
+  const render = (blocks) => tight(["Block", "Age", "*Epoch", "*Proposer", "Crosslinks"], blocks.map((block) => [
+    blockLink("beacon", int(block.number)), timeAgo(int(block.timestamp)), h("span", { class: "num" }, count(int(block.epoch))), proposer(block), crosslinks(block)]), "");
+  const list = blockPages({ base: "/beacon", fromText, head: () => int(network.status.beacon.head.number), read, render });
   const element = h("div", { class: "view" }, chainTabs(network.shardCount, "beacon"), heading("Coordinates the shards", [chainMark("beacon"), "Beacon chain"]), panel("Blocks", list.element));
-  const update = async () => {
-    const head = int(network.status.beacon.head.number);
-    const last = fromText === undefined ? head : Math.min(head, Number(fromText));
-    const first = Math.max(0, last - SIZE + 1);
-    const known = new Map(network.beaconBlocks.map((block) => [int(block.number), block]));
-    const key = `${last} ${head - last < SIZE}`;
-    const blocks = await Promise.all(Array.from({ length: last - first + 1 }, (_, i) => known.get(last - i) ?? fetchBlock(rpc, last - i)));
-    list.set(key, () => [tight(["Block", "Age", "*Epoch", "*Proposer", "Crosslinks"], blocks.filter(Boolean).map((block) => [
-      blockLink("beacon", int(block.number)), timeAgo(int(block.timestamp)), h("span", { class: "num" }, count(int(block.epoch))), proposer(block), crosslinks(block)]),
-      "No blocks are stored in this range."), pager("/beacon", first, last, head, SIZE)]);
-  };
-  return { title: "Beacon chain", element, update };
-}
-
-const pages = new Map();
-
-async function fetchBlock(rpc, number) {
-  if (pages.has(number)) return pages.get(number);
-  const block = await unlessPruned(rpc.beacon("beacon_getBlock", `0x${number.toString(16)}`));
-  if (block) pages.set(number, block);
-  return block;
+  return { title: "Beacon chain", element, update: () => updateAll(list) };
 }
 
 const proposer = (block) => (int(block.number) === 0 ? h("span", { class: "quiet" }, "genesis") : link(`/validators/${int(block.epoch)}`, { class: "num" }, `Validator ${int(block.proposer)}`));

@@ -3,8 +3,8 @@
 import { h, link, slot } from "../lib/dom.js";
 import { clock, count, int } from "../lib/format.js";
 import { transactionCells } from "../lib/listing.js";
+import { guarded, updateAll } from "../lib/panels.js";
 import { addressLink, chainName, facts, finalityPill, gasPrice, heading, meter, notFound, panel, table, timeAgo } from "../lib/parts.js";
-import { orNull } from "../lib/rpc.js";
 
 const ROWS_MAX = 500;
 
@@ -17,6 +17,17 @@ export async function blockView(app, shardText, id) {
   if (!block) return { title: "No such block", element: notFound("There is no such block", `Shard ${shard} stands at block ${count(network.head(shard))}.`) };
   const number = int(block.number);
   const state = slot(h("span")), steps = slot(h("span", { class: "steps" }));
+  const list = slot(h("div"));
+  let isComplete = false;
+  const status = guarded(async () => {
+    if (isComplete) return;
+    const receipts = block.transactions.length ? rpc.shard(shard, "eth_getBlockReceipts", block.hash) : Promise.resolve([]);
+    // Without receipts, the table only lacks the marks of failures.
+    const found = await receipts.catch(() => null), content = await transactions(rpc, shard, block, found);
+    list.set(Boolean(found), () => content);
+    await receipts;
+    isComplete = true;
+  });
   const element = h("div", { class: "view" },
     heading(chainName(shard), `Block ${count(number)}`, steps.element),
     panel(null, facts([
@@ -28,7 +39,7 @@ export async function blockView(app, shardText, id) {
       ["Parent", number > 0 ? link(`/shard/${shard}/block/${block.parentHash}`, { class: "mono" }, block.parentHash) : mono(block.parentHash)],
       ["State root", mono(block.stateRoot)], ["Beacon block referred to", beaconReference(block)],
       ["Totals of messages", mono(block.requestsHash)]])),
-    panel("Transactions", [await transactions(rpc, shard, block),
+    panel("Transactions", [status.element, list.element,
       block.transactions.length > ROWS_MAX && h("p", { class: "empty" }, `The first ${ROWS_MAX} of ${count(block.transactions.length)} are shown.`)]));
   const update = () => {
     const finality = network.finality(shard, number);
@@ -36,6 +47,7 @@ export async function blockView(app, shardText, id) {
     const isNewest = number >= network.head(shard);
     steps.set(String(isNewest), () => [number > 0 && link(`/shard/${shard}/block/${number - 1}`, { class: "button plain", rel: "prev" }, "← Previous"),
       !isNewest && link(`/shard/${shard}/block/${number + 1}`, { class: "button plain", rel: "next" }, "Next →")].filter(Boolean));
+    return updateAll(status);
   };
   return { title: `Block ${number} of shard ${shard}`, element, update };
 }
@@ -47,8 +59,7 @@ function beaconReference({ parentBeaconBlockRoot: root, extraData, hash }) {
   return extraData === hash && /^0x0{62}/.test(root) ? "none: this block was skipped" : link(`/beacon/block/${root}`, { class: "mono" }, root);
 }
 
-async function transactions(rpc, shard, block) {
-  const receipts = block.transactions.length ? await orNull(rpc.shard(shard, "eth_getBlockReceipts", block.hash)) : [];
+async function transactions(rpc, shard, block, receipts) {
   const rows = await Promise.all(block.transactions.slice(0, ROWS_MAX).map((one, i) => transactionCells(rpc, shard, one, receipts?.[i] ?? null)));
   return table(["Hash", "Kind", "From", "To", "Value"], rows, "This block has no user transactions.");
 }

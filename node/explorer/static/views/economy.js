@@ -2,7 +2,9 @@
 
 import { h, s, slot } from "../lib/dom.js";
 import { coins, count, int } from "../lib/format.js";
+import { guarded, updateAll } from "../lib/panels.js";
 import { amount, chainName, facts, heading, meter, panel, pill, table, tight } from "../lib/parts.js";
+import { shared } from "../lib/waiting.js";
 
 const TERMS = { shards: "On shards", inFlight: "In flight", stakes: "Validators' stakes", delegated: "Delegated", queued: "Joins with the next epoch",
   unbonding: "Leaving", unclaimed: "Waits for its shard", feePool: "Fee pool", treasury: "Treasury" };
@@ -21,22 +23,29 @@ export async function economyView(app, account) {
     field.setCustomValidity(/^0x[0-9a-f]{40}$/i.test(text) ? "" : "An address has 0x and 40 hexadecimal digits.");
     if (field.reportValidity()) location.hash = `#/economy/${text.toLowerCase()}`;
   }, input: () => field.setCustomValidity("") } }, field, h("button", { type: "submit", class: "button" }, "Show"));
+  const history = shared(() => rpc.beacon("beacon_getEconomyHistory", null, "0x1")), stakes = shared(() => rpc.beacon("beacon_getStakes"));
+  const epochPanel = guarded(async () => {
+    const [last] = await history();
+    if (!last) return picture.set("none", () => h("p", { class: "empty" }, "The first epoch is not over yet."));
+    title.set(last.epoch, () => pill("plain", `Epoch ${count(int(last.epoch))}`));
+    picture.set(last.epoch, () => flows(last));
+    totals.set(last.epoch, () => terms(last));
+  });
+  const validatorPanel = guarded(async () => {
+    const [found, epochs] = await Promise.all([stakes(), history().catch(() => null)]);
+    validators.set(JSON.stringify([found, Boolean(epochs), epochs?.[0]?.epoch]), () => offers(found, epochs));
+  });
+  const accountPanel = guarded(async () => {
+    if (!account) return;
+    const [found, delegations] = await Promise.all([stakes(), rpc.beacon("beacon_getDelegations", account)]);
+    ownStakes.set(JSON.stringify([delegations, found.unbonding, network.shardCount]), () => positions(delegations, found));
+  });
   const element = h("div", { class: "view" }, heading("Where the coins went", "Economy", title.element),
     h("p", { class: "lead" }, "At the end of each epoch, fees are burned, kept in the treasury and paid to stakers. New coins are issued to stakers."),
-    panel("The last epoch", h("div", { class: "columns" }, picture.element, totals.element)), panel("Validators", validators.element),
-    panel("Stake of an account", h("div", { class: "stack" }, form, ownStakes.element)));
-  const update = async () => {
-    const [[last], stakes, delegations] = await Promise.all([rpc.beacon("beacon_getEconomyHistory", null, "0x1"), rpc.beacon("beacon_getStakes"),
-      account ? rpc.beacon("beacon_getDelegations", account) : []]);
-    if (last) {
-      title.set(last.epoch, () => pill("plain", `Epoch ${count(int(last.epoch))}`));
-      picture.set(last.epoch, () => flows(last));
-      totals.set(last.epoch, () => terms(last));
-    } else picture.set("none", () => h("p", { class: "empty" }, "The first epoch is not over yet."));
-    validators.set(JSON.stringify([stakes, last?.epoch]), () => offers(stakes, last));
-    if (account) ownStakes.set(JSON.stringify([delegations, stakes.unbonding, network.shardCount]), () => positions(delegations, stakes));
-  };
-  return { title: "Economy", element, update };
+    panel("The last epoch", [epochPanel.element, h("div", { class: "columns" }, picture.element, totals.element)]),
+    panel("Validators", [validatorPanel.element, validators.element]),
+    panel("Stake of an account", h("div", { class: "stack" }, form, accountPanel.element, ownStakes.element)));
+  return { title: "Economy", element, update: () => updateAll(epochPanel, validatorPanel, accountPanel) };
 }
 
 /** Draw the flows as ribbons from sources to recipients. Ribbons that share an end are stacked there. */
@@ -79,7 +88,9 @@ function terms(last) {
     h("span", { class: "num" }, coins(BigInt(last.closing[name]) - BigInt(last.opening[name]), 6))]), "");
 }
 
-function offers(stakes, last) {
+/** Render the validators' terms. `epochs` has the last epoch if there is one, and is null if it could not be read. */
+function offers(stakes, epochs) {
+  const last = epochs?.[0];
   const paid = last ? last.flows.filter((flow) => /^(fees|issued)To(Owners|Delegators)$/.test(flow.name)).reduce((sum, flow) => sum + BigInt(flow.value), 0n) : 0n;
   const staked = last ? BigInt(last.opening.stakes) + BigInt(last.opening.delegated) : 0n;
   const yearly = staked ? (Number((paid * 10n ** 12n) / staked) / 10 ** 10) * int(stakes.year) : 0;
@@ -88,7 +99,7 @@ function offers(stakes, last) {
     h("span", null, h("b", { class: "num" }, int(one.index)), " ", one.slashed ? pill("bad", "slashed") : one.leaving ? pill("wait", "leaving") : !int(one.trust) && pill("wait", "idle")),
     amount(one.stake, 2), amount(one.delegated, 2),
     h("span", { class: "num" }, `${int(one.commission) / 100} %`, one.nextCommission && h("small", { class: "note" }, ` ${int(one.nextCommission) / 100} % from epoch ${count(int(one.nextCommissionEpoch))}`)),
-    h("span", { class: "num" }, one.slashed || one.leaving ? "none" : `${(yearly * (1 - int(one.commission) / 10000)).toFixed(1)} %`),
+    h("span", { class: "num" }, one.slashed || one.leaving ? "none" : !epochs ? "not known" : `${(yearly * (1 - int(one.commission) / 10000)).toFixed(1)} %`),
     voting(votes ? Number((BigInt(one.votes) * 1000n) / votes) / 10 : 0)]), "There are no validators."),
   h("p", { class: "quiet" }, `Yield of delegations in a year of ${count(int(stakes.year))} epochs, as in the last one, for a validator that voted as much as the others.`)];
 }

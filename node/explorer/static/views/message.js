@@ -5,6 +5,8 @@ import { coins, count, int } from "../lib/format.js";
 import { kindName } from "../lib/decode.js";
 import { jobNotices, jobsKey } from "../lib/job_parts.js";
 import { withJobs } from "../lib/jobs.js";
+import { MESSAGES_KEPT } from "../lib/network.js";
+import { guarded, searchNotes, updateAll } from "../lib/panels.js";
 import { addressLink, amount, blockLink, bytes, chainName, copyButton, facts, heading, hop, messageLink, panel, pill, table, timeAgo, transactionLink } from "../lib/parts.js";
 import { timeline } from "../lib/timeline.js";
 import { failuresOf, callbackShard, messageStatuses, stateOf, statePill } from "../lib/progress.js";
@@ -22,38 +24,42 @@ function callbackOf(progress) {
 
 export async function messagesView(app) {
   const { network, rpc } = app;
-  const list = slot(h("div"));
-  const element = h("div", { class: "view" }, heading("Between shards", "Messages"),
-    h("p", { class: "lead" }, "Messages leave a shard through its Outbox, are recorded by the beacon chain, and are delivered exactly once. This list shows the newest ones. Search for older ones by id or transaction."),
-    panel(null, list.element));
-  const update = async () => {
+  const list = slot(h("div")), notes = searchNotes("messages");
+  const status = guarded(async () => {
+    notes.show(network.messageFeeds);
     const messages = [...network.messages], statuses = await messageStatuses(rpc, messages);
     list.set(JSON.stringify(messages.map((one, i) => [one.id, stateOf(statuses[i])])), () => table(
       ["Message", "State", "Age", "Way", "Kind", "Sender", "Receiver", "Amount"], messages.map((one, i) => [messageLink(one.id), statePill(statuses[i]), timeAgo(one.time),
         hop(one.source, one.destination), one.destination === network.shardCount ? "Staking request" : kindName(one.kind), addressLink(one.sender),
         one.destination === network.shardCount ? chainName("beacon") : addressLink(one.to), h("span", { class: "num", title: `${one.amount} wei` }, coins(one.amount, 6))]),
-      "No message has left a shard lately. Send one: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1"));
-  };
-  return { title: "Messages", element, update };
+      "No message has left a shard in the searched blocks. Send one: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1"));
+  });
+  const element = h("div", { class: "view" }, heading("Between shards", "Messages"),
+    h("p", { class: "lead" }, `Messages leave a shard through its Outbox, are recorded by the beacon chain, and are delivered exactly once. This list shows up to ${MESSAGES_KEPT} of the newest. Search for older ones by id or transaction.`),
+    panel(null, [status.element, list.element, notes.element]));
+  return { title: "Messages", element, update: () => updateAll(status) };
 }
 
 export async function messageView(app, id) {
   const { rpc } = app;
   const state = slot(h("span")), failures = slot(h("div", { class: "stack" })), picture = slot(h("div")), body = slot(h("div"));
   const calls = slot(h("div", { class: "stack" })), tree = callTree(app);
+  let progress = null;
+  const reasons = guarded(async () => {
+    const shown = progress, notices = await jobNotices(rpc, shown.jobs?.slice(0, JOBS_SHOWN));
+    failures.set(`${shown.outcome} ${shown.delivery?.status} ${shown.callback?.outcome} ${stateOf(shown)} ${jobsKey(shown.jobs)}`,
+      () => [...failuresOf(rpc, shown), ...notices]);
+  }, { isQuiet: true });
   const element = h("div", { class: "view" }, heading("Message between shards", "A message's life", state.element),
-    h("p", { class: "whole mono" }, id, copyButton(id, "the id")), failures.element, panel(null, picture.element), calls.element, panel("What it carries", body.element));
+    h("p", { class: "whole mono" }, id, copyButton(id, "the id")), reasons.element, failures.element, panel(null, picture.element), calls.element, panel("What it carries", body.element));
   const update = async () => {
     const found = await rpc.beacon("shard_getCrossShardTransaction", id);
-    const progress = await withJobs(rpc, found?.receipts.find((one) => one.id === id) ?? found?.receipts[0]);
+    progress = await withJobs(rpc, found?.receipts.find((one) => one.id === id) ?? found?.receipts[0]);
     if (!progress) {
       state.set("unknown", () => pill("bad", "Unknown"));
-      return picture.set("none", () => h("p", { class: "empty" }, "No shard of this node has sent this message. If it was sent just now, it will appear here."));
+      return picture.set("none", () => h("p", { class: "empty" }, "No shard of this node has sent this message. If it was sent just now, it will appear here. An old one may have been pruned."));
     }
-    const notices = await jobNotices(rpc, progress.jobs?.slice(0, JOBS_SHOWN));
     state.set(stateOf(progress).join(), () => statePill(progress));
-    failures.set(`${progress.outcome} ${progress.delivery?.status} ${progress.callback?.outcome} ${stateOf(progress)} ${jobsKey(progress.jobs)}`,
-      () => [...failuresOf(rpc, progress), ...notices]);
     if (int(progress.kind) !== 0) {
       calls.set("tree", () => tree.element);
       tree.update(...(progress.delivery && !progress.beacon ? [int(progress.destination), progress.id] : [int(progress.source), progress.sent.transactionHash]));
@@ -68,6 +74,7 @@ export async function messageView(app, id) {
       ["Unused fee", progress.beacon ? null : UNUSED[int(progress.kind)]], ["Refund to", int(progress.kind) === 0 ? null : addressLink(progress.refundTo, true)], ["Data", progress.data === "0x" ? null : bytes(progress.data)],
       ["Callback", progress.callback ? callbackOf(progress) : null],
       ["The call returned", progress.callback?.returnData && progress.callback.returnData !== "0x" ? bytes(progress.callback.returnData) : null]]));
+    return updateAll(reasons);
   };
   return { title: "Message", element, update };
 }

@@ -1,14 +1,14 @@
 // The live overview of the network.
 
 import { h, link, slot } from "../lib/dom.js";
-import { coins, count, int, waiting } from "../lib/format.js";
+import { coins, count, int, visible, waiting } from "../lib/format.js";
 import { messageStatuses, stateOf, statePill } from "../lib/progress.js";
 import { blockLink, chainMark, chainName, gasPrice, hop, hueOf, BEACON_HUE, messageLink, panel, pill, tight, timeAgo } from "../lib/parts.js";
 import { activityChart } from "../lib/activity.js";
 import { poolGapNotice, shardsWithGaps } from "../lib/gaps.js";
 import { blockSource } from "../lib/history.js";
 import { transactionList } from "../lib/listing.js";
-import { CallRefused, Unreachable } from "../lib/rpc.js";
+import { chainFailure, guarded, searchNotes, updateAll } from "../lib/panels.js";
 import { addButton } from "../lib/wallet.js";
 
 const BLOCKS_SHOWN = 8, MESSAGES_SHOWN = 6, TRANSACTIONS_SHOWN = 6, WALLET_BUTTONS_MAX = 4;
@@ -19,13 +19,13 @@ export async function overview(app) {
   const { network } = app;
   const excerpt = { rowsMax: TRANSACTIONS_SHOWN, blocksMax: Math.ceil(BLOCKS_SEARCHED_MAX / network.shardCount) };
   const parts = { figures: slot(h("div", { class: "figures" })), picture: slot(h("div", { class: "weave-frame" })), cards: slot(h("div", { class: "cards" })),
-    blocks: slot(h("div")), messages: slot(h("div")), gaps: slot(h("div", { class: "stack" })),
-    transactions: transactionList(app, blockSource(app), "/transactions", undefined, "The recent blocks have no transactions.", excerpt) };
+    blocks: slot(h("div")), unread: slot(h("div", { class: "stack status" })), messages: messageList(app), gaps: slot(h("div", { class: "stack" })),
+    transactions: transactionList(app, blockSource(app), "/transactions", undefined, "The searched blocks have no transactions.", excerpt) };
   const element = h("div", { class: "view" },
     h("h1", { class: "hidden" }, "Overview"),
     walletRow(app),
     parts.figures.element,
-    panel("Blocks and crosslinks, live", parts.picture.element, h("p", { class: "legend" }, h("i", { class: "dot final" }), "crosslinked ", h("i", { class: "dot" }), "confirmed by its shard")),
+    panel("Blocks and crosslinks, live", [parts.unread.element, parts.picture.element], h("p", { class: "legend" }, h("i", { class: "dot final" }), "crosslinked ", h("i", { class: "dot" }), "confirmed by its shard")),
     panel("Recent transactions", [parts.transactions.element, parts.gaps.element], link("/transactions", null, "All")),
     parts.cards.element,
     h("div", { class: "columns uneven" }, panel("Newest blocks", parts.blocks.element), panel("Messages between shards", parts.messages.element, link("/messages", null, "All"))));
@@ -38,37 +38,59 @@ function walletRow({ config, network }) {
     link("/faucet", { class: "button plain" }, more));
 }
 
-async function update(app, parts) {
-  const { network, rpc } = app;
-  const { status, supply } = network;
-  // The search may take many requests, so the other parts do not wait for it. If the node fails, the next poll repeats it.
-  parts.transactions.update().catch((error) => {
-    if (!(error instanceof CallRefused || error instanceof Unreachable)) throw error;
+function messageList({ network, rpc }) {
+  const list = slot(h("div")), notes = searchNotes("messages");
+  const status = guarded(async () => {
+    notes.show(network.messageFeeds);
+    const messages = network.messages.slice(0, MESSAGES_SHOWN), statuses = await messageStatuses(rpc, messages);
+    list.set(JSON.stringify(messages.map((one, i) => [one.id, stateOf(statuses[i])])), () => tight(["Message", "Way", "State", "*Amount"], messages.map((one, i) => [
+      messageLink(one.id), hop(one.source, one.destination), statePill(statuses[i]), h("span", { class: "num", title: `${one.amount} wei` }, coins(one.amount, 6))]),
+    "No message has left a shard in the searched blocks."));
   });
+  return { element: h("div", null, status.element, list.element, notes.element), update: status.update };
+}
+
+function flightFigure({ errors, supply, pending, closed, uncounted }) {
+  if (errors.has("channels")) return unknownFigure("Messages in flight", errors.get("channels"));
+  if (uncounted) return figure("Messages in flight", count(pending), `${count(uncounted)} channels could not be read`);
+  const wei = supply?.inFlight.reduce((sum, flow) => sum + BigInt(flow.value), 0n);
+  return figure("Messages in flight", count(pending), closed ? `${count(closed)} full, closed for now` : wei ? `${coins(wei, 4)} coins on the way` : supply && "nothing on the way");
+}
+
+function supplyFigure({ errors, supply }) {
+  if (errors.has("supply") || !supply) return unknownFigure("Supply", errors.get("supply"));
+  return figure("Supply", BigInt(supply.imbalance) === 0n ? pill("good", "Balanced") : pill("bad", `Off by ${coins(supply.imbalance)}`), link("/supply", null, "every term"));
+}
+
+function update(app, parts) {
+  const { network } = app;
+  const { status, supply, errors } = network;
+  // The search may take many requests, so the page does not wait for it.
+  parts.transactions.update();
+  const unread = ["beacon", ...network.blocks.keys()].filter((chain) => errors.has(chain));
+  parts.unread.set(unread.map((chain) => `${chain} ${errors.get(chain).message}`).join(), () => unread.map((chain) => chainFailure("blocks", chain, errors.get(chain))));
   const stuck = shardsWithGaps(status);
   parts.gaps.set(stuck.join(), () => poolGapNotice(stuck));
   const rate = network.rate().toFixed(1);
-  const inFlight = supply.inFlight.reduce((sum, flow) => sum + BigInt(flow.value), 0n);
-  const balanced = BigInt(supply.imbalance) === 0n;
-  parts.figures.set([rate, status.peers, inFlight, supply.imbalance, network.pending, network.closed].join(), () => [
+  parts.figures.set(JSON.stringify([rate, status.peers, supply?.inFlight, supply?.imbalance, network.pending, network.closed, network.uncounted, errors.get("supply")?.message, errors.get("channels")?.message]), () => [
     figure("Transactions", `${rate}`, "a second, over 30 s"),
-    figure("Messages in flight", count(network.pending), network.closed ? `${count(network.closed)} full, closed for now` : inFlight ? `${coins(inFlight, 4)} coins on the way` : "nothing on the way"),
+    flightFigure(network),
     app.config.minesOnDemand ? figure("Mode", "Development", "one process, no peers")
       : figure("Peers", count(int(status.peers)), status.ready ? "this node is up to date" : int(status.peers) ? "catching up" : "cut off"),
-    figure("Supply", balanced ? pill("good", "Balanced") : pill("bad", `Off by ${coins(supply.imbalance)}`), link("/supply", null, "every term"))]);
+    supplyFigure(network)]);
   parts.picture.set(Math.floor(Date.now() / 500) + app.width(), () => activityChart(network, app.width()));
   parts.cards.set(JSON.stringify([status.shards, status.beacon, network.blocks.map((blocks, shard) => network.rate(shard))]), () => [
     beaconCard(app), ...status.shards.map((entry) => shardCard(network, entry))]);
   const newest = network.blocks.flatMap((blocks, shard) => blocks.slice(0, BLOCKS_SHOWN).map((block) => ({ shard, block })))
     .sort((a, b) => int(b.block.timestamp) - int(a.block.timestamp) || int(b.block.number) - int(a.block.number)).slice(0, BLOCKS_SHOWN);
   parts.blocks.set(newest.map(({ block }) => block.hash).join(), () => tight(["Chain", "Block", "Transactions", "Age"], newest.map(({ shard, block }) =>
-    [chainName(shard), blockLink(shard, int(block.number)), h("span", { class: "num" }, count(block.transactions.length)), timeAgo(int(block.timestamp))]), "There are no blocks yet."));
-  const messages = network.messages.slice(0, MESSAGES_SHOWN), statuses = await messageStatuses(rpc, messages);
-  parts.messages.set(JSON.stringify(messages.map((one, i) => [one.id, stateOf(statuses[i])])), () => tight(["Message", "Way", "State", "*Amount"], messages.map((one, i) => [
-    messageLink(one.id), hop(one.source, one.destination), statePill(statuses[i]), h("span", { class: "num", title: `${one.amount} wei` }, coins(one.amount, 6))]), "No message has left a shard lately."));
+    [chainName(shard), blockLink(shard, int(block.number)), h("span", { class: "num" }, count(block.transactions.length)), timeAgo(int(block.timestamp))]), unread.length ? "The blocks could not be read." : "There are no blocks yet."));
+  return updateAll(parts.messages);
 }
 
 const figure = (name, value, note) => h("div", { class: "figure" }, h("span", { class: "figure-name" }, name), h("strong", null, value), h("span", { class: "figure-note" }, note));
+
+const unknownFigure = (name, error) => figure(name, "–", error ? `could not be read: ${visible(error.message)}` : "reading…");
 
 function heads(rows) {
   return h("dl", { class: "heads" }, rows.map(([name, value, title]) => h("div", { title }, h("dt", null, name), h("dd", { class: "num" }, value))));

@@ -2,9 +2,11 @@
 
 import { h, slot } from "../lib/dom.js";
 import { count, int, short } from "../lib/format.js";
-import { moveProgress, newestMoves } from "../lib/moves.js";
+import { movesPanel } from "../lib/moves.js";
+import { guarded, updateAll } from "../lib/panels.js";
 import { chainName, empty, heading, panel } from "../lib/parts.js";
 import { placementDiagram } from "../lib/places.js";
+import { paced } from "../lib/waiting.js";
 
 const EVERY_MS = 5000;
 const PAIRS_SHOWN = 24;
@@ -14,16 +16,18 @@ const crossing = (state) => percent(int(state.crossing), int(state.transactions)
 
 export async function placementView(app) {
   const { rpc } = app;
-  const drawing = slot(h("div")), advice = slot(h("div", { class: "stack" })), recentMoves = slot(h("div", { class: "stack" })), summary = slot(h("p", { class: "places-story", role: "status" }));
-  const element = h("div", { class: "view" }, heading("Load of the last epochs", "Placement"),
-    h("p", { class: "lead" }, "Contracts on one shard call each other at once. Calls between shards wait for messages, and blocks have little room for them."),
-    h("div", { class: "columns uneven places-page" },
-      h("div", { class: "stack" }, panel("Advice", advice.element), recentMoves.element), panel("Shards and their contracts", [summary.element, drawing.element, legend()])));
-  let last = 0, found = null, chosen = null;
+  const drawing = slot(h("div")), advice = slot(h("div", { class: "stack" })), summary = slot(h("p", { class: "places-story", role: "status" }));
+  let found = null, advised = null, chosen = null;
 
+  const drawAdvice = () => advice.set(JSON.stringify([advised, chosen]), () => list(advised, chosen, (place) => {
+    chosen = chosen === place ? null : place;
+    drawAdvice();
+    draw();
+  }));
   const draw = () => {
+    if (!found) return;
     // Each advised move assumes the ones before it.
-    const done = chosen === null ? [] : found.moves.slice(0, chosen + 1), move = done.at(-1);
+    const done = chosen === null ? [] : advised.moves.slice(0, chosen + 1), move = done.at(-1);
     const moved = new Map(done.flatMap((one) => one.contracts.map((end) => [`${end.shard}/${end.address}`, int(one.target)])));
     summary.set(JSON.stringify([chosen, move, found.now]), () => (move
       ? [`After ${done.length > 1 ? `${done.length} moves` : "the move"}, `, h("strong", null, crossing(move.after)), " of all transactions would need another shard. Now it is ", h("strong", null, crossing(done[0].before)), "."]
@@ -32,27 +36,33 @@ export async function placementView(app) {
     const shown = drawing.element.clientWidth || app.width() * (window.innerWidth > 1040 ? 0.58 : 1);
     const width = Math.round(shown);
     drawing.set(JSON.stringify([found.loads, found.pairs, chosen, width]), () => placementDiagram(found.loads, found.pairs, moved, Math.max(280, width)));
-    recentMoves.set(JSON.stringify(found.recentMoves), () => found.recentMoves.length && panel("Moves", found.recentMoves.map(moveProgress)));
-    advice.set(JSON.stringify([found.moves, found.unknown, chosen]), () => list(found, chosen, (place) => {
-      chosen = chosen === place ? null : place;
-      draw();
-    }));
   };
-  const update = async () => {
-    if (found && Date.now() - last < EVERY_MS) return draw();
-    const [{ shards }, pairs, { moves, unknown }] = await Promise.all(
-      ["shard_getLoad", "shard_getAffinity", "shard_advisePlacement"].map((method) => rpc.shard(0, method)));
-    const recentMoves = await newestMoves(rpc, shards.length);
+  const loadPanel = guarded(paced(EVERY_MS, async () => {
+    const [{ shards }, pairs] = await Promise.all(["shard_getLoad", "shard_getAffinity"].map((method) => rpc.shard(0, method)));
     const sum = (name) => shards.reduce((total, { load }) => total + (load ? int(load[name]) : 0), 0);
-    const before = found?.moves[chosen];
     // A contract that exists on every shard does not tie others to one shard.
     const bound = pairs.filter((pair) => !pair.contracts.some((end) => end.everywhere));
-    found = { loads: shards, pairs: bound.slice(0, PAIRS_SHOWN), moves, unknown, recentMoves, now: percent(sum("crossing"), sum("transactions")) };
+    found = { loads: shards, pairs: bound.slice(0, PAIRS_SHOWN), now: percent(sum("crossing"), sum("transactions")) };
+    draw();
+  }));
+  const advicePanel = guarded(paced(EVERY_MS, async () => {
+    const { moves, unknown } = await rpc.shard(0, "shard_advisePlacement"), before = advised?.moves[chosen];
+    advised = { moves, unknown };
     // the order of the advice may have changed
     chosen = before ? moves.findIndex((move) => JSON.stringify(move.contracts) === JSON.stringify(before.contracts)) : null;
     if (chosen === -1) chosen = null;
-    last = Date.now();
+    drawAdvice();
     draw();
+  }));
+  const recentMoves = movesPanel(app, EVERY_MS);
+  const element = h("div", { class: "view" }, heading("Load of the last epochs", "Placement"),
+    h("p", { class: "lead" }, "Contracts on one shard call each other at once. Calls between shards wait for messages, and blocks have little room for them."),
+    h("div", { class: "columns uneven places-page" },
+      h("div", { class: "stack" }, panel("Advice", [advicePanel.element, advice.element]), recentMoves.element),
+      panel("Shards and their contracts", [loadPanel.element, summary.element, drawing.element, legend()])));
+  const update = () => {
+    draw(); // The width may have changed.
+    return updateAll(loadPanel, advicePanel, recentMoves);
   };
   return { title: "Placement", element, update };
 }

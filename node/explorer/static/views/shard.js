@@ -1,18 +1,21 @@
 // A shard's status, its blocks and its wallet button.
 
+import { blockPages } from "../lib/block_pages.js";
 import { h, link, slot } from "../lib/dom.js";
 import { count, int, waiting } from "../lib/format.js";
-import { blockRows, chainMark, chainTabs, figuresOf, gasPrice, heading, notFound, pager, panel, tight } from "../lib/parts.js";
+import { updateAll } from "../lib/panels.js";
+import { blockRows, chainMark, chainTabs, figuresOf, gasPrice, heading, notFound, panel, tight } from "../lib/parts.js";
 import { addButton } from "../lib/wallet.js";
 
-const SIZE = 25;
 const COLUMNS = ["Block", "Age", "Txs", "*Gas used", "*Proposer's account", "Finality"];
 
 export async function shardView(app, shardText, fromText) {
   const { network, config } = app;
   const shard = Number(shardText);
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
-  const summary = slot(h("div")), list = slot(h("div"));
+  const summary = slot(h("div"));
+  const list = blockPages({ base: `/shard/${shard}`, fromText, head: () => network.head(shard), read: (number) => network.block(shard, number),
+    render: (blocks) => tight(COLUMNS, blockRows(network, shard, blocks), ""), version: () => network.shard(shard).finalized.number });
   const element = h("div", { class: "view" }, chainTabs(network.shardCount, shard),
     heading(`Chain id ${config.shards[shard].chainId}`, [chainMark(shard), `Shard ${shard}`], addButton(config.shards[shard]),
       network.hasFaucet && link("/faucet", { class: "button plain" }, "Get coins")),
@@ -24,13 +27,7 @@ export async function shardView(app, shardText, fromText) {
       ["Finalized", count(int(entry.finalized.number))], ["Base fee", gasPrice(entry.baseFeePerGas)],
       ["Pool", entry.pool && waiting(entry.pool)],
       ["Committee", `${count(entry.committee.length)} ${entry.committee.length === 1 ? "validator" : "validators"}`]]));
-    const head = network.head(shard);
-    const last = fromText === undefined ? head : Math.min(head, Number(fromText));
-    const first = Math.max(0, last - SIZE + 1);
-    const numbers = Array.from({ length: last - first + 1 }, (_, i) => last - i);
-    const key = `${last} ${entry.finalized.number} ${fromText === undefined ? "" : head - last < SIZE}`;
-    const blocks = await Promise.all(numbers.map((number) => network.block(shard, number)));
-    list.set(key, () => [tight(COLUMNS, blockRows(network, shard, blocks.filter(Boolean)), "There are no blocks yet."), pager(`/shard/${shard}`, first, last, head, SIZE)]);
+    await updateAll(list);
   };
   return { title: `Shard ${shard}`, element, update };
 }

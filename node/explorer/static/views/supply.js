@@ -2,20 +2,24 @@
 
 import { h, link, slot } from "../lib/dom.js";
 import { coins, count, int } from "../lib/format.js";
+import { guarded } from "../lib/panels.js";
 import { amount, chainName, heading, meter, panel, pill, tight } from "../lib/parts.js";
 
 export async function supplyView(app) {
   const { network } = app;
   const head = slot(h("span")), body = slot(h("div", { class: "stack" }));
-  const element = h("div", { class: "view" }, heading("At the newest final beacon block", "Supply", head.element),
-    h("p", { class: "lead" }, "Balances on all shards, coins in flight and stakes must equal the genesis supply plus rewards, minus burned coins. Every node checks this at every beacon block, to the wei."), body.element);
-  const update = () => {
+  const status = guarded(() => {
     const { supply } = network;
-    const balanced = BigInt(supply.imbalance) === 0n;
-    head.set(supply.imbalance, () => (balanced ? pill("good", "Balanced to the wei") : pill("bad", `Off by ${coins(supply.imbalance)} coins`)));
-    body.set(JSON.stringify(supply), () => terms(supply));
-  };
-  return { title: "Supply", element, update };
+    if (supply) {
+      head.set(supply.imbalance, () => (BigInt(supply.imbalance) === 0n ? pill("good", "Balanced to the wei") : pill("bad", `Off by ${coins(supply.imbalance)} coins`)));
+      body.set(JSON.stringify(supply), () => terms(supply));
+    }
+    if (network.errors.has("supply")) throw network.errors.get("supply");
+  });
+  const element = h("div", { class: "view" }, heading("At the newest final beacon block", "Supply", head.element),
+    h("p", { class: "lead" }, "Balances on all shards, coins in flight and stakes must equal the genesis supply plus rewards, minus burned coins. Every node checks this at every beacon block, to the wei."),
+    status.element, body.element);
+  return { title: "Supply", element, update: status.update };
 }
 
 function terms(supply) {

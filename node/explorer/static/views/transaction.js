@@ -11,6 +11,7 @@ import { gapBefore, gapNotice } from "../lib/gaps.js";
 import { jobNotices, jobsKey } from "../lib/job_parts.js";
 import { logs } from "../lib/logs.js";
 import { outcomeOf, outcomePills } from "../lib/outcome.js";
+import { guarded, updateAll } from "../lib/panels.js";
 import { failureNotice } from "../lib/reason.js";
 import { abiName, ambiguityMark, namedValues } from "../lib/signatures.js";
 import { callTree } from "../lib/tree.js";
@@ -26,10 +27,26 @@ export async function transactionView(app, shardText, hash) {
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   const body = slot(h("div", { class: "stack" }));
   const state = slot(h("span", { class: "heading-extra" })), failures = slot(h("div", { class: "stack" })), messages = slot(h("div"));
-  const element = h("div", { class: "view" }, heading(chainName(shard), "Transaction", state.element),
-    h("p", { class: "whole mono" }, hash, copyButton(hash, "the hash")), failures.element, body.element);
   const tree = callTree(app);
   let done = false, sent = [];
+  const outcomePanel = guarded(async () => {
+    const finality = network.finality(shard, int(done.blockNumber));
+    const show = (pills) => state.set(JSON.stringify([pills, finality]), () => [...pills.map((one) => pill(...one)), finalityPill(finality)]);
+    const outcome = await outcomeOf(app, shard, done).catch((error) => {
+      show(outcomePills({ hasSucceeded: done.status === "0x1", problems: [], jobs: [], isPartial: true }));
+      throw error;
+    });
+    const failed = outcome.problems.slice(0, FAILURES_SHOWN), jobs = outcome.jobs.slice(0, FAILURES_SHOWN);
+    const notices = await jobNotices(rpc, jobs).finally(() => show(outcomePills(outcome)));
+    failures.set(JSON.stringify(failed.map((progress) => [progress.id, stateOf(progress)])) + jobsKey(jobs),
+      () => [...failed.flatMap((progress) => failuresOf(rpc, progress)), ...notices]);
+  }, { isQuiet: true });
+  const messagePanel = guarded(async () => {
+    const statuses = await messageStatuses(rpc, sent.slice(0, MESSAGES_SHOWN));
+    messages.set(JSON.stringify(statuses.map(stateOf)), () => sentList(sent, statuses));
+  });
+  const element = h("div", { class: "view" }, heading(chainName(shard), "Transaction", state.element),
+    h("p", { class: "whole mono" }, hash, copyButton(hash, "the hash")), outcomePanel.element, failures.element, body.element);
   const update = async () => {
     if (done) return refresh();
     const [transaction, receipt] = await Promise.all([rpc.shard(shard, "eth_getTransactionByHash", hash), rpc.shard(shard, "eth_getTransactionReceipt", hash)]);
@@ -41,7 +58,7 @@ export async function transactionView(app, shardText, hash) {
     }
     if (!transaction) {
       state.set("gone", () => pill("bad", "Unknown"));
-      return body.set("none", () => h("p", { class: "notice" }, `Shard ${shard} has no such transaction. If it was sent just now, it will appear here.`));
+      return body.set("none", () => h("p", { class: "notice" }, `Shard ${shard} has no such transaction. If it was sent just now, it will appear here. An old one may have been pruned.`));
     }
     if (!receipt) {
       const gap = await gapBefore(rpc, shard, transaction), key = `pool ${gap?.missing}`;
@@ -66,19 +83,12 @@ export async function transactionView(app, shardText, hash) {
         ["Gas price", gasPrice(receipt.effectiveGasPrice)],
         ["Created", receipt.contractAddress && named(account)]])),
       panel("What it asked for", requestFacts(transaction, receipt, account, progress)),
-      sent.length > 0 && panel("Messages to other shards", messages.element), panel(`Logs (${receipt.logs.length})`, logs(emitted))]);
+      sent.length > 0 && panel("Messages to other shards", [messagePanel.element, messages.element]), panel(`Logs (${receipt.logs.length})`, logs(emitted))]);
     return refresh();
   };
-  const refresh = async () => {
+  const refresh = () => {
     if (element.contains(tree.element)) tree.update(shard, hash);
-    const finality = network.finality(shard, int(done.blockNumber));
-    const [outcome, statuses] = await Promise.all([outcomeOf(app, shard, done), messageStatuses(rpc, sent.slice(0, MESSAGES_SHOWN))]);
-    const pills = outcomePills(outcome), failed = outcome.problems.slice(0, FAILURES_SHOWN);
-    const jobs = outcome.jobs.slice(0, FAILURES_SHOWN), notices = await jobNotices(rpc, jobs);
-    state.set(JSON.stringify([pills, finality]), () => [...pills.map((one) => pill(...one)), finalityPill(finality)]);
-    failures.set(JSON.stringify(failed.map((progress) => [progress.id, stateOf(progress)])) + jobsKey(jobs),
-      () => [...failed.flatMap((progress) => failuresOf(rpc, progress)), ...notices]);
-    messages.set(JSON.stringify(statuses.map(stateOf)), () => sentList(sent, statuses));
+    return updateAll(outcomePanel, messagePanel);
   };
   return { title: "Transaction", element, update };
 }

@@ -2,34 +2,41 @@
 
 import { h, link, slot } from "../lib/dom.js";
 import { count, int, short, visible } from "../lib/format.js";
+import { guarded, updateAll } from "../lib/panels.js";
 import { addressLink, amount, chainName, heading, meter, panel, pill, table, tight } from "../lib/parts.js";
+import { isTransient } from "../lib/rpc.js";
 
 export async function validatorsView(app, epochText) {
   const { network, rpc } = app;
   const list = slot(h("div")), seats = slot(h("div")), steps = slot(h("span", { class: "steps" }));
-  const element = h("div", { class: "view" }, heading("At the newest final beacon block", "Validators"),
-    h("p", { class: "lead" }, "Certificates contain the votes that had arrived when the next block was proposed. A validator that is offline falls far below the others."),
-    panel(null, list.element),
-    h("div", { class: "heading" }, h("h2", { class: "section" }, "Committees"), steps.element), panel(null, seats.element));
   let shown = null;
-  const update = async () => {
-    const now = int(network.status.beacon.epoch);
-    const epoch = epochText === undefined ? now : Number(epochText);
+  const stakes = guarded(async () => {
     const validators = await rpc.beacon("beacon_getValidators");
     list.set(JSON.stringify(validators), () => table(["Validator", "Stake", "Takes part", "Account", "Public key"], validators.map((one) => [
       h("span", null, h("b", { class: "num" }, int(one.index)), " ", one.slashedAt && link(`/beacon/block/${int(one.slashedAt)}`, null, pill("bad", `slashed by block ${count(int(one.slashedAt))}`)), " ", !one.active && pill("wait", "not in this epoch")), amount(one.stake, 2), part(one), addressLink(one.feeAddress),
       h("span", { class: "mono", title: one.publicKey }, short(one.publicKey, 14, 8))]), "There are no validators."));
-    if (shown === `${epoch} ${now}`) return;
-    shown = `${epoch} ${now}`;
-    steps.set(shown, () => [epoch > 0 && link(`/validators/${epoch - 1}`, { class: "button plain" }, "← Earlier"), h("span", { class: "epoch" }, `Epoch ${count(epoch)}`, epoch === now && " (now)"),
+  });
+  const committees = guarded(async () => {
+    const now = int(network.status.beacon.epoch);
+    const epoch = epochText === undefined ? now : Number(epochText), key = `${epoch} ${now}`;
+    if (shown === key) return;
+    steps.set(key, () => [epoch > 0 && link(`/validators/${epoch - 1}`, { class: "button plain" }, "← Earlier"), h("span", { class: "epoch" }, `Epoch ${count(epoch)}`, epoch === now && " (now)"),
       epoch <= now && link(`/validators/${epoch + 1}`, { class: "button plain" }, "Later →")].filter(Boolean));
-    const told = await rpc.beacon("beacon_getCommittees", `0x${epoch.toString(16)}`).catch((error) => ({ refused: error }));
+    const told = await rpc.beacon("beacon_getCommittees", `0x${epoch.toString(16)}`).catch((error) => {
+      if (isTransient(error)) throw error;
+      return { refused: error };
+    });
+    shown = key;
     seats.set(JSON.stringify(told), () => (told.refused ? h("p", { class: "empty" }, `Not available: ${visible(told.refused.message)}.`)
       : tight(["Chain", "Members", "*Weight", "*Together since"], told.committees.map((one) => [chainName(int(one.chain) === network.shardCount ? "beacon" : int(one.chain)),
         h("span", { class: "members num" }, one.members.map((member) => int(member.validator)).join(", ")),
         weight(one.members), h("span", { class: "num" }, `epoch ${count(int(one.instanceEpoch))}`)]), "")));
-  };
-  return { title: "Validators", element, update };
+  });
+  const element = h("div", { class: "view" }, heading("At the newest final beacon block", "Validators"),
+    h("p", { class: "lead" }, "Certificates contain the votes that had arrived when the next block was proposed. A validator that is offline falls far below the others."),
+    panel(null, [stakes.element, list.element]),
+    h("div", { class: "heading" }, h("h2", { class: "section" }, "Committees"), steps.element), panel(null, [committees.element, seats.element]));
+  return { title: "Validators", element, update: () => updateAll(stakes, committees) };
 }
 
 /** A seat on a shard has one vote. Members of other committees vote with their stake. */
