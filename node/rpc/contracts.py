@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import msgspec
@@ -18,7 +19,7 @@ from primitives.errors import Interrupted, InvalidQuery, Unavailable
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.moving.stubs import decode_stub
 from shard.transactions.rlp import creation_address
-from shard.views import LogFilter
+from shard.views import LogFilter, LogView
 
 LOOKUP_ERRORS = (RpcError, InvalidQuery, Unavailable, Interrupted, ValueError, KeyError, TypeError)
 """Exceptions which mean that a shard is unavailable, or that a peer's response is malformed."""
@@ -72,14 +73,18 @@ async def _moved(context: Context, shard: int, address: bytes, announced: str, h
     That event carries only a move id. The earlier event `announced` tells which contracts belong to the move.
     """
     first, last = (MOVER_CONTRACT.topics[name] for name in (announced, happened))
+    name = address.rjust(32, b"\0")
+
+    def newest(logs: Sequence[LogView]) -> int | None:
+        # A `happened` event names only the move. The `announced` event of the same move lists its contracts.
+        moves = {log.topics[1] for log in logs if log.topics[0] == first and name in log.data}
+        return max((log.block_number for log in logs if log.topics[0] == last and log.topics[1] in moves), default=None)
+
+    wanted = LogFilter(addresses=(MOVER,), topics=((first, last),))
     try:
-        logs = await stored_logs(context, shard, LogFilter(addresses=(MOVER,), topics=((first, last),)), asks_peers=True)
+        return newest(await stored_logs(context, shard, wanted, asks_peers=True, is_enough=lambda logs: newest(logs) is not None))
     except LOOKUP_ERRORS:
         return None
-    name = address.rjust(32, b"\0")
-    # A `happened` event names only the move. The `announced` event of the same move lists its contracts.
-    moves = {log.topics[1] for log in logs if log.topics[0] == first and name in log.data}
-    return max((log.block_number for log in logs if log.topics[0] == last and log.topics[1] in moves), default=None)
 
 
 async def count_created(context: Context, deployer: bytes) -> dict[int, int]:

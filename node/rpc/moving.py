@@ -81,7 +81,13 @@ def _bytes(address: str) -> bytes:
 
 async def read_events(context: Context, shard: int, move_id: bytes, *, asks_peers: bool = False) -> tuple[LogView, ...]:
     """Return a shard's events for one contract move. Events in pruned blocks are omitted, unless `asks_peers` finds them at a peer."""
-    return await stored_logs(context, shard, LogFilter(addresses=(MOVER,), topics=(None, (move_id,))), asks_peers=asks_peers)
+    wanted = LogFilter(addresses=(MOVER,), topics=(None, (move_id,)))
+    return await stored_logs(context, shard, wanted, asks_peers=asks_peers, is_enough=_has_first_event)
+
+
+def _has_first_event(logs: Sequence[LogView]) -> bool:
+    """Return whether a move's `logs` include the event with which it begins on its source shard or on its target shard."""
+    return any(log.topics[0] in (MOVER_CONTRACT.topics["Requested"], MOVER_CONTRACT.topics["Arrived"]) for log in logs)
 
 
 async def find_derivation(context: Context, shards: Sequence[int], contract: bytes) -> tuple[bytes, bytes] | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 import msgspec
@@ -20,7 +21,9 @@ VIEW_GAS = 1_000_000
 LOG_ATTEMPTS_MAX = 4
 """Maximum number of queries in one search for stored logs. The beginning of the history may rise between two of them."""
 RECENT_BLOCKS = INDEXED_BLOCKS_MAX * 9 // 10
-"""Number of blocks below the crosslink that are searched if the history is too long for one query."""
+"""Number of blocks per query if the history is too long for one."""
+OLDER_QUERIES_MAX = 256
+"""Maximum number of queries for the blocks before the recent ones. They cover more than three years of an idle shard."""
 
 
 async def read(context: Context, shard: int, request: ClientRead[Result] | ClientCall[Result]) -> Result:
@@ -34,17 +37,48 @@ async def read(context: Context, shard: int, request: ClientRead[Result] | Clien
         raise query_error(error) from error
 
 
-async def stored_logs(context: Context, shard: int, wanted: LogFilter, *, asks_peers: bool = False) -> tuple[LogView, ...]:
-    """Return a shard's logs that match a filter. Old logs may be missing because of pruning or query limits.
+async def stored_logs(
+    context: Context,
+    shard: int,
+    wanted: LogFilter,
+    *,
+    asks_peers: bool = False,
+    is_enough: Callable[[Sequence[LogView]], bool] = lambda _: False,
+) -> tuple[LogView, ...]:
+    """Return a shard's logs that match a filter, oldest first. Old logs may be missing because of pruning or query limits.
 
+    A history that is too long for one query is searched backwards, until the logs found so far satisfy `is_enough`.
     If `asks_peers` is true, a peer with more history may serve the query. Raise `RpcError` if no node responds.
     """
+    found, unsearched = await _recent_logs(context, shard, wanted, asks_peers=asks_peers)
+    begins = 0
+    for _ in range(OLDER_QUERIES_MAX):
+        if unsearched <= begins or is_enough(found):
+            return found
+        first = max(begins, unsearched - RECENT_BLOCKS)
+        query = msgspec.structs.replace(wanted, first=first, last=unsearched - 1)
+        try:
+            found = await _request(context, shard, Logs(query), asks_peers=asks_peers) + found
+            unsearched = first
+        except InvalidQuery as error:
+            begins = history_start(error) or 0
+            if begins <= first:
+                return found
+        except RpcError:
+            return found
+    context.observe.limit_hit("older_queries_max")
+    return found
+
+
+async def _recent_logs(context: Context, shard: int, wanted: LogFilter, *, asks_peers: bool) -> tuple[tuple[LogView, ...], int]:
+    """Return the newest logs that one query can find, and the number of older blocks that its limits left out."""
+    unsearched = 0
     first = 0
     is_from_oldest = False
     for attempt in reversed(range(LOG_ATTEMPTS_MAX)):
         query = msgspec.structs.replace(wanted, first=OLDEST if is_from_oldest else first, last="latest")
         try:
-            return await _request(context, shard, Logs(query), asks_peers=asks_peers and not is_from_oldest)
+            return await _request(context, shard, Logs(query), asks_peers=asks_peers and not is_from_oldest), unsearched
         except InvalidQuery as error:
             # Peers of earlier releases do not know the tag.
             is_from_oldest = error.reason is QueryReason.HISTORY_BEGINS and context.backend.shard(shard) is not None
@@ -53,6 +87,8 @@ async def stored_logs(context: Context, shard: int, wanted: LogFilter, *, asks_p
             if later is None or later <= first or not attempt:
                 raise query_error(error) from error
             first = later
+            # A peer with the whole history refuses the first query too, if that history is long.
+            unsearched = first if error.reason is QueryReason.OVER_LIMIT or (asks_peers and recent > 0) else 0
     raise AssertionError("unreachable: the retry loop ended without a result or an error")
 
 
