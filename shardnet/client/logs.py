@@ -19,6 +19,8 @@ RECENT_BLOCKS = 16
 OVERTAKEN_BLOCKS = 16
 """Number of blocks that a reader skips if the oldest block is pruned just before it is read. It doubles each time that this happens."""
 
+Emitters = str | list[str]
+"""The address of one contract, or of several."""
 Topics = Sequence[str | Sequence[str] | None]
 
 
@@ -30,7 +32,7 @@ class HistoryMissing(UserError):
 
 
 def read_logs(
-    rpc: ShardClient, address: str, topics: Topics, first: int, last: int, *, newest_first: bool = False, skips_missing: bool = False
+    rpc: ShardClient, address: Emitters, topics: Topics, first: int, last: int, *, newest_first: bool = False, skips_missing: bool = False
 ) -> Iterator[dict[str, Any]]:
     """Yield the logs of blocks `first` to `last`, fetching them lazily, one block range at a time.
 
@@ -102,13 +104,13 @@ def start_block(rpc: ShardClient, address: str) -> int:
     return _lowest(lambda number: _has_logs(rpc, address, number), 0, int(rpc.call("eth_blockNumber"), 16))
 
 
-def _page(rpc: ShardClient, address: str, topics: Topics, first: int, last: int) -> list[dict[str, Any]]:
+def _page(rpc: ShardClient, address: Emitters, topics: Topics, first: int, last: int) -> list[dict[str, Any]]:
     query = {"address": address, "topics": list(topics), "fromBlock": hex(first), "toBlock": hex(last)}
     found: list[dict[str, Any]] = rpc.call("eth_getLogs", query)
     return found
 
 
-def _first_with_logs(rpc: ShardClient, address: str, refusal: CallRefused, low: int, high: int) -> int:
+def _first_with_logs(rpc: ShardClient, address: Emitters, refusal: CallRefused, low: int, high: int) -> int:
     """Return the first block in [low, high] for which the node still has logs, or `high` if there is none.
 
     `refusal` is the node's error for a pruned block. If it names the oldest available block, try that before a binary search.
@@ -127,7 +129,7 @@ def _history_start(refusal: CallRefused) -> int | None:
     return None if named is None else int(named[1])
 
 
-def _has_logs(rpc: ShardClient, address: str, number: int) -> bool:
+def _has_logs(rpc: ShardClient, address: Emitters, number: int) -> bool:
     with suppress_pruned():
         _page(rpc, address, (), number, number)
         return True

@@ -85,9 +85,7 @@ class Books:
                     yield Payment(False, "gift", payer, payee, money, int(log["data"], 16))
 
     def _logs(self, chain: ScenarioShard, addresses: list[str], topics: list[bytes]) -> list[dict[str, Any]]:
-        query = {"address": addresses, "topics": [["0x" + topic.hex() for topic in topics]], "fromBlock": hex(self.heights[chain.shard])}
-        found: list[dict[str, Any]] = chain.ask("eth_getLogs", query)
-        return found
+        return chain.logs(addresses, [["0x" + topic.hex() for topic in topics]], self.heights[chain.shard])
 
 
 def with_network(actors: Accounts, others: Accounts) -> Accounts:

@@ -12,6 +12,7 @@ from eth_account.signers.local import LocalAccount
 from primitives.errors import UserError
 from shardnet.apps.scenarios.contracts import Payment, payments
 from shardnet.client.gas import rules_of
+from shardnet.client.logs import Emitters, Topics, read_logs
 from shardnet.client.rpc import BatchClient, CallRefused, Calls
 from shardnet.client.sender import POLL_SECONDS, Fees, RetryingClient, TransactionSender
 
@@ -101,6 +102,10 @@ class ScenarioShard:
     def ask_many(self, calls: Calls) -> list[Any]:
         """Return the results of any number of JSON-RPC calls to the shard, sent in batches."""
         return self._rpc.batch(calls)
+
+    def logs(self, address: Emitters, topics: Topics, first: int, last: int | None = None) -> list[dict[str, Any]]:
+        """Return the matching logs of blocks `first` to `last`, or to the newest block. Raise HistoryMissing if the node lacks some."""
+        return list(read_logs(self._rpc, address, topics, first, int(self.ask("eth_blockNumber"), 16) if last is None else last))
 
     def balances(self, addresses: Sequence[str]) -> list[int]:
         """Return the latest balance of each address, in wei."""

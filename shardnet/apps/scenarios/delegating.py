@@ -65,7 +65,7 @@ class Delegators:
     def _sum(self, event: str, account: str, actor: Actor) -> int:
         chain = self._stage.chain(actor.home)
         topics = ["0x" + STAKING_CONTRACT.topics[event].hex(), account]
-        logs = chain.ask("eth_getLogs", {"address": STAKING_ADDRESS, "topics": topics, "fromBlock": hex(self._heights[chain.shard])})
+        logs = chain.logs(STAKING_ADDRESS, topics, self._heights[chain.shard])
         # The amount is the last word of both events.
         return sum(int(log["data"][-64:], 16) for log in logs)
 

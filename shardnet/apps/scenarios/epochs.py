@@ -117,8 +117,7 @@ def _staked(chain: ScenarioShard, first: int, last: int) -> int:
     """Return the net wei delegated on a shard (delegations minus payouts) after block `first`, up to block `last`."""
     sums = []
     for event in ("Delegated", "Settled"):
-        query = {"address": STAKING_ADDRESS, "topics": ["0x" + STAKING_CONTRACT.topics[event].hex()]}
-        logs = chain.ask("eth_getLogs", query | {"fromBlock": hex(first + 1), "toBlock": hex(last)}) if last > first else []
+        logs = chain.logs(STAKING_ADDRESS, ["0x" + STAKING_CONTRACT.topics[event].hex()], first + 1, last)
         # The amount is the last word of both events.
         sums.append(sum(int(log["data"][-64:], 16) for log in logs))
     return sums[0] - sums[1]

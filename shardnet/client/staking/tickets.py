@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain
 from typing import Any
 
 from primitives.economy import STAKING
@@ -53,11 +54,12 @@ class Tickets:
                 yield order, ticket
             order = ticket.previous
 
-    def validators(self) -> set[int]:
-        """Return the validators that the account has delegated to, according to the logs that the node still has."""
+    def validators(self) -> Iterator[int]:
+        """Yield the validator of each of the account's delegations, newest first, according to the logs that the node still has."""
         topics = ["0x" + STAKING_CONTRACT.topics["Delegated"].hex(), "0x" + self._account.rjust(32, b"\0").hex()]
-        logs = read_logs(self._rpc, _STAKING, topics, 0, int(self._rpc.call("eth_blockNumber"), 16), skips_missing=True)
-        return {int(log["topics"][2], 16) for log in logs}
+        head = int(self._rpc.call("eth_blockNumber"), 16)
+        for log in read_logs(self._rpc, _STAKING, topics, 0, head, newest_first=True, skips_missing=True):
+            yield int(log["topics"][2], 16)
 
     def _word(self, variable: str, *keys: int | bytes) -> int:
         return int(self._rpc.call("eth_getStorageAt", _STAKING, hex(staking_slot(variable, *keys)), "latest"), 16)
@@ -76,15 +78,26 @@ def all_delegations(client: Client, account: str) -> tuple[list[Json], dict[int,
     for shard, tickets in enumerate(shards):
         entries = {int(entry["validator"], 16): entry for entry in listed if int(entry["shard"], 16) == shard}
         if _claims(entries) < before[shard]:
-            for validator in tickets.validators().union(entries):
-                blank = {"shard": hex(shard), "validator": hex(validator), "shares": "0x0", "value": "0x0"}
-                entries.setdefault(validator, blank)["tickets"] = [
-                    ticket.to_json(order, tickets.ready_part(validator, order).is_open) for order, ticket in tickets.unsettled(validator)
-                ]
+            _add_unlisted(tickets, shard, entries)
             if (count := min(before[shard], tickets.claims()) - _claims(entries)) > 0:
                 missing[shard] = count
         found += [entry for _, entry in sorted(entries.items()) if int(entry["shares"], 16) or entry["tickets"]]
     return found, missing
+
+
+def _add_unlisted(tickets: Tickets, shard: int, entries: dict[int, Json]) -> None:
+    """Add the unsettled requests in the contract's storage to `entries`. The search of the logs ends once every claim is found."""
+    seen = set[int]()
+    for validator in chain(list(entries), tickets.validators()):
+        if validator in seen:
+            continue
+        seen.add(validator)
+        blank = {"shard": hex(shard), "validator": hex(validator), "shares": "0x0", "value": "0x0"}
+        entries.setdefault(validator, blank)["tickets"] = [
+            ticket.to_json(order, tickets.ready_part(validator, order).is_open) for order, ticket in tickets.unsettled(validator)
+        ]
+        if seen >= entries.keys() and _claims(entries) >= tickets.claims():
+            return
 
 
 def _claims(entries: dict[int, Json]) -> int:
