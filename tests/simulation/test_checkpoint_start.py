@@ -145,3 +145,14 @@ def test_node_joins_while_a_shard_is_stalled_and_follows_it_afterwards():
     world.network.stalled.clear()
     assert reaches_head(world, node)
     assert stored_heights(node)[1] >= node.settings.trusted.height
+
+
+@pytest.mark.long
+def test_root_of_a_node_that_stands_at_a_change_of_committee_leads_to_its_head():
+    world = aged(blocks=1, observers=[(0,)])
+    source, node = world.nodes[0], world.nodes[-1]
+    assert world.run_until(lambda: source.core.beacon.instance.epoch == 3, LIMIT_MS)
+    world.network.stalled.add(source.core.beacon.number)
+    assert height(source) == 3 * EPOCH_LENGTH
+    start_from_checkpoint(world, node, source)
+    assert world.run_until(lambda: height(node) == height(source), LIMIT_MS)

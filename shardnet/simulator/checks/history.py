@@ -7,7 +7,7 @@ from collections.abc import Callable
 from consensus.beacon.committees import instance_of
 from node.core import records
 from node.core.chains.beacon.records import decode_block
-from node.core.history.bounds import beacon_begins, crosslink_reference, read_height
+from node.core.history.bounds import beacon_begins, crosslink_reference, lineage_begins, read_height
 from node.driver.pruning import Step
 from primitives.headers import ShardHeader
 from primitives.receipts import Summary
@@ -125,7 +125,11 @@ class History:
         for epoch in sorted(self._epochs):
             last = epoch * node.core.context.parameters.epoch_length
             keys = [records.beacon_block_key(state.beacon, last), records.certificate_key(state.beacon, last)]
-            if last <= state.height and None in [read(key) for key in [*keys, records.set_proof_key(state.beacon, epoch)]]:
+            if (
+                lineage_begins(read) < epoch
+                and last <= state.height
+                and None in [read(key) for key in [*keys, records.set_proof_key(state.beacon, epoch)]]
+            ):
                 self._report(f"node {node.index} cannot prove the beacon committee of epoch {epoch}")
 
     def _check_expired_records(self, node: SimulatedNode) -> None:

@@ -14,7 +14,6 @@ from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.beacon.records import decode_block
 from node.core.context import Context
 from node.core.effects import Peer
-from node.core.history.bounds import beacon_begins
 from node.core.history.checkpoints import offered_checkpoints
 from p2p.messages import BeaconHandover
 from primitives.settings.trust import TrustedBlock
@@ -22,12 +21,14 @@ from primitives.votes import Instance
 
 
 def provable_block(beacon: BeaconChain) -> TrustedBlock:
-    """Return the newest beacon block that this node can prove to a syncing node. That node can set it as `trusted_root` in its config."""
+    """Return the newest beacon block that this node can prove to a syncing node. That node can set it as `trusted_root` in its config.
+
+    The committee after that block, or a later one, has signed every checkpoint that this node offers, including its head.
+    """
     context = beacon.context
-    epoch = beacon.instance.epoch
-    if beacon_begins(context.read):
-        saved = offered_checkpoints(context.read, context.parameters, beacon.final_state)
-        epoch = min([epoch, *[checkpoint.finalization.instance.epoch for checkpoint, _ in saved]])
+    saved = offered_checkpoints(context.read, context.parameters, beacon.final_state)
+    certificates = [beacon.certificate, *[checkpoint.finalization for checkpoint, _ in saved]]
+    epoch = min([beacon.instance.epoch, *[certificate.instance.epoch for certificate in certificates if certificate is not None]])
     height = epoch * context.parameters.epoch_length
     running = beacon.instances.running
     return TrustedBlock(height, beacon.root_at(height) or running.base_root)  # a block of this turn is not readable yet
