@@ -105,7 +105,7 @@ def test_view_names_the_blocks_that_it_searched(clean_page: Page, old: Old, rout
     load(clean_page, old, route.replace("SHOP", old.shop))
     clean_page.wait_text(f"Searched blocks {head - blocks + 1:,} to {head:,} of shard 0")
     load(clean_page, old, route.replace("SHOP", old.shop), begins=head - 5)
-    clean_page.wait_text(f"Searched blocks {head - 5:,} to {head:,} of shard 0", "This node lacks older blocks of shard 0.")
+    clean_page.wait_text(f"Searched blocks {head - 5:,} to {head:,} of shard 0", "This node lacks older blocks of shard")
     assert "could not be read" not in clean_page.text()
 
 

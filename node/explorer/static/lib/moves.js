@@ -3,7 +3,7 @@
 import { h, slot } from "./dom.js";
 import { int } from "./format.js";
 import { BLOCKS_MAX, LogFeed } from "./log_search.js";
-import { guarded, searchNotes } from "./panels.js";
+import { guarded, hasSearched, searchNotes } from "./panels.js";
 import { addressLink, blockLink, chainName, empty, panel, pill, timeAgo } from "./parts.js";
 import { paced } from "./waiting.js";
 
@@ -23,6 +23,7 @@ export function movesPanel({ rpc, network }, everyMs) {
   const status = guarded(paced(everyMs, async () => {
     await Promise.all(feeds.map((feed) => feed.follow(network.head(feed.shard))));
     notes.show(feeds);
+    if (!hasSearched(feeds)) return;
     const newest = feeds.flatMap((feed) => feed.logs).sort((a, b) => int(b.blockTimestamp) - int(a.blockTimestamp)).slice(0, SHOWN_MAX);
     const moves = (await Promise.all(newest.map((log) => rpc.shard(0, "shard_getMove", log.topics[1])))).filter((move) => move?.id);
     list.set(JSON.stringify(moves), () => (moves.length ? moves.map(moveProgress) : empty("No move was requested in the searched blocks.")));

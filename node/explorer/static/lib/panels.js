@@ -39,18 +39,22 @@ export function searchedText(ranges) {
   return named.length ? `Searched blocks ${named.join("; ")}.` : "";
 }
 
+/** Whether any of some `LogFeed`s has searched a block. Until then, an empty list means nothing. */
+export const hasSearched = (feeds) => feeds.some(({ first, last }) => first <= last);
+
 /** Return an `element` that describes searches for `what`, and a function `show` that takes their `LogFeed`s. */
 export function searchNotes(what) {
   const failures = slot(h("div", { class: "stack status" }));
   const range = slot(h("p", { class: "searched-range" }));
-  const limitOf = ({ shard, isPruned, error }) =>
-    error
-      ? `Older blocks of shard ${shard} could not be searched: ${visible(error.message)}.`
-      : isPruned && `This node lacks older blocks of shard ${shard}.`;
   const show = (feeds) => {
     const failed = feeds.filter((feed) => feed.failure);
     const running = feeds.some((feed) => feed.last < 0 && !feed.failure && !feed.isPruned) && "Searching…";
-    const text = [searchedText(feeds), ...feeds.map(limitOf), running].filter(Boolean).join(" ");
+    const pruned = feeds.filter((feed) => feed.isPruned).map((feed) => feed.shard);
+    const lacking = pruned.length > 0 && `This node lacks older blocks of ${pruned.length > 1 ? "shards" : "shard"} ${pruned.join(", ")}.`;
+    const cut = feeds.map(
+      ({ shard, error }) => error && `Older blocks of shard ${shard} could not be searched: ${visible(error.message)}.`,
+    );
+    const text = [searchedText(feeds), lacking, ...cut, running].filter(Boolean).join(" ");
     failures.set(failed.map((feed) => `${feed.shard} ${feed.failure.message}`).join(), () =>
       failed.map((feed) => chainFailure(what, feed.shard, feed.failure)),
     );

@@ -6,7 +6,7 @@ import { kindName } from "../lib/decode.js";
 import { jobNotices, jobsKey } from "../lib/job_parts.js";
 import { withJobs } from "../lib/jobs.js";
 import { MESSAGES_KEPT } from "../lib/network.js";
-import { guarded, searchNotes, updateAll } from "../lib/panels.js";
+import { guarded, hasSearched, searchNotes, updateAll } from "../lib/panels.js";
 import { addressLink, amount, blockLink, bytes, chainName, copyButton, facts, heading, hop, messageLink, panel, pill, table, timeAgo, transactionLink } from "../lib/parts.js";
 import { timeline } from "../lib/timeline.js";
 import { failuresOf, callbackShard, messageStatuses, stateOf, statePill } from "../lib/progress.js";
@@ -27,6 +27,7 @@ export async function messagesView(app) {
   const list = slot(h("div")), notes = searchNotes("messages");
   const status = guarded(async () => {
     notes.show(network.messageFeeds);
+    if (!hasSearched(network.messageFeeds)) return;
     const messages = [...network.messages], statuses = await messageStatuses(rpc, messages);
     list.set(JSON.stringify(messages.map((one, i) => [one.id, stateOf(statuses[i])])), () => table(
       ["Message", "State", "Age", "Way", "Kind", "Sender", "Receiver", "Amount"], messages.map((one, i) => [messageLink(one.id), statePill(statuses[i]), timeAgo(one.time),

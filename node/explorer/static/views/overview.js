@@ -8,7 +8,7 @@ import { activityChart } from "../lib/activity.js";
 import { poolGapNotice, shardsWithGaps } from "../lib/gaps.js";
 import { blockSource } from "../lib/history.js";
 import { transactionList } from "../lib/listing.js";
-import { chainFailure, guarded, searchNotes, updateAll } from "../lib/panels.js";
+import { chainFailure, guarded, hasSearched, searchNotes, updateAll } from "../lib/panels.js";
 import { addButton } from "../lib/wallet.js";
 
 const BLOCKS_SHOWN = 8, MESSAGES_SHOWN = 6, TRANSACTIONS_SHOWN = 6, WALLET_BUTTONS_MAX = 4;
@@ -42,6 +42,7 @@ function messageList({ network, rpc }) {
   const list = slot(h("div")), notes = searchNotes("messages");
   const status = guarded(async () => {
     notes.show(network.messageFeeds);
+    if (!hasSearched(network.messageFeeds)) return;
     const messages = network.messages.slice(0, MESSAGES_SHOWN), statuses = await messageStatuses(rpc, messages);
     list.set(JSON.stringify(messages.map((one, i) => [one.id, stateOf(statuses[i])])), () => tight(["Message", "Way", "State", "*Amount"], messages.map((one, i) => [
       messageLink(one.id), hop(one.source, one.destination), statePill(statuses[i]), h("span", { class: "num", title: `${one.amount} wei` }, coins(one.amount, 6))]),
