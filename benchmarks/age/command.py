@@ -59,13 +59,14 @@ def age(blocks: int, folder: Path | None, python: str | None, only: str, as_json
 
 
 def _show(comparisons: Sequence[Comparison]) -> None:
-    click.echo(f"{'young / old':<64}{'wall s':>16}{'own processor s':>18}{'node processor s':>18}{'calls':>16}")
+    click.echo(f"{'young / old':<64}{'wall s':>16}{'own processor s':>18}{'node processor s':>18}{'compaction s':>16}{'calls':>12}")
     for each in comparisons:
-        wall, own, node, calls = (f"{young} / {old}" for young, old in zip(_cells(each.young), _cells(each.old), strict=True))
+        wall, own, node, compaction, calls = (f"{young} / {old}" for young, old in zip(_cells(each.young), _cells(each.old), strict=True))
         memory = f"{each.young.memory_megabytes:.0f} / {each.old.memory_megabytes:.0f} MB " if each.old.memory_megabytes else ""
         verdict = each.problem or ("may grow" if each.may_grow else "")
-        click.echo(f"{each.name:<64}{wall:>16}{own:>18}{node:>18}{calls:>16}  {memory}{verdict}".rstrip())
+        click.echo(f"{each.name:<64}{wall:>16}{own:>18}{node:>18}{compaction:>16}{calls:>12}  {memory}{verdict}".rstrip())
 
 
 def _cells(cost: Cost) -> tuple[str, ...]:
-    return f"{cost.wall_seconds:.2f}", f"{cost.own_seconds:.2f}", f"{cost.node_seconds:.2f}", str(cost.calls)
+    times = cost.wall_seconds, cost.own_seconds, cost.node_seconds, cost.compaction_seconds
+    return *(f"{seconds:.2f}" for seconds in times), str(cost.calls)

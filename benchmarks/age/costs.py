@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import resource
 import time
-from collections.abc import Iterable
-from contextlib import suppress
 from dataclasses import dataclass
 
-import psutil
-
+from benchmarks.age.usage import Usage
 from benchmarks.cluster import BenchmarkNetwork
 
 GROWTH_MAX = 2
@@ -27,6 +24,8 @@ class Cost:
     """Processor time of the command, browser or second node."""
     node_seconds: float = 0
     """Processor time of the network's node, with its executors."""
+    compaction_seconds: float = 0
+    """Processor time of LevelDB's compactions, which the other times exclude. They start by chance, so this is never compared."""
     calls: int = 0
     """Number of JSON-RPC calls that the node served."""
     refusals: int = 0
@@ -60,15 +59,6 @@ class Comparison:
         return f"grows: {', '.join(grown)}" if grown else ""
 
 
-def processor_seconds(process_ids: Iterable[int]) -> float:
-    """Return the processor time that processes have used, including that of their exited children."""
-    total = 0.0
-    for process_id in process_ids:
-        with suppress(psutil.NoSuchProcess):
-            total += sum(psutil.Process(process_id).cpu_times()[:4])
-    return total
-
-
 def _exited_children_seconds() -> float:
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     return usage.ru_utime + usage.ru_stime
@@ -81,7 +71,7 @@ class Meter:
         self._cluster = cluster
         processes = cluster.process_ids()
         self._calls = self._count_calls() if processes else (0, 0)
-        self._node_seconds = processor_seconds(processes)
+        self._usage = Usage.of(processes)
         self._own_seconds = _exited_children_seconds()
         self._began = time.monotonic()
 
@@ -89,10 +79,12 @@ class Meter:
         """Return the cost so far."""
         wall_seconds = time.monotonic() - self._began
         processes = self._cluster.process_ids()
-        node_seconds = processor_seconds(processes) - self._node_seconds
+        node_seconds, compaction_seconds = Usage.of(processes).since(self._usage)
         calls, refusals = self._count_calls() if processes else self._calls
         own_seconds = _exited_children_seconds() - self._own_seconds
-        return Cost(wall_seconds, own_seconds, node_seconds, calls - self._calls[0], refusals - self._calls[1], failure=failure)
+        return Cost(
+            wall_seconds, own_seconds, node_seconds, compaction_seconds, calls - self._calls[0], refusals - self._calls[1], failure=failure
+        )
 
     def _count_calls(self) -> tuple[int, int]:
         samples = self._cluster.samples(0, "shardnet_rpc_requests_total")

@@ -13,7 +13,8 @@ from pathlib import Path
 
 import psutil
 
-from benchmarks.age.costs import Cost, Meter, processor_seconds
+from benchmarks.age.costs import Cost, Meter
+from benchmarks.age.usage import Usage
 from benchmarks.cluster import BenchmarkNetwork
 from primitives.errors import UserError
 from shardnet.client.rpc import Client
@@ -45,9 +46,9 @@ class _Observer:
                 return reached
         raise UserError(f"the second node has not reached block {height:,}: {' '.join(last_lines(self._output, 1))}")
 
-    def seconds(self) -> float:
+    def usage(self) -> Usage:
         """Return the processor time of the node and its executors so far."""
-        return processor_seconds([self._process.pid, *(child.pid for child in psutil.Process(self._process.pid).children(recursive=True))])
+        return Usage.of([self._process.pid, *(child.pid for child in psutil.Process(self._process.pid).children(recursive=True))])
 
 
 @contextmanager
@@ -79,21 +80,25 @@ def catch_up(cluster: BenchmarkNetwork, folder: Path, height: int, settings: Map
     meter = Meter(cluster)
     with _observing(cluster, folder, settings) as observer:
         observer.wait_for(height, is_ready=True)
-        own_seconds = observer.seconds()
-        return replace(meter.read(), own_seconds=own_seconds)
+        return _cost(meter, observer, Usage.of(()))
 
 
 def replay(cluster: BenchmarkNetwork, folder: Path, height: int, blocks: int) -> Cost:
     """Start a new observer, and let it replay the beacon chain up to `height`. Return the cost per `blocks` blocks, without its start."""
     with _observing(cluster, folder, {}) as observer:
         first = observer.wait_for(0)
-        before = observer.seconds()
+        before = observer.usage()
         meter = Meter(cluster)
         last = observer.wait_for(max(height, first + 1))
-        own_seconds = observer.seconds() - before
-        return scaled(replace(meter.read(), own_seconds=own_seconds), blocks / (last - first))
+        return scaled(_cost(meter, observer, before), blocks / (last - first))
+
+
+def _cost(meter: Meter, observer: _Observer, before: Usage) -> Cost:
+    own_seconds, compaction_seconds = observer.usage().since(before)
+    cost = meter.read()
+    return replace(cost, own_seconds=own_seconds, compaction_seconds=cost.compaction_seconds + compaction_seconds)
 
 
 def scaled(cost: Cost, factor: float) -> Cost:
     """Return the times of `factor` times as much work."""
-    return Cost(factor * cost.wall_seconds, factor * cost.own_seconds, factor * cost.node_seconds, failure=cost.failure)
+    return Cost(factor * cost.wall_seconds, factor * cost.own_seconds, factor * cost.node_seconds, factor * cost.compaction_seconds)

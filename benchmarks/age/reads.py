@@ -14,6 +14,7 @@ from benchmarks.age.traffic import MAILBOX, ROUND_BLOCKS, TOKEN_CODE, account, a
 from benchmarks.cluster import BenchmarkNetwork
 from primitives.errors import UserError
 from shard.contracts import MOVER, OUTBOX
+from shard.executor.queries.reads import INDEXED_BLOCKS_MAX
 from shard.transactions.rlp import creation_address
 from shardnet.client.rpc import Client, ShardClient
 
@@ -105,10 +106,11 @@ def commands(cluster: BenchmarkNetwork, samples: Samples) -> Iterator[Read]:
 def calls(cluster: BenchmarkNetwork, client: Client, samples: Samples) -> Iterator[Read]:
     """Yield the JSON-RPC calls that reach into the history, and the requests of a monitor."""
     height = samples.height
+    first = max(0, height + 1 - INDEXED_BLOCKS_MAX)
     bounded: dict[str, tuple[object, ...]] = {
         "eth_getLogs, newest blocks": (_filter(OUTBOX, height - RECENT_BLOCKS, height),),
         "eth_getLogs, oldest blocks": (_filter(OUTBOX, 0, RECENT_BLOCKS),),
-        "eth_getLogs, all blocks, no match": (_filter(account(2), 0, height),),
+        "eth_getLogs, widest range, no match": (_filter(account(2), first, height),),
         "eth_getProof, block 10": (_SENDER, [], hex(10)),
         "eth_feeHistory": (hex(RECENT_BLOCKS), "latest", [50]),
         "ots_searchTransactionsBefore": (_SENDER, 0, 25),
@@ -123,7 +125,7 @@ def calls(cluster: BenchmarkNetwork, client: Client, samples: Samples) -> Iterat
     }
     for name, arguments in bounded.items():
         yield Read(name, partial(client.call, name.partition(",")[0], *arguments))
-    yield Read("eth_getLogs, all blocks, every move", partial(client.call, "eth_getLogs", _filter(MOVER, 0, height)), may_grow=True)
+    yield Read("eth_getLogs, widest range, every move", partial(client.call, "eth_getLogs", _filter(MOVER, first, height)), may_grow=True)
     for path in ("/health", "/metrics"):
         yield Read(f"GET {path}", partial(get, cluster.options.metrics_port, path))
 

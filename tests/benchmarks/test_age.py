@@ -6,6 +6,7 @@ import pytest
 
 from benchmarks.age.costs import Comparison, Cost
 from benchmarks.age.history import YOUNG, write_history
+from benchmarks.age.usage import Usage
 from primitives.errors import InvalidConfig
 
 YOUNG_COST = Cost(wall_seconds=1, own_seconds=1, node_seconds=0.01, calls=100, refusals=1, memory_megabytes=200)
@@ -36,3 +37,9 @@ def test_folder_with_one_of_the_two_networks_is_left_alone(tmp_path):
     with pytest.raises(InvalidConfig, match="exists without the other network"):
         write_history(tmp_path, 2_000, print)
     assert [path.name for path in tmp_path.iterdir()] == [YOUNG]
+
+
+def test_only_a_thread_that_writes_as_fast_as_a_compaction_counts_as_one():
+    before = Usage(10, {1: (5, 10**9), 2: (5, 10**9)})
+    after = Usage(17, {1: (6, 10**9 + 10**6), 2: (7, 10**9 + 10**8), 3: (3, 10**9)})
+    assert after.since(before) == (2, 5)
