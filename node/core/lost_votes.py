@@ -68,6 +68,8 @@ class LostVotes:
         if not recovery.is_active or context.is_withheld:
             return
         state = self._beacon.final_state
+        if not state.height and context.trusted is not None and context.trusted.height:
+            return  # The trusted root proves that the network is not new, however long its blocks or checkpoint take.
         if not recovery.has_bound and any(shard.validation.lacks_head_reference for shard in self._shards.values()):
             return  # The beacon chain had more blocks than this node has. A vote could replace them.
         chains = self._chains
