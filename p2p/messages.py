@@ -324,7 +324,7 @@ class CheckpointAfter(Container):
     encoded_bytes_max: ClassVar[int] = 16
 
     epoch: Uint64
-    """First epoch of the newest beacon committee that the sender knows."""
+    """First epoch of the newest beacon committee that the sender knows, or see `node.core.history.checkpoints.WANTS_ANCHOR`."""
 
 
 @dataclass(frozen=True, slots=True)

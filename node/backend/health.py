@@ -145,7 +145,9 @@ class HealthMonitor:
         if chain is beacon and beacon.checkpoint_start.skips_root(beacon.tree.head.info.height):
             return f"{NO_CHECKPOINT}; to replay instead, remove checkpoint_start"
         if chain is beacon and trusted is not None and max(beacon.lineage_height, beacon.tree.head.info.height) < trusted.height:
-            return f"no peer proves block {trusted.height} of the trusted_root: connect the node that printed it, or correct the setting"
+            remedy = "connect the node that printed it, or correct the setting"
+            hint = "" if self._core.context.checkpoint_start else "; if that node started from a checkpoint, add checkpoint_start"
+            return f"no peer proves block {trusted.height} of the trusted_root: {remedy}{hint}"
         return _unserved_finalization(chain) or chain.sync.obstacle(chain.tree.head.info.height)
 
     def _lack_of_peers(self) -> str:

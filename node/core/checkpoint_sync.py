@@ -18,7 +18,7 @@ from node.core.chains.beacon.records import decode_block
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.history.checkpoint_start import RETRY_MS
-from node.core.history.checkpoints import decode_state
+from node.core.history.checkpoints import WANTS_ANCHOR, decode_state
 from node.core.history.gaps import Gaps
 from node.core.sync.fetch import PendingRequest
 from node.core.sync.patience import TIMEOUT_MS, Patience
@@ -158,13 +158,15 @@ class CheckpointSync:
             return
         self._asked[peer] = True
         if page is None:
+            if self._lineage.needs_anchor and epoch < WANTS_ANCHOR:
+                self._context.request_from(peer, (CHECKPOINT, peer), CheckpointAfter(WANTS_ANCHOR + epoch))
             return
         try:
             if bool(page.handovers) == bool(page.checkpoint):
                 raise InvalidBlock(BlockReason.MALFORMED, "the peer sent both committee handovers and a checkpoint, or neither")
             if page.checkpoint:
                 self._consider(page.checkpoint[0])
-            elif self._lineage.extend(peer, epoch, page.handovers):
+            elif self._lineage.extend(peer, epoch % WANTS_ANCHOR, page.handovers):
                 self._asked[peer] = False
                 self._request(peer)
         except InvalidProof:

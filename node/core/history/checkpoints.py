@@ -28,6 +28,8 @@ STATES_DECODED_MAX = 4
 BLOCKS_PER_STEP = 256
 CHECKPOINT_AGE_BLOCKS_MAX = 1_024
 """A saved checkpoint is no longer offered once every shard refers to a beacon block that is this much newer. Pruning renews it sooner."""
+WANTS_ANCHOR = 2**63
+"""Added to a request's epoch by a node that will not verify the first change's finalization, because that block is its trusted root."""
 
 
 class Store(Protocol):
@@ -120,16 +122,18 @@ def checkpoint_page(store: Store, parameters: Parameters, epoch: int) -> Checkpo
     """Return the next response for a peer that is downloading our beacon checkpoint.
 
     The peer needs the committee changes after `epoch` to verify the checkpoint. So those are sent first, and the checkpoint last.
-    Return None if this node lacks some of them.
+    Return None if this node lacks some of them. It has not verified its anchor's finalization, so a peer must ask for that expressly.
     """
+    wants_anchor, epoch = divmod(epoch, WANTS_ANCHOR)
+    begins = lineage_begins(store.read)
     state = final_state(store, parameters)
-    if state is None:
+    if state is None or epoch + wants_anchor < begins:
         return None
     if saved := offered_checkpoints(store.read, parameters, state):
         checkpoint: Checkpoint | None = saved[-1][0] if is_ripe(store, saved[-1][1], state) else saved[0][0]
     else:
         checkpoint = checkpoint_of_head(store, state)
-    if checkpoint is None or epoch + 1 < (begins := lineage_begins(store.read)):
+    if checkpoint is None:
         return None
     last = checkpoint.finalization.instance.epoch
     if last <= epoch:

@@ -16,8 +16,9 @@ from node.core.chains.beacon.records import decode_block
 from node.core.history import checkpoints
 from node.core.history.checkpoint_start import NO_CHECKPOINT, WAIT_MS
 from node.core.history.checkpoints import checkpoint_page
+from node.core.sync.vote_recovery import CLAIM_TIMEOUT_MS
 from node.driver.store import NodeStore
-from p2p.messages import BlocksByRange
+from p2p.messages import BlocksByRange, CheckpointAfter
 from primitives.errors import InvalidConfig, InvalidQuery, QueryReason
 from primitives.settings.trust import TrustedBlock
 from primitives.votes import Certificate
@@ -161,3 +162,38 @@ async def test_proofs_that_need_skipped_committees_say_so():
         with pytest.raises(InvalidQuery, match=f"committees before epoch {LAST_EPOCH}") as raised:
             await proving()
         assert raised.value.reason is QueryReason.HISTORY_BEGINS
+
+
+@pytest.mark.parametrize("is_skipping", [False, True])
+def test_validator_that_waits_for_its_trusted_root_does_not_take_the_network_for_a_new_one(is_skipping):
+    node = Joiner(trusted=last_handover(), checkpoint_start=is_skipping, old=full_peer(lambda page: None))
+    node.wait(2 * CLAIM_TIMEOUT_MS)
+    assert not node.published
+    assert not node.core.context.vote_recovery.has_bound
+
+
+def test_peer_that_repeats_the_trusted_block_is_penalized_and_not_asked_without_end():
+    anchor = checkpoint_page(unpruned_store(), run().parameters, LAST_EPOCH - 1)
+    pages = iter([anchor] * 50)
+    node = starting(liar=full_peer(lambda page: next(pages, None)))
+    node.wait(2000)
+    assert node.blamed == {"liar"}
+    assert node.asked.count(("liar", CheckpointAfter)) < 10
+
+
+def test_joined_node_is_not_blamed_for_a_finalization_that_it_could_not_verify():
+    forged = changing_anchor(lambda one: replace(one, finalization=replace(one.finalization, signature=bytes(96))))
+    first = starting(liar=full_peer(forged))
+    first.wait()
+    up_to_the_anchor = pruning_peer(lambda page: replace(page, handovers=page.handovers[:-1]) if page.handovers[1:] else None)
+    verifying = Joiner(other=up_to_the_anchor, first=pruning_peer(store=first.store))
+    verifying.wait()
+    assert verifying.core.beacon.lineage_height
+    assert not verifying.blamed
+
+
+def test_node_without_the_setting_is_told_that_it_needs_it_to_follow_a_joined_node():
+    node = Joiner(trusted=last_handover(), first=pruning_peer(store=joined().store))
+    monitor = HealthMonitor(node.core, node.now)
+    node.wait(stall_timeout_ms(run().parameters) + 1000)
+    assert any("add checkpoint_start" in problem for problem in monitor.problems(node.now))

@@ -59,7 +59,7 @@ class Lineage:
     def known_epoch(self, peer: Peer) -> int:
         """Return the epoch after which a peer should send the changes of committee."""
         trusted = self._context.trusted
-        if trusted is not None and self._needs_anchor:
+        if trusted is not None and self.needs_anchor:
             return trusted.height // self._context.parameters.epoch_length - 1
         return self.newest(peer).members.epoch
 
@@ -77,11 +77,12 @@ class Lineage:
         """
         context = self._context
         trusted = self._context.trusted
-        if self._needs_anchor and not self._set_anchor(handovers[0]):
+        if self.needs_anchor and not self._set_anchor(handovers[0]):
             context.observe("untrusted_lineages", peer=peer)
             return False
-        if context.checkpoint_start and trusted is not None and decode_block(handovers[0].block)[1] == trusted.root:
-            handovers = handovers[1:]
+        if context.checkpoint_start and trusted is not None and epoch * context.parameters.epoch_length < trusted.height:
+            # Only the response to such a request may have the anchor. A peer could otherwise repeat it without end.
+            handovers = handovers[1:] if decode_block(handovers[0].block)[1] == trusted.root else handovers
         known_epoch = self.newest(peer).members.epoch
         self._unconfirmed = {other: found for other, found in self._unconfirmed.items() if other in context.fetcher.peers}
         for handover in handovers:
@@ -125,7 +126,8 @@ class Lineage:
         return self._context.trusted is None or self.newest().base_height >= self._context.trusted.height
 
     @property
-    def _needs_anchor(self) -> bool:
+    def needs_anchor(self) -> bool:
+        """True while a checkpoint start lacks the trusted block."""
         return self._context.checkpoint_start and not self._is_anchored
 
     def _set_anchor(self, handover: BeaconHandover) -> bool:
