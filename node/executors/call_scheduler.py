@@ -52,6 +52,8 @@ class ScheduledCall:
         """CPU time of the call's thread when the call began to run."""
         self.check_at = 0.0
         """Monotonic time from which the call's meter must run `CallScheduler.check`."""
+        self.meter: Callable[[], None] | None = None
+        """The call's meter, once it has one."""
 
 
 class _Current(threading.local):

@@ -77,7 +77,14 @@ class Gate:
             if now >= deadline:
                 raise Interrupted("call_deadline_ms", f"execution aborted (timeout = {timeout:g}s)")
 
+        if call is not None:
+            call.meter = check
         return check
+
+    def current_meter(self) -> Meter:
+        """Return the meter of the call that this thread runs, or an ordinary one if it has none."""
+        call = self.calls.current.call
+        return self.meter() if call is None or call.meter is None else call.meter
 
     def call_meter(self, cpu_limit_ms: int) -> Meter:
         """Return a callback that aborts a client call on timeout. The timeout grows with `cpu_limit_ms`, the CPU limit per transaction."""

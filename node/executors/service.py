@@ -134,7 +134,7 @@ class Service:
         A call's rebuild pauses for blocks and has the call's deadline. A quick read is refused, because others wait behind it.
         """
         if self._running.lane is Lane.CALL:
-            return self._gate.meter()
+            return self._gate.current_meter()
         if self._running.lane is Lane.BLOCK:
             return lambda: None
         raise Busy(NEEDS_REBUILD)

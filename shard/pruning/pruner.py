@@ -67,9 +67,9 @@ class Pruner:
             begin_history_at(store, chosen + 1)
         elif first_undeleted(store) >= store.begins:
             return
-        yield from self._collect(store.begins - 1)
         if store.rings is not None:
             yield from store.rings.log.prune(store.begins - 1)
+        yield from self._collect(store.begins - 1)
         yield from delete_blocks(store, self._executor.parameters.rules)
         store.database.reclaim()
 

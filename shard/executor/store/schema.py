@@ -20,6 +20,7 @@
 - `w root`: a stamp, or empty; the storage trie of a moved contract is complete under this root
 - `t key`: the stamp of a trie node or code, once the database has been pruned (shard/executor/store/stamps.py)
 - `D height sibling`: in a compact database, the ring log's entry of a state; `d root`: its place (shard/executor/store/rings/log.py)
+- `z recent`: see RECENT_STATES_KEY
 """
 
 from __future__ import annotations
@@ -49,8 +50,11 @@ STAMPS_KEY = b"Mstamps"
 """Database key for two heights that pruning needs: `Stamps.highest` and `Stamps.unstamped`."""
 ROUND_KEY = b"Mround"
 """Database key for the number of the newest round of pruning."""
-RECENT_STATES_KEY = b"Mrecent"
-"""Database key for the trie nodes that a compact database held in memory when it was closed. It is absent after a crash."""
+RECENT_STATES_KEY = b"zrecent"
+"""Database key for the trie nodes that a compact database held in memory when it was closed. It is absent after a crash.
+
+The value has megabytes. The key sorts last, so that reading the metadata does not load it too.
+"""
 RING_LOG_TABLE = b"D"
 RING_INDEX_TABLE = b"d"
 STAMP_TABLE = b"t"

@@ -6,12 +6,13 @@ from types import SimpleNamespace
 import pytest
 import trio
 
+from node.executors.gate import Gate
 from node.executors.inline import InlineExecutor
 from node.executors.link import ExecutorLink
 from node.executors.requests import calls, reads, work
 from node.peers import rebuilds
 from node.peers.serving import SyncServer
-from node.rpc.methods.eth.state import get_storage_at
+from node.rpc.methods.eth.state import get_storage_at, get_storage_values
 from p2p.messages import StateNodes, StateOf, StatePart
 from primitives.errors import Busy, Interrupted
 from primitives.hashing import keccak256
@@ -25,6 +26,7 @@ from shard.views import big
 from tests.node.executors.support import GENESIS, NEVER_MS, add_block, started
 from tests.shard.compact.support import shorten_memory
 from tests.shard.executor.support import address
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 BLOCKS = 12
 
@@ -64,6 +66,10 @@ async def test_quick_read_never_rebuilds_and_json_rpc_repeats_it_as_a_call(monke
             word = await get_storage_at(context, ["0x" + BLOCK_HASHES.hex(), "0x3", hex(height)])
             assert word == "0x" + headers[3].hash().hex()
         assert [request.selector for request in executed] == [5]
+        ring = "0x" + BLOCK_HASHES.hex()
+        words = await get_storage_values(context, [{ring: ["0x2", "0x3", "0x9"]}, "0x6"])
+        assert words == {ring: ["0x" + word.hex() for word in (headers[2].hash(), headers[3].hash(), bytes(32))]}
+        assert [request.selector for request in executed] == [5, 6]
 
 
 async def test_rebuild_has_the_deadline_of_a_call(monkeypatch):
@@ -71,6 +77,12 @@ async def test_rebuild_has_the_deadline_of_a_call(monkeypatch):
         with pytest.raises(Interrupted) as aborted:
             await executor.request(calls.RebuildState(headers[5].state_root))
         assert aborted.value.limit == "call_deadline_ms"
+
+
+def test_rebuild_in_a_call_with_a_longer_timeout_keeps_that_timeout():
+    gate = Gate(0, lambda: 0.0)
+    call = gate.calls.submit(lambda: gate.meter(3) is gate.current_meter())
+    assert call.future.result(HANG_TIMEOUT_SECONDS)
 
 
 async def test_peers_get_old_states_at_a_limited_rate_and_recent_ones_at_once(monkeypatch):

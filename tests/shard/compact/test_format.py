@@ -6,10 +6,12 @@ import pytest
 from node.executors.requests import calls, reads, work
 from primitives.errors import Busy, Interrupted
 from primitives.hashing import keccak256
+from primitives.headers import ShardHeader
 from shard import system
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES
-from shard.executor.store import schema
+from shard.executor.store import schema, store
 from shard.executor.store.rings import recent, writer
+from shard.pruning import states
 from shard.results import NEEDS_REBUILD
 from shard.sync.nodes import Kind
 from shard.views import TraceConfig, big
@@ -157,6 +159,31 @@ def test_state_stays_in_memory_while_a_peer_keeps_downloading(short):
     with pytest.raises(Busy) as refused:
         short.request(work.StateParts(((int(Kind.ACCOUNTS), root),), 1))
     assert (refused.value.limit, short.rebuilds) == (NEEDS_REBUILD, 0)
+
+
+def test_old_state_that_is_being_downloaded_outlasts_the_rebuilds_for_other_peers(short):
+    ring = ((int(Kind.STORAGE), short.executor.engine.account(short.root(20), BLOCK_HASHES).storage_root),)
+    for height in (20, 3, 4, 5):
+        assert short.serve(((int(Kind.ACCOUNTS), short.root(height)),), 1)
+        assert short.serve(ring, 1)
+
+
+def test_peer_may_request_any_state_at_any_step_of_pruning(short, monkeypatch):
+    monkeypatch.setattr(store, "FORK_RETENTION_HEIGHTS", 1)
+    monkeypatch.setattr(states, "SWEPT_PER_STEP_MAX", 16)
+    short.mine(1, [transfer(GENESIS, 0, 0)])
+    discarded = ShardHeader.decode(build(short.executor, view=99, timestamp=5000).result.header).state_root
+    short.mine(1, [transfer(GENESIS, 0, 1)])
+    base = short.height
+    short.mine(4)
+    is_done = False
+    while not is_done:
+        is_done = short.request(work.Prune(0, 4, None, 0.0)).is_done
+        for root in (discarded, short.root(base - 2), short.root(base - 3), short.root(base)):
+            short.request(calls.RebuildState(root))
+    assert short.store.begins == base + 1
+    assert short.store.rings.log.find(discarded) is not None
+    assert short.serve(((int(Kind.ACCOUNTS), short.root(base)),))
 
 
 def test_rebuild_reads_a_bounded_part_of_the_log_and_can_be_interrupted(short):

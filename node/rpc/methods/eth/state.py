@@ -128,18 +128,18 @@ async def get_storage_at(context: Context, arguments: list[object]) -> object:
     selector = parse_block(arguments[2], "argument 2")
     if (pending := next_block_to_read(context, arguments[2])) is not None:
         return (await _pending_words(context, pending, {address: [slot]}))[data(address)][0]
-    return data(require_block(await _read_word(context, selector, address, slot)))
+    return (await _read_words(context, selector, address, [slot]))[0]
 
 
-async def _read_word(context: Context, selector: BlockSelector, address: bytes, slot: int) -> bytes | None:
-    """Return a storage word, or None if the block is unknown. One that needs a rebuild has the limits of an expensive call."""
+async def _read_words(context: Context, selector: BlockSelector, address: bytes, slots: list[int]) -> list[str]:
+    """Return storage words of one account. If they need a rebuild, read them all in one call, which has the limits of `eth_call`."""
     try:
-        return await context.shard().request(Storage(selector, address, big(slot)))
+        return [data(require_block(await context.shard().request(Storage(selector, address, big(slot))))) for slot in slots]
     except Busy as error:
         if error.limit != NEEDS_REBUILD:
             raise
-    proof = await context.execute(Proof(selector, address, (big(slot),)))
-    return None if proof is None else small(proof.slots[0].word).to_bytes(32, "big")
+    proof = require_block(await context.execute(Proof(selector, address, tuple(map(big, slots)))))
+    return [data(small(slot.word).to_bytes(32, "big")) for slot in proof.slots]
 
 
 async def _pending_words(context: Context, block: NextBlock, wanted: dict[bytes, list[int]]) -> dict[str, list[str]]:
@@ -174,13 +174,7 @@ async def get_storage_values(context: Context, arguments: list[object]) -> objec
         return await _pending_words(context, pending, wanted)
     header = require_block(await shard.request(Header(selector)))
     number = ShardHeader.decode(header).number
-    found = dict[str, list[str]]()
-    for address, slots in wanted.items():
-        words = [await _read_word(context, number, address, slot) for slot in slots]
-        if None in words:
-            raise header_not_found()
-        found[data(address)] = [data(word) for word in words if word is not None]
-    return found
+    return {data(address): await _read_words(context, number, address, slots) for address, slots in wanted.items()}
 
 
 def _keys(value: object, where: str) -> list[tuple[str, int]]:

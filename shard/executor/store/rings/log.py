@@ -18,7 +18,7 @@ from shard.executor.store.rings.tries import Roots, Words, word_count
 from shard.executor.store.schema import RING_INDEX_TABLE, RING_LOG_TABLE
 
 ROOT_PREFIX_BYTES = 16
-"""Length of the part of a state root that the index holds."""
+"""Length of the part of a state root that the index holds. A collision would take 2**64 computed states."""
 KEYS_PER_STEP_MAX = 512
 """Number of records that one step of pruning examines."""
 _HEIGHT_BYTES = 8

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import count
 
 from primitives.errors import Busy
 from shard.database import Database
 from shard.engine.interface import Meter, NodeReader
+from shard.engine.trie import MissingNodeError
 from shard.executor.store.rings.log import Logged, RingLog
 from shard.executor.store.rings.rebuild import Rebuilder
 from shard.executor.store.rings.recent import RecentStates
@@ -16,7 +19,14 @@ from shard.executor.store.schema import StateReader
 from shard.results import NEEDS_REBUILD
 
 SERVED_STATES_MAX = 2
-"""Number of rebuilt states that stay in memory while peers download them."""
+"""Number of rebuilt states that stay in memory while peers download them. A new one replaces the one that was read least recently."""
+
+
+@dataclass(slots=True)
+class _Served:
+    place: bytes
+    nodes: Nodes
+    last_use: int
 
 
 class RingReader:
@@ -31,7 +41,8 @@ class RingReader:
         self.has_served = False
         """Set whenever a peer requests nodes. The writer resets it."""
         self._recent = recent
-        self._served = deque[tuple[bytes, Nodes]](maxlen=SERVED_STATES_MAX)
+        self._served: tuple[_Served, ...] = ()
+        self._uses = count()
 
     def get(self, key: bytes) -> bytes | None:
         """Return a trie node or code that is stored, or that belongs to a recent state."""
@@ -60,21 +71,32 @@ class RingReader:
             Busy: `NEEDS_REBUILD`, if the request is for the root of an old state. Call `rebuild_for_peers`, and repeat it.
         """
         self.has_served = True
-        served = dict(tuple(self._served))
         logged = self.log.find(wanted[0][1]) if len(wanted) == 1 else None
-        if logged is not None and logged.place not in self._recent and logged.place not in served:
+        if logged is not None and logged.place not in self._recent and all(state.place != logged.place for state in self._served):
             raise Busy(NEEDS_REBUILD)
-        return lambda key: self.get(key) or next((nodes[key] for nodes in served.values() if key in nodes), None)
+        return lambda key: self.get(key) or self._served_node(key)
+
+    def _served_node(self, key: bytes) -> bytes | None:
+        found = None
+        for state in self._served:
+            if key in state.nodes:
+                state.last_use = next(self._uses)
+                found = state.nodes[key]
+        return found
 
     def rebuild_for_peers(self, state_root: bytes) -> None:
         """Rebuild an old state, and keep it for `for_peer`."""
         logged = self.log.find(state_root)
-        if logged is not None:
-            self._served.append((logged.place, self.ring_nodes(logged) | self.account_nodes(logged)))
+        if logged is None:
+            return
+        with suppress(MissingNodeError):  # Pruning keeps the tries of final states, but not those of discarded blocks.
+            nodes = self.account_nodes(logged) | self.ring_nodes(logged)
+            kept = sorted(self._served, key=lambda state: state.last_use, reverse=True)[: SERVED_STATES_MAX - 1]
+            self._served = (*kept, _Served(logged.place, nodes, next(self._uses)))
 
     def drop_served(self) -> None:
         """Free the states that were rebuilt for peers."""
-        self._served.clear()
+        self._served = ()
 
 
 class _StateView:
