@@ -34,6 +34,8 @@ _BROWSER_FLAGS = (
     f"--virtual-time-budget={PAGE_MS}",
     "--dump-dom",
 )
+_LISTING_ROUTE = "/economy/{sender}"
+"""This page lists every unsettled delegation, and the traffic keeps adding them."""
 _SENDER = "0x" + account(0).hex()
 _RECEIVER = "0x" + account(2).hex()
 _TOKEN = "0x" + address_of(TOKEN_CODE).hex()
@@ -162,7 +164,8 @@ def pages(cluster: BenchmarkNetwork, browser: str, samples: Samples) -> Iterator
         "/placement",
         "/supply",
         "/economy",
-        "/economy/{sender}",
+        "/economy/{receiver}",
+        _LISTING_ROUTE,
         "/revenue",
         "/faucet",
         "/search/{first}",
@@ -170,7 +173,7 @@ def pages(cluster: BenchmarkNetwork, browser: str, samples: Samples) -> Iterator
     values = {"sender": _SENDER, "receiver": _RECEIVER, "moved": _MOVED, "mailbox": _MAILBOX, "token": _TOKEN}
     for route in routes:
         path = route.format(first=samples.first_transaction, message=samples.first_message, **values)
-        yield Read(f"explorer {route}", partial(_visit, browser, f"{cluster.options.explorer_url(0)}#{path}"))
+        yield Read(f"explorer {route}", partial(_visit, browser, f"{cluster.options.explorer_url(0)}#{path}"), route == _LISTING_ROUTE)
 
 
 def _visit(browser: str, url: str) -> None:
