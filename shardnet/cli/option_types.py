@@ -30,7 +30,7 @@ class Float(click.types.FloatParamType):
         if math.isnan(number):
             self.fail(f"{value} is not a number: write one like 1.5", param, ctx)
         if abs(number) > MAGNITUDE_MAX:
-            self.fail(f"{value} is out of range: write a number between 0 and {MAGNITUDE_MAX:,.0f}", param, ctx)
+            self.fail(f"{value} is out of range: write a number between 0 and {MAGNITUDE_MAX:.0f}", param, ctx)
         return number
 
 

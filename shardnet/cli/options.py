@@ -214,7 +214,8 @@ class Coins(click.ParamType[int]):
         try:
             coins = Decimal(number)
         except InvalidOperation:
-            self.fail(f"{value!r} is not a number of {unit}s: write it as 1.5", param, ctx)
+            form = "without commas, as 1500 or 1.5" if "," in number else "as 1.5"
+            self.fail(f"{value!r} is not a number of {unit}s: write it {form}", param, ctx)
         if not self._allows_zero and coins.is_finite() and coins <= 0:
             self.fail(f"{value} is not a positive amount: write a number above 0 like 1.5", param, ctx)
         if not coins.is_finite() or coins < 0 or coins.adjusted() > 20:

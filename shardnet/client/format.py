@@ -18,6 +18,11 @@ def show_coins(wei: int) -> str:
     return f"{'-' if wei < 0 else ''}{whole:,}{tail}"
 
 
+def plain_coins(wei: int) -> str:
+    """Format wei as coins without commas, so that an option such as --value accepts the result."""
+    return show_coins(wei).replace(",", "")
+
+
 def round_coins(wei: int) -> str:
     """Format wei as a rounded number of coins: two decimals, or three significant digits if the amount is below one coin."""
     unit = COIN // 100 if abs(wei) >= COIN else 10 ** max(len(str(abs(wei))) - 3, 0)

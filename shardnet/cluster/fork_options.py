@@ -79,7 +79,7 @@ def check_fork_options(options: Mapping[str, Any]) -> None:
 def _check_delays(hardfork: str | None, delays: Mapping[Fork, int]) -> None:
     for fork, seconds in delays.items():
         if not 0 <= seconds <= FORK_AFTER_SECONDS_MAX:
-            raise InvalidConfig(delay_flag(fork), f"must be 0 to {FORK_AFTER_SECONDS_MAX:,} seconds, not {seconds:,}")
+            raise InvalidConfig(delay_flag(fork), f"must be 0 to {FORK_AFTER_SECONDS_MAX} seconds, not {seconds}")
     for fork, seconds in delays.items():
         earlier = FORKS[OSAKA.number : fork.number]
         if hardfork not in (None, *(each.name for each in earlier)):

@@ -203,8 +203,8 @@ def check_range(name: str, value: int, least: int, most: int) -> None:
     """Raise `InvalidConfig` if the value for a field of `Options` is out of range."""
     if not least <= value <= most:
         scale, unit = (1000, " seconds") if name.endswith("_ms") else (1, "")
-        given = f"{value / scale:,.15g}" if scale > 1 else f"{value:,}"
-        raise InvalidConfig(flag(name), f"must be {least / scale:,.15g} to {most / scale:,.15g}{unit}, not {given}")
+        given = f"{value / scale:.15g}" if scale > 1 else str(value)
+        raise InvalidConfig(flag(name), f"must be {least / scale:.15g} to {most / scale:.15g}{unit}, not {given}")
 
 
 def changed_settings(options: Options) -> dict[str, object]:

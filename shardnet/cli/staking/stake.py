@@ -15,7 +15,7 @@ from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, key_file, on_network, open_client, print_json, stacked
 from shardnet.cli.steps import print_steps
 from shardnet.client.files import create_file, replace_file
-from shardnet.client.format import show_coins
+from shardnet.client.format import plain_coins
 from shardnet.client.rpc import check_shards
 from shardnet.client.sender import load_account
 from shardnet.client.staking.limits import check_deposit, minimum_stake
@@ -99,7 +99,7 @@ def delegate(
     staking.require_active(validator)
     least = int(staking.client.call("beacon_getParameters")["economy"]["delegationMin"], 16)
     if value < least:
-        raise InvalidConfig("--value", f"the amount is below the minimum delegation: delegate at least {show_coins(least)} coins")
+        raise InvalidConfig("--value", f"the amount is below the minimum delegation: delegate at least {plain_coins(least)} coins")
     steps = chain(staking.call(key, "delegate", validator, value=value), staking.settle_newest(key, _address(key), validator, "delegated"))
     _run(staking, steps, as_json)
 
@@ -182,14 +182,18 @@ def deposit(
     check_deposit(staking.stakes(), value, rate)
 
     def steps() -> Iterator[Step]:
+        tracker = staking.tracker(key, "deposit", signer.public_key, proof, rate, owner, value=value + staking.call_fee)
         # Save the key before sending anything: losing it would lose the coins.
         entry: dict[str, object] = {"public_key": "0x" + signer.public_key.hex(), "secret_key": "0x" + secret.hex()}
         try:
             create_file(keys, json.dumps([entry | {"index": None}], indent=2) + "\n", mode=0o600)
         except FileExistsError as error:
             raise taken from error
-        call = staking.call(key, "deposit", signer.public_key, proof, rate, owner, value=value + staking.call_fee)
-        done = yield from _owner_call(staking, call, "registered")
+        try:
+            done = yield from _owner_call(staking, tracker.steps(), "registered")
+        finally:
+            if tracker.signed_nonce is None:  # No transaction exists, so the key is unused, and its file would block a retry.
+                keys.unlink(missing_ok=True)
         replace_file(keys, json.dumps([{"index": done.details["validator"]} | entry], indent=2) + "\n", mode=0o600)
 
     _run(staking, steps(), as_json)

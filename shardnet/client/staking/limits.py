@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from primitives.economy import COIN
-from shardnet.client.format import show_coins
+from shardnet.client.format import plain_coins
 from shardnet.client.sender import NotCompleted
 
 MARGIN_PERCENT = 5
@@ -19,9 +19,9 @@ _CENT = COIN // 100
 
 
 def minimum_stake(stakes: Mapping[str, Any]) -> str:
-    """Format the minimum own stake of a validator as coins. It is rounded up, so that the amount shown is enough."""
+    """Format the minimum own stake of a validator as coins, in a form that --value accepts. It is rounded up, so that it is enough."""
     cents = -(-int(stakes["bond"], 16) // _CENT)
-    return f"{cents // 100:,}.{cents % 100:02d}"
+    return f"{cents // 100}.{cents % 100:02d}"
 
 
 def advise_deposit(stakes: Mapping[str, Any]) -> str:
@@ -46,7 +46,7 @@ def check_reduction(stakes: Mapping[str, Any], validator: int, wei: int) -> None
     spare = max(stake - int(stakes["bond"], 16), 0)
     if not stake or own["leaving"] or own["slashed"] or wei <= spare:
         return
-    most = show_coins(spare // _CENT * _CENT).replace(",", "")
+    most = plain_coins(spare // _CENT * _CENT)
     remedy = f"use at most --value {most}, or withdraw all" if spare >= _CENT else "it has none to spare, but can withdraw all"
     problem = f"validator {validator} must keep the minimum stake, which is now {minimum_stake(stakes)} coins"
     raise NotCompleted(f"nothing was sent, because {problem}: {remedy} with shardnet stake leave")

@@ -61,13 +61,17 @@ class StakingClient:
 
     def call(self, key: str, method: str, *arguments: object, value: int = 0) -> Iterator[Step]:
         """Call a method of the Staking contract, and yield the transaction's progress until it is included in a block."""
+        return self.tracker(key, method, *arguments, value=value).steps()
+
+    def tracker(self, key: str, method: str, *arguments: object, value: int = 0) -> TransactionTracker:
+        """Return the tracker of a call to the Staking contract. Nothing is sent until its steps run."""
         from shard.contracts import STAKING_CONTRACT
 
         through = SourceTransaction(STAKING, value, STAKING_CONTRACT.encode_call(method, *arguments))
         wanted = TransactionRequest(
             key=key, to="0x" + STAKING.hex(), value=value, shard=self.shard, to_shard=self.shard, data=b"", wait="included", through=through
         )
-        return TransactionTracker(self.client, wanted, self._timeout_seconds).steps()
+        return TransactionTracker(self.client, wanted, self._timeout_seconds)
 
     def validator(self, index: int) -> Any:
         """Return a validator's entry from `beacon_getStakes`. Raise `InvalidConfig` if there is no such validator."""

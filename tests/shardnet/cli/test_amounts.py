@@ -8,6 +8,7 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from shardnet.cli.accounts.token import token
 from shardnet.cli.options import ADDRESS, COINS, SENDER
 from shardnet.client.format import show_coins
+from shardnet.client.staking.limits import minimum_stake
 
 
 @pytest.mark.parametrize(
@@ -60,3 +61,14 @@ def test_token_help_gives_the_limits_in_bytes() -> None:
     output = CliRunner().invoke(token, ["deploy", "--help"]).output
     assert "at most 32 bytes" in output
     assert "at most 8 bytes" in output
+
+
+@pytest.mark.parametrize("text", ["1,516.19", "1,5"])
+def test_amount_with_a_comma_is_rejected_with_that_reason(text: str) -> None:
+    with pytest.raises(click.BadParameter, match="write it without commas"):
+        COINS.convert(text, None, None)
+
+
+def test_minimum_deposit_is_shown_in_a_form_that_is_accepted() -> None:
+    wei = 151_619 * 10**16
+    assert COINS.convert(minimum_stake({"bond": hex(wei)}), None, None) == wei

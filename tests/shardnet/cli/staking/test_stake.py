@@ -11,6 +11,7 @@ import pytest
 from websockets.sync.client import connect
 
 from primitives.economy import COIN, STAKING
+from primitives.errors import UserError
 from shard.contracts import STAKING_CONTRACT
 from shardnet import testing
 from tests.e2e.clients import PACKAGES, require_installed
@@ -150,7 +151,7 @@ def test_deposit_below_the_grown_minimum_sends_nothing_and_names_an_amount_that_
     keys = tmp_path / "keys.json"
     deposit = ("stake", "deposit", "--from", 0, "--keys", keys, "--rpc", dev.url, "--value")
     shown = re.findall(r"needs ([\d,.]+) coins", command("stake list"))[0]
-    assert 0 <= Decimal(shown.replace(",", "")) * COIN - bond(dev) < COIN // 100
+    assert 0 <= Decimal(shown) * COIN - bond(dev) < COIN // 100
     nonce = dev("eth_getTransactionCount", SENDER, "pending")
     assert run(*deposit, Decimal(first) / COIN) == 1
     refusal = capsys.readouterr().err
@@ -189,3 +190,20 @@ def test_deposit_sends_nothing_if_another_command_creates_its_key_file_first(dev
     assert "exists already: name a new file" in capsys.readouterr().err
     assert keys.read_text() == "another key"
     assert dev("eth_getTransactionCount", SENDER, "pending") == nonce
+
+
+@pytest.mark.long
+def test_deposit_keeps_its_key_file_only_if_it_may_have_been_sent(dev: Dev, tmp_path: Path, monkeypatch, capsys) -> None:
+    keys = tmp_path / "keys.json"
+    deposit = ("stake", "deposit", "--from", 5, "--keys", keys, "--rpc", dev.url, "--value")
+    assert run(*deposit, 20_000) == 1
+    assert "send less" in capsys.readouterr().err
+    assert not keys.exists()
+
+    def lose_response(*_: object) -> str:
+        raise UserError("the response was lost")
+
+    monkeypatch.setattr("shardnet.client.sender.TransactionSender.send", lose_response)
+    assert run(*deposit, 2000) == 1
+    assert "the response was lost" in capsys.readouterr().err
+    assert json.loads(keys.read_text())[0]["secret_key"]
