@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 import json
+import re
 import tomllib
 from collections.abc import Mapping
 from pathlib import Path
@@ -26,6 +27,17 @@ _OTHER_VARIABLES = ("SHARDNET_KEY", "SHARDNET_MNEMONIC", "SHARDNET_VYPER")
 """`SHARDNET_*` environment variables that are not node settings. They belong to other commands, so the node ignores them."""
 _PATHS = ("genesis", "data_dir", "node_key", "validator_keys", "faucet_key", "log_file")
 _DEFAULT_POOL = PoolLimits()
+_SENTENCES = {
+    "extra_forbidden": "there is no such setting: correct its name, or remove it",
+    "missing": "is missing, and has no default: add it",
+    **dict.fromkeys(("bool_parsing", "bool_type"), "must be true or false"),
+    **dict.fromkeys(("int_parsing", "int_type", "int_from_float"), "must be a whole number, without commas"),
+    **dict.fromkeys(("string_type", "path_type"), "must be a text in quotes"),
+    "tuple_type": "must be a list in square brackets",
+    "model_type": "must be a table with host, port and peer_id",
+    "string_pattern_mismatch": "must be a peer id: copy the last part of the peer address that `shardnet status` prints",
+}
+"""Messages for the kinds of pydantic's errors whose own text names no valid value."""
 
 Port = Annotated[int, Field(ge=1, le=65_535)]
 Name = Annotated[str, Field(min_length=1, max_length=253)]
@@ -195,10 +207,10 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
     Args:
         path: the TOML file, if any. Paths in it are relative to its folder; all others are relative to the working directory.
         environment: `SHARDNET_RPC_PORT` sets `rpc_port`, and so on. Lists are comma-separated, but `abi` and `peers` are JSON.
-        flags: settings by name. None values are ignored.
+        flags: the command's options, by the names of their settings. None values are ignored.
 
     Raises:
-        InvalidConfig: names the invalid field and the problem.
+        InvalidConfig: names the invalid field or option, and the problem.
     """
     settings = {} if path is None else _read(path)
     for name in _PATHS:
@@ -215,9 +227,11 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
         first = error.errors(include_url=False, include_input=False)[0]
         where = ".".join(str(part) for part in first["loc"])
         field = str(first["loc"][0]) if first["loc"] else ""
-        is_variable = field in variables.keys() - options.keys()
-        source = f" (from the environment variable {ENVIRONMENT_PREFIX}{field.upper()})" if is_variable else ""
-        raise InvalidConfig(where, _sentence(first["type"], str(first["msg"])) + source) from error
+        sentence = _sentence(first["type"], str(first["msg"]))
+        if field in options:
+            raise InvalidConfig("--" + field.replace("_", "-"), sentence) from error
+        source = f" (from the environment variable {ENVIRONMENT_PREFIX}{field.upper()})" if field in variables else ""
+        raise InvalidConfig(where, sentence + source) from error
     return config.model_copy(update={name: value.absolute() for name in _PATHS if (value := getattr(config, name)) is not None})
 
 
@@ -274,8 +288,7 @@ def _parse_variable(name: str, variable: str, text: str) -> object:
 
 
 def _sentence(kind: str, message: str) -> str:
-    if kind == "extra_forbidden":
-        return "there is no such setting: correct its name, or remove it"
-    if kind == "missing":
-        return "is missing, and has no default: add it"
-    return message.removeprefix("Value error, ")
+    """Reword one of pydantic's errors, so that it says which values are valid."""
+    if kind == "value_error":
+        return message.removeprefix("Value error, ")
+    return _SENTENCES.get(kind) or re.sub(r"^\w+ should ", "must ", message).replace(" after validation", "")

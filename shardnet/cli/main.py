@@ -26,6 +26,7 @@ os.environ.setdefault("ETH_HASH_BACKEND", ETH_HASH_BACKEND)
 
 import importlib
 import json
+import re
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
@@ -206,12 +207,22 @@ def _usage_message(error: click.ClickException) -> str:
     text = " ".join(error.format_message().split()).rstrip(".")
     if text.startswith("Got unexpected extra argument") and resembles_phrase(text.partition("(")[2]):
         text = "got unexpected extra arguments, which may be a secret: put a phrase in quotes, after --mnemonic"
+    elif re.match(r"Got unexpected extra argument \(\d+:0x", text) and "--trusted-root" in _option_names(error):
+        text += ": put --trusted-root before it"
+    elif re.search(r"'[\d.]+,[\d,.]+' is not a valid (integer|float)", text):
+        text += ": write it without commas"
     context = error.ctx if isinstance(error, click.UsageError) else None
     words = "" if context is None else " ".join([*context.command_path.split()[1:], "--help"])
     command = f"{_ANVIL_NAME} --help" if context is not None and context.command_path == _ANVIL_NAME else own_command(words)
     if not text[:2].isupper():  # A name such as BLOCK keeps its case.
         text = text[:1].lower() + text[1:]
     return text + (f" (see {command})" if words else "")
+
+
+def _option_names(error: click.ClickException) -> list[str]:
+    """Return the options of the command that raised `error`."""
+    context = error.ctx if isinstance(error, click.UsageError) else None
+    return [] if context is None else [name for parameter in context.command.params for name in parameter.opts]
 
 
 def _without_phrases(message: str, arguments: Sequence[str]) -> str:

@@ -1,9 +1,10 @@
+import re
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-from node.config import load_config
+from node.config import NodeConfig, load_config
 from primitives.errors import InvalidConfig
 
 Write = Callable[[str], Path]
@@ -119,3 +120,24 @@ def test_unlimited_clients_are_addresses_or_networks(write: Write) -> None:
     for text in ("localhost", "*", "192.0.2.0/33", "192.0.2.1:8545"):
         with pytest.raises(InvalidConfig, match="is not an IP address or network"):
             parse(text)
+
+
+@pytest.mark.parametrize(
+    ("name", "valid"), [("CHECKPOINT_START", "true or false"), ("STORAGE", "'full' or 'compact'"), ("RPC_PORT", "a whole number")]
+)
+def test_invalid_variable_is_named_with_its_valid_values(write: Write, name: str, valid: str) -> None:
+    with pytest.raises(InvalidConfig, match=f"must be {valid}.*variable SHARDNET_{name}"):
+        load_config(write(LEAST), {f"SHARDNET_{name}": "ja"})
+
+
+@pytest.mark.parametrize("value", ['"ja"', '""', "-1", "1.5", "[1]", '["ja"]', "{}", "[" + "0," * 300 + "]"])
+def test_no_setting_is_rejected_in_the_words_of_pydantic(write: Write, value: str) -> None:
+    least = dict(line.split(" = ") for line in LEAST.strip().splitlines())
+    messages = []
+    for name in NodeConfig.model_fields:
+        try:
+            load_config(write("\n".join(map(" = ".join, (least | {name: value}).items()))), {})
+        except InvalidConfig as error:
+            messages.append(str(error))
+    assert messages
+    assert [text for text in messages if re.search("Input|should|a valid|validation", text)] == []

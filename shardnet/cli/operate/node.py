@@ -31,7 +31,12 @@ from shardnet.cli.warnings import check_abis
 @click.option("--keep", metavar="DURATION", help="History to keep in this run, such as 24h or all.")
 @click.option("--storage", help="full or compact. Compact databases stay compact.")
 @click.option("--trusted-root", metavar="HEIGHT:0xROOT", help="Beacon block that the chain must contain, from `shardnet status`.")
-@click.option("--checkpoint-start", is_flag=True, default=None, help="Skip the old blocks instead of replaying them; needs --trusted-root.")
+@click.option(
+    "--checkpoint-start",
+    is_flag=True,
+    default=None,
+    help="Skip the old blocks instead of replaying them. Write it as --checkpoint-start --trusted-root HEIGHT:0xROOT.",
+)
 @click.option("--executor", help="process or inline.")
 @click.option("--engine", help="fast or reference.")
 @click.option("--log-level", help="debug, info, warning or error.")

@@ -177,7 +177,10 @@ def test_genesis_command_says_whether_a_crosslink_can_be_forged(
         (("--hosts", "::1,b:9000"), "'b:9000' is not a host name"),
         (("--hosts", "a,b", "--nodes", 3), "names 2 hosts for 3 nodes"),
         (("--listen-host", "300.1.1.1"), "option --listen-host: '300.1.1.1' is not"),
-        (("--gas-limit", 5), "must be 1,000,000 to 1,099,511,627,776, not 5"),
+        (("--gas-limit", 5), "must be 1000000 to 1099511627776, not 5"),
+        (("--epochs-per-year", 525600), "must be 1 to 100000, not 525600"),
+        (("--epochs-per-year", "100,000"), "write it without commas"),
+        (("--block-time", "1,5"), "write it without commas"),
         (("--image", "shardnet:1.0"), "no effect without --kubernetes"),
     ],
 )

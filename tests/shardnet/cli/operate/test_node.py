@@ -78,5 +78,18 @@ def test_malformed_peer_option_is_rejected_with_the_expected_format(
 @pytest.mark.parametrize("shards", ["x", "-1", "32", "0;1"])
 def test_invalid_shards_option_is_rejected(started: list[NodeConfig], shards: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run("--genesis", "g.json", "--peer", PEER, "--data-dir", "d", "--shards", shards) == 2
-    assert "config field 'shards" in capsys.readouterr().err
+    assert "option --shards: must be" in capsys.readouterr().err
     assert started == []
+
+
+@pytest.mark.parametrize(
+    ("words", "told"),
+    [
+        ("--storage compat", "option --storage: must be 'full' or 'compact'"),
+        ("--rpc-port 70000", "option --rpc-port: must be less than or equal to 65535"),
+        ("--checkpoint-start 60:0x" + "ab" * 32, "put --trusted-root before it"),
+    ],
+)
+def test_error_names_the_option_and_its_form(started: list[NodeConfig], words: str, told: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert run("--genesis", "g.json", "--peer", PEER, "--data-dir", "d", *words.split()) == 2
+    assert told in capsys.readouterr().err
