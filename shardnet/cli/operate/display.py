@@ -15,6 +15,7 @@ from shardnet.client.format import show_coins, show_gas_price
 from shardnet.cluster.accounts.stored import PUBLIC, own_accounts
 from shardnet.cluster.fork_options import describe_forks
 from shardnet.cluster.generation.forgery import forgery_fields
+from shardnet.cluster.generation.storage import is_development_chain
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.status import NodeStatus
 from shardnet.cluster.supervisor import Statuses, SupervisorObserver
@@ -95,7 +96,7 @@ def print_addresses(layout: Layout, options: Options) -> None:
     _print_accounts(layout)
     if forks := describe_forks(layout.genesis, time.time(), running_upgrade(layout, options)):
         click.echo(f"\n{forks}")
-    if options.nodes == 1:
+    if is_development_chain(layout):
         click.echo(
             "\nDevelopment chain: evm_snapshot, evm_increaseTime, anvil_setBalance and similar methods work "
             "(docs/guide/development-chain.md)"

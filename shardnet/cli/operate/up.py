@@ -218,7 +218,7 @@ def _warn_of_access(layout: Layout, options: Options, accounts: Accounts | None)
         problem = f"the genesis does not fund the public accounts, and {layout.accounts} is missing"
         click.echo(f"warning: {problem}: if the network has its own mnemonic, give --mnemonic once", err=True)
     warn_of_open_access(options, accounts is not None or is_lost)
-    if options.nodes == 1 and allows_any_origin(layout, 0, os.environ):
+    if is_development_chain(layout) and allows_any_origin(layout, 0, os.environ):
         click.echo("warning: any web page that you open can reset these chains: prevent that with --no-cors or --allow-origin", err=True)
 
 

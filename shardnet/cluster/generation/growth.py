@@ -16,7 +16,7 @@ from primitives.settings.retention import KEEP_ALL, is_unlimited, kept_blocks, p
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.forgery import DAY_MS
 from shardnet.cluster.generation.keep import KEEP_VARIABLE
-from shardnet.cluster.generation.storage import COMPACT
+from shardnet.cluster.generation.storage import COMPACT, is_development_chain
 from shardnet.cluster.layout import Layout, Options
 
 
@@ -54,6 +54,8 @@ class NodeStorage(NamedTuple):
     """Number of shards that the node hosts permanently. The others are deleted whenever its validators leave their committees."""
     keep: str
     is_compact: bool = False
+    is_development: bool = False
+    """Whether the node runs a development chain, which always has the full format."""
 
     @property
     def sizes(self) -> Sizes:
@@ -77,26 +79,26 @@ def bytes_per_day(options: Options, node: NodeStorage) -> float:
 
 def new_nodes(options: Options) -> list[NodeStorage]:
     """Return the settings of a new network's nodes. Node 0 hosts all shards."""
-    first = NodeStorage(options.shards, options.keep, _is_compact(options, options.storage))
+    first = _node_storage(options.shards, options.keep, options.storage, options.nodes == 1)
     return [first, *[first._replace(shards=_lasting_seats(options))] * (options.nodes - 1)]
 
 
-def _is_compact(options: Options, storage: object) -> bool:
-    """Return whether a node with the setting `storage` writes the compact format. A network of one node is a development chain."""
-    return storage == COMPACT and options.nodes > 1
+def _node_storage(shards: int, keep: str, storage: object, is_development: bool) -> NodeStorage:
+    return NodeStorage(shards, keep, storage == COMPACT and not is_development, is_development)
 
 
 def configured_nodes(layout: Layout, options: Options, environment: Mapping[str, str]) -> list[NodeStorage]:
     """Return the settings of the nodes in a folder. Omit a node whose configuration is invalid, because it will not start."""
     nodes = []
     seats = _lasting_seats(options)
+    is_development = is_development_chain(layout)
     for node in options.here:
         with suppress(OSError, ValueError, TypeError):
             config = tomllib.loads(read_text(layout.config(node)))
             keep = environment.get(KEEP_VARIABLE, str(config.get("keep", KEEP_ALL)))
             if not is_unlimited(keep):
                 parse_keep(keep)
-            nodes.append(NodeStorage(max(seats, len(config.get("shards", ()))), keep, _is_compact(options, config.get("storage"))))
+            nodes.append(_node_storage(max(seats, len(config.get("shards", ()))), keep, config.get("storage"), is_development))
     return nodes
 
 
@@ -119,15 +121,15 @@ def describe_growth(options: Options, nodes: Sequence[NodeStorage]) -> list[str]
     lines = []
     if growing:
         total = _total([bytes_per_day(options, node) for node in growing], " of disk per day")
-        lines.append(f"without --keep, idle chains add about {total}: add --keep 24h, {_other_remedies(options, growing)}")
+        lines.append(f"without --keep, idle chains add about {total}: add --keep 24h, {_other_remedies(growing)}")
     if bounded:
         total = _total([_kept_bytes(options, node) for node in bounded], " of disk")
-        lines.append(f"with --keep, idle history levels off at about {total}: for less, lower --keep, {_other_remedies(options, bounded)}")
+        lines.append(f"with --keep, idle history levels off at about {total}: for less, lower --keep, {_other_remedies(bounded)}")
     return lines
 
 
-def _other_remedies(options: Options, nodes: Sequence[NodeStorage]) -> str:
-    may_compact = _is_compact(options, COMPACT) and not all(node.is_compact for node in nodes)
+def _other_remedies(nodes: Sequence[NodeStorage]) -> str:
+    may_compact = not all(node.is_compact or node.is_development for node in nodes)
     return f"use --storage {COMPACT}, " * may_compact + "or create the network with a longer --idle-block-time"
 
 

@@ -1,6 +1,8 @@
 """The option --storage of `up` and `genesis`: where it is saved, and when it cannot apply."""
 
+import json
 import os
+import re
 import shutil
 import tomllib
 from contextlib import closing
@@ -12,6 +14,7 @@ from node.core.records import GENESIS_KEY, compact_marker
 from node.hosting.genesis import load_genesis
 from node.hosting.names import STORE
 from shard.database import LevelDatabase
+from shardnet.cli.operate.display import print_addresses
 from shardnet.cluster.layout import Layout, require_options
 from tests.shardnet.cli.operate.test_keep import files
 from tests.shardnet.cli.operate.test_keep import start as start
@@ -86,3 +89,24 @@ def test_one_machine_of_a_network_can_turn_it_on(start, folder):
     shutil.rmtree(folder / "node-0")
     assert (start("--storage", COMPACT), settings(folder)) == (0, [COMPACT] * 3)
     assert not Layout(folder).network.exists()
+
+
+def test_single_node_without_developer_controls_is_described_as_an_ordinary_network(start, folder, capsys):
+    layout = Layout(folder)
+
+    def output(*words):
+        assert start(*words) == 0
+        print_addresses(layout, require_options(layout))
+        return "".join(capsys.readouterr())
+
+    marks = ("Development chain", "reset these chains")
+    development = output("--nodes", 1)
+    assert all(mark in development for mark in marks)
+    genesis = json.loads(layout.genesis.read_text())
+    genesis["parameters"]["developer_controls"] = False
+    layout.genesis.write_text(json.dumps(genesis))
+    full, compact = output(), output("--storage", COMPACT)
+    assert not any(mark in compact for mark in marks)
+    assert "use --storage compact" in full
+    full_mb, compact_mb = (float(re.findall(r"add about ([\d.]+) MB", text)[0]) for text in (full, compact))
+    assert compact_mb < full_mb / 3
