@@ -227,6 +227,7 @@ def test_add_to_wallet_button_handles_no_wallet_and_several_wallets(page: Page, 
 def test_pages_for_validators_beacon_chain_and_supply_render(page: Page, cluster: NodeCluster, home: str) -> None:
     page.open(home + "#/validators")
     page.wait_text("Certificates contain the votes", "100 %", "Committees", "(now)", "Shard 1", "Beacon")
+    page.wait(r"/validators \d+, \d/.test(document.querySelector('main').innerText)")
     page.wait(r"/1,0\d\d[.\d]* coins/.test(document.querySelector('main').innerText)")  # Rewards add to the stake of 1,000.
     page.open(home + "#/beacon")
     page.wait_text("Coordinates the shards")

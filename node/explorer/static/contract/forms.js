@@ -1,7 +1,7 @@
 // The form of one function of a contract: its fields, and the result of a read or a transaction.
 
 import { h, slot } from "../lib/dom.js";
-import { count, short, sizeOf, visible } from "../lib/format.js";
+import { count, counted, short, sizeOf, visible } from "../lib/format.js";
 import { gapBefore } from "../lib/gaps.js";
 import { outcomeOf, outcomePills } from "../lib/outcome.js";
 import { addressLink, pill, transactionLink } from "../lib/parts.js";
@@ -33,7 +33,7 @@ function whole({ name, type, value }, budget) {
 
 function returned({ outputs }, output) {
   const values = decodeValues(outputs, output), budget = { left: ELEMENTS_SHOWN_MAX };
-  if (!values) return [problem(`The result (${count(sizeOf(output))} bytes) is too large or does not fit the ABI:`), h("p", { class: "returned mono" }, short(output, DIGITS_SHOWN_MAX))];
+  if (!values) return [problem(`The result (${counted(sizeOf(output), "bytes")}) is too large or does not fit the ABI:`), h("p", { class: "returned mono" }, short(output, DIGITS_SHOWN_MAX))];
   return values.length ? values.map((one) => h("p", { class: "returned mono" }, whole(one, budget))) : h("p", { class: "quiet" }, "It returned nothing.");
 }
 

@@ -1,7 +1,7 @@
 // Draws the last minute of all chains. Each block is a mark on its chain's line, and each crosslink a curve to its beacon block.
 
 import { s } from "./dom.js";
-import { count, int } from "./format.js";
+import { count, counted, int } from "./format.js";
 import { BEACON_HUE, hueOf } from "./parts.js";
 
 const LANE = 58, TOP = 34, LEFT = 74, RIGHT = 12;
@@ -68,5 +68,5 @@ function mark(x, y, hue, grow, href, block, isFinal) {
   const size = 5 + Math.min(grow, Math.sqrt(block.transactions?.length ?? 0) * 2);
   return s("a", { href, "aria-label": `Block ${int(block.number)}`, tabindex: "-1" },
     s("rect", { x: x - size / 2 - 1, y: y - size / 2 - 1, width: size + 2, height: size + 2, rx: size / 2 + 1, class: isFinal ? "weave-block final" : "weave-block", vars: { hue } },
-      s("title", null, `Block ${count(int(block.number))}${block.transactions ? `, ${block.transactions.length} transactions` : ""}`)));
+      s("title", null, `Block ${count(int(block.number))}${block.transactions ? `, ${counted(block.transactions.length, "transactions")}` : ""}`)));
 }

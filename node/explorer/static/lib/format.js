@@ -10,6 +10,9 @@ export const int = (quantity) => Number(BigInt(quantity));
 /** Format an integer with thousands separators. */
 export const count = (value) => GROUP.format(value);
 
+/** Format a count with its noun, such as "1 vote" or "2 votes". `things` is the plural. */
+export const counted = (value, things) => `${count(value)} ${value === 1 ? things.slice(0, -1) : things}`;
+
 /** Describe a pool's transaction counts: executable ones, and those after a nonce gap. */
 export const waiting = ({ pending, queued }) => `${count(int(pending))} ready${int(queued) ? `, ${count(int(queued))} after a gap` : ""}`;
 

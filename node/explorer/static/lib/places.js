@@ -1,7 +1,7 @@
 // Draws shards as columns, filled to their most used limit. Contracts in them are joined by lines whose width shows the gas of their calls.
 
 import { s } from "./dom.js";
-import { int } from "./format.js";
+import { counted, int } from "./format.js";
 import { hueOf } from "./parts.js";
 
 const TOP = 72, FOOT = 4, ROW = 46, GAP = 14, COLUMN_MIN = 62;
@@ -54,7 +54,7 @@ function drawLine(pair, positions, at, most) {
   const bend = from.shard === to.shard ? (ax + bx) / 2 + 14 : (ax + bx) / 2;
   return s("path", { d: `M${ax} ${ay}Q${bend} ${(ay + by) / 2 - (from.shard === to.shard ? 0 : 18)} ${bx} ${by}`, class: from.shard === to.shard ? "places-line" : "places-line apart",
     "stroke-width": (LINE_MIN + LINE_MORE * Math.sqrt(int(pair.gas) / most)).toFixed(1) },
-  s("title", null, `${pair.contracts.map(nameOf).join(" and ")}: ${int(pair.calls)} calls per epoch`));
+  s("title", null, `${pair.contracts.map(nameOf).join(" and ")}: ${counted(int(pair.calls), "calls")} per epoch`));
 }
 
 function drawContract({ end, shard }, [x, y], isMoved) {

@@ -4,7 +4,7 @@ import { contractName } from "../lib/abis.js";
 import { withChecksum } from "../lib/checksum.js";
 import { aliasOf, isDeliveredCall, withOwners } from "../lib/contracts.js";
 import { h, link, slot } from "../lib/dom.js";
-import { count, int, sizeOf } from "../lib/format.js";
+import { count, counted, int, sizeOf } from "../lib/format.js";
 import { gapNotice, gapOf } from "../lib/gaps.js";
 import { addressSource } from "../lib/history.js";
 import { transactionList } from "../lib/listing.js";
@@ -84,5 +84,5 @@ async function describe(rpc, shard, address) {
 function code(one) {
   if (one.code === null) return h("span", { class: "quiet" }, "not known here");
   if (one.code === "0x") return h("span", { class: "quiet" }, "none");
-  return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], `${count(sizeOf(one.code))} bytes`, one.name && h("span", { class: "says" }, " says its name is “", h("b", null, one.name), "”", one.symbol && [" (", h("b", null, one.symbol), ")"]));
+  return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], counted(sizeOf(one.code), "bytes"), one.name && h("span", { class: "says" }, " says its name is “", h("b", null, one.name), "”", one.symbol && [" (", h("b", null, one.symbol), ")"]));
 }

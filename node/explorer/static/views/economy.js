@@ -1,7 +1,7 @@
 // The coin flows of the last epoch, the validators' terms, and an account's stake.
 
 import { h, s, slot } from "../lib/dom.js";
-import { coins, count, int } from "../lib/format.js";
+import { coins, count, counted, int } from "../lib/format.js";
 import { guarded, updateAll } from "../lib/panels.js";
 import { amount, chainName, facts, heading, meter, panel, pill, table, tight } from "../lib/parts.js";
 import { shared } from "../lib/waiting.js";
@@ -101,7 +101,7 @@ function offers(stakes, epochs) {
     h("span", { class: "num" }, `${int(one.commission) / 100} %`, one.nextCommission && h("small", { class: "note" }, ` ${int(one.nextCommission) / 100} % from epoch ${count(int(one.nextCommissionEpoch))}`)),
     h("span", { class: "num" }, one.slashed || one.leaving ? "none" : !epochs ? "not known" : `${(yearly * (1 - int(one.commission) / 10000)).toFixed(1)} %`),
     voting(votes ? Number((BigInt(one.votes) * 1000n) / votes) / 10 : 0)]), "There are no validators."),
-  h("p", { class: "quiet" }, `Yield of delegations in a year of ${count(int(stakes.year))} epochs, as in the last one, for a validator that voted as much as the others.`)];
+  h("p", { class: "quiet" }, `Yield of delegations in a year of ${counted(int(stakes.year), "epochs")}, as in the last one, for a validator that voted as much as the others.`)];
 }
 
 function voting(percent) {

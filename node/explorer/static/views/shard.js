@@ -2,7 +2,7 @@
 
 import { blockPages } from "../lib/block_pages.js";
 import { h, link, slot } from "../lib/dom.js";
-import { count, int, waiting } from "../lib/format.js";
+import { count, counted, int, waiting } from "../lib/format.js";
 import { updateAll } from "../lib/panels.js";
 import { blockRows, chainMark, chainTabs, figuresOf, gasPrice, heading, notFound, panel, tight } from "../lib/parts.js";
 import { addButton } from "../lib/wallet.js";
@@ -26,7 +26,7 @@ export async function shardView(app, shardText, fromText) {
       ["Latest", entry.latest ? count(int(entry.latest.number)) : "not hosted here"], ["Safe", entry.safe && count(int(entry.safe.number))],
       ["Finalized", count(int(entry.finalized.number))], ["Base fee", gasPrice(entry.baseFeePerGas)],
       ["Pool", entry.pool && waiting(entry.pool)],
-      ["Committee", `${count(entry.committee.length)} ${entry.committee.length === 1 ? "validator" : "validators"}`]]));
+      ["Committee", counted(entry.committee.length, "validators")]]));
     await updateAll(list);
   };
   return { title: `Shard ${shard}`, element, update };

@@ -4,7 +4,7 @@ import { decodeCall } from "../lib/abis.js";
 import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCall, latestAccount, needsAbi, noCodePill,
   withOwners } from "../lib/contracts.js";
 import { h, slot } from "../lib/dom.js";
-import { clock, coins, count, int, sizeOf } from "../lib/format.js";
+import { clock, coins, count, counted, int, sizeOf } from "../lib/format.js";
 import { kindName, sentOf } from "../lib/decode.js";
 import { failuresOf, messageStatuses, noCodeNotice, stateOf, statePill } from "../lib/progress.js";
 import { gapBefore, gapNotice } from "../lib/gaps.js";
@@ -113,7 +113,7 @@ function requestFacts(one, receipt, account, progress) {
     ["Refund", one.refundTo && [amount(one.refund), " to ", addressLink(one.refundTo, true)]],
     isDelivery ? ["Position in its channel", count(int(one.channelPosition ?? one.nonce))] : ["Nonce", count(int(one.nonce))],
     ["Most per gas", !receipt && one.maxFeePerGas ? gasPrice(one.maxFeePerGas) : null],
-    [`Data (${count(sizeOf(one.input))} bytes)`, bytes(one.input)]]);
+    [`Data (${counted(sizeOf(one.input), "bytes")})`, bytes(one.input)]]);
 }
 
 const sentList = (sent, statuses) => [

@@ -1,7 +1,7 @@
 // The validators, their stakes, and the committees of an epoch.
 
 import { h, link, slot } from "../lib/dom.js";
-import { count, int, short, visible } from "../lib/format.js";
+import { count, counted, int, short, visible } from "../lib/format.js";
 import { guarded, updateAll } from "../lib/panels.js";
 import { addressLink, amount, chainName, heading, meter, panel, pill, table, tight } from "../lib/parts.js";
 import { isTransient } from "../lib/rpc.js";
@@ -29,7 +29,7 @@ export async function validatorsView(app, epochText) {
     shown = key;
     seats.set(JSON.stringify(told), () => (told.refused ? h("p", { class: "empty" }, `Not available: ${visible(told.refused.message)}.`)
       : tight(["Chain", "Members", "*Weight", "*Together since"], told.committees.map((one) => [chainName(int(one.chain) === network.shardCount ? "beacon" : int(one.chain)),
-        h("span", { class: "members num" }, one.members.map((member) => int(member.validator)).join(", ")),
+        h("span", { class: "members num" }, `${one.members.length === 1 ? "validator" : "validators"} ${one.members.map((member) => int(member.validator)).join(", ")}`),
         weight(one.members), h("span", { class: "num" }, `epoch ${count(int(one.instanceEpoch))}`)]), "")));
   });
   const element = h("div", { class: "view" }, heading("At the newest final beacon block", "Validators"),
@@ -42,7 +42,7 @@ export async function validatorsView(app, epochText) {
 /** A seat on a shard has one vote. Members of other committees vote with their stake. */
 function weight(members) {
   const sum = members.reduce((sum, member) => sum + BigInt(member.stake), 0n);
-  return sum === BigInt(members.length) ? h("span", { class: "num" }, `${count(members.length)} votes`) : amount(sum, 2);
+  return sum === BigInt(members.length) ? h("span", { class: "num" }, counted(members.length, "votes")) : amount(sum, 2);
 }
 
 /** Render the share of this epoch's certificates that contain a validator's vote, among those that it could sign. */
