@@ -130,6 +130,9 @@ class NodeBackend:
     def replays(self) -> list[Replay]:
         return self._replay_monitor.replays()
 
+    def claimed_height(self, shard: int) -> int:
+        return self._replay_monitor.claimed_height(shard)
+
     def serves(self, shard: int) -> bool:
         if shard not in self._shards or shard in self._kept:
             return shard in self._shards

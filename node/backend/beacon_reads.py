@@ -13,7 +13,7 @@ from node.core.history.bounds import beacon_begins
 from node.core.records import accounts_key, answer_key, beacon_block_key, beacon_root_key, crosslink_key
 from node.driver.store import NodeStore
 from primitives.blocks import BeaconBlock
-from primitives.errors import InvalidQuery, QueryReason
+from primitives.errors import InvalidQuery, QueryReason, SkippedCommittees
 from shard.views import BlockSelector
 
 BLOCKS_CACHED_MAX = 128
@@ -28,7 +28,7 @@ def pruned_error(begins: int) -> InvalidQuery:
 def skipped_committees_error(epoch: int) -> InvalidQuery:
     """Return the error for a proof that needs the beacon committees before `epoch`, which a checkpoint start has skipped."""
     why = f"this node started from a checkpoint, and lacks the beacon committees before epoch {epoch}"
-    return InvalidQuery(QueryReason.HISTORY_BEGINS, why)
+    return SkippedCommittees(QueryReason.HISTORY_BEGINS, why)
 
 
 class BeaconReads:

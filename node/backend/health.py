@@ -126,7 +126,7 @@ class HealthMonitor:
                 continue
             if chain.is_behind or (isinstance(chain, ShardChain) and chain.tree.head.info.height < chain.position().proven):
                 if (idle_ms := min(stalled_ms, now.monotonic_ms - chain.sync.executed_ms)) >= limit_ms:
-                    found.append(f"chain {chain.number} is behind, without progress for {idle_ms // 1000} s; {self._obstacle(chain)}")
+                    found.append(self._lag(chain, idle_ms, now))
                 continue
             # a block of slow transactions may take longer than the limit
             if stalled_ms < limit_ms + chain.extra_wait_ms(chain.engine.view):
@@ -136,6 +136,14 @@ class HealthMonitor:
             found.append(f"chain {chain.number} has finalized nothing for {stalled_ms // 1000} s although {why}{_stall_cause(chain, now)}")
         return found
 
+    def _lag(self, chain: Chain[Any], idle_ms: int, now: Now) -> str:
+        """Describe a chain that is behind and has made no progress of its own."""
+        beacon = self._core.beacon
+        is_advancing = now.monotonic_ms - self._heads[beacon.number][1] < stall_timeout_ms(self._core.context.parameters)
+        if chain is not beacon and beacon.is_behind and is_advancing:
+            return f"chain {chain.number} is behind until the beacon chain has caught up; that replay is advancing, so just wait"
+        return f"chain {chain.number} is behind, without progress for {idle_ms // 1000} s; {self._obstacle(chain)}"
+
     def _obstacle(self, chain: Chain[Any]) -> str:
         """Return a message that explains why a lagging chain is not catching up."""
         beacon = self._core.beacon
@@ -143,6 +151,8 @@ class HealthMonitor:
         if chain is not beacon and beacon.is_behind:
             return "it waits for the beacon chain"
         if chain is beacon and beacon.checkpoint_start.skips_root(beacon.tree.head.info.height):
+            if beacon.lineage_height and beacon.start_peers() and not beacon.checkpoint_start.is_missed:
+                return f"it has verified the committees up to block {beacon.lineage_height}: wait, or use a newer trusted_root"
             return f"{NO_CHECKPOINT}; to replay instead, remove checkpoint_start"
         if chain is beacon and trusted is not None and max(beacon.lineage_height, beacon.tree.head.info.height) < trusted.height:
             remedy = "connect the node that printed it, or correct the setting"

@@ -178,6 +178,10 @@ class NetworkBackend(Protocol):
         """Return the progress of each chain that is replaying its peers' blocks."""
         ...
 
+    def claimed_height(self, shard: int) -> int:
+        """Return the height that peers report for a shard while this node catches up, or else 0."""
+        ...
+
     def versions(self) -> VersionsView | None:
         """Return the active block version, the accepted one and the possible upgrades. Return None on a rollup, which has no upgrades."""
         ...

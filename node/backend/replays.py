@@ -63,6 +63,11 @@ class ReplayMonitor:
         moving = {chain: samples for chain, samples in self._samples.items() if samples[-1].height > samples[0].height}
         return [self._estimate(chain, samples[0], samples[-1]) for chain, samples in moving.items()]
 
+    def claimed_height(self, shard: int) -> int:
+        """Return the height that peers report for a shard. Return 0 unless it, or the beacon chain that would prove it, is behind."""
+        chain = self._core.shards.get(shard)
+        return _target(chain) if chain is not None and (chain.is_behind or self._core.beacon.is_behind) else 0
+
     def _estimate(self, chain: Chain[Any], first: _Sample, last: _Sample) -> Replay:
         context = self._core.context
         elapsed_ms = last.at_ms - first.at_ms
@@ -76,4 +81,5 @@ class ReplayMonitor:
     def _advice(self) -> str | None:
         if not self._core.context.checkpoint_start:
             return SKIP_ADVICE
-        return NO_CHECKPOINT if self._core.beacon.start_peers() else None
+        beacon = self._core.beacon
+        return NO_CHECKPOINT if beacon.start_peers() and beacon.checkpoint_start.is_missed else None

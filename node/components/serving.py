@@ -133,14 +133,15 @@ def create_router(base: Base, services: Services, forwarder: Forwarder) -> RpcRo
         remote=forwarder,
         call_gate=services.call_gate,
         more_health=lambda: (
-            base.metrics.health_fields(is_public=True) | public_health_fields(base.core, config.keep) | _catching_up(base, services.backend)
+            base.metrics.health_fields(is_public=True) | public_health_fields(base.core, config.keep) | _history(base, services.backend)
         ),
         adapt=lambda methods: operator.adapt(methods) | upgrades,
     )
 
 
-def _catching_up(base: Base, backend: NodeBackend) -> dict[str, object]:
-    return catching_up_fields(base.core, base.metrics.pruned_below, backend.replays())
+def _history(base: Base, backend: NodeBackend) -> dict[str, object]:
+    storage = {"storage": "compact" if base.store.is_compact else "full"}
+    return storage | catching_up_fields(base.core, base.metrics.pruned_below, backend.replays())
 
 
 def create_peer_server(base: Base, book: AddressBook, router: RpcRouter, gate: BundleGate | None) -> Server:
@@ -181,7 +182,7 @@ async def start_http_servers(
         serve_metrics,
         host=config.listen_host,
         port=config.metrics_port,
-        more=lambda: more_health() | _catching_up(base, backend),
+        more=lambda: more_health() | _history(base, backend),
         unlimited_clients=config.unlimited_clients,
     )
     await nursery.start(serve, backend, base.metrics, site)

@@ -111,7 +111,8 @@ class CheckpointSync:
 
     def advance(self) -> None:
         """Take the next step of checkpoint sync: request checkpoints from peers, or adopt the best one received."""
-        self._beacon.checkpoint_start.advance(is_wanted=bool(self._beacon.start_peers()))
+        beacon = self._beacon
+        beacon.checkpoint_start.advance(beacon.tree.head.info.height, beacon.lineage_height, has_peers=bool(beacon.start_peers()))
         self._follow_slow_requests()
         peers = self._peers()
         now_ms = self._context.now.monotonic_ms
@@ -128,7 +129,7 @@ class CheckpointSync:
             self._start_round(peers, now_ms)
 
     def _round_interval_ms(self) -> int:
-        if self._beacon.checkpoint_start.is_overdue and not self._beacon.sync.must_skip:
+        if self._beacon.checkpoint_start.is_missed and not self._beacon.sync.must_skip:
             return RETRY_MS
         return 2 * self._context.parameters.delta_ms if all(self._asked.values()) else OFFERS_WAIT_MS
 

@@ -58,6 +58,7 @@ _WARNINGS = (
     "checkpoints_adopted",
     "checkpoints_missed",
     "shards_outdated",
+    "trusted_root_skipped",
     "untrusted_lineages",
 )
 _OBSERVATION_LEVELS = {

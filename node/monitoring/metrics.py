@@ -22,6 +22,7 @@ from consensus.beacon.supply import imbalance
 from node.backend.health import stall_timeout_ms
 from node.core.core import Core
 from node.driver.loop import clocks
+from node.monitoring.advice import AdvisingLog
 from node.monitoring.catching_up import oldest_blocks
 from node.monitoring.clock_offsets import ClockOffsets
 from node.monitoring.collectors import (
@@ -36,7 +37,6 @@ from node.monitoring.collectors import (
 )
 from node.monitoring.conflicts import conflict_families
 from node.monitoring.disk import DiskMonitor
-from node.monitoring.logs import log_observation
 from node.monitoring.message_steps import MessageSteps
 from node.monitoring.pending_receipts import PendingReceipts
 from node.monitoring.quorum import quorum_families
@@ -97,7 +97,8 @@ COUNTERS = (
     ),
     CounterField("beacon_blocks_backfilled", "shardnet_beacon_blocks_backfilled", "Skipped beacon blocks that the node fetched later."),
     CounterField("checkpoints_adopted", "shardnet_checkpoints_adopted", "Times the node skipped beacon blocks, to a checkpoint."),
-    CounterField("checkpoints_missed", "shardnet_checkpoints_missed", "Times no peer offered a checkpoint for `checkpoint_start` in 20 s."),
+    CounterField("checkpoints_missed", "shardnet_checkpoints_missed", "Times that `checkpoint_start` made no progress for 20 s."),
+    CounterField("trusted_root_skipped", "shardnet_trusted_roots_skipped", "Starts with a trusted root older than the node's checkpoint."),
     CounterField("untrusted_lineages", "shardnet_untrusted_lineages", "Times a peer's beacon committees missed the trusted root."),
     CounterField("pruned", "shardnet_prune_rounds", "Completed rounds of pruning.", ("chain",)),
     CounterField("builds_failed", "shardnet_builds_failed", "Blocks that an executor failed to build.", ("shard", "error")),
@@ -234,6 +235,7 @@ class NodeMetrics:
         self._series: Callable[..., Any] = cache(lambda metric, *values: metric.labels(*values))
         """Returns a metric's series for some label values. It is cached, because Prometheus's label lookup is slow."""
         self.open_connections = 0
+        self._log = AdvisingLog()
         self.pruned_below: dict[str, int] = {}
         """By chain, the beginning of the history after the newest round of pruning."""
         self._core = core
@@ -262,7 +264,7 @@ class NodeMetrics:
 
     def observe(self, name: str, labels: Mapping[str, str], value: float) -> None:
         """Log an event that the core, the network or the driver reported, and update the metric for that event."""
-        log_observation(name, labels)
+        self._log.log(name, labels, time.monotonic_ns() / 10**9)
         if name == "pruned":
             self.pruned_below[labels["chain"]] = int(labels.get("begins", 0))
         if name in self._counters:

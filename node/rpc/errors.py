@@ -14,6 +14,7 @@ from primitives.errors import (
     InvalidTransaction,
     OriginFailed,
     QueryReason,
+    SkippedCommittees,
     TransactionReason,
     Unavailable,
 )
@@ -226,6 +227,8 @@ def query_error(error: InvalidQuery) -> RpcError:
     """Return the JSON-RPC error for a query that the shard rejected."""
     if error.reason is QueryReason.UNKNOWN_BLOCK:
         return header_not_found()
+    if isinstance(error, SkippedCommittees):
+        return RpcError(PRUNED, f"pruned history unavailable: {error.message}: ask a node that has all committees, or connect one")
     if error.reason is QueryReason.HISTORY_BEGINS:
         return RpcError(PRUNED, f"pruned history unavailable: {error.message}: request later blocks, or use a node with a longer history")
     if error.reason in (QueryReason.NOT_TRACEABLE, QueryReason.NO_PREIMAGE):

@@ -15,7 +15,7 @@ REPLAY_BLOCKS_MAX = 2_048
 WAIT_MS = 20_000
 """Time in ms after which a missing checkpoint is reported, and no longer delays the blocks above the trusted root."""
 RETRY_MS = 10_000
-"""Interval in ms between the rounds of requests for a checkpoint after that wait."""
+"""Interval in ms between the rounds of requests while a checkpoint is missed."""
 NO_CHECKPOINT = (
     "no peer offers a checkpoint that follows from the trusted_root: check that value and connect the node that printed it; "
     "a peer of 0.6.0 offers one only if it has the setting keep"
@@ -36,9 +36,13 @@ class CheckpointStart:
         self._context = context
         self._trusted = context.trusted if context.checkpoint_start else None
         self._since_ms: int | None = None
-        """Time at which a peer first claimed a height that is worth skipping to."""
+        """Time at which the wait for a checkpoint began."""
         self.is_overdue = False
-        """True once the wait has ended."""
+        """True once the wait has ended. Progress does not extend it, because a peer could drip changes of committee."""
+        self.is_missed = False
+        """True while no change of committee has been verified for `WAIT_MS` of a wait."""
+        self._progress_ms = 0
+        self._lineage_height = 0
         self._has_warned = False
 
     def skips_root(self, final: int) -> bool:
@@ -66,14 +70,27 @@ class CheckpointStart:
         """Allow a new wait, because a checkpoint has arrived."""
         self._since_ms = None
         self.is_overdue = False
+        self.is_missed = False
 
-    def advance(self, *, is_wanted: bool) -> None:
-        """Start or end the wait. Warn once if a checkpoint `is_wanted` after its end."""
-        now_ms = self._context.now.monotonic_ms
+    def advance(self, final: int, lineage_height: int, *, has_peers: bool) -> None:
+        """Start or end the wait, and warn once if it fails. `lineage_height` is that of the newest verified change of committee.
+
+        A trusted root above every peer's height leaves no peer to ask, and must be reported too.
+        """
+        context = self._context
+        if self._trusted is None:
+            return
+        now_ms = context.now.monotonic_ms
+        heights = context.fetcher.heights(context.parameters.beacon).values()
+        is_wanted = has_peers or (self.skips_root(final) and bool(heights))
+        if self._since_ms is None or lineage_height > self._lineage_height:
+            self._progress_ms = now_ms
+        self._lineage_height = lineage_height
         if is_wanted and self._since_ms is None:
             self._since_ms = now_ms
-        elif self._since_ms is not None and now_ms - self._since_ms >= WAIT_MS:
-            self.is_overdue = True
-        if is_wanted and self.is_overdue and not self._has_warned:
+        self.is_overdue = self._since_ms is not None and now_ms - self._since_ms >= WAIT_MS
+        self.is_missed = now_ms - self._progress_ms >= WAIT_MS
+        if is_wanted and self.is_missed and not self._has_warned:
             self._has_warned = True
-            self._context.observe("checkpoints_missed", seconds=str(WAIT_MS // 1000))
+            compared = {"trusted_height": str(self._trusted.height), "peer_height": str(max(heights))}
+            context.observe("checkpoints_missed", seconds=str(WAIT_MS // 1000), **compared)

@@ -94,5 +94,5 @@ class SubscriptionHub:
         for number, stream in self.streams.items():
             current = stream.source.known_height
             recorded = crosslinks[number].block.number
-            status = {"currentBlock": hex(current), "highestBlock": hex(max(current, recorded))}
+            status = {"currentBlock": hex(current), "highestBlock": hex(max(current, recorded, self._backend.claimed_height(number)))}
             await stream.notify_syncing(False if ready else {"syncing": True, "status": status})

@@ -167,6 +167,9 @@ class RollupBackend:
     def replays(self) -> list[Replay]:
         return []
 
+    def claimed_height(self, shard: int) -> int:
+        return 0
+
     def joining(self, shard: int) -> None:
         return
 

@@ -195,13 +195,15 @@ def _print_quorum(fields: Mapping[str, Any], nodes: Mapping[int, int]) -> None:
 def _health_fields(health: dict[str, Any] | None) -> dict[str, Any]:
     known = health or {}
     lists = {name: known.get(name, []) for name in _HEALTH_LISTS}
-    return lists | {name: known.get(name) for name in ("disk", "keep", "trusted_root")}
+    return lists | {name: known.get(name) for name in ("disk", "keep", "storage", "trusted_root")}
 
 
 def _print_health(name: str, health: dict[str, Any] | None) -> None:
     known = _health_fields(health)
     if known["keep"] is not None:
         click.echo(printable(f"{name}  keeps {known['keep']} of history"))
+    if known["storage"] == "compact":
+        click.echo(f"{name}  has compact storage")
     if known["trusted_root"] is not None:
         click.echo(printable(f"{name}  trusted root  {known['trusted_root']}"))
     if known["history_begins"]:

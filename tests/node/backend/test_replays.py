@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 import trio
 
+from node.backend.health import HealthMonitor, stall_timeout_ms
 from node.backend.replays import SAMPLE_INTERVAL_MS, SKIP_ADVICE, ReplayMonitor
 from node.backend.values import Replay
 from node.core import effects as fx
@@ -48,8 +49,9 @@ def test_time_left_follows_the_rate_at_which_the_gap_closes(blocks, claims, grow
 
 def test_status_shows_the_progress_and_the_missing_history(capsys):
     core, found = replay(100, [121_000])
-    _print_health("node 0", catching_up_fields(core, {"1": 70}, found))
+    _print_health("node 0", catching_up_fields(core, {"1": 70}, found) | {"storage": "compact"})
     assert capsys.readouterr().out.splitlines() == [
+        "node 0  has compact storage",
         "node 0  lacks the history of shard 1 below block 70",
         f"node 0  is replaying beacon: block 1000 of 121000, about 40 min left; {SKIP_ADVICE}",
     ]
@@ -59,3 +61,28 @@ async def test_progress_is_logged_at_a_bounded_rate_and_the_advice_once(caplog, 
     with caplog.at_level(logging.INFO), trio.move_on_after(2.5 * PROGRESS_INTERVAL_SECONDS):
         await log_replays(lambda: [Replay(2, 10, 9000, 700, SKIP_ADVICE)])
     assert [record.msg.name for record in caplog.records] == ["replaying", "replay_is_long", "replaying", "replaying"]
+
+
+def far_behind(*shard_claims):
+    core = make_core()
+    core.context.now = fx.Now(0, 10**13)
+    for peer, claim in enumerate(shard_claims):
+        core.context.fetcher.connect(str(peer))
+        core.context.fetcher.set_heights(str(peer), {core.beacon.number: 120_000, 0: claim})
+    return core
+
+
+def test_shard_has_the_height_that_most_peers_report_before_the_beacon_chain_proves_it():
+    assert ReplayMonitor(far_behind(120_426, 2**60)).claimed_height(0) == 120_426
+    assert ReplayMonitor(far_behind()).claimed_height(0) == 0
+
+
+@pytest.mark.parametrize(("is_advancing", "expected"), [(True, "until the beacon chain has caught up"), (False, "without progress")])
+def test_shard_that_waits_for_a_replay_is_called_stuck_only_if_the_replay_is(is_advancing, expected):
+    core = far_behind(120_426)
+    monitor, head = HealthMonitor(core, core.context.now), core.beacon.tree.head
+    if is_advancing:
+        head.info = replace(head.info, height=100, root=b"\1" * 32)
+    core.context.now = fx.Now(stall_timeout_ms(core.context.parameters), 10**13)
+    (problem,) = [problem for problem in monitor.problems(core.context.now) if problem.startswith("chain 0 is behind")]
+    assert expected in problem

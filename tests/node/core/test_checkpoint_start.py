@@ -18,11 +18,12 @@ from node.core.history.checkpoint_start import NO_CHECKPOINT, WAIT_MS
 from node.core.history.checkpoints import checkpoint_page
 from node.core.sync.vote_recovery import CLAIM_TIMEOUT_MS
 from node.driver.store import NodeStore
+from node.rpc.errors import query_error
 from p2p.messages import BlocksByRange, CheckpointAfter
 from primitives.errors import InvalidConfig, InvalidQuery, QueryReason
 from primitives.settings.trust import TrustedBlock
 from primitives.votes import Certificate
-from tests.node.core.history.support import LAST_EPOCH, SAVED_AT, make_store, run, write
+from tests.node.core.history.support import EPOCH_LENGTH, LAST_EPOCH, SAVED_AT, make_store, run, write
 from tests.node.core.test_checkpoint_sync import FORGERIES, Joiner, last_handover, pruning_peer
 
 pytestmark = pytest.mark.long
@@ -162,6 +163,7 @@ async def test_proofs_that_need_skipped_committees_say_so():
         with pytest.raises(InvalidQuery, match=f"committees before epoch {LAST_EPOCH}") as raised:
             await proving()
         assert raised.value.reason is QueryReason.HISTORY_BEGINS
+        assert query_error(raised.value).message.endswith("ask a node that has all committees, or connect one")
 
 
 @pytest.mark.parametrize("is_skipping", [False, True])
@@ -197,3 +199,47 @@ def test_node_without_the_setting_is_told_that_it_needs_it_to_follow_a_joined_no
     monitor = HealthMonitor(node.core, node.now)
     node.wait(stall_timeout_ms(run().parameters) + 1000)
     assert any("add checkpoint_start" in problem for problem in monitor.problems(node.now))
+
+
+def test_trusted_root_above_every_peer_is_reported_once():
+    node = starting(last_handover()._replace(height=1000 * EPOCH_LENGTH), honest=full_peer())
+    node.wait(WAIT_MS + 2000)
+    assert node.observed.count("checkpoints_missed") == 1
+    node.wait(2 * WAIT_MS)
+    assert node.observed.count("checkpoints_missed") == 1
+
+
+def test_checkpoint_is_not_missed_while_committees_are_being_verified():
+    released = []
+    node = starting(slow=full_peer(lambda page: page if released and page.handovers else None))
+    monitor = HealthMonitor(node.core, node.now)
+    node.wait(WAIT_MS - 3000)
+    released.append(True)
+    node.wait(WAIT_MS // 2)
+    assert node.core.beacon.lineage_height
+    asked = len(node.asked)
+    node.wait(WAIT_MS // 4)
+    assert node.asked[asked:].count(("slow", CheckpointAfter)) > 1
+    assert "checkpoints_missed" not in node.observed
+    assert node.core.beacon.checkpoint_start.is_overdue, "dripped committees must not delay a replay"
+    later = replace(node.now, monotonic_ms=node.now_ms + stall_timeout_ms(run().parameters))
+    assert any("has verified the committees" in problem for problem in monitor.problems(later))
+    node.wait(WAIT_MS)
+    assert node.observed.count("checkpoints_missed") == 1
+
+
+def test_joined_node_warns_of_a_trusted_root_before_its_history_and_runs_on():
+    node = joined()
+    root = decode_block(unpruned_store().read(records.beacon_block_key(run().beacon, EPOCH_LENGTH)))[1]
+    node.trusted = TrustedBlock(EPOCH_LENGTH, root)
+    node.start()
+    assert not node.core.beacon.halted
+    assert node.observed.count("trusted_root_skipped") == 1
+
+
+@pytest.mark.parametrize("epoch", [LAST_EPOCH, LAST_EPOCH + 1])
+def test_joined_node_halts_if_its_committees_do_not_pass_through_the_trusted_root(epoch):
+    node = joined()
+    node.trusted = TrustedBlock(epoch * EPOCH_LENGTH, b"\7" * 32)
+    node.start()
+    assert "is not the trusted_root" in node.core.beacon.halted

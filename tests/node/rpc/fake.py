@@ -366,6 +366,9 @@ class FakeNode:
     def replays(self) -> list[Replay]:
         return []
 
+    def claimed_height(self, shard: int) -> int:
+        return 0
+
     def joining(self, shard: int) -> float | None:
         return None
 

@@ -25,11 +25,13 @@ from node.core.chains.tree import BlockEntry, Status
 from node.core.chains.upgrades import Upgrades, encoded_version
 from node.core.context import Context
 from node.core.effects import Peer
+from node.core.history.bounds import lineage_begins
 from node.core.history.checkpoint_start import CheckpointStart
 from node.core.receipts.outgoing import Outgoing
 from node.core.sync.planner import Position
 from primitives.blocks import BeaconBlock, Evidence, ShardReference
 from primitives.errors import BlockReason, InvalidBlock
+from primitives.settings.trust import TrustedBlock
 from primitives.types import Height, Root, ValidatorIndex, View
 from primitives.upgrades import unknown_version_message
 from primitives.votes import Certificate
@@ -91,7 +93,15 @@ class BeaconChain(Chain[BeaconState]):
         if record.height == 0:
             self._persist_final(head)
         elif context.trusted is not None and context.trusted.height <= record.height:
-            self.halted = context.trusted.conflict(context.trusted.height, self.root_at(context.trusted.height))
+            self._check_stored(context.trusted)
+
+    def _check_stored(self, trusted: TrustedBlock) -> None:
+        """Halt if the stored chain contradicts the trusted block. Only a checkpoint start above that block excuses its absence."""
+        root = self.root_at(trusted.height)
+        if root is None and trusted.height < lineage_begins(self.context.read) * self.context.parameters.epoch_length:
+            self.context.observe("trusted_root_skipped", height=str(trusted.height))
+        else:
+            self.halted = trusted.conflict(trusted.height, root)
 
     @staticmethod
     def _info(block: BeaconBlock, root: Root) -> simplex.BlockInfo:

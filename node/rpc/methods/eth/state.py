@@ -41,7 +41,8 @@ async def syncing(context: Context, arguments: list[object]) -> object:
     if context.backend.is_ready():
         return False
     recorded = context.backend.beacon_head().crosslinks[context.chain].block.number
-    blocks = {"startingBlock": context.cache.starting_block, "currentBlock": current, "highestBlock": max(current, recorded)}
+    highest = max(current, recorded, context.backend.claimed_height(context.chain))
+    blocks = {"startingBlock": context.cache.starting_block, "currentBlock": current, "highestBlock": highest}
     return {name: hex(number) for name, number in blocks.items()} | replay_fields(context.backend)
 
 

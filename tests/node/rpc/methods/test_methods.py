@@ -37,6 +37,8 @@ async def test_eth_syncing_returns_progress_until_the_node_is_ready():
     assert await client.result("eth_syncing") is False
     client.node.ready = False
     assert await client.result("eth_syncing") == {"startingBlock": "0xa", "currentBlock": "0xa", "highestBlock": "0x14"}
+    client.node.claimed_height = lambda shard: 0x500
+    assert (await client.result("eth_syncing"))["highestBlock"] == "0x500"
 
 
 async def test_account_methods_read_balance_nonce_code_and_storage_at_a_block():
