@@ -51,7 +51,9 @@ def test_written_network_resumes_with_its_messages_moves_delegations_and_failed_
 
 def test_only_operations_on_the_whole_history_cost_more_at_ten_times_the_age(folder):
     comparisons = {each.name: each for each in compare(folder, Plan(browser=chromium()), print)}
-    assert {"restart", "explorer /", "joining from a checkpoint", "shardnet backup"} <= comparisons.keys()
+    assert {"restart", "explorer /", "shardnet backup"} <= comparisons.keys()
+    # The peer serves the whole state, and that grows until the ring buffers of EIP-4788 and EIP-2935 are full, at block 8,191.
+    assert comparisons.pop("joining from a checkpoint").problem in ("", "grows: node_seconds")
     assert [(each.problem, each) for each in comparisons.values() if each.problem] == []
     # The meter does see growth: this command makes calls for each failed job.
     assert comparisons["shardnet jobs"].old.calls > comparisons["shardnet jobs"].young.calls
