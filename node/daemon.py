@@ -86,7 +86,8 @@ async def _run_node(
     persona_type = wiring.persona_type(config, identity)
     snapshots = wiring.recover_snapshots(config, identity)
     losses = wiring.make_losses(config, identity)
-    store = losses.open_store(is_compact=config.storage == "compact" and not identity.genesis.parameters.developer_controls)
+    wants_compact = config.storage == "compact" and not identity.genesis.parameters.developer_controls
+    store = losses.open_store(is_compact=wants_compact, is_pruned=config.keep is not None)
     if "storage" in config.model_fields_set and store.is_compact != (config.storage == "compact"):
         reason = "the databases are compact, which is permanent" if store.is_compact else "a development chain keeps the full format"
         _LOG.warning(LogEvent("storage_ignored", storage=config.storage, reason=reason))

@@ -76,14 +76,15 @@ class Losses:
         self.has_lost_votes = False
         """True if `open_store` found that the store has lost synced writes."""
 
-    def open_store(self, *, is_compact: bool = False) -> NodeStore:
+    def open_store(self, *, is_compact: bool = False, is_pruned: bool = False) -> NodeStore:
         """Open the node's store. Raise StartupRefused if it is damaged, or if a database is lost and no peer can replace it."""
         path = self._folder / STORE
         is_missing = not holds_database(path)
         absent = [shard for shard in self._shards if not holds_database(self._folder / store_of(shard))]
         if is_missing and (any(recorded_writes(path, self._genesis.root)) or len(absent) < len(self._shards)):
             self._report(STORE, MISSING)
-        database = CountingDatabase(path, self.remedy, self._genesis.root, COMPACT_BLOCK_BYTES if is_compact else TABLE_BLOCK_BYTES)
+        block_bytes = COMPACT_BLOCK_BYTES if is_compact else TABLE_BLOCK_BYTES
+        database = CountingDatabase(path, self.remedy, self._genesis.root, block_bytes, is_pruned=is_pruned)
         try:
             self.has_lost_votes = database.is_behind
             problem = None if is_missing else store_problem(database, self._genesis)

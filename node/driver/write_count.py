@@ -28,10 +28,12 @@ class CountingDatabase(LevelDatabase):
     A revert to a snapshot lowers the count, but every release counts reverts in the store. So the pair (reverts, writes) only grows.
     """
 
-    def __init__(self, path: Path, remedy: str, genesis_root: Root, block_bytes: int = TABLE_BLOCK_BYTES) -> None:
+    def __init__(
+        self, path: Path, remedy: str, genesis_root: Root, block_bytes: int = TABLE_BLOCK_BYTES, *, is_pruned: bool = True
+    ) -> None:
         self._recorded = recorded_writes(path, genesis_root)
         self._record = RecordFile(path.with_name(STORE_RECORD), genesis_root)
-        super().__init__(path, remedy, block_bytes=block_bytes)
+        super().__init__(path, remedy, block_bytes=block_bytes, has_large_tables=not is_pruned)
 
     def reopen(self) -> None:
         super().reopen()

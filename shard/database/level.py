@@ -30,9 +30,11 @@ WRITE_BUFFER_BYTES = 8 * 1024 * 1024
 A smaller buffer causes more compaction. At 2 MiB, compaction took half as long as block execution.
 """
 GROWING_BUFFER_BYTES = 32 * 1024 * 1024
-"""Size of the write buffer and of the table files of a shard that keeps its history (docs/decisions/0048-growing-state.md)."""
+"""Size of the write buffer of a shard that keeps its history (docs/decisions/0048-growing-state.md)."""
+GROWING_TABLE_BYTES = 32 * 1024 * 1024
+"""Size of the table files of a database that keeps its history. With smaller ones, it would pass `OPEN_FILES_MAX` within months."""
 TABLE_BYTES = 2 * 1024 * 1024
-"""Size of the table files of other databases. It is LevelDB's default."""
+"""Size of the table files of a pruned database. It is LevelDB's default."""
 TABLE_BLOCK_BYTES = 4096
 """LevelDB's default for the unit in which tables are compressed and read."""
 OPEN_FILES_MAX = 1000
@@ -92,6 +94,7 @@ class LevelDatabase:
         compresses: whether the tables that are written from now on are compressed. Both kinds can always be read.
         grows: True for a shard that is never pruned. It compacts less, for more memory and a longer write-ahead log.
         block_bytes: the unit of compression of the tables that are written from now on. Tables of any unit can always be read.
+        has_large_tables: True for another database that is never pruned. It gets the table files of `grows`, but no larger buffer.
 
     Raises:
         StartupRefused: the folder is locked by another process, cannot be opened, or is damaged. A damaged folder loses no data.
@@ -99,12 +102,20 @@ class LevelDatabase:
     """
 
     def __init__(
-        self, path: Path, remedy: str = REMEDY, *, compresses: bool = True, grows: bool = False, block_bytes: int = TABLE_BLOCK_BYTES
+        self,
+        path: Path,
+        remedy: str = REMEDY,
+        *,
+        compresses: bool = True,
+        grows: bool = False,
+        block_bytes: int = TABLE_BLOCK_BYTES,
+        has_large_tables: bool = False,
     ) -> None:
         self._path = path
         self._remedy = remedy
         self._compresses = compresses
         self._grows = grows
+        self._table_bytes = GROWING_TABLE_BYTES if grows or has_large_tables else TABLE_BYTES
         self._block_bytes = block_bytes
         self._log: int | None = None
         """File descriptor of LevelDB's current write-ahead log. It is None while a compaction may replace the log at any time."""
@@ -186,7 +197,7 @@ class LevelDatabase:
             paranoid_checks=True,
             lru_cache_size=BLOCK_CACHE_BYTES,
             write_buffer_size=GROWING_BUFFER_BYTES if self._grows else WRITE_BUFFER_BYTES,
-            max_file_size=GROWING_BUFFER_BYTES if self._grows else TABLE_BYTES,
+            max_file_size=self._table_bytes,
             block_size=self._block_bytes,
             max_open_files=OPEN_FILES_MAX,
             bloom_filter_bits=BLOOM_BITS_PER_KEY,

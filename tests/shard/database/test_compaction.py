@@ -2,9 +2,11 @@
 
 import random
 import threading
+from contextlib import closing
 
 import pytest
 
+from node.driver.write_count import CountingDatabase
 from primitives.errors import StorageFailed
 from shard.database import LevelDatabase
 from tests.shard.database.power_cut import cut_power
@@ -59,6 +61,17 @@ def test_growing_database_has_a_larger_write_buffer_and_opens_with_the_smaller_o
     database = LevelDatabase(tmp_path)
     assert list(database.iterate(b"", b"\xff")) == items
     database.close()
+
+
+@pytest.mark.parametrize(("is_pruned", "files"), [(True, 3), (False, 1)])
+def test_store_that_keeps_its_history_has_larger_and_so_fewer_table_files(tmp_path, is_pruned, files):
+    rng = random.Random(0)
+    with closing(CountingDatabase(tmp_path / "node", "", bytes(32), is_pruned=is_pruned)) as database:
+        for _ in range(2):  # The second table overlaps the first, so the compaction must rewrite both.
+            database.write_batch([(bytes([key]), rng.randbytes(2**16)) for key in range(80)], sync=False)
+            database.reclaim()
+            database.await_reclaim()
+    assert len(list(tmp_path.glob("node/*.ldb"))) == files
 
 
 def test_compaction_frees_space_of_deleted_keys_while_writes_continue(database, tmp_path, monkeypatch):
