@@ -26,6 +26,7 @@ PEERS_MAX = 256
 _OTHER_VARIABLES = ("SHARDNET_KEY", "SHARDNET_MNEMONIC", "SHARDNET_VYPER")
 """`SHARDNET_*` environment variables that are not node settings. They belong to other commands, so the node ignores them."""
 _PATHS = ("genesis", "data_dir", "node_key", "validator_keys", "faucet_key", "log_file")
+_PATH_LISTS = ("abi", "compilers")
 _DEFAULT_POOL = PoolLimits()
 _SENTENCES = {
     "extra_forbidden": "there is no such setting: correct its name, or remove it",
@@ -65,7 +66,7 @@ class PeerConfig(BaseModel):
 
 
 class NodeConfig(BaseModel):
-    """The settings of one node. After loading, all paths except those in `abi` are absolute."""
+    """The settings of one node. After loading, all paths except those in `abi` and `compilers` are absolute."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -104,6 +105,10 @@ class NodeConfig(BaseModel):
     """Path of a file with the secret key from which the faucet pays. Without it, the faucet uses its public key."""
     abi: Annotated[tuple[Path, ...], Field(max_length=256)] = ()
     """Files and folders with the ABIs that the explorer decodes with. Clients of the JSON-RPC and metrics ports can read the ABIs."""
+    compilers: Annotated[tuple[Path, ...], Field(max_length=256)] = ()
+    """Solidity compilers, or folders of them, with which clients can verify contracts. Without one, verification is off."""
+    delivery_nonces: Literal["wide", "short"] = "wide"
+    """The nonces that JSON-RPC shows for deliveries. `short` ones fit the 32-bit columns of indexers. Give all nodes the same value."""
     persona: str | None = None
     """Name of a faulty behaviour for this node's validators, such as `double-voter`. Development networks only."""
     executor: Literal["process", "inline"] = "process"
@@ -206,7 +211,7 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
 
     Args:
         path: the TOML file, if any. Paths in it are relative to its folder; all others are relative to the working directory.
-        environment: `SHARDNET_RPC_PORT` sets `rpc_port`, and so on. Lists are comma-separated, but `abi` and `peers` are JSON.
+        environment: `SHARDNET_RPC_PORT` sets `rpc_port`, and so on. Lists are comma-separated, but those of paths and peers are JSON.
         flags: the command's options, by the names of their settings. None values are ignored.
 
     Raises:
@@ -216,8 +221,9 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
     for name in _PATHS:
         if path is not None and isinstance(settings.get(name), str) and settings[name]:
             settings[name] = path.parent.absolute() / str(settings[name])
-    if path is not None and isinstance(listed := settings.get("abi"), list):
-        settings["abi"] = [path.parent.absolute() / each if isinstance(each, str) else each for each in listed]
+    for name in _PATH_LISTS:
+        if path is not None and isinstance(listed := settings.get(name), list):
+            settings[name] = [path.parent.absolute() / each if isinstance(each, str) else each for each in listed]
     variables = _from_environment(environment)
     options = {name: value for name, value in (flags or {}).items() if value is not None}
     settings |= variables | options
@@ -279,7 +285,7 @@ def _from_environment(environment: Mapping[str, str]) -> dict[str, object]:
 def _parse_variable(name: str, variable: str, text: str) -> object:
     if name in ("allowed_hosts", "shards", "unlimited_clients"):
         return tuple(part.strip() for part in text.split(",") if part.strip())
-    if name not in ("abi", "peers"):
+    if name not in (*_PATH_LISTS, "peers"):
         return text
     try:
         return json.loads(text)
