@@ -76,6 +76,19 @@ abi_paths = click.option(
     metavar="PATH",
     help="File or folder with the project's ABIs. May be repeated.  [default: the build folders, such as out/]",
 )
+compilers = click.option(
+    "--compiler",
+    "compilers",
+    multiple=True,
+    type=click.Path(path_type=Path),
+    metavar="PATH",
+    help="solc, or a folder of its versions, with which clients can verify contracts. May be repeated.",
+)
+delivery_nonces = click.option(
+    "--delivery-nonces",
+    type=click.Choice(["wide", "short"]),
+    help="Nonces of deliveries in JSON-RPC. short is for indexers that store a nonce in 32 bits.  [default: wide]",
+)
 
 _COIN_DIGITS_MAX = 200
 """Decimal precision for converting coins to wei. The default of 28 digits would round the amount."""

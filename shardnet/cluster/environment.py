@@ -11,6 +11,8 @@ SHARED = frozenset(
         "allow_origin",
         "allowed_hosts",
         "checkpoint_start",
+        "compilers",
+        "delivery_nonces",
         "engine",
         "executor",
         "faucet",

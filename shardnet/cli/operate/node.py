@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from primitives.support.collector import long_lived
-from shardnet.cli.options import as_json
+from shardnet.cli.options import as_json, compilers
 from shardnet.cli.warnings import check_abis
 
 
@@ -39,6 +39,7 @@ from shardnet.cli.warnings import check_abis
 )
 @click.option("--executor", help="process or inline.")
 @click.option("--engine", help="fast or reference.")
+@compilers
 @click.option("--log-level", help="debug, info, warning or error.")
 @click.option("--log-format", help="text or json.")
 @as_json
@@ -58,6 +59,7 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
         flags["node_key"] = flags["data_dir"] / "node.key"
     if peers:
         flags["peers"] = tuple(map(PeerConfig.parse, peers))
+    flags["compilers"] = flags["compilers"] or None
     if shards is not None:
         flags["shards"] = tuple(part.strip() for part in shards.split(",") if part.strip())
     if as_json:

@@ -20,7 +20,7 @@ from primitives.support.collector import long_lived
 from primitives.support.texts import printable
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, print_addresses, ready_after
-from shardnet.cli.options import as_json, data_dir, given_options, network_options, print_json, require_node
+from shardnet.cli.options import as_json, compilers, data_dir, delivery_nonces, given_options, network_options, print_json, require_node
 from shardnet.cli.warnings import check_abis, warn_of_ignored_variables, warn_of_low_gas_limit, warn_of_open_access, with_usable_storage
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
@@ -74,6 +74,8 @@ from shardnet.cluster.upgrading.adopted import stored_upgrade
     metavar="PATH",
     help="File or folder with ABIs for the explorer, such as out/. May be repeated.",
 )
+@compilers
+@delivery_nonces
 @click.option("--fresh", is_flag=True, help="Delete the chains, keys and node.toml files, and start again with the same options.")
 @click.option("--yes", is_flag=True, help="Do not ask before deleting.")
 @click.option("--detach", is_flag=True, help="Return once the network is ready. Stop it with shardnet down.")
@@ -87,13 +89,15 @@ def up(
     yes: bool,
     detach: bool,
     abi_paths: tuple[Path, ...],
+    compilers: tuple[Path, ...],
+    delivery_nonces: str | None,
     mnemonic: str | None,
     funding: Path | None,
     as_json: bool,
     **values: Any,
 ) -> None:
     """Start a local network with one process per node, or resume the one in the folder."""
-    _export_settings(log_format, engine, abi_paths)
+    _export_settings(abi_paths, compilers, log_format=log_format, engine=engine, delivery_nonces=delivery_nonces)
     layout = Layout(data_dir)
     apply_no_cors(values)
     given = given_options(values)
@@ -144,16 +148,18 @@ def up(
         click.echo(ready_after(options, seconds, own_command("down", data_dir)))
 
 
-def _export_settings(log_format: str | None, engine: str | None, abi_paths: tuple[Path, ...]) -> None:
+def _export_settings(abi_paths: tuple[Path, ...], compilers: tuple[Path, ...], **texts: str | None) -> None:
     """Set the environment variables of the given options. All child processes inherit them, including a detached supervisor."""
     os.environ.pop(STORAGE_VARIABLE, None)  # It is read as --storage, and reaches the nodes through their files.
-    if log_format is not None:
-        os.environ["SHARDNET_LOG_FORMAT"] = log_format
-    if engine is not None:
-        os.environ["SHARDNET_ENGINE"] = engine
+    os.environ.update({PREFIX + name.upper(): text for name, text in texts.items() if text is not None})
     if abi_paths:
         check_abis(abi_paths)
         os.environ["SHARDNET_ABI"] = json.dumps([str(path.absolute()) for path in abi_paths])
+    if compilers:
+        from node.verification.compilers import find_compilers
+
+        find_compilers(compilers)
+        os.environ["SHARDNET_COMPILERS"] = json.dumps([str(path.absolute()) for path in compilers])
 
 
 def _announce(layout: Layout, options: Options, followers: list[int], misbehaving: Mapping[int, str]) -> None:
