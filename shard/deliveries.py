@@ -15,6 +15,9 @@ NONCE_BASE = 2**52
 """Lowest synthetic `nonce` for showing a cross-shard delivery as a transaction. It is so high that no real account reaches it."""
 _POSITION_BITS = 46
 """Low bits of a delivery's synthetic `nonce` that hold the message's sequence number. The whole nonce must fit a JavaScript number."""
+SHORT_NONCE_BASE = 2**30
+"""Lowest `nonce` of a delivery with the setting `delivery_nonces = "short"`. All such nonces fit a signed column of 32 bits."""
+_SHORT_POSITION_BITS = 24
 
 
 class DeliveredCall(NamedTuple):
@@ -44,3 +47,8 @@ def delivered_call(receipt: CrossShardReceipt, parameters: Parameters) -> Delive
 def unique_nonce(receipt: CrossShardReceipt) -> int:
     """Return a synthetic `nonce` for showing a cross-shard delivery as a transaction. No other transaction on the shard has this nonce."""
     return NONCE_BASE + (receipt.source << _POSITION_BITS) + receipt.nonce
+
+
+def short_nonce(source: int, position: int) -> int:
+    """Return a synthetic `nonce` below 2^31 for a delivery. It repeats after 2^24 messages from the same source."""
+    return SHORT_NONCE_BASE + (source << _SHORT_POSITION_BITS) + position % 2**_SHORT_POSITION_BITS

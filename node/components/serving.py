@@ -131,6 +131,7 @@ def create_router(base: Base, services: Services, forwarder: Forwarder) -> RpcRo
         faucet_key=load_faucet_key(config.faucet, config.faucet_key),
         observe=base.metrics,
         remote=forwarder,
+        has_short_nonces=config.delivery_nonces == "short",
         call_gate=services.call_gate,
         more_health=lambda: (
             base.metrics.health_fields(is_public=True) | public_health_fields(base.core, config.keep) | _history(base, services.backend)

@@ -84,6 +84,8 @@ class Context:
     """Creates subscriptions on the caller's WebSocket connection. None over HTTP."""
     nonce_base: int = 0
     """Offset added to the `nonce` that clients see for a delivered cross-shard message. Only a rollup's server sets it."""
+    has_short_nonces: bool = False
+    """True if the setting `delivery_nonces` is `short`."""
     is_dev: bool = False
     """True in `shardnet dev`."""
     is_anvil: bool = False
@@ -100,7 +102,7 @@ class Context:
 
     @property
     def deliveries(self) -> DeliveryFormat:
-        return DeliveryFormat(self.backend.genesis.parameters, self.nonce_base)
+        return DeliveryFormat(self.backend.genesis.parameters, self.nonce_base, self.has_short_nonces)
 
     def shard(self) -> ShardBackend:
         """Return the backend of this endpoint's shard. Raise `RpcError` if this node does not host it, or on the beacon endpoint."""

@@ -16,7 +16,7 @@ from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.rules import RECEIPT_TYPES, VERSIONS
-from shard.deliveries import delivered_call, unique_nonce
+from shard.deliveries import delivered_call, short_nonce, unique_nonce
 from shard.transactions import Transaction, read_transaction
 from shard.transactions.model import REPLAY_PROTECTED_V, intrinsic_gas_of
 from shard.views import BlockOutline, BlockView, LogView, ReceiptView, TransactionView, small
@@ -35,6 +35,13 @@ class DeliveryFormat:
     parameters: Parameters
     nonce_base: int = 0
     """Offset added to a message's sequence number to give the `nonce` that clients see. Only older protocol versions use it."""
+    has_short_nonces: bool = False
+
+    def nonce(self, receipt: CrossShardReceipt, version: int) -> int:
+        """Return the `nonce` that clients see for a delivery in a block of the given version."""
+        if self.has_short_nonces:
+            return short_nonce(receipt.source, receipt.nonce)
+        return unique_nonce(receipt) if self.parameters.block_rules(version).has_unique_delivery_nonces else self.nonce_base + receipt.nonce
 
 
 def transaction_type(raw: bytes) -> int:
@@ -127,7 +134,6 @@ def _delivered(view: TransactionView, base_fee: int, form: DeliveryFormat) -> Js
     """Render a delivered cross-shard message as a JSON-RPC transaction with a placeholder signature."""
     parameters = form.parameters
     rules = parameters.rules
-    is_nonce_unique = parameters.block_rules(view.version).has_unique_delivery_nonces
     receipt = CrossShardReceipt.from_transaction_bytes(view.raw, parameters.receipt_form)
     chain_id = parameters.chain_id(receipt.destination)
     call = delivered_call(receipt, parameters)
@@ -137,7 +143,7 @@ def _delivered(view: TransactionView, base_fee: int, form: DeliveryFormat) -> Js
     body: Json = {
         "type": hex(shown_type(view.raw)),
         "chainId": hex(chain_id),
-        "nonce": hex(unique_nonce(receipt) if is_nonce_unique else form.nonce_base + receipt.nonce),
+        "nonce": hex(form.nonce(receipt, view.version)),
         "gas": hex(gas),
         "gasPrice": hex(base_fee),
         "to": data(receipt.to),

@@ -80,6 +80,7 @@ class RpcRouter:
         remote: RemoteShards | None = None,
         call_gate: CallGate | None = None,
         nonce_base: int = 0,
+        has_short_nonces: bool = False,
         is_dev: bool = False,
         is_anvil: bool = False,
         adapt: Callable[[dict[str, Method]], dict[str, Method]] = dict,
@@ -122,6 +123,7 @@ class RpcRouter:
                 remote=remote,
                 notifier=None,
                 nonce_base=nonce_base,
+                has_short_nonces=has_short_nonces,
                 is_dev=is_dev,
                 is_anvil=is_anvil,
             )
