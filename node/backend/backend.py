@@ -139,6 +139,9 @@ class NodeBackend:
         chain = self._core.shards[shard]
         return not chain.is_behind and any(chain.committee.position(index) is not None for index in self._core.context.local)
 
+    def runs_all_validators(self) -> bool:
+        return self._core.context.runs_all_validators
+
     def always_hosts(self, shard: int) -> bool:
         return shard in self._kept
 

@@ -98,6 +98,14 @@ class ShardBackend(Protocol):
         """Return why a transaction was dropped from the pool. Return None if no drop is on record, or if a recent block includes it."""
         ...
 
+    def is_uncontested(self, hash: bytes) -> bool:
+        """Return whether a transaction is pooled, and the pool has seen no other one with its sender and nonce."""
+        ...
+
+    def head_age_ms(self) -> int:
+        """Return the time since the timestamp of block `latest`."""
+        ...
+
     def builds_blocks(self) -> bool:
         """Return whether this node runs a validator of the shard's current committee."""
         ...
@@ -151,6 +159,10 @@ class NetworkBackend(Protocol):
 
         If the shard is hosted only temporarily, it must be synced, and one of this node's validators must be on its committee.
         """
+        ...
+
+    def runs_all_validators(self) -> bool:
+        """Return whether all blocks are built from this node's pools."""
         ...
 
     def always_hosts(self, shard: int) -> bool:

@@ -181,6 +181,12 @@ class ShardReads:
             return None
         return dropped
 
+    def is_uncontested(self, hash: bytes) -> bool:
+        return self._chain.pool.is_uncontested(hash)
+
+    def head_age_ms(self) -> int:
+        return self._wall_ms() - 1000 * self._chain.tree.head.executed.result.timestamp
+
     def builds_blocks(self) -> bool:
         return any(member.index in self._chain.context.local for member in self._chain.committee.members)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -10,31 +11,19 @@ import trio
 from coincurve import PrivateKey
 from eth_utils.address import to_checksum_address
 
-from node.backend.interface import RpcObserver, ShardBackend
-from node.executors.requests.reads import Account, Code, Header
-from node.rpc.errors import BUSY, SERVER, RpcError, require_block
-from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_GRANTS_PER_ADDRESS_MAX, FAUCET_NONCE_TRIES_MAX, FAUCET_WINDOW_SECONDS, ITEMS_PER_TURN
-from primitives.dev_accounts import FAUCET_ACCOUNT, GRANT_WEI
-from primitives.errors import InvalidConfig, InvalidTransaction, TransactionReason
-from primitives.forks import ChainConfig
+from node.backend.interface import NetworkBackend, RpcObserver, ShardBackend
+from node.rpc.errors import BUSY, NOT_MINED, SERVER, RpcError
+from node.rpc.grants.retries import OpenGrants
+from node.rpc.grants.transfers import Grant, Payer, Transfer, address_of
+from node.rpc.grants.waiting import GrantWaiter
+from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_GRANTS_PER_ADDRESS_MAX, FAUCET_WAIT_SECONDS_MAX, FAUCET_WINDOW_SECONDS
+from primitives.dev_accounts import FAUCET_ACCOUNT
+from primitives.errors import InvalidConfig
 from primitives.genesis import Genesis
-from primitives.hashing import keccak256
-from primitives.headers import ShardHeader
-from primitives.prices import Prices
 from primitives.support.texts import read_text
-from shard.pool import PoolLimits
-from shard.transactions import Transaction, read_transaction
-from shard.transactions.encoding import encode_signed
-from shard.views import small
 
-TIP_WEI = 10**9
-"""Priority fee of faucet transfers, in wei per gas."""
-_BASE_FEE_MULTIPLE = 2
-_CONTRACT_GAS = 100_000
-"""Gas limit of a faucet transfer to a contract, whose code runs when it receives the coins. This is at Osaka's prices."""
 PUBLIC_KEY = PrivateKey.from_hex(FAUCET_ACCOUNT.key[2:])
 """The faucet's secret key on networks without their own mnemonic. Everybody knows it."""
-_NONCE_TAKEN = (TransactionReason.NONCE_TOO_LOW, TransactionReason.REPLACEMENT_UNDERPRICED, TransactionReason.ALREADY_KNOWN)
 
 
 def load_faucet_key(is_on: bool, path: Path | None) -> PrivateKey | None:
@@ -53,11 +42,10 @@ def load_faucet_key(is_on: bool, path: Path | None) -> PrivateKey | None:
 
 
 @dataclass(frozen=True, slots=True)
-class Grant:
-    """A faucet transfer that is in the pool but not yet in a block."""
-
-    transaction_hash: bytes
-    nonce: int
+class _ShardFaucet:
+    payer: Payer
+    waiter: GrantWaiter
+    open_grants: OpenGrants
 
 
 @dataclass(slots=True)
@@ -70,51 +58,62 @@ class Faucet:
     """The key of the account that pays. None if the faucet is off."""
     _given: deque[tuple[float, bytes]] = field(default_factory=deque)
     """Time and recipient of each recent faucet transfer, oldest first, for rate limiting. It has at most `FAUCET_GRANTS_MAX` entries."""
-    _locks: dict[int, trio.Lock] = field(default_factory=dict)
-    """One lock per chain id, so that two concurrent faucet transfers never use the same nonce."""
+    _shards: dict[int, _ShardFaucet] = field(default_factory=dict)
 
     @property
     def payer(self) -> bytes | None:
         """The address of the account that pays, or None if the faucet is off."""
-        return None if self.key is None else _address_of(self.key)
+        return None if self.key is None else address_of(self.key)
 
-    async def give(self, shard: ShardBackend, chain: ChainConfig, address: bytes) -> Grant:
-        """Send `GRANT_WEI` to `address`. Raise `RpcError` if off, rate-limited or empty, `InvalidTransaction` if the pool rejects it."""
+    async def give(self, backend: NetworkBackend, number: int, address: bytes, next_head: Callable[[int], trio.Event]) -> Transfer:
+        """Pay a grant to `address` on shard `number`, and return its transfer. If other nodes build blocks, wait until it is certain.
+
+        Raise `RpcError` if the faucet is off, rate-limited or empty, or the wait times out. Raise `InvalidTransaction` for the pool.
+        """
+        shard = backend.shard(number)
+        if shard is None:
+            raise RpcError(SERVER, f"shard {number} is not hosted by this node: use a node that hosts it")
         if self.key is None:
             raise RpcError(SERVER, "the faucet of this node is turned off: request coins from the network's operator")
+        if number not in self._shards:
+            payer = Payer(self.key, self.genesis.parameters.chain_config(number), self._why_empty(address_of(self.key)))
+            self._shards[number] = _ShardFaucet(payer, GrantWaiter(backend, number, payer, next_head), OpenGrants())
+        if backend.runs_all_validators():
+            return await self._give_at_once(self._shards[number].payer, shard, address)
+        with trio.move_on_after(FAUCET_WAIT_SECONDS_MAX):
+            return await self._give_and_wait(self._shards[number], shard, address)
+        self.observe.limit_hit("faucet_wait_seconds_max")
+        raise RpcError(
+            NOT_MINED, f"the grant is in no block after {FAUCET_WAIT_SECONDS_MAX:g} s: repeat the request at this node to wait longer"
+        )
+
+    async def _give_at_once(self, payer: Payer, shard: ShardBackend, address: bytes) -> Transfer:
         self._count(address)
         try:
-            async with self._locks.setdefault(chain.chain_id, trio.Lock()):
-                return await self._send(shard, chain, self.key, address)
+            return await payer.send(shard, Grant(address), is_salted=False)
         except Exception:
             # A cancelled request stays counted, because its transfer may have been sent.
             self._forget(address)
             raise
 
-    async def _send(self, shard: ShardBackend, chain: ChainConfig, key: PrivateKey, address: bytes) -> Grant:
-        chain_id = chain.chain_id
-        payer = _address_of(key)
-        account = await shard.request(Account("latest", payer))
-        code = await shard.request(Code("latest", address))
-        prices = await _highest_prices(shard, chain)
-        gas = prices.enough_for(_CONTRACT_GAS) if code else prices.transfer_max
-        for left in reversed(range(FAUCET_NONCE_TRIES_MAX)):
-            pending_nonce = await shard.pending_nonce(payer)
-            base_fee = shard.heads().next_base_fee
-            stuck = await _stuck(shard, payer, base_fee)
-            nonce = pending_nonce if stuck is None else stuck.nonce
-            tip = TIP_WEI if stuck is None else max(TIP_WEI, PoolLimits().replacement_fee(stuck.max_priority_fee_per_gas))
-            price = _BASE_FEE_MULTIPLE * base_fee + tip
-            if account is None or small(account.balance) < GRANT_WEI + gas * price:
-                raise RpcError(SERVER, self._why_empty(payer))
-            raw = encode_signed(key, chain_id=chain_id, nonce=nonce, fee=price, tip=tip, gas=gas, to=address, value=GRANT_WEI, data=b"")
-            try:
-                return Grant(await shard.submit(raw), nonce)
-            except InvalidTransaction as error:
-                # Other nodes and clients have the same key, and may have used this nonce.
-                if error.reason not in _NONCE_TAKEN or left == 0:
-                    raise
-        raise AssertionError("unreachable: the retry loop ended without a result or an error")
+    async def _give_and_wait(self, faucet: _ShardFaucet, shard: ShardBackend, address: bytes) -> Transfer:
+        await faucet.open_grants.wait_for_overdue(address)
+        pending = shard.pool_content(faucet.payer.address).pending.get(faucet.payer.address, {})
+        resumed = faucet.open_grants.resume(address, [each.raw for each in pending.values()])
+        if resumed is None:
+            self._count(address)
+        grant = resumed or Grant(address)
+        try:
+            with faucet.open_grants.running(grant):
+                if (transfer := await faucet.waiter.pay(grant)) is None:
+                    raise RpcError(
+                        SERVER, "this node stopped hosting the shard: if the coins do not arrive, request them from another node"
+                    )
+                return transfer
+        except Exception:
+            if resumed is None and grant.transfer is None:
+                self._forget(address)
+            raise
 
     def _why_empty(self, payer: bytes) -> str:
         if self.key is PUBLIC_KEY and all(account.address != payer for account in self.genesis.accounts):
@@ -142,25 +141,3 @@ class Faucet:
             if self._given[i][1] == address:
                 del self._given[i]
                 return
-
-
-async def _highest_prices(shard: ShardBackend, chain: ChainConfig) -> Prices:
-    """Return the prices of the last fork that the shard has adopted or scheduled. That fork may begin while a transfer waits."""
-    latest = ShardHeader.decode(require_block(await shard.request(Header(shard.heads().latest.number))))
-    return chain.fork_at(max([latest.timestamp, *chain.schedule.values()]), latest.version).prices
-
-
-def _address_of(key: PrivateKey) -> bytes:
-    return keccak256(key.public_key.format(compressed=False)[1:])[-20:]
-
-
-async def _stuck(shard: ShardBackend, payer: bytes, base_fee: int) -> Transaction | None:
-    """Return the faucet's first pending transaction whose fee cap is below `base_fee`. Such a transaction blocks all later nonces."""
-    waiting = shard.pool_content(payer).pending.get(payer, {})
-    for i, nonce in enumerate(sorted(waiting)):
-        if i % ITEMS_PER_TURN == ITEMS_PER_TURN - 1:
-            await trio.lowlevel.checkpoint()
-        transaction = read_transaction(waiting[nonce].raw)
-        if transaction.max_fee_per_gas < base_fee:
-            return transaction
-    return None

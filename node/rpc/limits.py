@@ -193,6 +193,8 @@ FAUCET_GRANTS_MAX = 120
 """Maximum number of faucet transfers within `FAUCET_WINDOW_SECONDS`, over all shards of a node. Further requests get error -32005."""
 FAUCET_GRANTS_PER_ADDRESS_MAX = 10
 """Maximum number of faucet transfers to one address within `FAUCET_WINDOW_SECONDS`, over all shards. Further requests get -32005."""
+FAUCET_WAIT_SECONDS_MAX = 50.0
+"""Longest wait of dev_faucet for a block, after which it returns error 4. Proxies commonly give up after 60 s."""
 FAUCET_NONCE_TRIES_MAX = 4
 """Number of attempts to send a faucet transfer. An attempt fails if another transaction takes its nonce first."""
 MESSAGES_PER_TRANSACTION_MAX = 64

@@ -32,7 +32,18 @@ class Measured(NamedTuple):
 class Entry:
     """A pooled transaction with the fields that the pool orders it by."""
 
-    __slots__ = ("account", "cost", "nonce", "pooled", "postponed_ms", "price", "queued_since_ms", "run_price", "slow_attempts")
+    __slots__ = (
+        "account",
+        "cost",
+        "has_rival",
+        "nonce",
+        "pooled",
+        "postponed_ms",
+        "price",
+        "queued_since_ms",
+        "run_price",
+        "slow_attempts",
+    )
 
     def __init__(self, pooled: PoolTransaction, account: Account, cost: int) -> None:
         """Wrap a pooled transaction of `account`. `cost` is the most that the transaction can cost its sender, in wei."""
@@ -47,6 +58,8 @@ class Entry:
         self.queued_since_ms = pooled.arrived_ms
         self.postponed_ms: int | None = None
         """Time at which the transaction timed out in a block, if it has. From then on, only blocks with extra build time may select it."""
+        self.has_rival = False
+        """True if another transaction with this sender and nonce has arrived. Other nodes may mine that one."""
         self.slow_attempts = 0
         """Number of this node's long views that ran the timed-out transaction first because it was the oldest."""
 

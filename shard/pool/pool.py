@@ -80,6 +80,11 @@ class Pool:
         entry = self._entries.get(transaction_hash)
         return entry.pooled if entry is not None else None
 
+    def is_uncontested(self, transaction_hash: bytes) -> bool:
+        """Return whether a transaction is pooled, and no other one with its sender and nonce has arrived since."""
+        entry = self._entries.get(transaction_hash)
+        return entry is not None and not entry.has_rival
+
     def why_dropped(self, transaction_hash: bytes) -> Dropped | None:
         """Return why a transaction was dropped. Return None if there is no record, or if the block being built may still include it."""
         dropped = self.dropped.get(transaction_hash)
@@ -215,6 +220,7 @@ class Pool:
         if cost + account.cost_total > account.balance:
             self._check_funds(transaction, account, replaced)
         if replaced is not None:
+            replaced.has_rival = True
             self._check_replacement(transaction, replaced.pooled.transaction)
         elif len(account.entries) >= self.limits.transactions_per_sender_max:
             raise InvalidTransaction(

@@ -158,6 +158,9 @@ class RollupBackend:
     def serves(self, shard: int) -> bool:
         return shard == ROLLUP
 
+    def runs_all_validators(self) -> bool:
+        return True
+
     def always_hosts(self, shard: int) -> bool:
         return shard == ROLLUP
 

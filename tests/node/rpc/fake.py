@@ -353,6 +353,9 @@ class FakeNode:
     def serves(self, shard) -> bool:
         return self.always_hosts(shard) and self.shard(shard) is not None
 
+    def runs_all_validators(self) -> bool:
+        return True
+
     def always_hosts(self, shard) -> bool:
         return self.shards[shard] is not None
 

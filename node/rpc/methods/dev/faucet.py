@@ -2,14 +2,36 @@
 
 from __future__ import annotations
 
+import trio
+
 from node.rpc.context import Context
 from node.rpc.declarations import dev_method
-from node.rpc.errors import SERVER, RpcError, invalid_params
+from node.rpc.errors import invalid_params
 from node.rpc.params.forms import data, parse_address, parse_quantity
 from primitives.dev_accounts import GRANT_WEI
 
 
-@dev_method("dev_faucet(address, shard?) -> object", is_everywhere=True, is_control=False)
+async def _together(context: Context, calls: list[list[object]]) -> list[object]:
+    """Run a batch's calls concurrently. In sequence, each would wait for its own block."""
+    outcomes: list[object] = [None] * len(calls)
+
+    async def run(place: int) -> None:
+        try:
+            outcomes[place] = await faucet(context, calls[place])
+        except Exception as error:
+            outcomes[place] = error
+
+    async with trio.open_nursery() as nursery:
+        for place in range(len(calls)):
+            nursery.start_soon(run, place)
+    return outcomes
+
+
+def _waits(context: Context) -> bool:
+    return not context.backend.runs_all_validators()
+
+
+@dev_method("dev_faucet(address, shard?) -> object", many=_together, joins=_waits, is_everywhere=True, is_control=False)
 async def faucet(context: Context, arguments: list[object]) -> object:
     """Sends 100 coins to an address."""
     parameters = context.backend.genesis.parameters
@@ -19,14 +41,11 @@ async def faucet(context: Context, arguments: list[object]) -> object:
         if arguments[1] is None:
             raise invalid_params("missing value for argument 1: name a shard to receive the coins, or call this method at /shard/N")
         raise invalid_params(f"invalid argument 1: there is no shard {number}, this network has shards 0 to {parameters.shard_count - 1}")
-    shard = context.backend.shard(number)
-    if shard is None:
-        raise RpcError(SERVER, f"shard {number} is not hosted by this node: use a node that hosts it")
-    grant = await context.faucet.give(shard, parameters.chain_config(number), address)
+    transfer = await context.faucet.give(context.backend, number, address, context.hub.next_head)
     return {
         "shard": hex(number),
         "address": data(address),
         "amount": hex(GRANT_WEI),
-        "transactionHash": data(grant.transaction_hash),
-        "nonce": hex(grant.nonce),
+        "transactionHash": data(transfer.hash),
+        "nonce": hex(transfer.nonce),
     }

@@ -1,0 +1,57 @@
+"""Matches a repeated faucet request with the grant of the request that timed out, so that the client is not paid twice."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Container, Iterator
+from contextlib import contextmanager
+
+import trio
+
+from node.rpc.grants.transfers import Grant
+from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_WINDOW_SECONDS
+
+IMPATIENCE_SECONDS = 9.0
+"""Age of a request from which its client may have given up. viem repeats a request after 10 s."""
+
+
+class OpenGrants:
+    """The grants of one shard whose clients have no result yet."""
+
+    def __init__(self) -> None:
+        self._running: dict[trio.Event, tuple[float, Grant]] = {}
+        """The start and the grant of each running request, by the event of its end."""
+        self._abandoned: deque[tuple[float, Grant]] = deque(maxlen=FAUCET_GRANTS_MAX)
+        """The end and the grant of each request that failed after its transfer was signed."""
+
+    async def wait_for_overdue(self, address: bytes) -> None:
+        """Wait until the oldest overdue request for `address` ends. A retry arrives before the server notices the disconnect."""
+        overdue = trio.current_time() - IMPATIENCE_SECONDS
+        for ended, (began, grant) in self._running.items():
+            if grant.address == address and began <= overdue:
+                await ended.wait()
+                return
+
+    def resume(self, address: bytes, pooled: Container[bytes]) -> Grant | None:
+        """Remove and return an abandoned grant to `address` that is recent, or whose raw transfer is among `pooled`."""
+        recent = trio.current_time() - FAUCET_WINDOW_SECONDS
+        for place, (ended, grant) in enumerate(self._abandoned):
+            if grant.address == address and grant.transfer is not None and (ended > recent or grant.transfer.raw in pooled):
+                del self._abandoned[place]
+                return grant
+        return None
+
+    @contextmanager
+    def running(self, grant: Grant) -> Iterator[None]:
+        """Register a request during the block. An error or a cancellation leaves its grant to be resumed."""
+        ended = trio.Event()
+        self._running[ended] = trio.current_time(), grant
+        try:
+            yield
+        except BaseException:
+            if grant.transfer is not None:
+                self._abandoned.append((trio.current_time(), grant))
+            raise
+        finally:
+            del self._running[ended]
+            ended.set()

@@ -1,0 +1,135 @@
+"""Signs the faucet's transfers, and puts them into a shard's pool."""
+
+from __future__ import annotations
+
+import secrets
+from dataclasses import dataclass
+
+import trio
+from coincurve import PrivateKey
+
+from node.backend.interface import ShardBackend
+from node.executors.requests.reads import Account, Code, Header
+from node.rpc.errors import SERVER, RpcError, require_block
+from node.rpc.limits import FAUCET_NONCE_TRIES_MAX, ITEMS_PER_TURN
+from primitives.dev_accounts import GRANT_WEI
+from primitives.errors import InvalidTransaction, TransactionReason
+from primitives.forks import ChainConfig
+from primitives.hashing import keccak256
+from primitives.headers import ShardHeader
+from primitives.prices import Prices
+from shard.pool import PoolLimits
+from shard.transactions import Transaction, read_transaction
+from shard.transactions.encoding import encode_signed
+from shard.views import small
+
+TIP_WEI = 10**9
+"""Priority fee of faucet transfers, in wei per gas."""
+HEADROOM_WEI = 10**12
+"""Added to a transfer's fee cap, per gas. The client holds the transfer's hash, so a rising base fee must not call for a replacement."""
+NONCE_TAKEN = (TransactionReason.NONCE_TOO_LOW, TransactionReason.REPLACEMENT_UNDERPRICED, TransactionReason.ALREADY_KNOWN)
+_SALT_WEI_MAX = 2**32
+_BASE_FEE_MULTIPLE = 2
+_CONTRACT_GAS = 100_000
+"""Gas limit of a faucet transfer to a contract, whose code runs when it receives the coins. This is at Osaka's prices."""
+
+
+@dataclass(frozen=True, slots=True)
+class Transfer:
+    """A signed transaction that pays a grant."""
+
+    raw: bytes
+    nonce: int
+    height: int
+    """The shard's height when the transfer was signed. Only later blocks can include it."""
+
+    @property
+    def hash(self) -> bytes:
+        return keccak256(self.raw)
+
+
+@dataclass(slots=True)
+class Grant:
+    """One payment to an address."""
+
+    address: bytes
+    transfer: Transfer | None = None
+    """The only transaction that can still pay this grant, if there is one."""
+
+
+class Payer:
+    """The faucet's account on one shard."""
+
+    def __init__(self, key: PrivateKey, chain: ChainConfig, why_empty: str) -> None:
+        self.address = address_of(key)
+        self._key = key
+        self._chain = chain
+        self._why_empty = why_empty
+        self._lock = trio.Lock()
+
+    async def send(self, shard: ShardBackend, grant: Grant, *, is_salted: bool) -> Transfer:
+        """Pool a transfer for `grant`, and return it. Raise `RpcError` if the account is empty, `InvalidTransaction` if the pool rejects it.
+
+        A salted transfer has a random fee cap. Otherwise two nodes could sign the same transaction for two grants to one address.
+        """
+        code = await shard.request(Code("latest", grant.address))
+        prices = await _highest_prices(shard, self._chain)
+        gas = prices.enough_for(_CONTRACT_GAS) if code else prices.transfer_max
+        salt = 1 + secrets.randbelow(_SALT_WEI_MAX) if is_salted else 0
+        async with self._lock:
+            account = await shard.request(Account("latest", self.address))
+            balance = 0 if account is None else small(account.balance)
+            for left in reversed(range(FAUCET_NONCE_TRIES_MAX)):
+                # Record the transfer first, because a cancelled or failed submission may have reached the pool.
+                grant.transfer = await self._sign(shard, grant.address, gas, balance, salt)
+                try:
+                    await shard.submit(grant.transfer.raw)
+                    return grant.transfer
+                except InvalidTransaction as error:
+                    grant.transfer = None
+                    # Other nodes and clients have the same key, and may have used this nonce.
+                    if error.reason not in NONCE_TAKEN or left == 0:
+                        raise
+        raise AssertionError("unreachable: the retry loop ended without a result or an error")
+
+    async def _sign(self, shard: ShardBackend, to: bytes, gas: int, balance: int, salt: int) -> Transfer:
+        pending_nonce = await shard.pending_nonce(self.address)
+        heads = shard.heads()
+        stuck = await _stuck(shard, self.address, heads.next_base_fee)
+        nonce = pending_nonce if stuck is None else stuck.nonce
+        tip = TIP_WEI if stuck is None else max(TIP_WEI, PoolLimits().replacement_fee(stuck.max_priority_fee_per_gas))
+        price = _BASE_FEE_MULTIPLE * heads.next_base_fee + tip + salt
+        if balance < GRANT_WEI + gas * price:
+            raise RpcError(SERVER, self._why_empty)
+        if balance >= GRANT_WEI + gas * (price + HEADROOM_WEI):
+            price += HEADROOM_WEI
+        raw = encode_signed(
+            self._key, chain_id=self._chain.chain_id, nonce=nonce, fee=price, tip=tip, gas=gas, to=to, value=GRANT_WEI, data=b""
+        )
+        return Transfer(raw, nonce, heads.latest.number)
+
+
+def address_of(key: PrivateKey) -> bytes:
+    return keccak256(key.public_key.format(compressed=False)[1:])[-20:]
+
+
+async def _highest_prices(shard: ShardBackend, chain: ChainConfig) -> Prices:
+    """Return the prices of the last fork that the shard has adopted or scheduled. That fork may begin while a transfer waits."""
+    latest = ShardHeader.decode(require_block(await shard.request(Header(shard.heads().latest.number))))
+    return chain.fork_at(max([latest.timestamp, *chain.schedule.values()]), latest.version).prices
+
+
+async def _stuck(shard: ShardBackend, payer: bytes, base_fee: int) -> Transaction | None:
+    """Return the faucet's first pending transaction whose fee cap is below `base_fee`. It blocks all later nonces.
+
+    A grant is never returned, because its client may already have its hash.
+    """
+    waiting = shard.pool_content(payer).pending.get(payer, {})
+    for i, nonce in enumerate(sorted(waiting)):
+        if i % ITEMS_PER_TURN == ITEMS_PER_TURN - 1:
+            await trio.lowlevel.checkpoint()
+        transaction = read_transaction(waiting[nonce].raw)
+        is_grant = transaction.value == GRANT_WEI and transaction.max_fee_per_gas > HEADROOM_WEI
+        if transaction.max_fee_per_gas < base_fee and not is_grant:
+            return transaction
+    return None
