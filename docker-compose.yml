@@ -23,6 +23,7 @@ x-node: &node
   volumes:
     - network:/opt/shardnet/data
     - ${COMPOSE_CONTRACTS_DIR:-./docker/contracts}:/opt/shardnet/workspace/out:ro
+    - ${COMPOSE_COMPILERS_DIR:-./docker/compilers}:/opt/shardnet/workspace/compilers:ro
   environment:
     COMPOSE_WORKSPACE: /opt/shardnet/workspace
     EMULATE_SHARDNET:
@@ -31,6 +32,8 @@ x-node: &node
     SHARDNET_ABI:
     SHARDNET_ALLOW_ORIGIN:
     SHARDNET_ALLOWED_HOSTS:
+    SHARDNET_COMPILERS:
+    SHARDNET_DELIVERY_NONCES:
     SHARDNET_ENGINE:
     SHARDNET_EXECUTOR:
     SHARDNET_FAUCET:
@@ -46,6 +49,7 @@ x-node: &node
     SHARDNET_STORAGE:
     SHARDNET_UNLIMITED_CLIENTS:
   # Runs `shardnet`. An image from before `workspace` cannot adapt the host's settings to a container, so the script does it.
+  # An image also rejects the variable of a setting that it does not know, even if it is empty.
   entrypoint:
     - /bin/sh
     - -c
@@ -59,6 +63,10 @@ x-node: &node
         for path in network/node-*; do
           [ -z "$$SHARDNET_ALLOWED_HOSTS" ] || SHARDNET_ALLOWED_HOSTS="$$SHARDNET_ALLOWED_HOSTS,$${path#network/}"
         done
+      fi
+      unset $$(printenv | grep -Ex 'SHARDNET_(COMPILERS|DELIVERY_NONCES|STORAGE)=' | tr -d =)
+      if [ -n "$$(ls "$$COMPOSE_WORKSPACE/compilers" 2>/dev/null)" ] && ! shardnet node --help | grep -q -e --compiler; then
+        echo 'warning: this image cannot verify contracts: run `docker compose up --build`' >&2
       fi
       exec shardnet "$$@"
     - shardnet
@@ -74,10 +82,15 @@ services:
     build:
       context: .
       dockerfile: docker/Dockerfile
+    volumes:
+      - network:/opt/shardnet/data
+      # A folder, because the container would not start again after a mounted file was deleted.
+      - ./docker/alloc:/opt/shardnet/alloc:ro
     environment:
       SHARDNET_MNEMONIC:
       FUNDED_ACCOUNTS:
       COMMITTEES:
+      GENESIS_ALLOC:
       GENESIS_SHARDS:
       GENESIS_BLOCK_TIME:
       GENESIS_IDLE_BLOCK_TIME:
@@ -87,6 +100,9 @@ services:
       EMULATE_SHARDNET:
       # Saved in each node's configuration.
       SHARDNET_STORAGE:
+      # Only to refuse an image that lacks these settings.
+      SHARDNET_COMPILERS:
+      SHARDNET_DELIVERY_NONCES:
       # Only to warn of an open faucet.
       SHARDNET_FAUCET:
       # Only to warn that the nodes do not get them.
@@ -101,11 +117,14 @@ services:
           [ -z "$$(printenv "$$1")" ] || { echo "this image would ignore $$1: add --build, or unset the variable" >&2; exit 1; }
         }
         require() {
-          [ -z "$$(printenv "$$1")" ] || shardnet genesis --help | grep -q -e "$$2" || refuse "$$1"
+          [ -z "$$(printenv "$$1")" ] || shardnet "$${3:-genesis}" --help | grep -q -e "$$2" || refuse "$$1"
         }
         require SHARDNET_STORAGE --storage
+        require SHARDNET_COMPILERS --compiler up
+        require SHARDNET_DELIVERY_NONCES --delivery-nonces up
         if python -Pc 'import shardnet.cli.compose' 2>/dev/null; then
           [ -e .complete ] || require GENESIS_EPOCHS_PER_YEAR --epochs-per-year
+          [ -e .complete ] || require GENESIS_ALLOC --alloc
           exec python -Pm shardnet.cli.compose "$$@"
         fi
         echo 'warning: the image is older than this clone: run `docker compose up --build`' >&2
@@ -113,7 +132,7 @@ services:
         for path in .complete network/node-*/node network/node-*/shard-*; do
           [ ! -e "$$path" ] || exit 0
         done
-        for name in GENESIS_SHARDS GENESIS_BLOCK_TIME GENESIS_IDLE_BLOCK_TIME GENESIS_EPOCHS_PER_YEAR GENESIS_CHAIN_ID_BASE; do
+        for name in GENESIS_ALLOC GENESIS_SHARDS GENESIS_BLOCK_TIME GENESIS_IDLE_BLOCK_TIME GENESIS_EPOCHS_PER_YEAR GENESIS_CHAIN_ID_BASE; do
           refuse "$$name"
         done
         require SHARDNET_MNEMONIC --mnemonic

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from node.hosting.names import STORE
-from shardnet.cli.compose.variables import VARIABLES, WITHHELD
+from shardnet.cli.compose.variables import ALLOC_MOUNT, VARIABLES, WITHHELD
 from shardnet.cluster.environment import SHARED
 from tests.docker.dockerfile import ROOT, last, stages
 from tests.needs import need_program
@@ -20,6 +20,8 @@ from tests.readme import ADDRESSES
 
 NODES = 4
 SHARDS = 2
+NEWER_SETTINGS = ("SHARDNET_COMPILERS", "SHARDNET_DELIVERY_NONCES", "SHARDNET_STORAGE")
+"""The variables that stop a node of 0.6.0."""
 MANUAL = ROOT / "docs/guide/compose.md"
 
 
@@ -190,17 +192,19 @@ def test_manual_says_when_each_variable_is_read(compose: dict[str, Any]) -> None
     listed = dict(re.findall(r"(?m)^\| `([A-Z_]+)` \|.*\| (.+) \|$", MANUAL.read_text()))
     assert {name for name, moment in listed.items() if moment == "for a new volume"} == set(VARIABLES.values())
     others = listed.keys() - set(VARIABLES.values())
-    assert others - compose["services"]["node-0"]["environment"].keys() == {"COMPOSE_CONTRACTS_DIR"}
+    assert others - compose["services"]["node-0"]["environment"].keys() == {"COMPOSE_CONTRACTS_DIR", "COMPOSE_COMPILERS_DIR"}
 
 
 def test_services_get_every_variable_that_they_read_and_no_per_node_setting(compose: dict[str, Any], nodes: dict[str, Any]) -> None:
     common = "PRIVATE_NETWORK", "EMULATE_SHARDNET"
     settings = {f"SHARDNET_{name.upper()}" for name in SHARED - {"checkpoint_start", "trusted_root", "upgrade_to"}}
-    shared_with_nodes = "SHARDNET_FAUCET", "SHARDNET_STORAGE"
+    shared_with_nodes = "SHARDNET_FAUCET", *NEWER_SETTINGS
     assert compose["services"]["genesis"]["environment"].keys() == {*common, *shared_with_nodes, *WITHHELD, *VARIABLES.values()}
     for service in nodes.values():
         assert service["environment"].keys() == {*common, "COMPOSE_WORKSPACE", *settings}
         assert service["volumes"][1].endswith(f":{service['environment']['COMPOSE_WORKSPACE']}/out:ro")
+        assert service["volumes"][2].endswith(f":{service['environment']['COMPOSE_WORKSPACE']}/compilers:ro")
+    assert compose["services"]["genesis"]["volumes"][1] == f"{ROOT}/docker/alloc:{ALLOC_MOUNT}:ro"
 
 
 def test_no_node_setting_has_a_value_in_the_file() -> None:
@@ -223,13 +227,13 @@ def test_older_image_creates_a_network_with_the_variables_that_it_knows(compose:
     assert (tmp_path / ".complete").exists()
 
 
-@pytest.mark.parametrize("name", ["GENESIS_EPOCHS_PER_YEAR", "SHARDNET_STORAGE"])
+@pytest.mark.parametrize("name", ["GENESIS_EPOCHS_PER_YEAR", "GENESIS_ALLOC", *NEWER_SETTINGS])
 def test_image_with_the_service_but_without_an_option_refuses_its_variable(compose: dict[str, Any], tmp_path: Path, name: str) -> None:
     older = _older_image(tmp_path, "echo --epoch-length")
     (tmp_path / "python").write_text("#!/bin/sh\nexit 0\n")
     assert f"ignore {name}" in _run_genesis(compose, tmp_path, code=1, **older, **{name: "1"})
     _run_genesis(compose, tmp_path, **older, **{name: ""})
-    (tmp_path / "shardnet").write_text("#!/bin/sh\necho --epochs-per-year --storage\n")
+    (tmp_path / "shardnet").write_text(f'#!/bin/sh\nexec "{ROOT}/.venv/bin/shardnet" "$@"\n')
     _run_genesis(compose, tmp_path, **older, **{name: "1"})
 
 
@@ -263,6 +267,16 @@ def test_nodes_entry_point_adapts_settings_only_for_an_older_image(nodes: dict[s
     assert received(SHARDNET_ABI='["network"]') == {"two words", 'SHARDNET_ABI=["network"]'}
     (tmp_path / "workspace").touch(0o755)
     assert received(**given) == {"two words", *map("=".join, given.items())}
+    assert received(**dict.fromkeys(NEWER_SETTINGS, "")) == {"two words"}
+
+
+@pytest.mark.parametrize(("file", "usage", "warns"), [("solc", "", True), ("solc", "--compiler", False), (".gitignore", "", False)])
+def test_older_image_warns_that_it_ignores_compilers(nodes: dict[str, Any], tmp_path: Path, file: str, usage: str, warns: bool) -> None:
+    (tmp_path / "compilers").mkdir()
+    (tmp_path / "compilers" / file).touch()
+    words = [word.replace("$$", "$") for word in nodes["node-0"]["entrypoint"]]
+    image = _older_image(tmp_path, f"echo {usage}") | {"COMPOSE_WORKSPACE": str(tmp_path)}
+    assert ("--build" in subprocess.run(words, env=image, capture_output=True, text=True, check=True).stderr) == warns
 
 
 def test_names_that_other_tools_use_are_not_read() -> None:

@@ -26,6 +26,13 @@ TRUFFLE_ACCOUNT = "0x627306090abab3a6e1400e9345bc60c78a8bef57"
 TEAM = f"0x{'c4' * 20} 5"
 CHOICES = {"GENESIS_SHARDS": "3", "GENESIS_BLOCK_TIME": "0.5", "GENESIS_IDLE_BLOCK_TIME": "9", "GENESIS_CHAIN_ID_BASE": "900"}
 CHOICES |= {"COMMITTEES": "wide", "SHARDNET_MNEMONIC": PHRASE, "FUNDED_ACCOUNTS": TEAM, "GENESIS_EPOCHS_PER_YEAR": "9000"}
+CHOICES |= {"GENESIS_ALLOC": "accounts.json"}
+FACTORY = "0x" + "fa" * 20
+SOLC = """#!/bin/sh
+[ "$1" != --version ] || exec echo Version: 0.8.30+commit.73712a01.Linux.g++
+printf '{"errors": [{"severity": "error", "message": "%s not found"}]}' "$(grep -o '/.*[.]sol')"
+"""
+"""Passes a node's trial of a compiler."""
 CONFIG = Path("network/node-0/node.toml")
 GENESIS = Path("network/genesis.json")
 
@@ -35,6 +42,15 @@ def volume(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for name in (*VARIABLES.values(), "PRIVATE_NETWORK"):
         monkeypatch.delenv(name, raising=False)
+
+
+@pytest.fixture(autouse=True)
+def alloc(tmp_path_factory, monkeypatch):
+    """The mounted accounts file."""
+    path = tmp_path_factory.mktemp("alloc") / "accounts.json"
+    path.write_text(json.dumps({FACTORY: {"balance": "0", "code": "0x00"}}))
+    monkeypatch.setattr("shardnet.cli.compose.variables.ALLOC_MOUNT", path.parent)
+    return path
 
 
 @pytest.fixture
@@ -281,3 +297,49 @@ def test_mounted_mnemonic_is_read(genesis):
     Path("mnemonic.txt").write_text(PHRASE)
     genesis(SHARDNET_MNEMONIC="@mnemonic.txt")
     assert genesis(SHARDNET_MNEMONIC=PHRASE) == ""
+
+
+def test_accounts_file_is_needed_only_for_a_new_network(genesis, alloc):
+    genesis(GENESIS_ALLOC="./docker/alloc/accounts.json")
+    assert FACTORY in GENESIS.read_text()
+    alloc.write_text(alloc.read_text().replace("0x00", "0x01"))
+    assert "GENESIS_ALLOC is ignored" in genesis(GENESIS_ALLOC=alloc.name)
+    alloc.unlink()
+    assert "copy the file there" in genesis(GENESIS_ALLOC=alloc.name)
+
+
+@pytest.mark.parametrize("value", ["missing.json", "/host/accounts.json", ".", "{" * 5000], ids=len)
+def test_accounts_file_outside_its_folder_gets_the_advice_to_copy_it(genesis, value):
+    with pytest.raises(UserError, match="no file in docker/alloc"):
+        genesis(GENESIS_ALLOC=value)
+
+
+def test_bad_accounts_file_is_named_as_on_the_host(genesis, alloc):
+    alloc.write_text("{")
+    with pytest.raises(UserError, match=r"docker/alloc/accounts\.json"):
+        genesis(GENESIS_ALLOC=alloc.name)
+
+
+@pytest.mark.parametrize("code", ["0x", "0xef0100" + FACTORY[2:]])
+def test_accounts_file_cannot_fund_a_public_key_on_a_private_network(genesis, alloc, code):
+    alloc.write_text(json.dumps({TRUFFLE_ACCOUNT: {"balance": "0x100", "code": code}}))
+    assert "GENESIS_ALLOC" in genesis(PRIVATE_NETWORK="true", SHARDNET_MNEMONIC=PHRASE, GENESIS_ALLOC=alloc.name)
+    assert TRUFFLE_ACCOUNT not in GENESIS.read_text().lower()
+
+
+def test_node_gets_the_working_compilers_and_warns_of_the_others(genesis, tmp_path, capsys):
+    genesis()
+    Path("out").mkdir()
+    assert settings_with().compilers == (), "an older Compose file mounts no folder"
+    folder = tmp_path / "compilers"
+    (folder / "subfolder").mkdir(parents=True)
+    (folder / ".gitignore").touch(0o755)
+    assert (settings_with().compilers, capsys.readouterr().err) == ((), "")
+    for name, mode in (("solc", 0o755), ("solc-broken", 0o755), ("solc-plain", 0o644)):
+        (folder / name).touch(mode)
+    (folder / "solc").write_text(SOLC)
+    assert settings_with(SHARDNET_COMPILERS='["/host/solc"]').compilers == (folder / "solc",)
+    for line, remedy in zip(capsys.readouterr().err.splitlines(), ("docker/compilers", "static build", "chmod"), strict=True):
+        assert remedy in line
+    with patch("shardnet.cli.compose.compilers.COMPILERS_MAX", 1):
+        assert settings_with(SHARDNET_COMPILERS='["compilers/solc"]').compilers == (Path("compilers/solc"),)

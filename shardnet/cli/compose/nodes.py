@@ -15,6 +15,7 @@ import click
 from node.config import NodeConfig, load_config
 from primitives.errors import InvalidConfig, UserError
 from primitives.support.texts import printable
+from shardnet.cli.compose.compilers import usable_compilers
 from shardnet.cli.compose.privacy import MARKER, is_privacy_requested, is_public, public_network_error
 from shardnet.cli.compose.variables import WITHHELD
 from shardnet.cli.warnings import check_abis
@@ -31,10 +32,15 @@ _REQUIRED_SETTINGS = dict.fromkeys(("genesis", "data_dir", "node_key"), "unused"
 
 
 def load_compose_config(config: Path | None, flags: Mapping[str, object], workspace: Path) -> NodeConfig:
-    """Return a node's settings, with the workspace's ABIs. Raise `UserError` if they are invalid, or PRIVATE_NETWORK forbids a start."""
+    """Return a node's settings, with the workspace's ABIs and compilers.
+
+    Raise `UserError` if they are invalid, or PRIVATE_NETWORK forbids a start.
+    """
     variables = usable_environment()
     settings = load_config(config, variables, flags)
     check_abis(settings.abi)
+    mounted = filter(os.path.exists, [workspace / "compilers"])  # An older Compose file lacks the mount.
+    settings = settings.model_copy(update={"compilers": usable_compilers((*settings.compilers, *mounted), _warn)})
     if config is None:
         return settings
     if (is_privacy_requested() or MARKER.exists()) and is_public(Layout(settings.genesis.parent)):
@@ -81,7 +87,7 @@ def _contract_folders(contracts: Path) -> list[Path]:
     """Return the path if it is a folder, and warn of anything unreadable. A bad file is an error only outside a folder."""
     folders = [contracts] if os.path.isdir(contracts) else []
     if not folders or not os.access(contracts, os.R_OK | os.X_OK):
-        _warn("the contracts in COMPOSE_CONTRACTS_DIR cannot be read: name a folder that all users can read")
+        _warn("the contracts in COMPOSE_CONTRACTS_DIR cannot be read: name a folder that all users can read, also under SELinux")
     elif artifact_files(folders):  # An empty folder is normal.
         check_abis(folders)
     return folders

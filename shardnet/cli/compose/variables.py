@@ -21,6 +21,10 @@ from shardnet.cli.warnings import FAUCET_OFF_OPTION
 FAUCET_VARIABLE = "SHARDNET_FAUCET"
 _FALSE = ("false", "f", "no", "n", "off", "0")
 FUNDING_VARIABLE = "FUNDED_ACCOUNTS"
+ALLOC_VARIABLE = "GENESIS_ALLOC"
+ALLOC_MOUNT = Path("/opt/shardnet/alloc")
+_ALLOC_FOLDER = "docker/alloc"
+"""The clone's folder behind `ALLOC_MOUNT`. A variable cannot hold the file's content, because Linux limits it to 128 KiB."""
 VARIABLES = {
     "--shards": "GENESIS_SHARDS",
     "--block-time": "GENESIS_BLOCK_TIME",
@@ -30,6 +34,7 @@ VARIABLES = {
     "--committees": "COMMITTEES",
     "--mnemonic": MNEMONIC_VARIABLE,
     "--funded-accounts": FUNDING_VARIABLE,
+    "--alloc": ALLOC_VARIABLE,
 }
 WITHHELD = ("SHARDNET_CHECKPOINT_START", "SHARDNET_TRUSTED_ROOT", "SHARDNET_UPGRADE_TO")
 """Settings that the nodes do not get. A value that was exported for another network would halt this one, or upgrade it for good.
@@ -51,11 +56,23 @@ def genesis_context(arguments: Sequence[str]) -> Iterator[click.Context]:
         if "--funded-accounts" in given:
             funding.write_bytes(os.fsencode(given["--funded-accounts"]))
             given["--funded-accounts"] = str(funding)
+        if "--alloc" in given:
+            given["--alloc"] = str(_mounted_alloc(given["--alloc"]))
         try:
             yield genesis.make_context("genesis", [*arguments, *map("=".join, given.items())])
         except (UserError, click.ClickException) as error:
             text = error.format_message() if isinstance(error, click.ClickException) else str(error)
             raise InvalidConfig("", name_variables(text.replace(str(funding), "the list"))) from None
+
+
+def _mounted_alloc(name: str) -> Path:
+    """Return the container's path of the accounts file. `name` is relative to its folder, or to the clone."""
+    path = ALLOC_MOUNT / os.path.normpath(name).removeprefix(f"{_ALLOC_FOLDER}/")
+    if not os.path.isfile(path) and os.access(ALLOC_MOUNT, os.X_OK):
+        raise InvalidConfig("", f"{ALLOC_VARIABLE} names no file in {_ALLOC_FOLDER}: copy the file there, and set the variable to its name")
+    if not os.access(path, os.R_OK):
+        raise InvalidConfig("", f"the container may not read the file of {ALLOC_VARIABLE}: see docs/guide/compose.md#file-permissions")
+    return path
 
 
 def _refuse_host_files() -> None:
@@ -83,5 +100,6 @@ def translated_warnings() -> Iterator[None]:
 
 
 def name_variables(text: str) -> str:
-    """Return `text` with each option replaced by its variable, if it has one."""
+    """Return `text` with each option replaced by its variable, if it has one, and with the clone's path of the accounts file."""
+    text = text.replace(str(ALLOC_MOUNT), _ALLOC_FOLDER)
     return re.sub(r"(?:option )?(--[a-z-]+)", lambda found: VARIABLES.get(found[1], found[0]), text)

@@ -131,3 +131,8 @@ def _differences(values: dict[str, Any]) -> Iterator[tuple[str, str]]:
         accounts = own_accounts(NETWORK)
         if accounts is None or replace(accounts, funded=read_funding(given["funding"])).balances != accounts.balances:
             yield "--funded-accounts", "other funded accounts"
+    if "alloc" in given:
+        from shardnet.cluster.accounts.alloc_option import is_created_with  # slow to import
+
+        if not is_created_with(NETWORK, given["alloc"]):
+            yield "--alloc", "other genesis accounts"
