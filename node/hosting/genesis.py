@@ -19,6 +19,8 @@ _RESERVED: dict[bytes, str] = {
     SYSTEM_ADDRESS: "the system caller of EIP-4788",
 }
 _RESERVED_SINCE_2: dict[bytes, str] = {STAKING: "Staking", REPLAY: "Replay", MOVER: "Mover", ACCOUNTS: "the account that works for Mover"}
+SYSTEM_ACCOUNTS = _RESERVED | _RESERVED_SINCE_2
+"""The names of the protocol's accounts under the newest rules, by address."""
 
 
 def load_genesis(path: Path) -> Genesis:
@@ -41,7 +43,7 @@ def load_genesis(path: Path) -> Genesis:
 
 def check_accounts(genesis: Genesis) -> None:
     """Raise InvalidGenesis if a genesis account has the address of a system contract, a system account or a precompile."""
-    reserved = _RESERVED | _RESERVED_SINCE_2 if genesis.parameters.rules.has_staking else _RESERVED
+    reserved = SYSTEM_ACCOUNTS if genesis.parameters.rules.has_staking else _RESERVED
     precompiles = genesis.parameters.chain_config(0).fork_at(genesis.timestamp, GENESIS_VERSION).precompiles
     for i, account in enumerate(genesis.accounts):
         occupant = reserved.get(account.address)

@@ -1,8 +1,12 @@
-"""Contracts that Ethereum tools expect on every chain. New networks include them in genesis."""
+"""The accounts of a new genesis: funded ones, contracts that Ethereum tools expect on every chain, and the operator's."""
 
 from __future__ import annotations
 
-from primitives.genesis import GenesisAccount
+from collections.abc import Mapping, Sequence
+from operator import attrgetter
+
+from primitives.errors import InvalidConfig
+from primitives.genesis import Genesis, GenesisAccount
 from shard.contracts import DEPLOYER_ADDRESS, DEPLOYER_CODE
 
 DETERMINISTIC_DEPLOYER = GenesisAccount(address=DEPLOYER_ADDRESS, nonce=1, code=DEPLOYER_CODE)
@@ -12,3 +16,27 @@ It is predeployed because its usual deployment transaction has no chain id, whic
 (github.com/Arachnid/deterministic-deployment-proxy).
 """
 PREDEPLOYED = (DETERMINISTIC_DEPLOYER,)
+
+
+def genesis_accounts(balances: Mapping[str, int], faucet: str, alloc: Sequence[GenesisAccount]) -> tuple[GenesisAccount, ...]:
+    """Return the accounts of a new genesis: the funded ones in their order, the predeployed contracts, and the rest of `alloc`.
+
+    `balances` has wei by hexadecimal address. An account of `alloc` replaces a funded one, which keeps its coins if it would have none.
+    The faucet never loses coins. Raise `InvalidConfig` if it would get code.
+    """
+    listed = {account.address: account for account in alloc}
+    funded = []
+    for written, wei in balances.items():
+        address = bytes.fromhex(written[2:])
+        account = listed.pop(address, None) or GenesisAccount(address=address, balance=wei)
+        is_faucet = written.lower() == faucet.lower()
+        if is_faucet and account.code:
+            raise InvalidConfig("--alloc", f"account 0x{address.hex()} is the faucet's, and cannot have code: remove it from the file")
+        keeps_coins = account.balance < wei and (is_faucet or not account.balance)
+        funded.append(account.model_copy(update={"balance": wei}) if keeps_coins else account)
+    return (*funded, *PREDEPLOYED, *listed.values())
+
+
+def has_accounts(genesis: Genesis, accounts: Sequence[GenesisAccount]) -> bool:
+    """Return whether a genesis has exactly these accounts, in any order."""
+    return sorted(genesis.accounts, key=attrgetter("address")) == sorted(accounts, key=attrgetter("address"))

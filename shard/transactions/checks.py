@@ -41,7 +41,7 @@ def check_stateless(
         InvalidTransaction: WRONG_CHAIN_ID, GAS_LIMIT, TIP_ABOVE_FEE, FEE_OVERFLOW or AUTHORIZATION_LIST.
     """
     if transaction.chain_id != chain_id and transaction.hash not in presigned and not (allows_no_chain_id and transaction.chain_id is None):
-        raise _wrong_chain(transaction.chain_id, chain_id, chain_id_base, shard_count)
+        raise _wrong_chain(transaction, chain_id, chain_id_base, shard_count)
     if transaction.gas_limit > block_gas_limit:
         raise InvalidTransaction(TransactionReason.GAS_LIMIT, "exceeds block gas limit", gas=transaction.gas_limit, limit=block_gas_limit)
     fee = transaction.max_fee_per_gas
@@ -72,12 +72,14 @@ def stateless_check_of(parameters: Parameters, shard: int) -> Callable[[Transact
     )
 
 
-def _wrong_chain(have: int | None, want: int, base: int, shard_count: int) -> InvalidTransaction:
+def _wrong_chain(transaction: Transaction, want: int, base: int, shard_count: int) -> InvalidTransaction:
+    have = transaction.chain_id
     if have is None:
+        otherwise = ", or, if it is a presigned deployment, put its contract into a new network's genesis with --alloc"
         return InvalidTransaction(
             TransactionReason.WRONG_CHAIN_ID,
             "only replay-protected (EIP-155) transactions allowed: this one names no chain id and could be repeated on every shard; "
-            f"sign it for chain id {want}",
+            f"sign it for chain id {want}{'' if transaction.to else otherwise}",
             want=want,
         )
     message = f"invalid chain id for signer: have {have} want {want}"

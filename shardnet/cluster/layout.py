@@ -240,6 +240,11 @@ class Layout:
         return self.folder / "test-accounts.json"
 
     @property
+    def alloc(self) -> Path:
+        """Path of the accounts that --alloc gave, which `up --fresh` uses again. Nodes read only the genesis file."""
+        return self.folder / "saved-alloc.json"
+
+    @property
     def genesis(self) -> Path:
         return self.folder / "genesis.json"
 

@@ -44,7 +44,7 @@ class FirstBlock:
 
     def state(self, engine: Engine, genesis: Genesis) -> GenesisState:
         """Build the genesis state, with the remote chain's nonces, and with its gas limit and next base fee as developer overrides."""
-        accounts = [each.model_copy(update={"nonce": self.nonces.get(each.address, each.nonce)}) for each in genesis.accounts]
+        accounts = [each.model_copy(update={"nonce": max(self.nonces.get(each.address, 0), each.nonce)}) for each in genesis.accounts]
         plain = engine.genesis(accounts)
         wanted = {BlockField.GAS_LIMIT: self._gas_limit(genesis), BlockField.BASE_FEE: self.next_base_fee}
         overrides = [Operation(OperationKind.BLOCK, DEVELOPER, value, slot=name) for name, value in wanted.items() if value is not None]

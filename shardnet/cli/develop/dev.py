@@ -16,7 +16,7 @@ from primitives.forks import FORKS
 from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, Decorator
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
-from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, print_json, stacked
+from shardnet.cli.options import abi_paths, alloc_file, as_json, compilers, delivery_nonces, print_json, stacked
 from shardnet.cli.warnings import check_abis, warn_if_exposed
 from shardnet.client.adapters.placements import adapter_text, parse_placement
 from shardnet.cluster.fork_options import fork_title
@@ -132,13 +132,18 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
     help="Start with an adapter for layerzero, hyperlane or erc7786. IDS are its ids for all shards, with commas between them. "
     "The options are strict, gas=NUMBER for the jobs of erc7786, and ROLE=ADDRESS,ADDRESS for a hard-coded library or hook.",
 )
+@alloc_file
 @compilers
 @delivery_nonces
 @click.option("-q", "--quiet", "is_quiet", is_flag=True, help="Do not print transactions.")
 @click.option("--silent", "is_silent", is_flag=True, help="Print only the address.")
 @as_json
-def dev(as_json: bool, is_quiet: bool, is_silent: bool, delivery_nonces: str | None, **values: Any) -> None:
+def dev(as_json: bool, is_quiet: bool, is_silent: bool, alloc: Path | None, delivery_nonces: str | None, **values: Any) -> None:
     """Run all chains in one process, in memory, until Ctrl-C. Each transaction is mined at once."""
+    if alloc is not None:
+        from shardnet.cluster.accounts.alloc_file import read_alloc_file  # slow to import
+
+        values["alloc"] = read_alloc_file(alloc)
     settings = parse_settings(is_for_program=as_json, is_quiet=is_quiet or is_silent, delivery_nonces=delivery_nonces or "wide", **values)
     is_resumed = settings.state_file is not None and os.path.exists(settings.state_file)
     serve(settings, print_json if as_json else _print_ready if is_silent else partial(_print_text, settings, is_resumed))

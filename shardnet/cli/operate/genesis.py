@@ -5,14 +5,14 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig
-from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts
-from shardnet.cli.options import as_json, given_options, network_options, print_json
+from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts, new_alloc
+from shardnet.cli.options import alloc_file, as_json, given_options, network_options, print_json
 from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, warn_of_open_access, with_usable_storage
 from shardnet.client.hints import node_command
 from shardnet.cluster.accounts.stored import Accounts
@@ -24,11 +24,15 @@ from shardnet.cluster.given import new_options
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.machines import is_host
 
+if TYPE_CHECKING:
+    from primitives.genesis import GenesisAccount
+
 
 @click.command(epilog="Example: shardnet genesis --out network --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0")
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), help="Folder to write to. It must not contain a genesis file.")
 @network_options
 @access_options
+@alloc_file
 @click.option("--hosts", metavar="A,B,...", help="Host name or address of each node, separated by commas. A host may run several nodes.")
 @click.option("--listen-host", show_default="127.0.0.1", help="Address that each node listens on.")
 @click.option(
@@ -46,6 +50,7 @@ def genesis(
     image: str,
     mnemonic: str | None,
     funding: Path | None,
+    alloc: Path | None,
     as_json: bool,
     **values: Any,
 ) -> None:
@@ -66,18 +71,22 @@ def genesis(
     if kubernetes is not None:
         if out is not None or hosts is not None or values["listen_host"] is not None:
             raise click.UsageError("--kubernetes conflicts with --out, --hosts and --listen-host: leave those three out")
-        _write_manifests(kubernetes, options, image, new_accounts(None, mnemonic, funding), as_json)
+        accounts = new_accounts(None, mnemonic, funding)
+        _write_manifests(kubernetes, options, image, accounts, new_alloc(None, alloc, accounts), as_json)
     elif out is not None:
-        _write_files(out, options, names, new_accounts(Layout(out), mnemonic, funding), as_json)
+        accounts = new_accounts(Layout(out), mnemonic, funding)
+        _write_files(out, options, names, accounts, new_alloc(Layout(out), alloc, accounts), as_json)
     else:
         raise click.UsageError("the output folder is missing: give --out or --kubernetes")
     warn_of_low_gas_limit(options)
 
 
-def _write_manifests(folder: Path, options: Options, image: str, accounts: Accounts | None, as_json: bool) -> None:
+def _write_manifests(
+    folder: Path, options: Options, image: str, accounts: Accounts | None, alloc: Sequence[GenesisAccount], as_json: bool
+) -> None:
     from shardnet.cluster.generation.kubernetes import accounts_file, write_manifests
 
-    root = "0x" + write_manifests(folder, options, image, accounts).root.hex()
+    root = "0x" + write_manifests(folder, options, image, accounts, alloc).root.hex()
     command = f"kubectl apply --server-side -f {shlex.quote(str(folder))}"
     if as_json:
         print_json({"manifests": str(folder), "genesis_root": root, "command": command} | _odds(options))
@@ -113,14 +122,16 @@ def _print_outlook(options: Options) -> None:
         click.echo(line)
 
 
-def _write_files(out: Path, options: Options, names: Sequence[str] | None, accounts: Accounts | None, as_json: bool) -> None:
+def _write_files(
+    out: Path, options: Options, names: Sequence[str] | None, accounts: Accounts | None, alloc: Sequence[GenesisAccount], as_json: bool
+) -> None:
     from shardnet.cluster.generation.files import write_network
 
     layout = Layout(out)
     for path in (layout.hosts, layout.host_list):
         if path.exists() and not layout.genesis.exists():
             raise InvalidConfig("--out", f"{path} exists already: remove it, or name another folder")
-    written = write_network(out, options, names, accounts=accounts)
+    written = write_network(out, options, names, accounts=accounts, alloc=alloc)
     warn_of_open_access(options, accounts is not None)
     warn_if_unreachable(options, names or [])
     machines = write_hosts(layout, names or [])

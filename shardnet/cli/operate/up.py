@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -18,13 +18,23 @@ from node.faults.personas.names import PERSONA_NAMES, check_personas, parse_pers
 from primitives.errors import StartupRefused
 from primitives.support.collector import long_lived
 from primitives.support.texts import printable
-from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts
+from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts, new_alloc
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, print_addresses, ready_after
-from shardnet.cli.options import as_json, compilers, data_dir, delivery_nonces, given_options, network_options, print_json, require_node
+from shardnet.cli.options import (
+    alloc_file,
+    as_json,
+    compilers,
+    data_dir,
+    delivery_nonces,
+    given_options,
+    network_options,
+    print_json,
+    require_node,
+)
 from shardnet.cli.warnings import check_abis, warn_of_ignored_variables, warn_of_low_gas_limit, warn_of_open_access, with_usable_storage
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
-from shardnet.cluster.accounts.choosing import resume_accounts
+from shardnet.cluster.accounts.choosing import require_same_alloc, resume_accounts
 from shardnet.cluster.accounts.stored import PUBLIC, Accounts, is_funded
 from shardnet.cluster.copies import require_intact_copies, take_inventories
 from shardnet.cluster.environment import PREFIX
@@ -51,10 +61,14 @@ from shardnet.cluster.processes import require_free_ports
 from shardnet.cluster.supervisor import Supervisor, lock_folder, require_room, start_detached
 from shardnet.cluster.upgrading.adopted import stored_upgrade
 
+if TYPE_CHECKING:
+    from primitives.genesis import GenesisAccount
+
 
 @click.command(epilog='Example: shardnet up --nodes 4 --shards 2   (or: make up ARGS="--detach")')
 @network_options
 @access_options
+@alloc_file
 @data_dir
 @click.option("--host", "listen_host", envvar="SHARDNET_LISTEN_HOST", show_default="127.0.0.1", help="Address that all ports listen on.")
 @click.option("--engine", type=click.Choice(["reference", "fast"]), help="EVM engine; both give the same results.  [default: fast]")
@@ -93,6 +107,7 @@ def up(
     delivery_nonces: str | None,
     mnemonic: str | None,
     funding: Path | None,
+    alloc: Path | None,
     as_json: bool,
     **values: Any,
 ) -> None:
@@ -113,7 +128,7 @@ def up(
         options.check()
         _check_keep(layout, options, stored, "keep" in given)
         options = _check_storage(layout, options, stored)
-        accounts = _check_accounts(layout, options, stored, mnemonic, funding)
+        accounts, allocated = _check_accounts(layout, options, stored, mnemonic, funding, alloc)
         misbehaving = parse_personas(personas, options.nodes)
         for node in misbehaving:
             require_node(layout, options, node, "--persona")
@@ -126,7 +141,7 @@ def up(
         if fresh:
             _clear(layout, yes)
         require_room(layout.folder)
-        _write(layout, options, stored, accounts)
+        _write(layout, options, stored, accounts, allocated)
         if stored is not None and "keep" in given:
             store_keep(layout, options)
         _apply_settings(layout, options, [name for name in NODE_OPTIONS if name in given], accounts)
@@ -194,18 +209,22 @@ def _check_storage(layout: Layout, options: Options, stored: Options | None) -> 
 
 
 def _check_accounts(
-    layout: Layout, options: Options, stored: Options | None, mnemonic: str | None, funding: Path | None
-) -> Accounts | None:
-    """Return the network's own accounts, or None if it has the public ones. Raise `UserError` if an option is invalid."""
+    layout: Layout, options: Options, stored: Options | None, mnemonic: str | None, funding: Path | None, alloc: Path | None
+) -> tuple[Accounts | None, tuple[GenesisAccount, ...]]:
+    """Return the own accounts (None for the public ones), and those that --alloc adds to a new network. Raise `UserError` if invalid."""
     if stored is not None:
-        return resume_accounts(layout, mnemonic, funding)
+        accounts = resume_accounts(layout, mnemonic, funding)
+        if alloc is not None:
+            require_same_alloc(layout, alloc)
+        return accounts, ()
     accounts = new_accounts(layout, mnemonic, funding)
-    if accounts is not None:
+    allocated = new_alloc(layout, alloc, accounts)
+    if accounts is not None or allocated:
         with long_lived():
             from shardnet.cluster.generation.files import check_supply
 
-        check_supply(options, accounts)
-    return accounts
+        check_supply(options, accounts or PUBLIC, allocated)
+    return accounts, allocated
 
 
 def _apply_settings(layout: Layout, options: Options, given: list[str], accounts: Accounts | None) -> None:
@@ -256,7 +275,7 @@ def _run(layout: Layout, options: Options, as_json: bool) -> None:
         click.echo("stopped; the same command continues the chains")
 
 
-def _write(layout: Layout, options: Options, stored: Options | None, accounts: Accounts | None) -> None:
+def _write(layout: Layout, options: Options, stored: Options | None, accounts: Accounts | None, alloc: tuple[GenesisAccount, ...]) -> None:
     """Write a new network's files if there are no `stored` options. Otherwise write any changed ports or host to the node configs."""
     if stored is not None and is_same_place(options, stored):
         return
@@ -264,7 +283,7 @@ def _write(layout: Layout, options: Options, stored: Options | None, accounts: A
         from shardnet.cluster.generation.files import move_network, write_network
 
     if stored is None:
-        write_network(layout.folder, options, accounts=accounts)
+        write_network(layout.folder, options, accounts=accounts, alloc=alloc)
     else:
         move_network(layout, options)
 

@@ -69,7 +69,8 @@ def resume_accounts(layout: Layout, mnemonic: str | None, funding: Path | None) 
         if accounts is not None:
             accounts = replace(given, funded=accounts.funded)
         elif given.mnemonic != TEST_MNEMONIC:
-            accounts = replace(given, funded=dict(sorted(genesis_balances(layout).items() - given.balances.items())))
+            further = genesis_balances(layout).items() - given.balances.items() - _alloc_balances(layout)
+            accounts = replace(given, funded=dict(sorted(further)))
             write_accounts(layout.accounts, accounts)
     if funding is not None:
         from shardnet.cluster.accounts.funding import read_funding  # slow to import
@@ -78,6 +79,23 @@ def resume_accounts(layout: Layout, mnemonic: str | None, funding: Path | None) 
         if accounts is None or replace(accounts, funded=funded).balances != accounts.balances:
             raise _differs("--funded-accounts", "other funded accounts")
     return accounts
+
+
+def require_same_alloc(layout: Layout, path: Path) -> None:
+    """Raise `StartupRefused` unless the existing network was created with the accounts in the file of --alloc."""
+    from shardnet.cluster.accounts.alloc_option import is_created_with  # slow to import
+
+    if not is_created_with(layout, path):
+        raise _differs("--alloc", "other genesis accounts")
+
+
+def _alloc_balances(layout: Layout) -> set[tuple[str, int]]:
+    """Return the addresses and balances that came from --alloc, and so not from --funded-accounts."""
+    if not layout.alloc.exists():
+        return set()
+    from shardnet.cluster.accounts.alloc_file import read_alloc_file  # slow to import
+
+    return {("0x" + account.address.hex(), account.balance) for account in read_alloc_file(layout.alloc)}
 
 
 def genesis_balances(layout: Layout) -> dict[str, int]:

@@ -44,10 +44,7 @@ def _balances(entries: Iterable[FundingEntry]) -> dict[str, int]:
     refused |= {"0x" + account.address.hex(): "is a predeployed contract" for account in PREDEPLOYED}
     funded: dict[str, int] = {}
     for place, written, wei in entries:
-        digits = written[-40:]
-        address = "0x" + digits.lower()
-        if digits not in (digits.lower(), digits.upper()) and digits != with_checksum(address)[2:]:
-            raise UnreadableEntry(f"the address in {place}", "has a letter in the wrong case (EIP-55): check it for a typo")
+        address = checked_address(place, written)
         if problem := "is reserved for the protocol" if int(address, 16) < RESERVED_BELOW else refused.get(address):
             raise UnreadableEntry(f"the account in {place}", f"{problem}: remove it")
         refused[address] = f"is already in {place}"
@@ -55,16 +52,30 @@ def _balances(entries: Iterable[FundingEntry]) -> dict[str, int]:
     return funded
 
 
-def _read(path: Path) -> str:
-    remedy = "name a text or CSV file with one address per line"
+def checked_address(place: str, written: str) -> str:
+    """Return an address in lower case, with 0x. Raise `UnreadableEntry` if it has a wrong checksum."""
+    digits = written[-40:]
+    address = "0x" + digits.lower()
+    if digits not in (digits.lower(), digits.upper()) and digits != with_checksum(address)[2:]:
+        raise UnreadableEntry(f"the address in {place}", "has a letter in the wrong case (EIP-55): check it for a typo")
+    return address
+
+
+def read_bounded(path: Path, option: str, bytes_max: int, remedy: str) -> bytes:
+    """Return the content of the file that `option` names. Raise `InvalidConfig` if it is unreadable or too large."""
     try:
         with path.open("rb") as file:
-            content = file.read(FILE_BYTES_MAX + 1)
+            content = file.read(bytes_max + 1)
     except OSError as error:
         name = "the file" if resembles_phrase(str(path)) or re.search("[0-9a-fA-F]{64}", path.name) else path
-        raise InvalidConfig(OPTION, f"cannot read {name} ({error.strerror}): {remedy}") from None
-    if len(content) > FILE_BYTES_MAX:
-        raise InvalidConfig(OPTION, f"cannot read {path} (it has over {FILE_BYTES_MAX:,} bytes): {remedy}")
+        raise InvalidConfig(option, f"cannot read {name} ({error.strerror}): {remedy}") from None
+    if len(content) > bytes_max:
+        raise InvalidConfig(option, f"cannot read {path} (it has over {bytes_max:,} bytes): {remedy}")
+    return content
+
+
+def _read(path: Path) -> str:
+    content = read_bounded(path, OPTION, FILE_BYTES_MAX, "name a text or CSV file with one address per line")
     if content.startswith(_WORKBOOK_SIGNATURES):
         raise InvalidConfig(OPTION, f"{path} is a workbook or an archive: save the list as CSV")
     return decode_leniently(content)

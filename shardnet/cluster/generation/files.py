@@ -13,17 +13,18 @@ import tomlkit
 from eth_keys.datatypes import PrivateKey
 
 from node.hosting.names import STORE
-from node.hosting.predeployed import PREDEPLOYED
+from node.hosting.predeployed import genesis_accounts
 from p2p.node_key import load_or_create_identity
 from primitives import bls
 from primitives.dev_accounts import COIN
 from primitives.economy import EconomyRules
 from primitives.errors import InvalidConfig, StartupRefused
-from primitives.genesis import SUPPLY_LIMIT, Genesis, GenesisAccount, GenesisValidator
+from primitives.genesis import ACCOUNTS_MAX, SUPPLY_LIMIT, Genesis, GenesisAccount, GenesisValidator
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
 from primitives.settings.retention import is_unlimited
 from shardnet.client.files import sole_writer
+from shardnet.cluster.accounts.alloc import save_alloc
 from shardnet.cluster.accounts.stored import PUBLIC, Accounts, write_accounts
 from shardnet.cluster.fork_options import fork_parameters
 from shardnet.cluster.generation.access import supply_faucet_keys
@@ -39,7 +40,13 @@ SOLO_BUDGET_MS = 1_000
 
 
 def write_network(
-    out: Path, options: Options, hosts: Sequence[str] | None = None, *, has_spare: bool = True, accounts: Accounts | None = None
+    out: Path,
+    options: Options,
+    hosts: Sequence[str] | None = None,
+    *,
+    has_spare: bool = True,
+    accounts: Accounts | None = None,
+    alloc: Sequence[GenesisAccount] = (),
 ) -> Genesis:
     """Write a new network into the folder `out` and return its genesis. Raise `InvalidConfig` for an invalid option.
 
@@ -49,14 +56,15 @@ def write_network(
         hosts: the host name or address of each node, or None if all run on this machine.
         has_spare: if True, node 0 runs every shard, even those whose committee it is not on.
         accounts: the network's own accounts, or None for the public ones.
+        alloc: further accounts of every shard, which may have code and storage.
     """
     options.check()
     check_keep(options)
-    check_supply(options, accounts or PUBLIC)
+    check_supply(options, accounts or PUBLIC, alloc)
     if hosts and len(hosts) != options.nodes:
         raise InvalidConfig("--hosts", f"the list names {len(hosts)} hosts for {options.nodes} nodes: give one per node, or omit --nodes")
     secret_keys = [_draw_secret_key() for _ in range(options.validators)]
-    genesis = _make_genesis(options, secret_keys, accounts or PUBLIC)
+    genesis = _make_genesis(options, secret_keys, accounts or PUBLIC, alloc)
     layout = Layout(out)
     with sole_writer(out):
         _require_unused(layout)
@@ -66,17 +74,25 @@ def write_network(
             for node in range(options.nodes):
                 layout.faucet_key(node).unlink(missing_ok=True)  # an interrupted run may have had another mnemonic
             supply_faucet_keys(layout, options, accounts)
+        save_alloc(layout, alloc)
         replace_file(layout.genesis, genesis.to_json())
         write_options(layout, options)
     return genesis
 
 
-def check_supply(options: Options, accounts: Accounts) -> None:
-    """Raise `InvalidConfig` if the balances on all shards and the stakes exceed the supply that a genesis may have."""
+def check_supply(options: Options, accounts: Accounts, alloc: Sequence[GenesisAccount]) -> None:
+    """Raise `InvalidConfig` if the balances on all shards and the stakes, or the number of accounts, exceed the limits of a genesis."""
     stakes = options.validators * STAKE_COINS * COIN
+    problem = f"with the faucet's, the coins on all shards add up to {SUPPLY_LIMIT // COIN:,} or more"
     if options.shards * sum(accounts.balances.values()) + stakes >= SUPPLY_LIMIT:
-        problem = f"with the faucet's, the coins on all shards add up to {SUPPLY_LIMIT // COIN:,} or more"
         raise InvalidConfig("--funded-accounts", f"{problem}: lower the amounts, or add their unit if they are in wei")
+    if not alloc:
+        return
+    merged = genesis_accounts(accounts.balances, accounts.faucet.address, alloc)
+    if options.shards * sum(account.balance for account in merged) + stakes >= SUPPLY_LIMIT:
+        raise InvalidConfig("--alloc", f"{problem}: lower the file's balances")
+    if len(merged) > ACCOUNTS_MAX:
+        raise InvalidConfig("--alloc", f"with the funded ones, the genesis has over {ACCOUNTS_MAX:,} accounts: list fewer")
 
 
 def _require_unused(layout: Layout) -> None:
@@ -186,7 +202,7 @@ def _make_validator(secret_key: bytes) -> GenesisValidator:
     )
 
 
-def _make_genesis(options: Options, secret_keys: Sequence[bytes], accounts: Accounts) -> Genesis:
+def _make_genesis(options: Options, secret_keys: Sequence[bytes], accounts: Accounts, alloc: Sequence[GenesisAccount]) -> Genesis:
     # A single node has no peers that must keep up, so a short block time need not limit the work per block.
     budget_ms = max(options.block_time_ms, SOLO_BUDGET_MS) if options.nodes == 1 else options.block_time_ms
     timestamp = int(time.time())
@@ -207,11 +223,10 @@ def _make_genesis(options: Options, secret_keys: Sequence[bytes], accounts: Acco
         inbound_call_gas_max=min(1_000_000, options.gas_limit // 2),
         receipt_gas_max=min(1_000_000, options.gas_limit // 2),
     )
-    funded = [GenesisAccount(address=bytes.fromhex(address[2:]), balance=wei) for address, wei in accounts.balances.items()]
     return Genesis(
         parameters=parameters,
         timestamp=timestamp,
         seed=secrets.token_bytes(32),
         validators=tuple(_make_validator(secret_key) for secret_key in secret_keys),
-        accounts=(*funded, *PREDEPLOYED),
+        accounts=genesis_accounts(accounts.balances, accounts.faucet.address, alloc),
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import tempfile
 import tomllib
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -15,7 +15,7 @@ import yaml
 
 from consensus.beacon.seats import sizes, tolerated
 from primitives.errors import InvalidConfig
-from primitives.genesis import Genesis
+from primitives.genesis import Genesis, GenesisAccount
 from shardnet.client.files import sole_writer
 from shardnet.cluster.accounts.stored import Accounts, write_accounts
 from shardnet.cluster.generation.files import write_network
@@ -49,7 +49,9 @@ def accounts_file(out: Path) -> Path:
     return Layout(out / "accounts").accounts
 
 
-def write_manifests(out: Path, options: Options, image: str, accounts: Accounts | None = None) -> Genesis:
+def write_manifests(
+    out: Path, options: Options, image: str, accounts: Accounts | None = None, alloc: Sequence[GenesisAccount] = ()
+) -> Genesis:
     """Generate a network, write its manifests into `out` and return its genesis. Raise `InvalidConfig` for an invalid option."""
     if not image or any(letter.isspace() for letter in image):
         raise InvalidConfig("--image", f"{image!r} is not the name of an image: write it as registry.example/shardnet:1.0")
@@ -58,16 +60,18 @@ def write_manifests(out: Path, options: Options, image: str, accounts: Accounts 
     options = replace(options, listen_host="0.0.0.0")
     with tempfile.TemporaryDirectory() as folder:
         layout = Layout(Path(folder))
-        genesis = write_network(layout.folder, options, [f"{_pod(node)}.{NAME}" for node in range(options.nodes)], accounts=accounts)
+        hosts = [f"{_pod(node)}.{NAME}" for node in range(options.nodes)]
+        genesis = write_network(layout.folder, options, hosts, accounts=accounts, alloc=alloc)
         key_files = (*_KEY_FILES, Layout.FAUCET_KEY) if layout.faucet_key(0).exists() else _KEY_FILES
         config = {"genesis.json": layout.genesis.read_text()}
         config |= {f"{_pod(node)}.toml": _settings(layout, options, node) for node in range(options.nodes)}
         secrets = {f"{_pod(node)}.{name}": (layout.node(node) / name).read_bytes() for node in range(options.nodes) for name in key_files}
     for values in (config, secrets):
         if sum(map(len, values.values())) > OBJECT_BYTES_MAX:
-            raise InvalidConfig(
-                "--validators-per-node", "the network's files exceed the 1 MiB limit of a ConfigMap or Secret: use fewer validators"
-            )
+            problem = "the network's files exceed the 1 MiB limit of a ConfigMap or Secret"
+            if alloc and values is config:
+                raise InvalidConfig("--alloc", f"{problem}: list only the factories, and deploy the other contracts through them")
+            raise InvalidConfig("--validators-per-node", f"{problem}: use fewer validators")
     encoded = {name: base64.b64encode(content).decode() for name, content in secrets.items()}
     shared = _object("v1", "ConfigMap", NAME, immutable=True, data=config)
     with sole_writer(out):

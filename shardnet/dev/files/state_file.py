@@ -23,6 +23,7 @@ from shard.database.fsync import fsync
 from shard.executor.store.schema import SKIPPED_TABLE, STATE_TABLE
 from shard.executor.store.skipped import is_valid_record
 from shardnet.dev.fork.pin import Pin
+from shardnet.dev.genesis import contradicts_alloc
 from shardnet.dev.rules import DevGenesis
 from shardnet.dev.settings import ACCOUNTS_MAX, SAVED_OPTIONS, Settings
 
@@ -122,6 +123,8 @@ class StateFile:
             if given not in (None, stored):
                 saved_setting = f"without {option}" if stored is None else f"with {option} {stored}, not {given}"
                 raise StartupRefused(f"{self._name} was saved {saved_setting}: leave {option} out, or {_REMEDY}")
+        if contradicts_alloc(genesis, saved.resume(settings)):
+            raise StartupRefused(f"{self._name} was saved with other genesis accounts: leave --alloc out, or {_REMEDY}")
         return genesis, saved
 
     @contextmanager
