@@ -39,7 +39,7 @@ AREAS = {
     ),
     "hostile": Area(
         tests=("tests/e2e/hostile/", "tests/e2e/test_refusals.py", "tests/e2e/serving/test_endless_loops.py", "tests/p2p/"),
-        sources=(*_CORE, *_DAEMON, "node/admission/", "node/faults/", "shard/pool/"),
+        sources=(*_CORE, *_DAEMON, "node/admission/", "node/faults/", "node/verification/", "shard/pool/"),
     ),
     "simulation": Area(
         tests=("tests/simulation/", "tests/consensus/", "tests/shard/", "tests/primitives/"),
@@ -51,6 +51,7 @@ AREAS = {
             "tests/e2e/serving/",
             "tests/e2e/explorer/",
             "tests/e2e/teams/",
+            "tests/e2e/verification/",
             "tests/node/rpc/",
             "tests/shardnet/",
         ),
@@ -64,6 +65,7 @@ AREAS = {
             "docs/guide/development-chain.md",
             "docs/guide/teams.md",
             "docs/guide/tutorial.md",
+            "docs/guide/verifying.md",
             "docs/guide/wallets.md",
             "tools/clients.sh",
         ),
@@ -191,6 +193,7 @@ RELEASE_PATHS = (
     "tests/e2e/test_shutdown.py",
     "tests/e2e/test_soak.py",
     "tests/e2e/test_zk.py",
+    "tests/e2e/verification/",
     "tests/kubernetes/",
     "tests/network/",
     "tests/released/test_data.py",

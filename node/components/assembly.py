@@ -26,6 +26,9 @@ from node.monitoring.health import health_fields
 from node.peers.discovery import Discovery
 from node.peers.serving import Server
 from node.rpc.transport.app import RpcRouter
+from node.verification.limits import JobLimits
+from node.verification.records import FOLDER_NAME
+from node.verification.service import start_verification
 from primitives.errors import OutdatedRelease
 from primitives.support.log_events import LogEvent
 
@@ -53,6 +56,8 @@ class Components:
         base = self.base
         config = base.config
         peering = self.peering
+        records = config.data_dir / FOLDER_NAME
+        compilers = await start_verification(nursery, self.router, config.compilers, records, base.metrics, JobLimits())
         await nursery.start(peering.run_network, self.peer_server, self.persona)
         await nursery.start(peering.greeter.run)
         active_chaos = chaos.ActiveChaos()
@@ -62,7 +67,7 @@ class Components:
                 functools.partial(chaos.serve_commands, config.data_dir, peering.network, self.loop, self.gate, active_chaos)
             )
         more_health = functools.partial(health_fields, base.core, self.gate, active_chaos, self.fetchers.state_sync.progress, config.keep)
-        await start_http_servers(nursery, base, self.router, self.services.backend, more_health, abis)
+        await start_http_servers(nursery, base, self.router, self.services.backend, more_health, abis, compilers)
         nursery.start_soon(self.intake.journal.run, restart.take(config.data_dir, base.identity.genesis.root))
         validators = list(base.identity.local)
         _LOG.info(

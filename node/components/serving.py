@@ -166,12 +166,13 @@ async def start_http_servers(
     backend: NodeBackend,
     more_health: Callable[[], dict[str, Any]],
     abis: AbiSource | None,
+    compilers: list[str] | None,
 ) -> None:
     """Start JSON-RPC on one port per shard, then the server for metrics and health. All ports serve the explorer."""
     config = base.config
     genesis = base.identity.genesis
     ports = {shard: config.rpc_port + shard for shard in range(genesis.parameters.shard_count)}
-    site = Site(genesis, ports, version("shardnet"), config.allowed_hosts, abis=abis)
+    site = Site(genesis, ports, version("shardnet"), config.allowed_hosts, abis=abis, compilers=compilers)
     router.explorer = functools.partial(explorer_response, site)
     listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]
     await nursery.start(functools.partial(serve_router, unlimited_clients=config.unlimited_clients), router, listeners, base.metrics)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -62,16 +62,20 @@ class Site:
         *,
         abis: AbiSource | None = None,
         mines_on_demand: bool = False,
+        compilers: Sequence[str] | None = None,
     ) -> None:
         """Load the explorer's files.
 
-        The site serves only requests whose `Host` header is `localhost`, an IP address or one of `allowed_hosts`.
+        The site serves only requests whose `Host` header is `localhost`, an IP address or one of `allowed_hosts`. `compilers` are the
+        versions that can verify contracts. With None, the page requests no verified contracts.
         """
         self.hosts = HostGuard(allowed_hosts)
         self._rpc_port = rpc_ports[min(rpc_ports)]
         self._abis = abis
         self._abis_limiter = trio.CapacityLimiter(1)
         config = _config(genesis, rpc_ports, self._rpc_port, version, mines_on_demand)
+        if compilers is not None:
+            config["verification"] = {"compilers": compilers}
         self._pages = {_CONFIG_PATH: _page(_JSON, json.dumps(config).encode()), ABIS_PATH: _page(_JSON, b"{}")}
         self._rpc_config = _page(_JSON, json.dumps(config | {"rpcPath": "../"}).encode())
         """The configuration on a JSON-RPC port. `rpcPath` leads from the page to the endpoints."""

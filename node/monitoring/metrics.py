@@ -188,6 +188,7 @@ COUNTERS = (
     CounterField(
         "delivery_without_code", "shardnet_deliveries_without_code", "Logged deliveries to an address without code.", ("shard", "kind")
     ),
+    CounterField("verifications", "shardnet_verifications", "Finished verifications: exact, partial, known or failed.", ("result",)),
     CounterField("limit_hits", "shardnet_limit_hits", "Times a limit was reached.", ("limit",)),
 )
 VIEW_OUTCOMES = ("notarized", "nullified", "finalized")

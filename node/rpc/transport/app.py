@@ -42,6 +42,7 @@ from node.rpc.methods.registry import EVERYWHERE, SHARD, existing
 from node.rpc.rate_limits import ClientUsage, ConnectionQuota
 from node.rpc.remote_shards import RemoteShards
 from node.rpc.subscriptions.hub import SubscriptionHub
+from node.rpc.transport.etherscan import API_PATH, NO_SNIFFING, ContractApi, link_redirect
 from node.rpc.transport.exchange import EXPLORER_PATH, Connection, DisconnectedError, Header, HttpError, Request, Response
 from node.rpc.transport.hosts import HostGuard
 from node.rpc.transport.origins import OriginGuard
@@ -102,6 +103,7 @@ class RpcRouter:
         self._is_dev = is_dev
         self.explorer: Callable[[Request], Awaitable[Response]] | None = None
         """Serves the files below `EXPLORER_PATH`, on a server that has an explorer."""
+        self.contract_api: ContractApi | None = None
         self._usage = ClientUsage()
         parameters = backend.genesis.parameters
         self._shard_count = parameters.shard_count
@@ -191,6 +193,15 @@ class RpcRouter:
             else:
                 charge = self.admit(connection.quota)
             self._check_host(headers)
+            if self.contract_api is not None and method in ("GET", "HEAD", "POST") and (api := API_PATH.fullmatch(path)):
+                # A page can send a form without a preflight, and must not read private sources. So `*` does not allow websites here.
+                if IS_FROM_WEBSITE.get() or self._origins.is_refused_page(headers):
+                    raise HttpError(403, _INVALID_ORIGIN)
+                dispatcher = self._dispatcher(api["endpoint"], connection)
+                self._check_in_flight(has_room, connection.quota is None)
+                form = await self._read(body, connection.quota)
+                with self._holding(form, connection.quota):
+                    return 200, [_JSON, NO_SNIFFING, *_CORS], await self.contract_api(request, form, dispatcher, charge)
             if method == "POST" and path not in _STATUS_PATHS:
                 # Browsers cache a preflight for a day, so it may be older than the setting. `dev` relies on CORS alone, as anvil does.
                 if not self._is_dev and self._origins.is_refused_page(headers):
@@ -357,6 +368,8 @@ class RpcRouter:
             return NO_CONTENT, list(_PREFLIGHT), b""
         if path in _STATUS_PATHS:
             return self._status(method, path)
+        if self.explorer is not None and (redirect := link_redirect(request, connection.default_path)):
+            return redirect
         self._dispatcher(path, connection)
         is_browser = self.explorer is not None and b"text/html" in request.headers.get(b"accept", b"")
         hint = f", or open the explorer at {EXPLORER_PATH}/" if is_browser else ""

@@ -170,7 +170,8 @@ class ClientConnection:
             self._is_last = True
         method = head.method.decode().upper()
         self._is_head = method == "HEAD"
-        return Request(method, unquote(head.target.partition(b"?")[0].decode()), headers)
+        path, _, query = head.target.partition(b"?")
+        return Request(method, unquote(path.decode()), headers, query)
 
     def _start_work(self) -> None:
         self._is_waiting = False

@@ -21,6 +21,8 @@ class Request:
     path: str
     headers: dict[bytes, bytes]
     """Header values by lower-case name."""
+    query: bytes = b""
+    """The part of the target after `?`, still URL-encoded."""
 
 
 class Connection(Protocol):

@@ -40,7 +40,8 @@ def _parse_plain(head: bytes) -> tuple[Request, int] | None:
     is_special = b"transfer-encoding" in headers or b"expect" in headers or b"close" in headers.get(b"connection", b"").lower()
     if is_special or not 0 < length <= BODY_BYTES_MAX:
         return None
-    return Request("POST", unquote(event.target.partition(b"?")[0].decode()), headers), length
+    path, _, query = event.target.partition(b"?")
+    return Request("POST", unquote(path.decode()), headers, query), length
 
 
 class PlainConnection(ClientConnection):

@@ -1,0 +1,133 @@
+"""Etherscan's API for contracts (docs/guide/verifying.md#the-api)."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from pathlib import Path
+
+import msgspec
+import trio
+
+from node.rpc.context import CLIENT_USAGE
+from node.rpc.dispatch import Charge, Dispatcher
+from node.rpc.errors import RateLimitError
+from node.rpc.transport.exchange import Request
+from node.verification.chain import Chain
+from node.verification.form import ADDRESS, Form
+from node.verification.jobs import Jobs, Metrics
+from node.verification.limits import CREATIONS_MAX
+from node.verification.messages import Record, Submission, VerificationError
+from node.verification.records import Records
+from node.verification.responses import NOT_VERIFIED, Body, failure, source_entry, status_body, success
+from primitives.economy import STAKING
+from primitives.hashing import keccak256
+from primitives.support.log_events import LogEvent
+from shard.contracts import DEPLOYER_ADDRESS, INBOX, MOVER, OUTBOX, RINGS
+
+_SYSTEM_ADDRESSES = frozenset(f"0x{address.hex()}" for address in (OUTBOX, INBOX, STAKING, MOVER, DEPLOYER_ADDRESS, *RINGS))
+_FORMAT = "solidity-standard-json-input"
+_QUALIFIED_NAME = ".+:[A-Za-z_$][A-Za-z0-9_$]{0,127}"
+_LOG = logging.getLogger(__name__)
+
+
+class ContractApi:
+    """Handles the API's requests for all shards. `jobs` is None without compilers, and `records` without a folder."""
+
+    def __init__(self, compilers: Mapping[str, Path], records: Records | None, jobs: Jobs | None, metrics: Metrics) -> None:
+        self._compilers = compilers
+        self._records = records
+        self._jobs = jobs
+        self._metrics = metrics
+        self._readers = trio.CapacityLimiter(1)
+        self._actions = {
+            "getabi": self._abi,
+            "getsourcecode": self._source_code,
+            "getcontractcreation": self._creations,
+            "verifysourcecode": self._submit,
+            "checkverifystatus": self._status,
+        }
+
+    async def respond(self, request: Request, body: bytes, dispatcher: Dispatcher, charge: Charge | None) -> bytes:
+        """Return the JSON response to a request for the shard of `dispatcher`. Raise `RateLimitError` if `charge` does."""
+        chain = Chain(dispatcher, charge)
+        try:
+            form = Form(request.query, body)
+            form.matching("module", "contract", "contract, the only module here, in the query or in a URL-encoded body")
+            action = form.matching("action", "|".join(self._actions), f"one of {', '.join(self._actions)}")
+            # Any web page can cause a GET that has no Origin header.
+            if action == "verifysourcecode" and request.method != "POST":
+                raise VerificationError("verifysourcecode does not accept this HTTP method: use POST")
+            response = await self._actions[action](form, chain)
+        except VerificationError as error:
+            if error.limit:
+                self._metrics.limit_hit(error.limit)
+            response = failure(str(error))
+        except RateLimitError:
+            raise
+        except Exception as error:  # Neither a bug nor a peer's malformed result may stop a validator.
+            _LOG.error(LogEvent("rpc_fault", method="contract API"), exc_info=error)
+            response = failure("internal error: see the node's log")
+        return msgspec.json.encode(response)
+
+    async def _find(self, form: Form, chain: Chain) -> tuple[Record | None, Body]:
+        """Return the requested record, and the field that describes it in a response."""
+        if form.text("codehash"):
+            code_hash = bytes.fromhex(form.matching("codehash", "0x[0-9a-fA-F]{64}", "0x and 64 hex digits")[2:])
+        elif (address := form.address("address")).lower() in _SYSTEM_ADDRESSES:
+            return None, {}
+        else:
+            code_hash = keccak256(await chain.code(address))
+        record = None if self._records is None else await trio.to_thread.run_sync(self._records.read, code_hash, limiter=self._readers)
+        if record is None:
+            return None, {}
+        chain.charge_bytes(len(record.abi) + len(record.source_code))
+        return record, {"contract": {"name": record.name, "match": record.match, "codeHash": f"0x{code_hash.hex()}"}}
+
+    async def _abi(self, form: Form, chain: Chain) -> Body:
+        record, summary = await self._find(form, chain)
+        return failure(NOT_VERIFIED) if record is None else success(record.abi) | summary
+
+    async def _source_code(self, form: Form, chain: Chain) -> Body:
+        # The record is read last, so that no request holds its megabytes while it waits for a shard.
+        implementation = await chain.implementation(form.address("address")) if form.text("address") else ""
+        record, summary = await self._find(form, chain)
+        return success([source_entry(record, implementation)]) | summary
+
+    async def _creations(self, form: Form, chain: Chain) -> Body:
+        addresses = form.matching("contractaddresses", f"{ADDRESS}(,{ADDRESS})*", "addresses with commas between them").split(",")
+        if len(addresses) > CREATIONS_MAX:
+            raise VerificationError(f"there are over {CREATIONS_MAX} addresses: request them in parts", "contract_creations_max")
+        found = [creation for address in addresses if (creation := await chain.creation(address))]
+        return success(found) if found else failure(None, "No data found")
+
+    async def _submit(self, form: Form, chain: Chain) -> Body:
+        jobs = self._enabled_jobs()
+        form.matching("codeformat", _FORMAT, f"{_FORMAT}, because flattened sources and other languages are not supported")
+        address = form.address("contractaddress")
+        if address.lower() in _SYSTEM_ADDRESSES:
+            raise VerificationError("this is a system contract, whose ABI is built in: give the address of your own contract")
+        file, _, name = form.matching("contractname", _QUALIFIED_NAME, "FILE:NAME, such as src/Vault.sol:Vault").rpartition(":")
+        version = self._version(form.text("compilerversion").removeprefix("v"))
+        code = await chain.code(address)
+        if not code:
+            raise VerificationError(f"Unable to locate ContractCode at {address}: wait for the deployment, or correct the URL's shard")
+        submission = Submission(code, form.encoded("sourcecode"), file, name, version, str(self._compilers[version]))
+        client = CLIENT_USAGE.get()
+        return success(jobs.submit(submission, None if client is None else client.name))
+
+    async def _status(self, form: Form, _: Chain) -> Body:
+        return status_body(self._enabled_jobs().status(form.text("guid")))
+
+    def _enabled_jobs(self) -> Jobs:
+        if self._jobs is None:
+            raise VerificationError("verification is off on this node: ask its operator to add --compiler, or the setting compilers")
+        return self._jobs
+
+    def _version(self, wanted: str) -> str:
+        """Return the known version that a client names, with or without its commit and platform."""
+        for version in self._compilers:
+            if wanted.startswith(version) or wanted == version.partition("+")[0]:
+                return version
+        known = ", ".join(self._compilers)
+        raise VerificationError(f"this node has only solc {known}: build with such a version, or ask its operator to add yours")

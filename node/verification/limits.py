@@ -1,0 +1,37 @@
+"""The limits of verification (docs/guide/verifying.md#limits)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+MIB = 1024 * 1024
+
+FORM_FIELDS_MAX = 64
+FIELD_BYTES_MAX = 2048
+"""Size of a parameter that the node decodes itself. Only the size of the request bounds the sources."""
+CREATIONS_MAX = 5
+"""Addresses in one request for `getcontractcreation`, as on Etherscan."""
+JOBS_QUEUED_MAX = 16
+CLIENT_JOBS_QUEUED_MAX = 4
+RESULTS_MAX = 4096
+"""Finished jobs whose status can still be requested. Beyond it, the oldest is evicted."""
+ABI_BYTES_MAX = MIB
+RECORD_BYTES_MAX = 12 * MIB
+RECORDS_MAX = 10_000
+RECORDS_BYTES_MAX = 256 * MIB
+MESSAGE_CHARACTERS_MAX = 200
+"""Length of the compiler's first error, as the submitter sees it."""
+COMPILERS_MAX = 256
+NICENESS = 10
+"""A job gets a tenth of a core that the node also needs. With a lower priority, no job would finish on a busy server."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobLimits:
+    """The resources of one job. All runs of its compiler share the time."""
+
+    processor_seconds_max: float = 300
+    wall_seconds_max: float = 900
+    memory_bytes_max: int = 2048 * MIB
+    output_bytes_max: int = 32 * MIB
+    niceness: int = NICENESS
