@@ -105,11 +105,7 @@ class Faucet:
         grant = resumed or Grant(address)
         try:
             with faucet.open_grants.running(grant):
-                if (transfer := await faucet.waiter.pay(grant)) is None:
-                    raise RpcError(
-                        SERVER, "this node stopped hosting the shard: if the coins do not arrive, request them from another node"
-                    )
-                return transfer
+                return await faucet.waiter.pay(grant)
         except Exception:
             if resumed is None and grant.transfer is None:
                 self._forget(address)

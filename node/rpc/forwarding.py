@@ -18,6 +18,7 @@ from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from node.rpc.methods import peer_requests
 from node.rpc.methods.registry import ALIASES, EVERYWHERE, SHARD
 from node.rpc.remote_shards import SEARCH_PROOF, RemoteShards
+from node.rpc.short_nonces import ShortNonces
 from primitives.errors import ExecutorLost, InvalidQuery
 
 _NAMES = {kind: frozenset(name for name in SHARD if DECLARED[ALIASES.get(name, name)].forwarding is kind) for kind in Forwarding}
@@ -87,7 +88,7 @@ def _local_or_forwarded(name: str, method: Method) -> Method:
         if context.backend.shard(context.chain) is None and context.remote is not None:
             return await forwarded.handler(context, arguments)
         if context.remote is not None and method.reads_history and await history.is_older(context, arguments, outcome):
-            outcome = await history.fetch_older(context.remote, context.chain, name, trimmed(arguments), outcome)
+            outcome = await history.fetch_older(_remote(context), context.chain, name, trimmed(arguments), outcome)
         return history.unwrap(outcome)
 
     at_once = _many(method, one)
@@ -162,7 +163,7 @@ BEACON_PEER_METHODS = {name: _beacon_reader(name, EVERYWHERE[name], is_for_peers
 def _remote(context: Context) -> RemoteShards:
     if context.remote is None:
         raise RpcError(SERVER, f"shard {context.chain} is not hosted by this node: use a node that hosts it")
-    return context.remote
+    return ShortNonces(context.remote) if context.has_short_nonces else context.remote
 
 
 def trimmed(arguments: Sequence[object]) -> list[object]:

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 import trio
 
 from node.rpc.grants.transfers import Grant
+from node.rpc.grants.waiting import LostTrackError
 from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_WINDOW_SECONDS
 
 IMPATIENCE_SECONDS = 9.0
@@ -48,8 +49,8 @@ class OpenGrants:
         self._running[ended] = trio.current_time(), grant
         try:
             yield
-        except BaseException:
-            if grant.transfer is not None:
+        except BaseException as error:
+            if grant.transfer is not None and not isinstance(error, LostTrackError):
                 self._abandoned.append((trio.current_time(), grant))
             raise
         finally:

@@ -68,7 +68,7 @@ class Payer:
         self._lock = trio.Lock()
 
     async def send(self, shard: ShardBackend, grant: Grant, *, is_salted: bool) -> Transfer:
-        """Pool a transfer for `grant`, and return it. Raise `RpcError` if the account is empty, `InvalidTransaction` if the pool rejects it.
+        """Pool and return a transfer for `grant`. Raise `RpcError` if the account is empty, or the pool's `InvalidTransaction`.
 
         A salted transfer has a random fee cap. Otherwise two nodes could sign the same transaction for two grants to one address.
         """

@@ -15,13 +15,21 @@ import trio
 
 from node.backend.interface import NetworkBackend, ShardBackend
 from node.executors.requests.reads import Account, TransactionAt
+from node.rpc.errors import SERVER, RpcError
 from node.rpc.grants.transfers import NONCE_TAKEN, Grant, Payer, Transfer
-from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, Unavailable
+from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, Unavailable
 
 SLOW_BLOCK_MS = 4_000
 """From this block time on, clients may time out before a transfer is mined."""
 GOSSIP_SECONDS = 4.0
 """Time within which another node's transaction with the same nonce is expected to arrive here."""
+
+
+class LostTrackError(RpcError):
+    """Raised if this node can no longer find out whether a transfer was mined."""
+
+    def __init__(self) -> None:
+        super().__init__(SERVER, "this node stopped following the shard's blocks: if the coins do not arrive, request them again")
 
 
 class GrantWaiter:
@@ -34,14 +42,14 @@ class GrantWaiter:
         self._next_head = next_head
         self._paused_until = trio.current_time()
 
-    async def pay(self, grant: Grant) -> Transfer | None:
-        """Return the transfer that pays `grant`, or None if the node stops hosting the shard. The caller limits the time."""
+    async def pay(self, grant: Grant) -> Transfer:
+        """Return the transfer that pays `grant`, or raise `LostTrackError`. The caller limits the time."""
         while (shard := self._backend.shard(self._number)) is not None:
             if grant.transfer is None:
                 await self._send(shard, grant)
             elif await self._follow(shard, grant, grant.transfer):
                 return grant.transfer
-        return None
+        raise LostTrackError
 
     async def _send(self, shard: ShardBackend, grant: Grant) -> None:
         await trio.sleep_until(self._paused_until)
@@ -87,7 +95,12 @@ class GrantWaiter:
             return None
         if await shard.receipt(transfer.hash) is not None:
             return True
-        await shard.request(TransactionAt(transfer.height + 1, 0))  # Raises if a state sync has skipped the receipt's possible blocks.
+        try:
+            await shard.request(TransactionAt(transfer.height + 1, 0))
+        except InvalidQuery as error:
+            if error.reason is QueryReason.HISTORY_BEGINS:  # A state sync has skipped blocks that may have the receipt.
+                raise LostTrackError from error
+            raise
         return False
 
     def _has_slow_blocks(self, shard: ShardBackend) -> bool:

@@ -1,0 +1,116 @@
+"""Nodes with real faucets and pools on one shard. The test decides when they gossip, and whose pool fills a block."""
+
+from collections import Counter
+from contextlib import suppress
+from dataclasses import replace
+
+import trio
+
+from node.backend.values import HeadMoved, PooledTransaction, PoolView
+from node.executors.requests import reads
+from primitives.dev_accounts import FAUCET_ACCOUNT
+from primitives.errors import InvalidTransaction
+from shard.pool import Pool, PoolLimits
+from shard.transactions import decode_transaction
+from shard.views import AccountView, big
+from tests.node.rpc.fake import BASE_FEE, Client, FakeNode, FakeShard
+
+FAUCET = bytes.fromhex(FAUCET_ACCOUNT.address[2:])
+BALANCE = 10**27
+
+
+class PoolShard(FakeShard):
+    def __init__(self, network):
+        super().__init__()
+        self.network = network
+        self.held = Pool(PoolLimits())
+        self.answers[reads.Account] = self._account
+
+    async def _account(self, request):
+        return AccountView(len(self.network.mined), big(BALANCE), bytes(32))
+
+    def add(self, raw):
+        self.held.add(decode_transaction(raw), FAUCET, len(self.network.mined), BALANCE, 0)
+
+    def heads(self):
+        return replace(super().heads(), next_base_fee=self.network.base_fee)
+
+    async def submit(self, raw):
+        await trio.lowlevel.checkpoint()
+        self.add(raw)
+        return await super().submit(raw)
+
+    async def pending_nonce(self, address):
+        return self.held.pending_nonce(address, len(self.network.mined))
+
+    async def receipt(self, hash):
+        return self.network.mined.get(hash)
+
+    async def pooled_transaction(self, hash):
+        return self.held.get(hash)
+
+    def is_uncontested(self, hash):
+        return self.held.is_uncontested(hash)
+
+    def head_age_ms(self):
+        return 1000 * (trio.current_time() - self.network.mined_at)
+
+    def pool_content(self, sender):
+        pending = self.held.content(sender).pending.get(sender, ())
+        return PoolView({sender: {each.transaction.nonce: PooledTransaction(each.transaction.raw, sender) for each in pending}}, {})
+
+
+class Network:
+    def __init__(self, nursery, nodes=2, **parameters):
+        self.nursery = nursery
+        self.mined = {}
+        self.mined_at = trio.current_time()
+        self.base_fee = BASE_FEE
+        self.responses = []
+        self.clients = []
+        for _ in range(nodes):
+            node = FakeNode()
+            changed = node.genesis.parameters.model_copy(update={"developer_controls": False, "block_time_ms": 1000} | parameters)
+            node.genesis = node.genesis.model_copy(update={"parameters": changed})
+            node.runs_all_validators = lambda: nodes == 1
+            node.shards[0] = PoolShard(self)
+            self.clients.append(Client(node=node))
+        self.shards = [client.shard for client in self.clients]
+
+    async def request(self, node, address):
+        """Start a request, and let it run until it waits. Return a scope whose cancellation disconnects the client."""
+        scope = trio.CancelScope()
+
+        async def call():
+            with scope:
+                self.responses.append(await self.clients[node].call("dev_faucet", address))
+
+        self.nursery.start_soon(call)
+        await trio.sleep(0.001)
+        return scope
+
+    def gossip(self):
+        for raw in [raw for shard in self.shards for raw in shard.submitted]:
+            for shard in self.shards:
+                with suppress(InvalidTransaction):
+                    shard.add(raw)
+
+    async def mine(self, *leaders):
+        """Make a block from each leader's pool, and let a second pass after it."""
+        for leader in leaders:
+            self.gossip()
+            self.mined |= {each.hash: each.transaction for each in self.shards[leader].held.preview(self.base_fee, 1000)}
+            self.mined_at = trio.current_time()
+            for client, shard in zip(self.clients, self.shards, strict=True):
+                shard.held.on_block({FAUCET: (len(self.mined), BALANCE)}, 0, self.mined)
+                client.node.feed.tell(HeadMoved(0, 10, shard.blocks[10].hash, shard.blocks[10].header))
+            await trio.sleep(1.01)
+
+    def assert_paid(self, *addresses):
+        """Assert that exactly these payments were mined, that the results name them, and that no other one can follow."""
+        self.gossip()
+        assert not any(len(shard.held) for shard in self.shards)
+        mined = [("0x" + each.to.hex(), "0x" + each.hash.hex(), hex(each.nonce)) for each in self.mined.values() if each.value]
+        results = [each["result"] for each in self.responses if "result" in each]
+        assert Counter(to for to, _, _ in mined) == Counter(addresses)
+        assert Counter((each["address"], each["transactionHash"], each["nonce"]) for each in results) == Counter(mined)
