@@ -14,7 +14,7 @@ from pathlib import Path
 
 CONTRACTS = Path(__file__).resolve().parents[1] / "shardnet" / "kit" / "contracts"
 COPY = CONTRACTS / "solc-0.8.22"
-_ENTRIES = ("testing/StrictAdapterTest.sol", "ShardApp.sol")
+_ENTRIES = ("testing/StrictAdapterTest.sol", "testing/RelayerGasTest.sol", "ShardApp.sol")
 _PRAGMA = "pragma solidity ^0.8.22;\n"
 _IMPORT = re.compile(r'^(import [^";]*)"([^"]+)";', re.MULTILINE)
 

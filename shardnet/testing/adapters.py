@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from primitives.dev_accounts import COIN
 from primitives.errors import UserError
-from shardnet.client.abis.adapters import adapter_build
+from shardnet.client.abis.adapters import adapter_build, relayer_gas_build
 from shardnet.client.adapters.deploying import deploy_adapter, existing_adapters, ids_of
 from shardnet.client.adapters.directory import satellite_addresses, standard_of
 from shardnet.client.adapters.pending import Job as Job
@@ -23,12 +23,14 @@ from shardnet.testing.shards import TIMEOUT_SECONDS, Session, Shard, client_of
 class Adapter(Deployed):
     """A LayerZero endpoint, Hyperlane mailbox or ERC-7786 gateway at one address on all shards. Pass it wherever its address is needed."""
 
-    def __init__(self, standard: str, address: str, shards: Sequence[Shard], strict: bool = False) -> None:
-        build = adapter_build(standard, strict)
+    def __init__(self, standard: str, address: str, shards: Sequence[Shard], strict: bool = False, relayer_gas: bool = False) -> None:
+        build = relayer_gas_build() if relayer_gas else adapter_build(standard, strict)
         super().__init__(build.contract, with_checksum(address), shards)
         self.standard = standard
         self.strict: bool = strict
         """True if it behaves as the standard's published contracts do."""
+        self.relayer_gas: bool = relayer_gas
+        """True if its jobs get the gas that Hyperlane's relayer would give."""
         self.contracts: dict[str, Deployed] = {
             role: Deployed(build.satellites[role], at, shards) for role, at in satellite_addresses(build, address).items()
         }
@@ -52,7 +54,7 @@ def provide_adapter(session: Session, shards: Sequence[Shard], placement: Placem
     elif not found:
         require_controls(shards[0], "choose an adapter's address or ids")
         place(clients, placement)
-    return Adapter(placement.standard, address_of(placement), shards, placement.is_strict)
+    return Adapter(placement.standard, address_of(placement), shards, placement.is_strict, placement.has_relayer_gas)
 
 
 def _find(clients: Sequence[ShardClient], placement: Placement) -> str | None:

@@ -228,17 +228,19 @@ class Network:
         strict: bool = False,
         gas: int | None = None,
         contracts: Mapping[str, str | Sequence[str]] | None = None,
+        relayer_gas: bool = False,
     ) -> Adapter:
         """Return the network's adapter for `layerzero`, `hyperlane` or `erc7786`. If there is none, account 0 deploys and funds it.
 
         With `strict`, it is the adapter that behaves as the published contracts do. A network can have both kinds.
+        With `relayer_gas` too, it is a further mailbox, whose jobs get the gas that Hyperlane's relayer would give.
 
         The other options need development controls. `address` and `ids` (one endpoint id or domain for each shard) place the adapter
         as an application has hard-coded them. `contracts` does that for a strict adapter's further contracts, with addresses by role.
         `gas` sets the gas of a strict ERC-7786 gateway's jobs from now on.
         """
         __tracebackhide__ = True
-        return provide_adapter(self._session, self.shards, Placement(standard, address, ids, strict, gas, contracts))
+        return provide_adapter(self._session, self.shards, Placement(standard, address, ids, strict, gas, contracts, relayer_gas))
 
     def wait_for_messages(
         self,

@@ -1,4 +1,4 @@
-"""LayerZero's published OFT runs on four real nodes, while one of them is killed."""
+"""Adapters on real nodes. LayerZero's published OFT runs on four, while one of them is killed."""
 
 from functools import partial
 
@@ -40,3 +40,17 @@ def test_an_oft_goes_there_and_back_while_a_node_is_killed(tmp_path, strict):
         cluster.wait_ready(3)
         cluster.wait_in_step()
         cluster.audit()
+
+
+@pytest.mark.release
+def test_a_network_gives_jobs_the_relayers_gas(tmp_path):
+    project = built_project()
+    with running(tmp_path / "network", make_options(nodes=1, shards=2)) as cluster, connect(cluster.options.url(0, 0), project) as network:
+        mailbox = network.adapter("hyperlane", strict=True, relayer_gas=True)
+        recorder = network.deploy("Recorder", shard=1)
+        messages = [(b"underpaid", 1_000), (b"\xff" * 1_200, 120_000), (b"fits", 270_000), (b"large", 400_000)]
+        sent = [send(mailbox, 0, 1, recorder.address, payload, gas) for payload, gas in messages]
+        reasons = [job.reason for each in sent for job in network.wait_for_messages(each, HANG_TIMEOUT_SECONDS)]
+        assert reasons == [None, None, None, "it waits to be run"]
+        assert cluster.command("jobs", "--retry", "--timeout", str(HANG_TIMEOUT_SECONDS)).returncode == 0
+        assert count(recorder, b"large") == 1

@@ -22,9 +22,9 @@ _SIZE_LIMITS = {"deployedBytecode": CODE_BYTES_MAX, "bytecode": 2 * CODE_BYTES_M
 
 
 def generate_strict(standard: str, *, reuses: bool = True) -> dict[Path, str]:
-    """Return the text of each generated file of a standard. Unless `reuses`, also compile the contracts that have not changed."""
+    """Return the text of each generated file of a key of `STRICT`. Unless `reuses`, also compile the contracts that have not changed."""
     adapter = STRICT[standard]
-    folder = f"contracts/adapters/strict/{standard}"
+    folder = f"contracts/adapters/strict/{standard.partition(':')[0]}"
     constants = f"{folder}/Modules.sol"
     stored = _stored_artifacts(adapter) if reuses else {}
     modules: list[Artifact] = []

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,3 +47,5 @@ STRICT = {
         },
     ),
 }
+"""By standard. A variant has its option after a colon."""
+STRICT["hyperlane:relayer-gas"] = replace(STRICT["hyperlane"], name="RelayerGasMailbox")

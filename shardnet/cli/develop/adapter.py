@@ -9,19 +9,30 @@ import click
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.options import COINS, SENDER, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
-from shardnet.client.adapters.placements import POOL_COINS, STANDARDS, adapter_text
+from shardnet.client.adapters.placements import POOL_COINS, STANDARDS, Placement, adapter_text
 
 
 @click.command(epilog="Example: shardnet adapter layerzero --strict")
 @click.argument("standard", type=click.Choice(STANDARDS, case_sensitive=False))
 @click.option("--strict", is_flag=True, help="Deploy the strict adapter, which behaves as the published contracts do.")
+@click.option("--relayer-gas", is_flag=True, help="With --strict, deploy the mailbox whose jobs get the gas of Hyperlane's relayer.")
 @click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account, that pays.")
 @click.option("--pool", type=COINS, default=str(POOL_COINS), show_default=True, help="Coins that each shard's pool is filled up to.")
 @click.option("--quiet", "-q", is_flag=True, help="Print only the address, for scripts.")
 @timeout_option
 @on_network
 def adapter(
-    standard: str, strict: bool, key: str, pool: int, quiet: bool, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
+    standard: str,
+    strict: bool,
+    relayer_gas: bool,
+    key: str,
+    pool: int,
+    quiet: bool,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
 ) -> None:
     """Deploy an adapter at the same address on every shard, and print its address and ids.
 
@@ -29,10 +40,10 @@ def adapter(
 
     The adapter's balance is a pool that pays for its messages. If the network has the adapter already, this only refills its pools.
     """
-    from shardnet.client.abis.adapters import adapter_build
     from shardnet.client.adapters.deploying import adapter_address, deploy_adapter, describe_adapter, ids_of, shards_of
+    from shardnet.client.adapters.placing import build_of
 
-    build = adapter_build(standard, strict)
+    build = build_of(Placement(standard, is_strict=strict, has_relayer_gas=relayer_gas))
     client = open_client(data_dir, node, rpc)
     print_steps((step for step in deploy_adapter(client, build, key, pool, timeout) if not quiet), client.place, as_json)
     shards = shards_of(client)

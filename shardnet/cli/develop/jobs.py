@@ -58,13 +58,15 @@ def jobs(
     """
     from shardnet.client.adapters.deploying import shards_of
     from shardnet.client.adapters.pending import list_jobs
+    from shardnet.client.adapters.relayer_gas import command_hint, needs_hint
     from shardnet.client.adapters.retrying import Retrier
 
     if gas is not None and not retry:
         raise click.UsageError("--gas applies only to --retry: add that option")
     abis = read_abis(abi_paths)
     client = open_client(data_dir, node, rpc)
-    found = [job for job in list_jobs(shards_of(client), abis) if not ids or job.id in ids]
+    shards = shards_of(client)
+    found = [job for job in list_jobs(shards, abis) if not ids or job.id in ids]
     if unknown := next((id for id in ids if id not in {job.id for job in found}), None):
         advice = f"it may have succeeded, or be a transaction's hash, so take an id from {client.place.command('jobs')}"
         raise UserError(f"no pending job has the id {unknown}: {advice}")
@@ -76,6 +78,9 @@ def jobs(
         print_json({"jobs": [_to_json(job) for job in found]})
     elif found:
         click.echo("\n".join(map(_describe, found)))
+        failures = {(job.destination, job.adapter, job.reason) for job in found if job.standard == "hyperlane"}
+        if any(needs_hint(shards[shard], adapter, reason) for shard, adapter, reason in failures):
+            click.echo(command_hint(client.place))
     else:
         click.echo("the jobs have succeeded" if ids else "no job is pending")
     needs_gas = any((job.reason or "").startswith(_LACKS_GAS) for job in found)

@@ -30,6 +30,7 @@ class AdapterBuild(NamedTuple):
     """Code without state, each at its default address."""
     satellites: Mapping[str, Contract]
     """The contracts that the adapter's constructor creates, in that order, by role."""
+    has_relayer_gas: bool = False
 
     @property
     def parts(self) -> list[Contract]:
@@ -54,15 +55,20 @@ def adapter_build(standard: str, is_strict: bool) -> AdapterBuild:
     return AdapterBuild(standard, is_strict, kit_contract(name), modules, by_role)
 
 
+def relayer_gas_build() -> AdapterBuild:
+    """Return the strict mailbox whose jobs get the gas of Hyperlane's relayer. Its satellites have the same code as the other's."""
+    return adapter_build("hyperlane", True)._replace(contract=kit_contract("RelayerGasMailbox"), has_relayer_gas=True)
+
+
 def adapter_builds() -> list[AdapterBuild]:
     """Return the basic adapters, and then the strict ones."""
-    return [adapter_build(standard, is_strict) for is_strict in (False, True) for standard in ADAPTER_NAMES]
+    return [*(adapter_build(standard, is_strict) for is_strict in (False, True) for standard in ADAPTER_NAMES), relayer_gas_build()]
 
 
 @cache
 def adapter_parts() -> tuple[Contract, ...]:
     """Return the modules and satellites of all adapters."""
-    return tuple(part for build in adapter_builds() for part in build.parts)
+    return tuple(dict.fromkeys(part for build in adapter_builds() for part in build.parts))
 
 
 @cache

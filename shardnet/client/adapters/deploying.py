@@ -65,7 +65,9 @@ def ids_of(rpc: ShardClient, address: str, shard_count: int) -> list[int]:
 
 def describe_adapter(build: AdapterBuild, address: str, ids: list[int]) -> dict[str, Any]:
     """Return an adapter as commands print it in JSON."""
-    fields = {"standard": build.standard, "address": with_checksum(address), "ids": ids}
+    fields: dict[str, Any] = {"standard": build.standard, "address": with_checksum(address), "ids": ids}
+    if build.has_relayer_gas:
+        fields["relayer_gas"] = True
     return {**fields, "strict": True, "contracts": satellite_addresses(build, address)} if build.is_strict else fields
 
 

@@ -41,6 +41,8 @@ class Placement:
     """The gas of an ERC-7786 gateway's jobs."""
     contracts: Mapping[str, str | Sequence[str]] | None = None
     """The addresses that get a copy of a satellite, by its role."""
+    has_relayer_gas: bool = False
+    """True for the strict mailbox whose jobs get the gas of Hyperlane's relayer."""
 
     def __post_init__(self) -> None:
         if self.standard not in STANDARDS:
@@ -55,6 +57,8 @@ class Placement:
                 raise BadPlacement(f"the {ID_NAMES[self.standard]} must be a list of different numbers from 1 to {_ID_MAX}: correct them")
         if not isinstance(self.is_strict, bool):
             raise BadPlacement(printable(f"strict is {self.is_strict!r}: pass True or False"))
+        if self.has_relayer_gas is not False:
+            self._check_relayer_gas()
         if self.gas is not None:
             self._check_gas()
         if self.contracts is not None:
@@ -70,6 +74,14 @@ class Placement:
         if self.ids is not None and len(self.ids) != count:
             problem = f"the number of {ID_NAMES[self.standard]} is {len(self.ids)}, but that of shards is {count}"
             raise BadPlacement(f"{problem}: give one for each shard, or change --shards")
+
+    def _check_relayer_gas(self) -> None:
+        if not isinstance(self.has_relayer_gas, bool):
+            raise BadPlacement(printable(f"relayer_gas is {self.has_relayer_gas!r}: pass True or False"))
+        if self.standard != "hyperlane":
+            raise BadPlacement(f"only Hyperlane's jobs can get the relayer's gas: leave out that option for {self.standard}")
+        if not self.is_strict:
+            raise BadPlacement("only a strict mailbox can give the relayer's gas: add strict")
 
     def _check_gas(self) -> None:
         if self.standard != "erc7786":
@@ -99,7 +111,7 @@ class Placement:
 
 
 def parse_placement(text: str) -> Placement:
-    """Parse `STANDARD[@ADDRESS][=ID,ID][:strict][:gas=N][:ROLE=ADDRESS,ADDRESS]`. The options after colons may have any order."""
+    """Parse `STANDARD[@ADDRESS][=ID,ID][:strict][:relayer-gas][:gas=N][:ROLE=ADDRESS,ADDRESS]`. The options may have any order."""
     head, *options = text.split(":")
     found = re.fullmatch(r"([^@=]*)(?:@([^=]*))?(?:=(\d{1,20}(?:,\d{1,20})*))?", head, re.ASCII)
     if found is None:
@@ -113,11 +125,11 @@ def parse_placement(text: str) -> Placement:
             gas = int(option.removeprefix("gas="))
         elif copies := re.fullmatch(r"(?!gas=|strict=)(\w+)=(.*)", option):
             contracts.setdefault(copies[1], []).extend(copies[2].split(","))
-        elif option != "strict":
-            remedy = "write :strict, :gas=NUMBER or :ROLE=ADDRESS,ADDRESS after the address and ids"
+        elif option not in ("strict", "relayer-gas"):
+            remedy = "write :strict, :relayer-gas, :gas=NUMBER or :ROLE=ADDRESS,ADDRESS after the address and ids"
             raise BadPlacement(printable(f"{option!r} is not an option of an adapter: {remedy}"))
     ids = None if found[3] is None else tuple(map(int, found[3].split(",")))
-    return Placement(found[1].lower(), found[2], ids, "strict" in options, gas, contracts or None)
+    return Placement(found[1].lower(), found[2], ids, "strict" in options, gas, contracts or None, "relayer-gas" in options)
 
 
 def adapter_text(adapter: Mapping[str, Any]) -> str:
@@ -125,7 +137,8 @@ def adapter_text(adapter: Mapping[str, Any]) -> str:
     name = ("strict " if adapter.get("strict") else "") + adapter["standard"]
     ids = f"{ID_NAMES[adapter['standard']]} {', '.join(map(str, adapter['ids']))}"
     satellites = [f"  its {role} is at {address}" for role, address in adapter.get("contracts", {}).items()]
-    return "\n".join([f"the {name} adapter is at {adapter['address']}, and the shards have the {ids}", *satellites])
+    variant = " with the relayer's gas" if adapter.get("relayer_gas") else ""
+    return "\n".join([f"the {name} adapter{variant} is at {adapter['address']}, and the shards have the {ids}", *satellites])
 
 
 def _check_address(address: object) -> None:

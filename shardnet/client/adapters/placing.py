@@ -9,7 +9,7 @@ from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
 from shard.operations import Operation, OperationKind
 from shardnet.client.abis import Contract
-from shardnet.client.abis.adapters import DIRECTORY_NAME, AdapterBuild, adapter_build, kit_contract
+from shardnet.client.abis.adapters import DIRECTORY_NAME, AdapterBuild, adapter_build, adapter_builds, kit_contract, relayer_gas_build
 from shardnet.client.adapters.directory import LIST_SLOT, default_address, directory_address, satellite_addresses
 from shardnet.client.adapters.placements import ID_NAMES, POOL_COINS, BadPlacement, Placement
 from shardnet.client.format import with_checksum
@@ -37,7 +37,7 @@ Site = Mapping[str, SiteAccount]
 
 def build_of(placement: Placement) -> AdapterBuild:
     """Return the compiled adapter that a placement names."""
-    return adapter_build(placement.standard, placement.is_strict)
+    return relayer_gas_build() if placement.has_relayer_gas else adapter_build(placement.standard, placement.is_strict)
 
 
 def address_of(placement: Placement) -> str:
@@ -59,10 +59,15 @@ def site_slots(placement: Placement) -> dict[str, list[int]]:
 
 
 def check_kind(placement: Placement, code: bytes) -> None:
-    """Raise BadPlacement if the code at a placement's address is the other kind of its standard's adapter."""
-    if code == adapter_build(placement.standard, not placement.is_strict).contract.runtime_code:
+    """Raise BadPlacement if the code at a placement's address is another kind of its standard's adapter."""
+    found = next((each for each in adapter_builds() if each.standard == placement.standard and each.contract.runtime_code == code), None)
+    if found is None or found == build_of(placement):
+        return
+    if found.is_strict != placement.is_strict:
         problem = "is not strict: leave out strict" if placement.is_strict else "is strict: request a strict one"
-        raise BadPlacement(f"the adapter at {with_checksum(address_of(placement))} {problem}, or choose another address")
+    else:
+        problem = "gives the relayer's gas: add that option" if found.has_relayer_gas else "lacks the relayer's gas: leave out that option"
+    raise BadPlacement(f"the adapter at {with_checksum(address_of(placement))} {problem}, or choose another address")
 
 
 def edits_for(placement: Placement, site: Site) -> list[Operation]:

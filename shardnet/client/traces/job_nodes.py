@@ -10,6 +10,7 @@ from shardnet.client.abis.adapters import JOB_QUEUED
 from shardnet.client.adapters.directory import NotAnAdapter
 from shardnet.client.adapters.jobs import JobRecord, attempts_of, job_ids_in, read_job
 from shardnet.client.adapters.pending import BLOCKED_REASON, UNKNOWN_REASON, describe_revert, function_of
+from shardnet.client.adapters.relayer_gas import command_hint, needs_hint
 from shardnet.client.format import counted
 from shardnet.client.hints import CommandTarget
 from shardnet.client.logs import read_logs
@@ -22,11 +23,12 @@ ATTEMPTS_MAX = 8
 """Maximum number of later attempts that are shown for one job. The newest are kept."""
 
 
-def retry_advice(place: CommandTarget, id: str, state: str, reason: str | None) -> str:
+def retry_advice(reader: JobReader, place: CommandTarget, key: JobKey, state: str, reason: str | None) -> str:
     """Return the command that retries a job which has not succeeded, in a sentence."""
-    command = place.command(f"jobs --retry {id}")
+    command = place.command(f"jobs --retry {key.id}")
     if state == "failed":
-        return f"retry it with {command}" + ", and add --gas" * (reason or "").startswith(("JobOutOfGas(", "ComposeGasMissing("))
+        hint = f"; {command_hint(place)}" if needs_hint(reader.rpc(key.shard), key.adapter, reason) else ""
+        return f"retry it with {command}" + ", and add --gas" * (reason or "").startswith(("JobOutOfGas(", "ComposeGasMissing(")) + hint
     return {"undelivered": "send it again with", "blocked": "after that one, run it with"}.get(state, "run it with") + f" {command}"
 
 
@@ -107,7 +109,8 @@ class JobNodes:
             node.children.append(remark(f"not shown: {counted(len(hashes) - ATTEMPTS_MAX, 'earlier attempts')}"))
         node.children += [self._later(shard, hash, depth + 1) for hash in hashes[-ATTEMPTS_MAX:]]
         if node.fields["state"] not in ("done", "resent"):
-            node.children.append(remark(retry_advice(self._place, node.fields["id"], node.fields["state"], node.fields["reason"])))
+            key = JobKey(node.fields["shard"], node.fields["address"], node.fields["id"])
+            node.children.append(remark(retry_advice(self._reader, self._place, key, node.fields["state"], node.fields["reason"])))
         return node
 
     def _origin(self, key: JobKey, job: JobRecord) -> str | None:

@@ -85,7 +85,8 @@ class JobWatch:
         for key, (state, reason) in self.states.items():
             if state in FAILED:
                 what = "failed" if state == "failed" else "is undelivered"
-                yield f"job {key.id} {what} on shard {key.shard} ({reason}): {retry_advice(self._client.place, key.id, state, reason)}"
+                advice = retry_advice(self._reader, self._client.place, key, state, reason)
+                yield f"job {key.id} {what} on shard {key.shard} ({reason}): {advice}"
 
     def _require_room(self, count: int) -> None:
         if count > JOBS_MAX:

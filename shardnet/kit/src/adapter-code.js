@@ -4,6 +4,7 @@ import directory from "./compiled/AdapterDirectory.js";
 import erc7786 from "./compiled/Erc7786Gateway.js";
 import hyperlane from "./compiled/HyperlaneMailbox.js";
 import layerzero from "./compiled/LayerZeroEndpoint.js";
+import relayerGasMailbox from "./compiled/RelayerGasMailbox.js";
 import strictErc7786 from "./compiled/StrictErc7786Gateway.js";
 import strictHyperlane from "./compiled/StrictHyperlaneMailbox.js";
 import strictLayerzero from "./compiled/StrictLayerZeroEndpoint.js";
@@ -13,7 +14,7 @@ import { DEPLOYER } from "./system.js";
 export const ADAPTERS = new Map(Object.entries({ layerzero, hyperlane, erc7786 }));
 /** The artifact of each standard's strict adapter, which includes those of its `modules` and `satellites`. */
 const STRICT_ADAPTERS = new Map(Object.entries({ layerzero: strictLayerzero, hyperlane: strictHyperlane, erc7786: strictErc7786 }));
-export const adapterArtifacts = [...ADAPTERS.values(), ...STRICT_ADAPTERS.values()];
+export const adapterArtifacts = [...ADAPTERS.values(), ...STRICT_ADAPTERS.values(), relayerGasMailbox];
 export const directoryArtifact = directory;
 /** An ABI that includes IAdapter, which all adapters share. */
 export const adapterAbi = erc7786.abi;
@@ -23,7 +24,8 @@ const errors = adapterArtifacts.flatMap(({ abi }) => abi).filter(({ type }) => t
 export const adapterErrors = [...new Map(errors.map((entry) => [JSON.stringify(entry), entry])).values()];
 
 /** Return the artifact of a standard's basic or strict adapter. It always has `modules` and `satellites`. */
-export function adapterArtifact(standard, isStrict) {
+export function adapterArtifact(standard, isStrict, hasRelayerGas = false) {
+  if (hasRelayerGas) return relayerGasMailbox;
   return { modules: [], satellites: [], ...(isStrict ? STRICT_ADAPTERS : ADAPTERS).get(standard) };
 }
 

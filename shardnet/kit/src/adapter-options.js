@@ -15,16 +15,17 @@ const RESERVED_ADDRESS_MAX = 0xffffn;
  * Return the placement that the options describe, or throw if an adapter cannot have them. Its `address`, `ids` and `gas` may be undefined.
  * Its `copies` have the `address` and `artifact` of each hard-coded satellite. All addresses have their checksum.
  */
-export function placementOf(shardCount, standard, { address, ids, strict = false, gas, contracts = {} }) {
+export function placementOf(shardCount, standard, { address, ids, strict = false, relayerGas = false, gas, contracts = {} }) {
   if (!ADAPTERS.has(standard)) {
     throw new RangeError(printable(`There is no adapter for "${standard}": choose one of ${[...ADAPTERS.keys()].join(", ")}.`));
   }
   if (typeof strict !== "boolean") throw new TypeError("`strict` has the wrong type: pass true or false.");
   const chosen = address === undefined ? undefined : checkedAddress(address);
   if (ids !== undefined) checkIds(shardCount, standard, ids);
+  if (relayerGas !== false) checkRelayerGas(standard, strict, relayerGas);
   if (gas !== undefined) checkGas(standard, strict, gas);
   const copies = copiesOf(standard, strict, contracts);
-  return { standard, strict, artifact: adapterArtifact(standard, strict), address: chosen, ids, gas, copies };
+  return { standard, strict, relayerGas, artifact: adapterArtifact(standard, strict, relayerGas), address: chosen, ids, gas, copies };
 }
 
 function checkedAddress(address) {
@@ -50,6 +51,12 @@ function checkIds(shardCount, standard, ids) {
       `The number of ${ID_NAMES[standard]} is ${ids.length}, but that of shards is ${shardCount}: give one for each shard.`,
     );
   }
+}
+
+function checkRelayerGas(standard, strict, relayerGas) {
+  if (relayerGas !== true) throw new TypeError("`relayerGas` has the wrong type: pass true or false.");
+  if (standard !== "hyperlane") throw new RangeError("Only Hyperlane's jobs can get the relayer's gas: leave out `relayerGas`.");
+  if (!strict) throw new RangeError("Only a strict mailbox can give the relayer's gas: add `strict: true`.");
 }
 
 function checkGas(standard, strict, gas) {

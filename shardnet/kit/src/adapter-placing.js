@@ -15,11 +15,15 @@ const ADAPTER_SLOT = 0;
 
 export const codeAt = (client, address) => rpc(client, "eth_getCode", address, "latest");
 
-/** Throw if the code at a placement's address is the other kind of its standard's adapter. */
-export function checkKind({ standard, strict, address }, code) {
-  if (code !== adapterArtifact(standard, !strict).deployedBytecode) return;
-  const problem = strict ? "is not strict: leave out `strict`" : "is strict: add `strict: true`";
-  throw new Error(`The adapter at ${address} ${problem}, or choose another address.`);
+/** Throw if the code at a placement's address is another kind of its standard's adapter. */
+export function checkKind({ standard, strict, relayerGas, address }, code) {
+  let problem;
+  if (code === adapterArtifact(standard, !strict).deployedBytecode) {
+    problem = strict ? "is not strict: leave out `strict`" : "is strict: add `strict: true`";
+  } else if (standard === "hyperlane" && code === adapterArtifact(standard, true, !relayerGas).deployedBytecode) {
+    problem = relayerGas ? "lacks the relayer's gas: leave out `relayerGas`" : "gives the relayer's gas: set `strict` and `relayerGas`";
+  }
+  if (problem) throw new Error(`The adapter at ${address} ${problem}, or choose another address.`);
 }
 
 /** Complete a placement, which has an address, on all shards. Change nothing unless that is possible on all of them. */

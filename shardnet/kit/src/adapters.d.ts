@@ -12,6 +12,8 @@ export interface Adapter<client extends Client = Client> extends Deployed<Abi, c
   ids: number[];
   /** True if it behaves as the standard's published contracts do. */
   strict: boolean;
+  /** True if its jobs get the gas that Hyperlane's relayer would give, and otherwise absent. */
+  relayerGas?: boolean;
   /** The further contracts of a strict adapter by role, such as `sendLibrary`. */
   contracts: Record<string, Deployed<Abi, client>>;
 }
@@ -24,6 +26,8 @@ export interface AdapterOptions {
   ids?: readonly number[];
   /** Choose the adapter that behaves as the published contracts do. A network can have both kinds. The default is false. */
   strict?: boolean;
+  /** With `strict`, choose a further mailbox, whose jobs get the gas that Hyperlane's relayer would give. The default is false. */
+  relayerGas?: boolean;
   /** The gas of a strict ERC-7786 gateway's jobs from now on. This needs `shardnet dev`. */
   gas?: bigint | number;
   /** The hard-coded addresses of a strict adapter's further contracts, by role. This needs `shardnet dev`. */

@@ -49,12 +49,13 @@ function idsOf(clients, address) {
   return Promise.all(clients.map(async (_, shard) => Number(await readAdapter(clients[0], address, "idOf", [shard]))));
 }
 
-async function describe(clients, { standard, strict, artifact, address }) {
+async function describe(clients, { standard, strict, relayerGas, artifact, address }) {
   const satellites = satellitesOf(artifact, address).map((each) => [each.role, explainingShards(instances(clients, each))]);
   const ids = await idsOf(clients, address);
   return explainingShards({
     standard,
     strict,
+    ...(relayerGas && { relayerGas }),
     ids,
     contracts: Object.fromEntries(satellites),
     ...instances(clients, { address, artifact }),

@@ -93,6 +93,7 @@ export function summarize(run, orders, ending, { seed, delayBound = null, cautio
     ...(ending === "sample" ? [delayBound === null ? RECOMMENDATION : COVERAGE[delayBound]] : []),
     ...(ending === "replay" ? [] : failingMessages(orders)),
     ...[...new Set(futile)].filter(Boolean).map((line) => `In every order, ${line}`),
+    ...(run.gasHint ? [run.gasHint] : []),
     ...cautions,
     ...run.mistakes,
   ].join("\n");

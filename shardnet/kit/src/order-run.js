@@ -3,6 +3,7 @@ import { decodeFunctionData } from "viem";
 import { deliverMessage } from "./holding.js";
 import { runsAndWaits, watchStep } from "./order-activity.js";
 import { asFailure, revertReason } from "./order-failures.js";
+import { gasHint } from "./order-gas.js";
 import { jobsFrom, Scheduler } from "./order-jobs.js";
 import { brokenPromise, hasPendingRequest, ignoredVerdict, ownDelivery, unfinishedWork } from "./order-mistakes.js";
 import { recordRequests } from "./order-requests.js";
@@ -249,6 +250,7 @@ export class OrderRun {
     const siblings = jobsFrom(this.order.backlog, origin.line);
     const label = siblings.length > 1 ? `${name}, job ${siblings.indexOf(origin.name) + 1} of ${siblings.length}` : name;
     const reason = await this.scheduler.run(job);
+    this.gasHint ??= await gasHint(this.clients[shard], job.adapter, reason);
     const success = reason === null;
     const cause = this.#cause(origin);
     const line = withReason(this.running.line, reason);

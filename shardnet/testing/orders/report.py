@@ -114,6 +114,7 @@ def summarize(run: OrderRun, orders: Sequence[Order], ending: Ending, seed: int,
         lines += failing_messages(orders)
     futile = [*run.blocked_jobs(orders), *run.reverts.values(), *run.idle.values()]
     lines += [f"In every order, {line}" for line in dict.fromkeys(futile) if line]
+    lines += [run.gas_hint] if run.gas_hint else []
     lines += [*cautions, *run.mistakes]
     return Exploration(
         orders=count, is_complete=ending == "complete", summary="\n".join(lines), orders_estimate=estimate, delay_bound=bound

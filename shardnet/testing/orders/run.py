@@ -9,6 +9,7 @@ from typing import Any
 from primitives.errors import UserError
 from shardnet.client.adapters.carriers import carried_id
 from shardnet.client.adapters.pending import function_of
+from shardnet.client.adapters.relayer_gas import needs_hint, relayer_gas_hint
 from shardnet.testing.messages import HeldMessage, delivered_message
 from shardnet.testing.orders.activity import Activity, StepWatch
 from shardnet.testing.orders.count import Choice
@@ -16,7 +17,7 @@ from shardnet.testing.orders.jobs import Backlog, Origin, Scheduler
 from shardnet.testing.orders.mistakes import broken_promise, ignored_verdict, own_delivery, removed_asserts, unfinished_work
 from shardnet.testing.orders.records import Check, Delivery, Failure, Move, Order, Step, StepId, as_failure
 from shardnet.testing.orders.tree import Moves
-from shardnet.testing.shards import Reverted, Shard, recorded_requests
+from shardnet.testing.shards import Reverted, Shard, client_of, recorded_requests
 
 MOVES_MAX = 200
 """Maximum number of steps and deliveries in one order. Contracts can send each other messages without end."""
@@ -43,6 +44,8 @@ class OrderRun:
         self._functions: dict[tuple[int, str, bytes], str | None] = {}
         self.mistakes: dict[str, None] = {}
         """A sentence for each way in which the test checks less than it seems to, in the order of discovery."""
+        self.gas_hint: str | None = None
+        """The sentence about `relayer_gas`, once a job has run out of gas in a mailbox without it."""
         self.running: tuple[str, str] | None = None
         """The name and report line of a move that has begun, but is not yet part of `order`."""
         self._scheduler = Scheduler(shards, self._note, retries=retries)
@@ -237,6 +240,8 @@ class OrderRun:
         """Run or retry a job. Return the same as `_deliver`."""
         job = self.order.backlog.jobs[name]
         reason = self._scheduler.run(job)
+        if not self.gas_hint and needs_hint(client_of(self._shards[job.shard]), job.record.adapter, reason):
+            self.gas_hint = "A job ran out of gas. " + relayer_gas_hint('adapter("hyperlane", strict=True, relayer_gas=True).')
         move = Move(name, self._cause(job.origin), reason is None)
         function = function_of(job.record)
         siblings = self.order.backlog.jobs_from(job.origin.line)

@@ -1,5 +1,7 @@
 """The compiled adapters match their sources, and their addresses stay."""
 
+import json
+
 import pytest
 
 from shard.operations import CODE_BYTES_MAX
@@ -8,6 +10,7 @@ from shardnet.client.adapters.directory import default_address, directory_addres
 from shardnet.client.adapters.placements import STANDARDS
 from tests.e2e.clients import PACKAGES, require_installed
 from tools.adapters import strict
+from tools.adapters.compiler import KIT
 from tools.adapters.table import STRICT
 from tools.build_adapters import generate_basic
 
@@ -42,6 +45,12 @@ def test_every_standard_has_an_adapter_that_fits_the_size_limit():
     assert [each.name for each in kit_contracts() if len(each.runtime_code) > CODE_BYTES_MAX] == []
 
 
+def test_both_strict_mailboxes_create_the_same_satellites():
+    """The tools know only one set of them."""
+    first, second = (json.loads((KIT / "compiled" / f"{name}Mailbox.json").read_text()) for name in ("StrictHyperlane", "RelayerGas"))
+    assert first["satellites"] == second["satellites"]
+
+
 def test_the_directory_keeps_its_address():
     """Tools find the adapters of earlier releases only through it."""
     assert directory_address() == "0xaa8bc658143075e0f03837c3cf17907da237cb27"
@@ -56,4 +65,5 @@ def test_the_adapters_keep_their_code():
         "0x987e1fcdd919e0c07fbaa1901edcee3ed910b0e3",
         "0xfa15572acf2bf636821c66a5d557607e58f394f7",
         "0xccc9ec0b5e05cea5e0bd13c3cbb243725d76e7c9",
+        "0x02795131e3314963bb5b67f2a6aee681323917ce",
     ]

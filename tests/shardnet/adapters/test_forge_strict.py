@@ -8,7 +8,7 @@ import pytest
 
 from primitives.hashing import keccak256
 from shardnet.cli.develop.init import TEMPLATES
-from shardnet.client.abis.adapters import ADAPTER_NAMES, adapter_build
+from shardnet.client.abis.adapters import ADAPTER_NAMES, adapter_build, relayer_gas_build
 from shardnet.client.adapters.directory import default_address
 from tests.shardnet.adapters.applications import PROJECT
 from tests.shardnet.adapters.forge_projects import link_project, output_of
@@ -49,6 +49,25 @@ def test_strict_adapters_work_and_misuses_fail(tmp_path):
     (tmp_path / "test" / TESTS.name).write_text(TESTS.read_text())
     assert_passes(tmp_path)
     assert_passes(tmp_path, "--isolate")
+
+
+@pytest.mark.parametrize("is_pinned", [False, True])
+def test_jobs_get_the_relayers_gas_and_a_failure_names_the_option(tmp_path, is_pinned):
+    link_project(tmp_path, **({"solc": PROJECT / "node_modules" / "solc-0.8.22"} if is_pinned else {}))
+    text = TESTS.with_name("RelayerGas.t.sol").read_text()
+    (tmp_path / "test" / "RelayerGas.t.sol").write_text(text.replace("/contracts/", "/contracts/solc-0.8.22/") if is_pinned else text)
+    (suite,) = json.loads(output_of(tmp_path, "forge", "test", "--json", "-vv")).values()
+    results = suite["test_results"]
+    outcomes = {
+        name: ((each["reason"] or "").split(" [")[0], "RelayerGasTest" in str(each["decoded_logs"])) for name, each in results.items()
+    }
+    assert outcomes == {
+        "test_belowTheLimit()": ("", False),
+        "test_hardCoded()": ("", False),
+        "test_aboveTheLimit()": ("JobOutOfGas(250000", False),
+        "test_withoutTheOption()": ("JobOutOfGas(50000", True),
+    }
+    assert results["test_belowTheLimit()"]["decoded_logs"][0].lower() == default_address(relayer_gas_build().contract)
 
 
 def test_sources_that_pin_an_old_compiler_pass_with_it(tmp_path):

@@ -14,6 +14,7 @@ SECOND = "0x" + "b2" * 20
     [
         ("layerzero", Placement("layerzero")),
         (f"hyperlane@{FIRST}=1,10:strict", Placement("hyperlane", FIRST, (1, 10), is_strict=True)),
+        ("hyperlane:relayer-gas:strict", Placement("hyperlane", is_strict=True, has_relayer_gas=True)),
         (f"erc7786:gas={JOB_GAS_MAX}:strict", Placement("erc7786", is_strict=True, gas=JOB_GAS_MAX)),
         (f"layerzero:strict:verifier={FIRST},{SECOND}", Placement("layerzero", is_strict=True, contracts={"verifier": [FIRST, SECOND]})),
     ],
@@ -50,6 +51,9 @@ def test_a_wrong_option_gets_advice(text, advice):
     ("options", "advice"),
     [
         ({"is_strict": "false"}, "True or False"),
+        ({"has_relayer_gas": True}, "only Hyperlane's jobs"),
+        ({"standard": "hyperlane", "has_relayer_gas": 500_000}, "True or False"),
+        ({"standard": "hyperlane", "has_relayer_gas": True, "is_strict": False}, "add strict"),
         ({"standard": "erc7786", "gas": 1e6}, "whole number"),
         ({"contracts": [FIRST]}, "pass a dict"),
         ({"contracts": {"executor": 5}}, "must be an address"),

@@ -43,7 +43,7 @@ def test_adapters_are_deployed_and_placed(project):
 
 @pytest.mark.release
 def test_strict_adapters_are_deployed_and_placed(project):
-    assert_passes(project, "kinds", 5)
+    assert_passes(project, "kinds", 6)
 
 
 def test_jobs_are_awaited_held_and_run(project):

@@ -3,7 +3,9 @@
 from pathlib import Path
 
 import pytest
+from eth_abi import encode
 
+from primitives.hashing import keccak256
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_DONE, JOB_FAILED, JOB_QUEUED, kit_contract
 from shardnet.dev.output.lines import format_record
@@ -41,3 +43,12 @@ def test_a_failed_job_is_printed_for_its_delivery_and_for_its_retry(tmp_path: Pa
         network.run_job(job)
         wait_for("two failures", lambda: log.read_text().count(f"  failed: job {job.id}: NoCode(") == 2)
         assert "created: 0x" not in log.read_text()
+
+
+@pytest.mark.parametrize(("name", "has_hint"), [("StrictHyperlaneMailbox", True), ("RelayerGasMailbox", False), ("Erc7786Gateway", False)])
+def test_a_job_out_of_gas_names_the_relayers_gas_if_its_mailbox_lacks_it(name: str, has_hint: bool) -> None:
+    code = kit_contract(name).runtime_code
+    data = encode(["bytes"], [keccak256(b"JobOutOfGas(uint256)")[:4] + (7).to_bytes(32)])
+    text = format_record(Record(sender=bytes(20), to=bytes(20), code=code, jobs=[JobLog(JOB_FAILED, b"\1", data, code)]), Abis)
+    assert "  failed: job 0x01: JobOutOfGas(7)" in text.splitlines()
+    assert ("--adapter hyperlane:strict:relayer-gas" in text) == has_hint

@@ -1,7 +1,7 @@
 // Deploys and places strict adapters beside the basic ones.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { built, STANDARDS, send, sharedNetwork } from "./support.js";
+import { built, MODES, STANDARDS, send, sharedNetwork } from "./support.js";
 
 const FIRST = `0x${"71".repeat(20)}`;
 const SECOND = `0x${"72".repeat(20)}`;
@@ -45,6 +45,25 @@ test("never returns the other kind, and sets the gas of jobs", async () => {
   assert.deepEqual(limits, [700_000n, 900_000n, 500_000n]);
 });
 
+test("gives the relayer's gas, which the search names", async () => {
+  const exact = await net.adapter("hyperlane", { strict: true });
+  const options = { strict: true, relayerGas: true };
+  const raised = await net.adapter("hyperlane", options);
+  assert.equal(raised.relayerGas, true);
+  await assert.rejects(net.adapter("hyperlane", { ...options, address: exact.address }), /lacks the relayer's gas/);
+  for (const strict of [false, true]) {
+    await assert.rejects(net.adapter("hyperlane", { strict, address: raised.address }), /gives the relayer's gas/);
+  }
+  async function summary(mailbox) {
+    const step = { name: "sends", run: () => send(mailbox, recorder.address, "a", { gas: 1000 }) };
+    return (await net.explore({ alice: [step] }, () => true)).summary;
+  }
+  assert.match(await summary(exact), /JobOutOfGas\(1000\)\n.*relayerGas: true/);
+  assert.doesNotMatch(await summary(raised), /gas/i);
+  await recorder.write.setMode([MODES.burnGas, "0x"]);
+  assert.match(await summary(await net.adapter("hyperlane", { ...options, address: FIRST })), /JobOutOfGas\(152000\)$/);
+});
+
 test("copies a satellite, and changes nothing for wrong options", async () => {
   const endpoint = await net.adapter("layerzero", { strict: true, contracts: { sendLibrary: FIRST } });
   assert.deepEqual(await stateOf({ address: FIRST }), await stateOf(endpoint.contracts.sendLibrary));
@@ -59,6 +78,9 @@ test("copies a satellite, and changes nothing for wrong options", async () => {
     ["layerzero", { contracts: [SECOND] }, /pass an object/],
     ["layerzero", { contracts: { executor: SECOND }, strict: false }, /add `strict: true`/],
     ["layerzero", { strict: "false" }, /true or false/],
+    ["layerzero", { relayerGas: true }, /Only Hyperlane's jobs/],
+    ["hyperlane", { relayerGas: 9 }, /true or false/],
+    ["hyperlane", { relayerGas: true, strict: false }, /add `strict: true`/],
     ["hyperlane", { gas: 9 }, /names its own gas/],
     ["erc7786", { gas: 9, strict: false }, /add `strict: true`/],
     ["erc7786", { gas: 0 }, /from 1 to/],

@@ -88,11 +88,16 @@ contract StrictHyperlaneMailbox is Processing, CoreGetters {
         hookOrDefault(hook).postDispatch{value: msg.value}(metadata, message);
 
         // The adapter's own limits come last, so that a call that Hyperlane rejects has Hyperlane's reason.
-        uint256 gas = requestedGas(metadata);
-        // A router names zero gas until its owner has called `setDestinationGas`.
-        if (gas == 0) gas = DEFAULT_GAS;
+        uint256 gas = jobGas(metadata);
         checkLimits(body.length, gas);
         post(destinationOf(destination), id, abi.encodePacked(uint64(gas), message), 0, gas + OVERHEAD_GAS, 1);
+    }
+
+    /// Return the gas of a message's job.
+    function jobGas(bytes calldata metadata) internal pure virtual returns (uint256 gas) {
+        gas = requestedGas(metadata);
+        // A router names zero gas until its owner has called `setDestinationGas`.
+        if (gas == 0) gas = DEFAULT_GAS;
     }
 
     /// A domain is a chain id. Chain ids that do not fit 32 bits give domains from 1.

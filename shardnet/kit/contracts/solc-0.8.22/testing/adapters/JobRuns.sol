@@ -140,13 +140,24 @@ library JobRuns {
     }
 
     /// Revert with the job's own revert data, which forge decodes. The log says which job it was.
-    function failTest(Delivery memory job) private pure {
+    function failTest(Delivery memory job) private view {
         string memory text = job.to == address(0) ? "a job" : string.concat("a job of ", cheats.toString(job.to));
         text = string.concat(text, " failed on shard ", cheats.toString(job.destination));
         text = string.concat(text, ": if that is expected, call allowFailedJobs(true)");
         bytes memory reason = job.output;
         require(reason.length != 0, text);
         console.log(text);
+        if (bytes4(reason) == IAdapter.JobOutOfGas.selector && lacksRelayerGas(job.sender)) {
+            console.log("Hyperlane's relayer may give more gas: to model that, use deployRelayerGasMailbox() of RelayerGasTest");
+        }
         assembly ("memory-safe") { revert(add(reason, 32), mload(reason)) }
+    }
+
+    /// Return whether `adapter` is a mailbox that gives a job only the gas that its message names.
+    function lacksRelayerGas(address adapter) private view returns (bool) {
+        (, bytes memory standard) = adapter.staticcall(abi.encodeCall(IAdapter.standard, ()));
+        if (keccak256(standard) != keccak256(abi.encode("hyperlane"))) return false;
+        (bool hasIt,) = adapter.staticcall(abi.encodeWithSignature("HAS_RELAYER_GAS()"));
+        return !hasIt;
     }
 }

@@ -30,7 +30,15 @@ library StrictPlacements {
     /// Create a strict adapter on all shards that lack it, and return `at`. Unless `hasIds`, `ids` is empty.
     function place(string memory standard, address at, uint32[] memory ids, bool hasIds) internal returns (address) {
         (Network memory network, uint32 home) = open();
-        Build memory build = buildOf(standard);
+        placeBuild(network, buildOf(standard), standard, at, ids, hasIds);
+        close(network, home);
+        return at;
+    }
+
+    /// Create the adapter of `build` on all shards that lack it. Call this between `open` and `close`.
+    function placeBuild(Network memory network, Build memory build, string memory standard, address at, uint32[] memory ids, bool hasIds)
+        internal
+    {
         if (hasIds) Placements.checkIds(standard, ids, network.shards.length);
         for (uint32 shard; shard < network.shards.length; shard++) {
             network.select(shard);
@@ -45,8 +53,6 @@ library StrictPlacements {
         }
         for (uint256 i; i < build.roles.length; i++) cheats.label(satelliteAt(at, i), build.roles[i]);
         cheats.label(at, standard);
-        close(network, home);
-        return at;
     }
 
     /// Store the gas of a gateway's jobs on all shards.
@@ -66,7 +72,11 @@ library StrictPlacements {
         (bool success, bytes memory output) = adapter.staticcall(abi.encodeCall(IAdapter.standard, ()));
         Build memory build;
         if (success && output.length != 0) build = buildOf(abi.decode(output, (string)));
-        require(isCreatedBy(build.code, adapter), "there is no strict adapter at this address: pass the result of deployStrictAdapter");
+        if (!isCreatedBy(build.code, adapter)) {
+            // The mailbox of `RelayerGasTest` has other code, but the same roles.
+            bool isMarked = cheats.load(adapter, Placements.STRICT_SLOT) != 0;
+            require(isMarked, "there is no strict adapter at this address: pass the result of deployStrictAdapter");
+        }
         string memory remedy = "it needs no other contracts";
         for (uint256 i; i < build.roles.length; i++) {
             if (keccak256(bytes(build.roles[i])) == keccak256(bytes(role))) return satelliteAt(adapter, i);
@@ -92,13 +102,13 @@ library StrictPlacements {
     }
 
     /// Take control from the test. Return the network, and the shard that the test has selected.
-    function open() private returns (Network memory network, uint32 home) {
+    function open() internal returns (Network memory network, uint32 home) {
         network = Shards.open();
         network.collect();
         home = network.selected;
     }
 
-    function close(Network memory network, uint32 home) private {
+    function close(Network memory network, uint32 home) internal {
         network.select(home);
         network.close();
     }
