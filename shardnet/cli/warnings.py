@@ -13,6 +13,8 @@ import click
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis, Contract, load_abis
 from shardnet.client.abis.freshness import stale_warning
+from shardnet.client.abis.verified import VerifiedAbis
+from shardnet.client.rpc import Client
 from shardnet.cluster.environment import explain_ignored
 from shardnet.cluster.fork_options import schedule_of
 from shardnet.cluster.generation.storage import COMPACT, FULL, NOT_FOR_DEVELOPMENT
@@ -96,3 +98,8 @@ def read_abis(paths: Sequence[Path]) -> Abis:
     for problem in abis.problems:
         click.echo(f"warning: {problem}", err=True)
     return abis
+
+
+def with_verified(abis: Abis, client: Client) -> Abis:
+    """Return `abis` with the node's verified contracts, which are requested on demand. Warn if some cannot be loaded."""
+    return Abis(abis.contracts, abis.problems, VerifiedAbis(client, lambda sentence: click.echo(f"warning: {sentence}", err=True)))

@@ -7,7 +7,9 @@ from typing import Any
 
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis
+from shardnet.client.abis.proxies import error_owners
 from shardnet.client.format import with_checksum
+from shardnet.client.rpc import BatchClient, ShardClient
 from shardnet.client.traces.calls import describe_failure, from_hex
 
 RESULT = "0x4"
@@ -15,14 +17,18 @@ RESULT = "0x4"
 Json = dict[str, Any]
 
 
-def failure_of(message: Json, abis: Callable[[], Abis]) -> str:
+def failure_of(client: BatchClient, message: Json, abis: Callable[[], Abis]) -> str:
     """Return a suffix such as " (reason)" that says why a cross-shard delivery failed, or "" if no error was reported."""
-    return f" ({reason_of(message, abis)})" if message["delivery"].get("error") else ""
+    return f" ({reason_of(client, message, abis)})" if message["delivery"].get("error") else ""
 
 
-def reason_of(message: Json, abis: Callable[[], Abis]) -> str:
+def reason_of(client: BatchClient, message: Json, abis: Callable[[], Abis]) -> str:
     """Return the cause of a failed delivery in printable words."""
-    return printable(describe_failure(abis(), message["delivery"]["error"], from_hex(message["delivery"]["revertData"])))
+    delivery = message["delivery"]
+    output = from_hex(delivery["revertData"])
+    known = abis()
+    owners = error_owners(ShardClient(client, int(message["destination"], 16)), known, message["to"], delivery["block"]["number"], output)
+    return printable(describe_failure(known, delivery["error"], output, owners))
 
 
 def ran_nothing(message: Json) -> str:
@@ -30,16 +36,16 @@ def ran_nothing(message: Json) -> str:
     return f"the {noun_of(message)} ran nothing (no code at {with_checksum(message['to'])})"
 
 
-def problems_of(message: Json | None, abis: Callable[[], Abis]) -> Iterator[str]:
+def problems_of(client: BatchClient, message: Json | None, abis: Callable[[], Abis]) -> Iterator[str]:
     """Yield a warning if a cross-shard message failed or reached an address without code. Check its refund and callback too."""
     if message is None or message.get("delivery") is None:
         return
     where = f"on shard {int(message['destination'], 16)}"
     if message["delivery"]["status"] != "0x1":
-        yield f"the {noun_of(message)} failed {where}{failure_of(message, abis)}"
+        yield f"the {noun_of(message)} failed {where}{failure_of(client, message, abis)}"
     elif message["delivery"].get("noCode"):
         yield f"{ran_nothing(message)} {where}"
-    yield from problems_of(message.get("returned"), abis)
+    yield from problems_of(client, message.get("returned"), abis)
 
 
 def noun_of(message: Json) -> str:

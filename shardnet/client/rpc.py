@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import http.client
 import json
 import os
@@ -11,7 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from typing import Any, Protocol
 
 from primitives.errors import InvalidConfig, UserError
@@ -148,10 +149,19 @@ class Client:
         """The URL without its credentials, for messages."""
         self.place = place
         self._hint = hint
+        self._prepare_connection(timeout)
+
+    def _prepare_connection(self, timeout: float) -> None:
         self._timeout = timeout
         self._connection = self._endpoint.connection(timeout)
         limit_responses(self._connection, RESPONSE_TIMEOUTS_MAX * timeout, 2 * RESPONSE_BYTES_MAX)
         self._lock = threading.Lock()
+
+    def with_timeout(self, timeout: float) -> Client:
+        """Return a client of the same node with its own connection and timeout. The caller closes it."""
+        other = copy.copy(self)
+        other._prepare_connection(timeout)
+        return other
 
     def call(self, method: str, *arguments: object) -> Any:
         """Return the result of one call. Raise CallRefused if the node returns an error, and Unreachable if it does not respond."""
@@ -197,6 +207,21 @@ class Client:
             hint = f"it may be another of the node's ports; {_ADDRESS_HINT}"
             raise Unreachable(f"{self.url} sent a response that is not JSON-RPC: {hint}") from error
         return {i: answer for i, answer in answers.items() if not _is_rate_limit(calls[i][0], answer[1])}
+
+    def get(self, path: str, query: str, timeout: float, bytes_max: int) -> tuple[int, bytes]:
+        """Send one GET request to the node, and return the status and the body. Raise Unreachable if it fails or exceeds a limit.
+
+        It has its own connection, so that a server which does not expect it cannot disturb JSON-RPC. Redirects are not followed.
+        """
+        target = self._endpoint.target(path)
+        with closing(self._endpoint.connection(timeout)) as connection:
+            limit_responses(connection, timeout, 2 * bytes_max)
+            try:
+                connection.request("GET", f"{target}{'&' if '?' in target else '?'}{query}", headers=self.headers)
+                response = connection.getresponse()
+                return response.status, read_body(response, bytes_max)
+            except (OSError, http.client.HTTPException) as error:
+                raise Unreachable(f"{self.url} does not answer ({self._endpoint.hide(describe_failure(error))}): try again") from error
 
     def secret_url(self, shard: int) -> str:
         """Return a shard's URL with its credentials, for another program."""

@@ -12,10 +12,11 @@ from eth_utils import to_checksum_address
 from primitives.errors import UserError
 from shardnet.client import outbox
 from shardnet.client.abis import Abis
-from shardnet.client.abis.proxies import is_precompile
+from shardnet.client.abis.proxies import error_owners, is_precompile
 from shardnet.client.advice import error_advice, funding_advice, unit_advice
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import RESULT, failure_of, noun_of, problems_of, ran_nothing, reason_of
+from shardnet.client.faucet import request_grant
 from shardnet.client.fees import explain_wait, outbid
 from shardnet.client.format import show_coins
 from shardnet.client.gas import latest_rules
@@ -179,7 +180,7 @@ class TransactionTracker:
         for message in messages:
             for each in filter(None, (message, message.get("returned"))):
                 explain_delivery(ShardClient(self._client, int(each["destination"], 16)), each.get("delivery"))
-            yield from (Step(ADVICE, f"warning: {problem}") for problem in problems_of(message, self._abis))
+            yield from (Step(ADVICE, f"warning: {problem}") for problem in problems_of(self._client, message, self._abis))
         yield from self._report_jobs(request.shard, receipt, messages)
         held = next(filter(None, map(_held_notice, messages)), None)
         if held is not None:
@@ -208,7 +209,7 @@ class TransactionTracker:
                 call_outcome = ran_nothing(message) if message["delivery"].get("noCode") else "the call succeeded"
                 source = self._request.shard
                 destination = self._request.to_shard
-                reason = failure_of(result, self._abis) if result else ""
+                reason = failure_of(self._client, result, self._abis) if result else ""
                 raise NotCompleted(f"{call_outcome} on shard {destination}, but its callback failed on shard {source}{reason}")
 
     def _follow_delivery(self, name: str, shard: int) -> Generator[Step, None, dict[str, Any]]:
@@ -263,9 +264,11 @@ class TransactionTracker:
             has_no_code = has_succeeded and self._lacks_code(message["to"], shard, block["number"])
         explain_delivery(ShardClient(self._client, shard), message["delivery"])
         what = ran_nothing(message) if has_no_code else what
-        failure = failure_of(message, self._abis)
+        failure = failure_of(self._client, message, self._abis)
         details |= {"no_code": has_no_code}
-        details |= {"reason": reason_of(message, self._abis), "revert_data": message["delivery"]["revertData"]} if failure else {}
+        details |= (
+            {"reason": reason_of(self._client, message, self._abis), "revert_data": message["delivery"]["revertData"]} if failure else {}
+        )
         text = f"{what} on {where} in block {number}{failure}, {gas} gas for {show_coins(gas * price)} coins: {delivered}"
         yield Step(called if has_succeeded else failed, text, details)
         yield from self._report_jobs(shard, receipt)
@@ -274,7 +277,7 @@ class TransactionTracker:
     def _follow_refund(self, message: dict[str, Any]) -> Iterator[Step]:
         """Track the refund of a failed cross-shard call. Always end by raising NotCompleted, which describes the failure."""
         source = self._request.shard
-        call_failed = f"the call failed on shard {self._request.to_shard}{failure_of(message, self._abis)}"
+        call_failed = f"the call failed on shard {self._request.to_shard}{failure_of(self._client, message, self._abis)}"
         refund = yield from self._follow_return(message)
         if refund is None:
             raise NotCompleted(f"{call_failed}: nothing is refunded, because it carried no coins and used up its whole fee")
@@ -331,8 +334,9 @@ class TransactionTracker:
     def _send(self) -> tuple[str, int]:
         request = self._request
         if request.key is None:
-            grant = self._client.call("dev_faucet", request.to, hex(request.shard))
-            return str(grant["transactionHash"]), int(grant["nonce"], 16)
+            if (grant := request_grant(self._client, request.to, request.shard, self._deadline)) is None:
+                raise self._timeout_error(f"in no block of {request.source}", None)
+            return grant
         account = load_account(request.key)
         self._sender = str(account.address)
         transaction, call, balance = self._prepare(account.address)
@@ -376,11 +380,13 @@ class TransactionTracker:
             request = self._request
             target = request.to if request.through is not None or request.to_shard == request.shard else "the Outbox contract"
             is_custom = error.message == REVERTED and isinstance(error.data, str) and error.data != "0x"
-            cause = f"{REVERTED}: {self._abis().reason(from_hex(str(error.data)))}" if is_custom else cause_of(error)
+            output = from_hex(str(error.data)) if is_custom else b""
+            owners = error_owners(self._rpc, self._abis(), call["to"], "pending", output) if is_custom else ()
+            cause = f"{REVERTED}: {self._abis().reason(output, owners)}" if is_custom else cause_of(error)
             if advice := self._deployment_advice(call["to"], cause):
                 raise NotCompleted(f"the deployment runs out of gas on {request.source}, nothing was sent: {advice}") from error
             refusal = f"{target} on {request.source} rejects this transaction, nothing was sent ({cause})"
-            raised = self._abis().error(from_hex(str(error.data))) if is_custom else None
+            raised = self._abis().error(output, owners) if is_custom else None
             raise Rejected(f"{refusal}: {self._advise(error_advice(raised.to_json() if raised else None))}", call) from error
 
     def _deployment_advice(self, to: str, cause: str) -> str:

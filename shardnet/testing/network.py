@@ -111,7 +111,7 @@ class Network:
         for library in deployment.libraries:
             self._run(replace(library, shard=shard), sender)
         created = self.shards[shard].send(None, deployment.creation, value=value, sender=sender)
-        return self._declare(compiled, created.receipt["contractAddress"]).on[shard]
+        return self._declare(compiled, created.receipt["contractAddress"], shard).on[shard]
 
     def run_script(
         self,
@@ -191,7 +191,7 @@ class Network:
             salt = free_salt([client_of(shard) for shard in self.shards], deployment.creation)
         deployment = replace(deployment, salt=salt_number(salt), shard=only_shard)
         self._run(deployment, sender)
-        return self._declare(compiled, deployment.address)
+        return self._declare(compiled, deployment.address, only_shard)
 
     def _prepare(self, artifact: Artifact, args: Sequence[object], value: int) -> tuple[abis.Contract, Deployment]:
         """Return a contract as it was compiled, and its linked deployment with salt 0."""
@@ -213,10 +213,11 @@ class Network:
         __tracebackhide__ = True
         return self._declare(self._compiled(artifact), address)
 
-    def _declare(self, compiled: abis.Contract, address: str) -> Deployed:
+    def _declare(self, compiled: abis.Contract, address: str, only_shard: int | None = None) -> Deployed:
         compiled = self._session.learn(compiled)
         deployed = Deployed(compiled, to_checksum_address(address), self.shards)
-        self._session.declared[deployed.address.lower()] = compiled
+        for shard in range(len(self.shards)) if only_shard is None else [only_shard]:
+            self._session.declared[shard, deployed.address.lower()] = compiled
         return deployed
 
     def adapter(

@@ -7,8 +7,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shard.contracts.artefacts import signature_hash
+from shardnet.client import abis
+from shardnet.client.abis.namesakes import combined
 from shardnet.client.abis.signatures import NAME, parse_signature
 from shardnet.client.scripts.forge import ForgeScript, ScriptFailed
+from shardnet.client.scripts.naming import NamedContract
 from shardnet.client.scripts.running import CHAIN_ID_MAX, TIMEOUT_SECONDS_MAX, ScriptOutcome, run_script
 from shardnet.testing.contracts import Contract
 from shardnet.testing.shards import Session, Shard, client_of
@@ -55,8 +58,16 @@ class ScriptRun:
 
     def all(self, name: str) -> list[Contract]:
         """Return all contracts of this name, in the order of creation."""
-        found = {each.address: each.compiled for each in self._named if name in (each.name, f"{each.compiled.source}:{each.name}")}
+        found = compiled_by_address([each for each in self._named if name in (each.name, f"{each.compiled.source}:{each.name}")])
         return [Contract(compiled, address, self._shard) for address, compiled in found.items()]
+
+
+def compiled_by_address(named: Sequence[NamedContract]) -> dict[str, abis.Contract]:
+    """Return the last artifact of each address, combined with the others that have its name and code."""
+    groups: dict[tuple[str, str, str], list[abis.Contract]] = {}
+    for each in named:
+        groups.setdefault((each.address, each.name, each.compiled.bytecode), []).insert(0, each.compiled)
+    return {address: combined(group) for (address, _, _), group in groups.items()}
 
 
 def script_call(signature: str, args: Sequence[object]) -> list[str]:
@@ -94,5 +105,7 @@ def run_on_shard(session: Session, shard: Shard, script: ForgeScript, sender: st
     except UserError as error:
         raise error.with_traceback(None) from None  # pytest would print the arguments of the inner frames, which may hold keys.
     for each in outcome.contracts:
-        session.declared[each.address.lower()] = session.learn(each.compiled)
+        session.learn(each.compiled)
+    for address, compiled in compiled_by_address(outcome.contracts).items():
+        session.declared[shard.number, address.lower()] = compiled
     return ScriptRun(outcome, shard)

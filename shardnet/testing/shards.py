@@ -56,8 +56,8 @@ class Session:
         self.accounts = accounts
         self._keys = keys
         self.abis = known
-        self.declared: dict[str, abis.Contract] = {}
-        """The contracts that the test has deployed or named, by lower-case address."""
+        self.declared: dict[tuple[int, str], abis.Contract] = {}
+        """The contracts that the test has deployed or named, by shard and lower-case address."""
 
     def signer(self, sender: str | None) -> str:
         """Return the secret key of `sender` (default: the first account) if known. Otherwise return its address or key as given."""
@@ -177,7 +177,7 @@ class Shard:
             topics = [bytes.fromhex(topic[2:]) for topic in log["topics"]]
             data = bytes.fromhex(log["data"][2:])
             # The emitter's own ABI has precedence, and spares the requests that look for a proxy.
-            own = self._session.abis.event(topics, data, [finder.contract(log["address"])], tries_others=False)
+            own = self._session.abis.event(topics, data, [self._contract(finder, log["address"])], tries_others=False)
             decoded = own or self._session.abis.event(topics, data, self._owners(finder, log["address"]))
             if decoded is not None and not decoded.is_ambiguous:
                 names = [argument.name or str(at) for at, argument in enumerate(decoded.arguments)]
@@ -191,7 +191,17 @@ class Shard:
         return None if decoded is None or decoded.is_ambiguous else decoded.name
 
     def _owners(self, finder: ContractFinder, address: str | None) -> list[abis.Contract | None]:
-        return [*finder.owners(address), self._session.declared.get((address or "").lower())]
+        declared = self._session.declared.get((self.number, (address or "").lower()))
+        return [*(self._contract(finder, each) for each in finder.addresses(address)), declared]
+
+    def _contract(self, finder: ContractFinder, address: str) -> abis.Contract | None:
+        """Return the contract at an address. Among artifacts that fit its code equally well, choose the one that the test has named."""
+        found = finder.contract(address)
+        declared = self._session.declared.get((self.number, address.lower()))
+        if found is None or declared is None or found is declared:
+            return found
+        code = finder.code(address) or b""
+        return declared if declared.likeness(code) >= found.likeness(code) > 0 else found
 
     def _run(self, method: str, call: dict[str, str], *params: object) -> str:
         __tracebackhide__ = True

@@ -33,6 +33,8 @@ CLIENT_DEADLINES = (
     "shardnet.apps.http:RESPONSE_TIMEOUT_SECONDS",
     "shardnet.apps.payments.store:BUSY_TIMEOUT_SECONDS",
     "shardnet.apps.rollup.chain:BUILD_MS",
+    "shardnet.client.abis.verified:REQUEST_TIMEOUT_SECONDS",
+    "shardnet.client.abis.verified:TOTAL_SECONDS_MAX",
     "shardnet.client.rpc:Client.__init__:timeout",
     "shardnet.cluster.faults.orders:LOCK_TIMEOUT_SECONDS",
     "shardnet.cluster.faults.orders:ORDER_TIMEOUT_SECONDS",

@@ -16,7 +16,7 @@ from shardnet.cli.develop.trace import TreeFormat, fold_inbox_option, full_optio
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client
 from shardnet.cli.steps import print_steps
-from shardnet.cli.warnings import read_abis
+from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis import Abis
 from shardnet.client.abis.signatures import BadCall
 from shardnet.client.hints import own_command
@@ -100,8 +100,8 @@ def send(
 ) -> int:
     """Send a transaction and print its progress, up to the stage given with --wait.
 
-    FUNCTION is a name in the project's artifacts, such as buy, or a signature, such as 'buy(uint256)'. ARGS are values such as 42, -1,
-    1.5ether, true, 0xabcd, [1,2] or (1,"text"). An address may be the number of a test account.
+    FUNCTION is a name in the project's artifacts or the verified contract, such as buy, or a signature, such as 'buy(uint256)'. ARGS are
+    values such as 42, -1, 1.5ether, true, 0xabcd, [1,2] or (1,"text"). An address may be the number of a test account.
 
     To call a contract on another shard, use --to-shard and --gas. Twice the required fee is attached, and the unused part is refunded.
 
@@ -121,10 +121,11 @@ def send(
     if words and target != shard and gas is None and not dry_run:
         raise BadCall("the call on another shard has no gas limit: add --gas, like --gas 200000; --dry-run shows how much it needs")
     call = _call_of(key, value, data, GAS_MIN if finds_gas else gas, refund_to, callback_gas) if target != shard else None
-    abis = cache(partial(read_abis, abi_paths))
+    artifacts = cache(partial(read_abis, abi_paths))
     if abi_paths:
-        abis()  # A bad file must stop the command before it sends anything.
+        artifacts()  # A bad file must stop the command before it sends anything.
     client = open_client(data_dir, node, rpc)
+    abis = cache(lambda: with_verified(artifacts(), client))
     if words:
         contract = Target(to, target, "--shard" if to_shard is None else "--to-shard", "pending")
         data = _call_data(client, contract, words, value, abis(), may_read=dry_run or target != shard)
@@ -153,7 +154,9 @@ def _call_options(options: dict[str, object], is_remote: bool) -> list[str]:
 def _call_data(client: Client, contract: Target, words: Sequence[str], value: int, abis: Abis, *, may_read: bool) -> bytes:
     """Return the call data of a function and its arguments. Reject a function that only reads, unless `may_read`."""
     has_selector = partial(contract.has_selector, client, abis)
-    function, data = encode_call(words, value, contract.owners(client, abis), abis, needs_outputs=False, has_selector=has_selector)
+    records = partial(contract.records, client, abis)
+    owners = contract.owners(client, abis)
+    function, data = encode_call(words, value, owners, abis, needs_outputs=False, records=records, has_selector=has_selector)
     if function.mutability in ("view", "pure") and not may_read:
         raise BadCall(
             f"{function.signature} only reads, so a transaction would change nothing: use {own_command('call')} to see its result"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +15,7 @@ from primitives.support.texts import printable
 from shardnet.cli.accounts.send import DataType
 from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, split_address
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client, print_json
-from shardnet.cli.warnings import read_abis
+from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis import Abis
 from shardnet.client.abis.catalog import Owners
 from shardnet.client.abis.values import decode_values, decoding_obstacle, shortened
@@ -69,8 +70,8 @@ def call(
 ) -> int:
     """Call a contract's function without sending a transaction, and print each result on a line.
 
-    FUNCTION is a name in the project's artifacts, such as sold, or a signature with the result's types, such as 'sold()(uint256)'. If
-    those types are unknown, the result is printed in hexadecimal.
+    FUNCTION is a name in the project's artifacts or the verified contract, such as sold, or a signature with the result's types, such as
+    'sold()(uint256)'. If those types are unknown, the result is printed in hexadecimal.
 
     ARGS are values such as 42, -1, 1.5ether, true, 0xabcd, [1,2] or (1,"text"). An address may be the number of a test account.
 
@@ -81,8 +82,11 @@ def call(
         raise click.UsageError("Missing argument 'FUNCTION': give a name like sold, or a signature like 'sold()(uint256)'")
     abis = read_abis(abi_paths)
     client = open_client(data_dir, node, rpc)
-    owners = Target(to, shard, "--shard", block).owners(client, abis)
-    function, data = encode_call(words, value, owners, abis, needs_outputs=True) if data is None else (None, data)
+    abis = with_verified(abis, client)
+    target = Target(to, shard, "--shard", block)
+    owners = target.owners(client, abis)
+    records = partial(target.records, client, abis)
+    function, data = encode_call(words, value, owners, abis, needs_outputs=True, records=records) if data is None else (None, data)
     name = function.signature if function else "the call"
     request = {"to": to, "value": hex(value), "data": "0x" + data.hex()} | ({"from": caller} if caller else {})
     try:
@@ -93,7 +97,7 @@ def call(
             raise UserError(f"the caller has fewer coins than --value on shard {shard}: {advice}") from None
         if not error.is_revert:
             raise
-        _print_failure(f"{name} failed on shard {shard}", error, abis, owners, as_json)
+        _print_failure(f"{name} failed on shard {shard}", error, abis, [*owners, *records()], as_json)
         return 1
     if not _is_hex(output):
         raise UserError(f"the node answered {name} with {shortened(repr(output))}, which is not hexadecimal: try another node")

@@ -14,7 +14,7 @@ from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.cli.options import ADDRESS
 from shardnet.cli.warnings import warn_if_stale
-from shardnet.client.abis import Abis
+from shardnet.client.abis import Abis, Contract
 from shardnet.client.abis.catalog import Owners
 from shardnet.client.abis.proxies import ContractFinder
 from shardnet.client.abis.signatures import NAME, BadCall, parse_signature
@@ -93,7 +93,11 @@ class Target:
         finder = ContractFinder(rpc, abis, self.block)
         if finder.code(self.address) == b"":
             raise UserError(self._explain_no_code(client, count))
-        return finder.owners(self.address)
+        return list(map(finder.contract, finder.addresses(self.address)))
+
+    def records(self, client: Client, abis: Abis) -> list[Contract]:
+        """Return the node's verified records of the contract at the address and of its implementations."""
+        return ContractFinder(ShardClient(client, self.shard), abis, self.block).records(self.address)
 
     def has_selector(self, client: Client, abis: Abis, selector: bytes) -> bool:
         """Return whether a function's selector occurs in the code at the address, or in that of its implementations."""
@@ -123,6 +127,7 @@ def encode_call(
     abis: Abis,
     *,
     needs_outputs: bool,
+    records: Callable[[], list[Contract]] = list,
     has_selector: Callable[[bytes], bool] | None = None,
 ) -> tuple[Function, bytes]:
     """Return the function that the first word names, and the call data for the other words. Raise BadCall if it rejects `value` wei.
@@ -131,9 +136,9 @@ def encode_call(
     """
     from shard.contracts.artefacts import signature_hash
     from shardnet.cli.develop.abi_arguments import encode_arguments
-    from shardnet.client.abis.functions import find_function
+    from shardnet.client.abis.functions import find_with_records
 
-    function = find_function(words[0], len(words) - 1, owners, abis, needs_outputs=needs_outputs)
+    function = find_with_records(words[0], len(words) - 1, owners, abis, records, needs_outputs=needs_outputs)
     selector = signature_hash(function.entry)[:4]
     if value and function.is_guess and has_selector is not None and not has_selector(selector):
         problem = f"no artifact has the code at this address, and that code seems to lack {function.signature}"
@@ -142,6 +147,8 @@ def encode_call(
         warn_if_stale(function.contract)
     if function.warning:
         click.echo(f"warning: {printable(function.warning)}", err=True)
+    elif function.contract is not None and function.contract.match:
+        click.echo(printable(f"{function.signature} is taken from {function.contract.label}"), err=True)
     if value and function.mutability not in (None, "payable"):
         raise BadCall(f"{function.signature} is not payable: remove --value")
     return function, selector + encode_arguments(function.entry["inputs"], words[1:])

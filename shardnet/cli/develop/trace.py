@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from shardnet.cli.options import abi_paths, on_network, open_client, print_json
-from shardnet.cli.warnings import read_abis
+from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.traces import mined
 from shardnet.client.traces.tree import Node
 
@@ -41,7 +41,8 @@ def trace(
 ) -> None:
     """Show one call tree over all shards: a transaction, its messages, and their refunds and callbacks.
 
-    HASH is the hash of the transaction, or the id of any of its messages or jobs. Names and errors are decoded with the project's ABIs.
+    HASH is the hash of the transaction, or the id of any of its messages or jobs. Names and errors are decoded with the project's ABIs,
+    or with those of the contracts that are verified at the node.
 
     The inner work of adapters is folded, and each job shows its state and its later attempts. JSON is never folded.
     """
@@ -49,7 +50,8 @@ def trace(
         raise click.BadParameter(f"{name!r} is not a transaction hash or message id: write 0x and 64 hex digits", param_hint="'HASH'")
     form = TreeFormat(as_json, full, fold_inbox)
     abis = read_abis(abi_paths)
-    print_tree(mined.trace(open_client(data_dir, node, rpc), abis, name.lower()), form)
+    client = open_client(data_dir, node, rpc)
+    print_tree(mined.trace(client, with_verified(abis, client), name.lower()), form)
 
 
 def print_tree(tree: Node, form: TreeFormat) -> None:

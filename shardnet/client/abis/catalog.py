@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property, lru_cache
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from shardnet.client.abis.adapters import ADAPTER_NAMES, adapter_builds, is_own_build, kit_contracts
 from shardnet.client.abis.contracts import Contract, starts_with
 from shardnet.client.abis.files import read_contracts
+from shardnet.client.abis.namesakes import combined
 from shardnet.client.abis.system import STANDARD, Entry, system_contracts
 from shardnet.client.abis.tokens import token_contracts
 from shardnet.client.abis.values import Decoded, decode_values, shortened
+
+if TYPE_CHECKING:
+    from shardnet.client.abis.verified import VerifiedAbis
 
 CODES_CACHED_MAX = 256
 REASON_CHARACTERS_MAX = 1_000
@@ -26,16 +31,25 @@ class Abis:
     Each decoding method first tries the ABIs that the caller suggests (`owners`), and then all others. It returns None if no ABI matches.
     """
 
-    def __init__(self, contracts: Sequence[Contract] = (), problems: Sequence[str] = ()) -> None:
+    def __init__(self, contracts: Sequence[Contract] = (), problems: Sequence[str] = (), verified: VerifiedAbis | None = None) -> None:
         self.contracts = tuple(contracts)
         """The project's contracts, without the system contracts."""
         self.problems = tuple(problems)
         """One sentence for each file that was skipped."""
+        self.verified = verified
+        """The source of a node's verified records, if they are used."""
+        self._artifacts_of = lru_cache(CODES_CACHED_MAX)(self._best_artifacts)
         self._by_code = lru_cache(CODES_CACHED_MAX)(self._match)
 
     def identify(self, address: bytes, code: bytes = b"") -> Contract | None:
         """Identify a contract: a system contract by its address, any other by its runtime code. Return None if it is unknown."""
         return system_contracts().get(address) or (self._by_code(code) if code else None)
+
+    def record(self, address: bytes, code: bytes) -> Contract | None:
+        """Return the node's verified record of a contract. Return None for a built-in contract, and if any artifact has the code."""
+        if self.verified is None or not code or self.identify(address, code) or self._artifacts_of(code):
+            return None
+        return self.verified.record(code)
 
     @cached_property
     def adapters(self) -> dict[bytes, str]:
@@ -46,11 +60,13 @@ class Abis:
 
     def creation(self, data: bytes) -> tuple[Contract, Decoded | None] | None:
         """Return the contract that the init code `data` deploys and its decoded constructor arguments, or None if it is unknown."""
-        for contract in (*self.contracts, *token_contracts()):
-            if starts_with(data, contract.creation_code):
-                inputs: list[Entry] = next((entry["inputs"] for entry in contract.abi if entry["type"] == "constructor"), [])
-                return contract, decode_values(contract.name, inputs, data[len(contract.creation_code) :])
-        return None
+        found = [each for each in (*self.contracts, *token_contracts()) if starts_with(data, each.creation_code)]
+        if not found:
+            return None
+        contract = combined([each for each in found if (each.name, each.creation_code) == (found[0].name, found[0].creation_code)])
+        readings = [entry["inputs"] for entry in contract.abi if entry["type"] == "constructor"] or [[]]
+        fitting = [each for inputs in readings if (each := decode_values(contract.name, inputs, data[len(contract.creation_code) :]))]
+        return contract, _merged(fitting) if fitting else None
 
     def call(self, data: bytes, owners: Owners = ()) -> Decoded | None:
         """Decode call data."""
@@ -63,9 +79,7 @@ class Abis:
             fits = _arguments(entry, data) is not None and (entry["outputs"] or not output)
             return decode_values("", entry["outputs"], output) if fits else None
 
-        # If an owner has the function, a result that does not fit it must not be read with another contract's types.
-        known = {owner for owner, _ in self.index.get(("function", data[:4]), ())}.intersection(owners)
-        return self._best("function", data[:4], owners, decode, tries_others=not known)
+        return self._best("function", data[:4], owners, decode)
 
     def error(self, output: bytes, owners: Owners = ()) -> Decoded | None:
         """Decode revert data: a custom error, `Error(string)` or `Panic(uint256)`."""
@@ -93,39 +107,60 @@ class Abis:
         self, kind: str, key: bytes, owners: Owners, decode: Callable[[Entry], Decoded | None], *, tries_others: bool = True
     ) -> Decoded | None:
         """Run `decode` on the ABI entries for `key`, a selector or topic. Return the best result or None. ABIs in `owners` come first."""
+        for match, entries in self._ranks(kind, key, list(filter(None, owners)), tries_others):
+            if fitting := list(filter(None, map(decode, entries))):
+                return replace(_merged(fitting), match=match)
+        return None
+
+    def _ranks(self, kind: str, key: bytes, owners: list[Contract], tries_others: bool) -> Iterator[tuple[str, list[Entry]]]:
+        """Yield the groups of entries for a selector or topic, best first. Each comes with its record's match, or an empty string."""
+
+        def of_owners(match: str) -> list[tuple[str, list[Entry]]]:
+            return [(match, each.entries[kind, key]) for each in owners if each.match == match and (kind, key) in each.entries]
+
+        own = of_owners("")
+        yield from own
+        # If an owner has the function, data that does not fit it must not be read with another contract's types.
+        if not tries_others or (own and kind == "function"):
+            return
         found = self.index.get((kind, key), [])
-        ranks = [[entry for contract, entry in found if contract is owner] for owner in owners]
-        if tries_others:
-            # Other contracts pass on the errors of adapters and tokens, but do not share their functions and events.
-            bundled = (*kit_contracts(), *token_contracts())
-            others = [entry for contract, entry in found if kind == "error" or contract not in bundled]
-            # Most entries are inherited, and so appear in many contracts.
-            ranks.append(list({repr(entry): entry for entry in others}.values()))
-        return next((_merged(fitting) for entries in ranks if (fitting := list(filter(None, map(decode, entries))))), None)
+        # Other contracts pass on the errors of adapters and tokens, but do not share their functions and events.
+        bundled = (*kit_contracts(), *token_contracts())
+        is_reserved = any(contract is STANDARD or (kind == "error" and contract in bundled) for contract, _ in found)
+        exact = [] if is_reserved else of_owners("exact")
+        yield from exact
+        if exact and kind == "function":
+            return
+        others = [entry for contract, entry in found if kind == "error" or contract not in bundled]
+        # Most entries are inherited, and so appear in many contracts.
+        yield "", list({repr(entry): entry for entry in others}.values())
+        # Anybody can choose the names of a partial match, so it only decodes data that nothing else does.
+        yield from () if is_reserved else of_owners("partial")
 
     @cached_property
     def index(self) -> dict[tuple[str, bytes], list[tuple[Contract, Entry]]]:
         """All functions and errors by selector, and all events by first topic."""
-        from shard.contracts.artefacts import signature_hash
-
         index: dict[tuple[str, bytes], list[tuple[Contract, Entry]]] = {}
         for contract in (STANDARD, *self.contracts, *system_contracts().values(), *kit_contracts(), *token_contracts()):
-            for entry in contract.abi:
-                if entry["type"] in ("function", "error", "event"):
-                    digest = signature_hash(entry)
-                    index.setdefault((entry["type"], digest if entry["type"] == "event" else digest[:4]), []).append((contract, entry))
+            for key, entries in contract.entries.items():
+                index.setdefault(key, []).extend((contract, entry) for entry in entries)
         return index
 
     def _match(self, code: bytes) -> Contract | None:
         """Return the contract whose compiled code best matches `code`, or None if there is no match or the match is ambiguous."""
         if known := next((each for each in kit_contracts() if each.runtime_code == code), None):
             return known
+        found = self._artifacts_of(code)
+        if len({contract.name for contract in found}) == 1:
+            contract = combined(found)
+            # Source lines come from the artifact's file, which is unknown if the artifacts differ.
+            return contract if contract is found[0] else replace(contract, path=None)
+        return next((token for token in token_contracts() if token.likeness(code)), None)
+
+    def _best_artifacts(self, code: bytes) -> list[Contract]:
         scored = [(contract.likeness(code), contract) for contract in self.contracts]
         best = max((score for score, _ in scored), default=0)
-        found = [contract for score, contract in scored if score == best > 0]
-        if len({contract.name for contract in found}) == 1:
-            return found[0]
-        return next((token for token in token_contracts() if token.likeness(code)), None)
+        return [contract for score, contract in scored if score == best > 0]
 
 
 def _arguments(entry: Entry, data: bytes) -> Decoded | None:

@@ -20,6 +20,8 @@ _VYPER_TRAILER = re.compile(rb"(?:\x84|\x85\x58\x20.{32})(?:\x19(..)|\x18(.)).{2
 """The CBOR array that ends Vyper's creation code. Its first number is the size of the runtime code, which comes right before it."""
 _ANCHOR_BYTES = 16
 """Number of bytes by which runtime code is found within creation code. Immutables come later."""
+MATCH_PREFIXES = {"exact": "verified:", "partial": "unproven:"}
+"""The text before each name that comes from a verified record, by the record's match."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -37,6 +39,25 @@ class Contract:
     """The source file, if the artifact names it."""
     libraries: dict[str, str] = field(default_factory=dict)
     """The `full_name` of libraries by placeholder, as far as the artifact names them."""
+    match: str = ""
+    """Either "exact" or "partial" for a node's record of a verified contract. Empty for all other contracts."""
+
+    @property
+    def label(self) -> str:
+        """The name as users see it, which marks a verified record."""
+        return MATCH_PREFIXES.get(self.match, "") + self.name
+
+    @cached_property
+    def entries(self) -> dict[tuple[str, bytes], list[dict[str, Any]]]:
+        """The functions and errors by kind and selector, and the events by kind and first topic."""
+        from shard.contracts.artefacts import signature_hash
+
+        entries: dict[tuple[str, bytes], list[dict[str, Any]]] = {}
+        for entry in self.abi:
+            if entry["type"] in ("function", "error", "event"):
+                digest = signature_hash(entry)
+                entries.setdefault((entry["type"], digest if entry["type"] == "event" else digest[:4]), []).append(entry)
+        return entries
 
     @property
     def full_name(self) -> str:

@@ -79,7 +79,13 @@ def _contract(source: str, name: object, artifact: Json, path: Path) -> Contract
     } | {placeholder_of(library): library for library in artifact.get(LINK_COMMENTS, ())}
     label = printable(str(name))[:NAME_CHARACTERS_MAX]
     return Contract(
-        name=label, abi=tuple(map(_entry, abi)), bytecode=code, deployed=_code(runtime), path=path, source=source, libraries=libraries
+        name=label,
+        abi=tuple(map(checked_entry, abi)),
+        bytecode=code,
+        deployed=_code(runtime),
+        path=path,
+        source=source,
+        libraries=libraries,
     )
 
 
@@ -90,7 +96,7 @@ def _object(value: object, *keys: str) -> Json:
     return value if isinstance(value, dict) else {}
 
 
-def _entry(entry: dict[str, Any]) -> dict[str, Any]:
+def checked_entry(entry: dict[str, Any]) -> dict[str, Any]:
     """Return an ABI entry with every optional field present. Raise a built-in exception if it is malformed."""
     kind = _text(entry.get("type", "function"))
     name = _text(entry["name"] if kind in ("function", "event", "error") else "")

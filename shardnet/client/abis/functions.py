@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
 from difflib import get_close_matches
 
 from shard.contracts.artefacts import abi_type
@@ -49,13 +49,16 @@ def find_function(text: str, count: int, owners: Owners, abis: Abis, *, needs_ou
     # Some system contracts have no ABI.
     is_identified = owners[-1] is not None and bool(owners[-1].abi)
     if not NAME.fullmatch(text):
-        return _by_signature(parse_signature(text), count, known, is_identified)
+        return _by_signature(parse_signature(text), count, known, is_identified, needs_outputs)
     if found := _named(text, known):
         # A proxy's own function hides that of its implementation.
         entry = _only(list({_signature(entry): entry for entry in reversed(found)}.values())[::-1], count)
-        return Function(entry, _source(entry, known))
+        source = _source(entry, known)
+        if needs_outputs:
+            _require_one_result(entry, source)
+        return Function(entry, source)
     if is_identified:
-        problem = f"{known[-1].name} has no function {text}" + " (its fallback needs a signature)" * _has_fallback(known[-1])
+        problem = f"{known[-1].label} has no function {text}" + " (its fallback needs a signature)" * _has_fallback(known[-1])
         raise BadCall(f"{problem}: {_suggestion(text, known)}")
     found = _named(text, abis.contracts)
     if not found:
@@ -70,10 +73,46 @@ def find_function(text: str, count: int, owners: Owners, abis: Abis, *, needs_ou
     return Function({field: entry[field] for field in ("type", "name", "inputs", "outputs")}, source, warning, is_guess=True)
 
 
-def _by_signature(given: Entry, count: int, known: Sequence[Contract], is_identified: bool) -> Function:
+def find_with_records(
+    text: str, count: int, owners: Owners, abis: Abis, records: Callable[[], list[Contract]], *, needs_outputs: bool
+) -> Function:
+    """Return the result of `find_function`. Only if that fails for a name, search the verified `records` of the code.
+
+    So a stranger who verifies a contract cannot change the call data, the output or the exit code of a command that works without it.
+    """
+    try:
+        function = find_function(text, count, owners, abis, needs_outputs=needs_outputs)
+    except BadCall:
+        if not NAME.fullmatch(text) or _named(text, list(filter(None, owners))):
+            raise
+        found = records()
+        if not found or (owners[-1] is not None and not _named(text, found)):
+            raise
+        exact = [each for each in found if each.match == "exact" and _named(text, [each])]
+        function = find_function(text, count, exact or found, abis, needs_outputs=needs_outputs)
+        assert function.contract is not None
+        origin = f"{function.signature} is taken from {function.contract.label}, a partial match whose names anybody could have chosen"
+        return function if exact else replace(function, warning=f"{origin}: write a signature, or name the artifact with --abi")
+    if function.is_guess:
+        for record in records():
+            forms = [_signature(entry, with_outputs=needs_outputs) for entry in _named(text, [record])]
+            if forms and _signature(function.entry, with_outputs=needs_outputs) not in forms:
+                return replace(function, warning=f"{function.warning} ({record.label} has '{forms[0]}')")
+    return function
+
+
+def _require_one_result(entry: Entry, contract: Contract) -> None:
+    """Raise BadCall if `contract` combines artifacts that give the function's result different types."""
+    readings = {_signature(each, with_outputs=True): each for each in _named(entry["name"], [contract])}
+    _only([each for each in readings.values() if _signature(each) == _signature(entry)], len(entry["inputs"]), with_outputs=True)
+
+
+def _by_signature(given: Entry, count: int, known: Sequence[Contract], is_identified: bool, needs_outputs: bool) -> Function:
     signature = _signature(given)
     own = next((entry for entry in _named(given["name"], known) if _signature(entry) == signature), None)
     if own is not None:
+        if needs_outputs and "outputs" not in given:
+            _require_one_result(own, _source(own, known))
         return Function(_only([given | own | {"outputs": given.get("outputs", own["outputs"])}], count), _source(own, known))
     is_missing = is_identified and not _has_fallback(known[-1])
     warning = f"{known[-1].name} has no function {signature}: {_suggestion(given['name'], known)}" if is_missing else ""

@@ -12,6 +12,7 @@ from primitives.support.texts import printable
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.files import DEFAULT_FOLDERS, BadAbiFile, candidate_files, read_file
 from shardnet.client.abis.formats import name_of
+from shardnet.client.abis.namesakes import combined
 
 NAMES_SHOWN_MAX = 10
 _FILE_AND_NAME = re.compile(r"(.+?\.json):(.+)")
@@ -88,7 +89,10 @@ def _named(name: str, roots: Sequence[Path], folder: Path, source: str = "") -> 
 def _distinct(contracts: Sequence[Contract]) -> list[Contract]:
     """Remove duplicate contracts. If any contract has bytecode, also remove those that have none, such as interfaces."""
     with_code = [each for each in contracts if each.bytecode]
-    return list({(each.name, each.bytecode): each for each in with_code or contracts}.values())
+    groups: dict[tuple[str, str], list[Contract]] = {}
+    for each in with_code or contracts:
+        groups.setdefault((each.name, each.bytecode), []).insert(0, each)
+    return [combined(group) if with_code else group[0] for group in groups.values()]
 
 
 def _only(contracts: Sequence[Contract], remedy: str) -> Contract:

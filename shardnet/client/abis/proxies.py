@@ -5,8 +5,10 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 
-from shardnet.client.abis.catalog import Abis
+from primitives.errors import UserError
+from shardnet.client.abis.catalog import Abis, Owners
 from shardnet.client.abis.contracts import Contract
+from shardnet.client.abis.system import STANDARD
 from shardnet.client.rpc import CallRefused, ShardClient
 
 IMPLEMENTATION_SLOT = bytes.fromhex("360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbc")
@@ -54,15 +56,31 @@ class ContractFinder:
         return self._abis.adapters.get(self.code(address) or b"") if address and not is_system else None
 
     def owners(self, address: str | None) -> list[Contract | None]:
-        """Return the contract at an address, followed by its implementation contracts if it is a proxy."""
-        return [self.contract(each) for each in self.addresses(address)]
+        """Return the contract at an address, followed by its implementation contracts if it is a proxy, and then by their records."""
+        return [*map(self.contract, self.addresses(address)), *self.records(address)]
+
+    def record(self, address: str | None) -> Contract | None:
+        """Return the node's verified record of the code at an address, if the contract is not known otherwise."""
+        if address is None or self._abis.verified is None or self.contract(address):
+            return None
+        return self._abis.record(bytes.fromhex(address[2:]), self.code(address) or b"")
+
+    def records(self, address: str | None) -> list[Contract]:
+        """Return the verified records of the contract at an address and of its implementations."""
+        verified = self._abis.verified
+        if address is None or verified is None or not verified.may_have_records or self._abis.identify(bytes.fromhex(address[2:])):
+            return []
+        return list(filter(None, map(self.record, self._chain(address))))
 
     def addresses(self, address: str | None) -> list[str]:
         """Return an address, followed by those of its implementations if it is a proxy."""
+        return self._chain(address) if self._abis.contracts or address is None else [address]
+
+    def _chain(self, address: str | None) -> list[str]:
         chain: list[str] = []
         while address is not None and address not in chain and len(chain) < PROXY_DEPTH_MAX:
             chain.append(address)
-            code = self.code(address) if self._abis.contracts else None
+            code = self.code(address)
             if not code:
                 break
             # All delegated code uses the storage of the first address.
@@ -88,6 +106,14 @@ class ContractFinder:
                     stored = _address_in(self._rpc.call("eth_call", {"to": beacon, "data": _IMPLEMENTATION_CALL}, self._block))
                 self._implementations[address] = stored
         return self._implementations[address]
+
+
+def error_owners(rpc: ShardClient, abis: Abis, address: str | None, block: str, output: bytes) -> Owners:
+    """Return the contracts whose ABIs decode the revert data of a call to `address`. A failed request must not hide that revert."""
+    if len(output) >= 4 and ("error", output[:4]) not in STANDARD.entries:
+        with suppress(UserError):
+            return ContractFinder(rpc, abis, block).owners(address)
+    return ()
 
 
 def _address_in(word: str) -> str | None:

@@ -9,6 +9,7 @@ from functools import cache
 from typing import Any
 
 from primitives.support.texts import printable
+from shardnet.client.abis.contracts import MATCH_PREFIXES
 from shardnet.client.abis.formats import NAME_CHARACTERS_MAX
 
 DECODED_BYTES_MAX = 512 * 1024
@@ -36,6 +37,13 @@ class Decoded:
     arguments: tuple[Argument, ...]
     is_ambiguous: bool = False
     """True if another ABI fits equally well, and gives another name or other values."""
+    match: str = ""
+    """The match of the verified record that decoded the data, if one did."""
+
+    @property
+    def label(self) -> str:
+        """The name as users see it, which marks a verified record."""
+        return self.name and MATCH_PREFIXES.get(self.match, "") + self.name
 
     @property
     def remark(self) -> str:
@@ -45,7 +53,7 @@ class Decoded:
     @property
     def text(self) -> str:
         """The decoded name and arguments as one printable line, such as `SoldOut(2, 1)`."""
-        return f"{self.name}({', '.join(argument.text for argument in self.arguments)}){self.remark}"
+        return f"{self.label}({', '.join(argument.text for argument in self.arguments)}){self.remark}"
 
     def shortened(self, characters_max: int) -> str:
         """Return the decoded text, truncated to `characters_max`. A warning about ambiguous decoding is never cut off."""
@@ -53,7 +61,8 @@ class Decoded:
 
     def to_json(self) -> dict[str, Any]:
         arguments = [{"name": each.name, "type": each.type, "value": each.value} for each in self.arguments]
-        return {"name": self.name, "arguments": arguments, "text": self.text, "ambiguous": self.is_ambiguous}
+        origin = {"verified": self.match} if self.match else {}
+        return {"name": self.name, "arguments": arguments, "text": self.text, "ambiguous": self.is_ambiguous} | origin
 
 
 def decode_values(name: str, parameters: Sequence[dict[str, Any]], data: bytes) -> Decoded | None:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from shardnet.client.abis import Abis, Argument, Decoded
+from shardnet.client.abis import Abis, Argument, Contract, Decoded
 from shardnet.client.abis.adapters import adapter_parts
 from shardnet.client.abis.catalog import REASON_CHARACTERS_MAX, Owners
 from shardnet.client.abis.console import CONSOLE, console_text
@@ -72,17 +72,20 @@ class CallDecoder:
             logged = console_text(data)
             return Node(f"console.log: {shortened(logged)}", {"type": "console", "text": logged})
         result = None
+        record = None if error and kind.startswith("CREATE") else self._finder.record(to)
         standard = self._finder.standard(to) if kind in ("CALL", "STATICCALL") else None
         if kind.startswith("CREATE"):
             contract, function = self._abis.creation(data) or (None, None)
             owners: Owners = [contract]
-            name = f"new {contract.name if contract else 'contract'}"
+            name = f"new {contract.name if contract else record.label if record else 'contract'}"
         else:
             contract = self._finder.contract(to)
             owners = self._owners(frame)
             function = self._abis.call(data, owners)
             result = None if error else self._abis.result(data, output, owners)
-            name = self._name(to) + (f".{function.name}" if function else f".0x{data[:4].hex()}" if data else "")
+            name = self._callee(to, record, function, data)
+        if error and (origin := origin_of(frame)[0]) is not frame:
+            owners = [*self._owners(origin), *owners]
         coins = f"{{value: {show_coins(value)}}}" if value and kind != "DELEGATECALL" else ""
         outcome, arguments = self._arguments(function) if function else (None, _size(data[4:]))
         text = f"{name}{coins}({arguments}){function.remark if function else ''}"
@@ -116,6 +119,7 @@ class CallDecoder:
             "revert": raised and raised.to_json(),
             "no_code": has_no_code,
         }
+        fields |= {"verified": {"name": record.name, "match": record.match}} if record else {}
         fields |= {"outcome": outcome.to_json()} if outcome else {}
         fields |= {"adapter": standard} if standard else {}
         fields |= {"adapter_part": True} if contract in adapter_parts() else {}
@@ -126,11 +130,12 @@ class CallDecoder:
         contract = self._finder.contract(log["address"])
         topics = log["topics"]
         emitter = frame["to"] if frame and frame["type"] in ("DELEGATECALL", "CALLCODE") else None
-        owners = [self._finder.contract(emitter), *self._finder.owners(log["address"])]
+        records = [self._finder.record(emitter)] if emitter else self._finder.records(log["address"])
+        owners = [*map(self._finder.contract, (emitter, *self._finder.addresses(log["address"]))), *records]
         event = self._abis.event([from_hex(topic) for topic in topics], from_hex(log["data"]), owners)
         unknown = ", ".join(map(abbreviated, (*topics, log["data"])))
         fields = {"type": "event", "address": log["address"], "contract": contract and contract.name, "topics": topics, "data": log["data"]}
-        text = f"{event.name}({self._values(event)}){event.remark}" if event else f"of {self._name(log['address'])}: {unknown}"
+        text = f"{event.label}({self._values(event)}){event.remark}" if event else f"of {self._name(log['address'])}: {unknown}"
         # The code that creates an adapter may be anybody's.
         if not (frame and frame["type"].startswith("CREATE")):
             if standard := self._finder.standard(log["address"]):
@@ -168,6 +173,13 @@ class CallDecoder:
         if argument.type == "address":
             return self._name(argument.value)
         return abbreviated(argument.value) if argument.type.startswith("bytes") and isinstance(argument.value, str) else argument.text
+
+    def _callee(self, address: str | None, record: Contract | None, function: Decoded | None, data: bytes) -> str:
+        """Return `CONTRACT.FUNCTION`. A record's name is anybody's choice, so the address stays beside it."""
+        name = f"{record.label}@{self._name(address)}" if record else self._name(address)
+        if function is None:
+            return f"{name}.0x{data[:4].hex()}" if data else name
+        return f"{name}.{function.name if record and record.match == function.match else function.label}"
 
     def _name(self, address: str | None) -> str:
         contract = self._finder.contract(address)

@@ -12,6 +12,7 @@ from shardnet.client.abis.adapters import JOB_FAILED, JOB_QUEUED
 from shardnet.client.abis.catalog import Owners
 from shardnet.client.abis.console import console_text
 from shardnet.client.abis.values import shortened
+from shardnet.client.adapters.relayer_gas import lacks_relayer_gas, relayer_gas_hint
 from shardnet.client.calls import INNER_OUT_OF_GAS
 from shardnet.client.format import counted, show_coins, with_checksum
 from shardnet.client.traces.outcomes import decode_outcome, outcome_in, with_outcome
@@ -65,6 +66,7 @@ def _details(record: Record, abis: Abis, calls: Mapping[bytes, Record]) -> Itera
     if record.to in CREATING:
         found = abis.creation(record.data if record.to is None else record.data[_SALT_BYTES:])
         if found is not None:
+            owners = [found[0]]
             yield f"deploy: {found[0].name if found[1] is None else shortened(found[1].text, CALL_CHARACTERS_MAX)}"
     elif record.data:
         call = _call(record, abis, owners, calls)
@@ -97,6 +99,8 @@ def _unfinished_jobs(record: Record, abis: Abis) -> Iterator[str]:
         if log.topic == JOB_FAILED:
             reason = abis.reason(log.data[64 : 64 + int.from_bytes(log.data[32:64], "big")])
             yield f"failed: job 0x{log.id.hex()}: {reason or 'reverted without a reason'}"
+            if lacks_relayer_gas(log.code, reason):
+                yield relayer_gas_hint("--adapter hyperlane:strict:relayer-gas")
         elif log.topic == JOB_QUEUED:
             yield f"waiting: job 0x{log.id.hex()}"
 

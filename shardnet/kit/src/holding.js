@@ -32,7 +32,7 @@ export async function deliverMessage(clients, source, destination, { abi = [], a
   const { data, ...message } = parse(await clients[0].request({ method: "dev_deliverMessage", params: [source, destination] }, { retryCount: 0 }));
   const client = clients[message.destination];
   const receipt = await getTransactionReceipt(client, { hash: message.id });
-  const outcome = await outcomeOf(client, receipt, message.kind, [abiAt(message.to), abi]);
+  const outcome = await outcomeOf(client, receipt, message.kind, [abiAt(message.to, message.destination), abi]);
   const jobFailure = carriedId({ ...message, data }) && await failureInDelivery(client, message.to, receipt, { abi, abiAt });
   return { ...message, ...outcome, ...jobFailure, receipt };
 }

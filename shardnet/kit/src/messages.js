@@ -21,7 +21,7 @@ export async function waitForDelivery(clients, { data, ...message }, deadline, {
   const { id, kind, source, destination, to } = message;
   const find = async () => await receiptOrNull(clients[destination], id) ?? rejectHeld(clients[source], id);
   const receipt = await deadline.poll(find, `Shard ${destination} has not delivered the message ${id}`);
-  return { ...message, ...await outcomeOf(clients[destination], receipt, kind, [abiAt(to), abi]), receipt };
+  return { ...message, ...await outcomeOf(clients[destination], receipt, kind, [abiAt(to, destination), abi]), receipt };
 }
 
 /** Wait until the beacon chain has processed a message of `sentIn`, and return it with its outcome. */

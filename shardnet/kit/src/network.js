@@ -82,8 +82,10 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
       cacheTime: 0, // A cached block number would be wrong after a send or a revert.
     }).extend(publicActions).extend(walletActions),
   );
-  const errors = new Map(), abis = new Map();
-  const withAbis = ({ abi = [], ...options } = {}) => ({ abiAt: (address) => abis.get(address) ?? [], ...options, abi: [...abi, ...errors.values()] });
+  const errors = new Map(), abis = shards.map(() => new Map());
+  // One address can have other code on each shard. If the shard does not decide, an error must fit all of their ABIs alike.
+  const abiAt = (address, shard) => abis[shard]?.get(address) ?? abis.flatMap((each) => each.get(address) ?? []);
+  const withAbis = ({ abi = [], ...options } = {}) => ({ abiAt, ...options, abi: [...abi, ...errors.values()] });
   function learnErrors(abi) {
     for (const entry of abi) if (entry.type === "error") errors.set(JSON.stringify(entry), entry);
   }
@@ -92,7 +94,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
     warnIfStale(artifact);
     const deployed = await action(shards, artifact, { ...options, errors: [...options?.errors ?? [], ...errors.values()] });
     learnErrors(artifact.abi);
-    abis.set(deployed.address, artifact.abi);
+    for (const each of action === deployEverywhere ? abis : [abis[options.shard]]) each.set(deployed.address, artifact.abi);
     return deployed;
   }
   return {
@@ -106,7 +108,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
       const outcome = await deployScript(command, url, shards, script, options);
       for (const { address, abi } of outcome.contracts) {
         learnErrors(abi);
-        abis.set(address, abi);
+        abis[options.shard].set(address, abi);
       }
       return scriptRun(shards, options.shard, outcome, [...errors.values()]);
     },

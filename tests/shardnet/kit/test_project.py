@@ -141,6 +141,10 @@ def test_a_contract_sends_the_standard_tokens_in_viem(project: Path) -> None:
     assert "# pass 7\n" in run(project, "node", "--test", "--test-reporter=tap", "test/tokens.test.js")
 
 
+def test_contracts_at_one_address_keep_their_abis_in_viem(project: Path) -> None:
+    assert "# pass 1\n" in run(project, "node", "--test", "--test-reporter=tap", "test/namesakes.test.js")
+
+
 def test_stored_ticket_shop_artifact_is_up_to_date(project: Path) -> None:
     fresh = compiled(project, "Tickets")
     wanted = project / "Tickets.json"
