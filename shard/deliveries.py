@@ -51,4 +51,4 @@ def unique_nonce(receipt: CrossShardReceipt) -> int:
 
 def short_nonce(source: int, position: int) -> int:
     """Return a synthetic `nonce` below 2^31 for a delivery. It repeats after 2^24 messages from the same source."""
-    return SHORT_NONCE_BASE + (source << _SHORT_POSITION_BITS) + position % 2**_SHORT_POSITION_BITS
+    return SHORT_NONCE_BASE + (source << _SHORT_POSITION_BITS) + position % (1 << _SHORT_POSITION_BITS)

@@ -17,8 +17,7 @@ from node.rpc.errors import SERVER, NotFound, RpcError, Unhosted, batch_too_slow
 from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from node.rpc.methods import peer_requests
 from node.rpc.methods.registry import ALIASES, EVERYWHERE, SHARD
-from node.rpc.remote_shards import SEARCH_PROOF, RemoteShards
-from node.rpc.short_nonces import ShortNonces
+from node.rpc.remote_shards import SEARCH_PROOF, RemoteShards, ShortNonces
 from primitives.errors import ExecutorLost, InvalidQuery
 
 _NAMES = {kind: frozenset(name for name in SHARD if DECLARED[ALIASES.get(name, name)].forwarding is kind) for kind in Forwarding}

@@ -5,10 +5,13 @@ An executor request travels as MessagePack inside a JSON-RPC method that only pe
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Any, Protocol
 
 import msgspec
+import trio
 
 from node.backend.values import PooledTransaction
 from node.executors.requests.base import Request, Result, result_decoder
@@ -17,6 +20,7 @@ from node.executors.requests.reads import Block, BlockLogs, Header, LeavingStora
 from node.rpc.errors import BUSY, RESPONSE_TOO_LARGE, RpcError
 from node.rpc.nesting import is_packed_deeper
 from primitives.errors import InvalidQuery, QueryReason
+from shard.deliveries import short_nonce
 from shard.results import Leaving
 
 ASK = "peer_ask"
@@ -33,6 +37,11 @@ UNDECODABLE = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 """Exceptions that decoding malformed data from a peer can raise."""
 RESULT_LEVELS_MAX = 64
 """Maximum depth of a peer's MessagePack result. A deeper result is treated as malformed."""
+_DELIVERY = re.compile(
+    rb'"nonce":"0x\w++"((?:,"(?:gas|gasPrice|to|value|input|v|r|s)":"\w++"){8}'
+    rb',"sourceShard":"0x([0-9a-f]{1,8})","channelPosition":"0x([0-9a-f]{1,16})")'
+)
+"""Matches the fields of a delivery as `node.rpc.render` writes them. A peer's JSON is never decoded, because it may be deep and large."""
 _REASONS = {reason.code: reason for reason in QueryReason}
 _encode = msgspec.msgpack.Encoder().encode
 _decode_pooled = msgspec.msgpack.Decoder(tuple[PooledTransaction, ...]).decode
@@ -52,6 +61,29 @@ class RemoteShards(Protocol):
         Raise `Unhosted` if no such peer responds, and `RpcError` if too many forwarded calls are in flight.
         """
         ...
+
+
+@dataclass(frozen=True, slots=True)
+class ShortNonces:
+    """A `RemoteShards` whose results have short nonces for deliveries, also if the peer lacks that setting."""
+
+    remote: RemoteShards
+
+    @property
+    def has_slow_links(self) -> bool:
+        return self.remote.has_slow_links
+
+    async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]], *, is_pruned_here: bool = False) -> list[object]:
+        outcomes = await self.remote.call(shard, name, calls, is_pruned_here=is_pruned_here)
+        for place, outcome in enumerate(outcomes):
+            if isinstance(outcome, msgspec.Raw):
+                outcomes[place] = msgspec.Raw(_DELIVERY.sub(_shortened, bytes(outcome)))
+                await trio.lowlevel.checkpoint()
+        return outcomes
+
+
+def _shortened(found: re.Match[bytes]) -> bytes:
+    return b'"nonce":"%#x"%b' % (short_nonce(int(found[2], 16), int(found[3], 16)), found[1])
 
 
 async def request_remote(

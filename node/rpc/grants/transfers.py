@@ -110,6 +110,7 @@ class Payer:
 
 
 def address_of(key: PrivateKey) -> bytes:
+    """Return the address of a key's account."""
     return keccak256(key.public_key.format(compressed=False)[1:])[-20:]
 
 
