@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import closing
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
-from shardnet.client.rpc import BUSY_CODES, BatchClient, CallRefused, Calls, RateLimited, ShardClient, Unreachable
+from shardnet.client.rpc import BUSY_CODES, BatchClient, CallRefused, Calls, Client, RateLimited, ShardClient, Unreachable
 
 if TYPE_CHECKING:
     from eth_account.signers.local import LocalAccount
 
 POLL_SECONDS = 0.1
+NOT_MINED_CODE = 4
+"""Error code of a faucet that has stopped waiting for a block. The same request then resumes the same grant."""
+_FAUCET_SECONDS_MIN = 5.0
+"""Time that a request gets however near the deadline is. It suffices for a faucet that responds at once."""
 TIP_WEI = 10**9
 """Default priority fee offered to the proposer, in wei per gas."""
 BASE_FEE_MULTIPLE = 2
@@ -217,3 +222,21 @@ class RetryingClient(ShardClient):
                 return [None]
             self._pause(deadline, "is busy")
             is_retry = True
+
+
+def request_grant(client: Client, address: str, shard: int, deadline: float) -> tuple[str, int] | None:
+    """Return the hash and nonce of the faucet's transfer, or None at the `time.monotonic` deadline. The coins may still arrive then."""
+    while True:
+        # A new connection is never retried after a failure, which could pay a second grant.
+        with closing(client.with_timeout(max(deadline - time.monotonic(), _FAUCET_SECONDS_MIN))) as patient:
+            try:
+                grant = patient.call("dev_faucet", address, hex(shard))
+                return str(grant["transactionHash"]), int(grant["nonce"], 16)
+            except CallRefused as error:
+                if error.code != NOT_MINED_CODE:
+                    raise
+            except Unreachable as error:
+                if not isinstance(error.__cause__, TimeoutError):
+                    raise
+        if time.monotonic() >= deadline:
+            return None

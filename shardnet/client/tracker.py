@@ -16,12 +16,11 @@ from shardnet.client.abis.proxies import error_owners, is_precompile
 from shardnet.client.advice import error_advice, funding_advice, unit_advice
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import RESULT, failure_of, noun_of, problems_of, ran_nothing, reason_of
-from shardnet.client.faucet import request_grant
 from shardnet.client.fees import explain_wait, outbid
 from shardnet.client.format import show_coins
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards
-from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll
+from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll, request_grant
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import held_advice

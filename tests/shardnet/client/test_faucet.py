@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from shardnet.client.faucet import request_grant
 from shardnet.client.rpc import CallRefused, Client, Unreachable
+from shardnet.client.sender import request_grant
 
 NOT_MINED = {"error": {"code": 4, "message": "in no block"}}
 PAID = {"result": {"transactionHash": "0xaa", "nonce": "0x7"}}
