@@ -32,7 +32,7 @@ def decode_json(text: str, levels_max: int) -> object:
         # Objects become tuples of pairs, because a dictionary would hide a repeated address. Numbers stay exact as text.
         return json.loads(text, object_pairs_hook=tuple, parse_int=JsonNumber, parse_float=JsonNumber)
     except json.JSONDecodeError as error:
-        raise UnreadableEntry(f"line {error.lineno}", f"is not valid JSON: {FORM}") from None
+        raise UnreadableEntry(f"line {error.lineno}", f"is not valid JSON: {FORM}, without comments or trailing commas") from None
 
 
 def read_alloc(text: str) -> Iterator[FundingEntry]:
