@@ -30,7 +30,8 @@ library StrictPlacements {
     /// Create a strict adapter on all shards that lack it, and return `at`. Unless `hasIds`, `ids` is empty.
     function place(string memory standard, address at, uint32[] memory ids, bool hasIds) internal returns (address) {
         (Network memory network, uint32 home) = open();
-        placeBuild(network, buildOf(standard), standard, at, ids, hasIds);
+        Build memory build = buildOf(standard);
+        placeBuild(network, build, standard, at, ids, hasIds);
         close(network, home);
         return at;
     }
