@@ -7,6 +7,7 @@ import { watchHeads } from "./lib/heads.js";
 import { CURSOR } from "./lib/history.js";
 import { Network } from "./lib/network.js";
 import { failure, notFound } from "./lib/parts.js";
+import { records } from "./lib/records.js";
 import { CallRefused, isPruned, Rpc, rpcBase } from "./lib/rpc.js";
 import { watchSearch } from "./lib/search.js";
 import { addressView } from "./views/address.js";
@@ -65,6 +66,15 @@ const STALL_SECONDS = 10;
 const main = document.getElementById("main");
 const banner = slot(document.getElementById("banner"));
 let app, current = null, navigationId = 0, shownReverts = 0;
+let shownRecords = 0;
+
+/** Turn the query of a standard link to an address into a route (node/explorer/mount.py). Hardhat adds `#code` to link to the source. */
+function followLink() {
+  const [, shard, address] = new RegExp(`^\\?shard=${NUMBER}&address=${ADDRESS}$`).exec(location.search.toLowerCase()) ?? [];
+  if (!address) return;
+  const route = location.hash === "#code" ? `/contract/${address}/${shard}` : `/address/${address}`;
+  history.replaceState(null, "", `./#${route}`);
+}
 
 function routeOf(hash) {
   const path = hash.replace(/^#/, "").replace(/\/$/, "") || "/";
@@ -86,6 +96,7 @@ async function show() {
   try {
     if (!app.network.status) return showWaiting();
     shownReverts = app.network.reverts;
+    shownRecords = records.version;
     await refreshAbis(true);
     built = view ? await view(app, ...parameters) : { title: "Not found", element: notFound("There is no such view", "The address in the browser's bar may be incomplete.") };
     await built.update?.();
@@ -119,7 +130,8 @@ async function refresh() {
   if (!current) return;
   if (current.waiting || current.retry) return show();
   const [shown, ownId] = [current, navigationId];
-  if (shown.showsChainData && (shownReverts !== network.reverts || await refreshAbis())) return ownId === navigationId && show();
+  records.recheck();
+  if (shown.showsChainData && (shownReverts !== network.reverts || shownRecords !== records.version || await refreshAbis())) return ownId === navigationId && show();
   try {
     await shown.update?.();
     shown.failed = null;
@@ -168,6 +180,7 @@ function markNavigation(path) {
 }
 
 async function start() {
+  followLink();
   watchSearch();
   let config;
   try {
@@ -180,10 +193,13 @@ async function start() {
   // Wallets get the address that works for this page. It includes the shard's path, because MetaMask refuses a URL that it knows under
   // another chain id, such as http://localhost:8545.
   for (const entry of config.shards) entry.url = rpc.base + entry.path;
+  for (const entry of config.shards) entry.explorerUrl = `${rpc.base}/explorer${entry.path}`;
+  records.configure(rpc.base, config.verification);
   app = { config, rpc, network: new Network(rpc, config), width: () => Math.max(300, Math.min(1180, main.clientWidth) - 40) };
   navigation();
   showWaiting();
   window.addEventListener("hashchange", () => {
+    records.clear();
     show().then(() => window.scrollTo(0, 0));
     main.focus({ preventScroll: true });
   });

@@ -1,6 +1,6 @@
 import { defineChain } from "viem";
 
-export function shardChain(shard, { url = "http://127.0.0.1:8545", chainIdBase = 735_700 } = {}) {
+export function shardChain(shard, { url = "http://127.0.0.1:8545", chainIdBase = 735_700, explorer = false, contracts } = {}) {
   const http = new URL(`/shard/${shard}`, url).href;
   return defineChain({
     id: chainIdBase + shard,
@@ -8,5 +8,13 @@ export function shardChain(shard, { url = "http://127.0.0.1:8545", chainIdBase =
     nativeCurrency: { name: "Coin", symbol: "COIN", decimals: 18 },
     rpcUrls: { default: { http: [http], webSocket: [http.replace(/^http/, "ws")] } },
     testnet: true,
+    ...(explorer && { blockExplorers: { default: blockExplorer(shard, explorer === true ? new URL("/explorer", url).href : explorer) } }),
+    ...(contracts && { contracts }),
   });
+}
+
+function blockExplorer(shard, home) {
+  const [, base] = /^(https?:\/\/[^?#]+)\/explorer\/?$/.exec(home) ?? [];
+  if (!base) throw new TypeError('`explorer` is not the URL of an explorer: pass true, or a URL such as "https://example.org/net/explorer/".');
+  return { name: "shardnet explorer", url: `${base}/explorer/shard/${shard}`, apiUrl: `${base}/shard/${shard}/api` };
 }

@@ -35,7 +35,9 @@ _FLAGS = (
     "--remote-debugging-port=0",
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
 )
-_RECORD_ROUTES = "window.routes = [location.href]; addEventListener('hashchange', (event) => routes.push(event.newURL));"
+_RECORD_ROUTES = """window.routes = [location.href];
+addEventListener('DOMContentLoaded', () => routes.push(location.href)); // The explorer rewrites a standard link as it starts.
+addEventListener('hashchange', (event) => routes.push(event.newURL));"""
 _IS_VIEW_CURRENT = "window.routes?.at(-1) === location.href && !document.querySelector('main[aria-busy]')"
 """False after the hash has changed, for as long as the explorer still shows the previous view."""
 

@@ -89,6 +89,31 @@ def test_https_proxy_with_a_path_prefix(page: Page, cluster: NodeCluster, forwar
     assert all(each.startswith((f"{url}/net/", f"{url.replace('https', 'wss')}/net/")) for each in page.requests)
 
 
+def test_wallets_links_open_behind_a_path_prefix(page: Page, cluster: NodeCluster, forward: Forward, purchase: str) -> None:
+    url = forward(cluster.options.rpc_port, requests=lambda data: re.sub(rb"^(GET|POST) /net/", rb"\1 /", data))
+    page.open(f"{url}/net/explorer/")
+    page.wait_text("Shard 0")
+    page.evaluate(WALLET.replace("rpcUrls", "blockExplorerUrls"))
+    page.click("button", "Add shard 0 to wallet")
+    (base,) = page.wait("window.added")
+    remote = "import('./lib/wallet.js').then(({ chainOf }) => Object.keys(chainOf({ chainId: 1, url: 'http://example.org/shard/0' })))"
+    assert "blockExplorerUrls" not in page.evaluate(remote)
+    receipt = cluster.client().call("eth_getTransactionReceipt", purchase)
+    shop = to_checksum_address(receipt["to"])
+    for link, text in (
+        (f"/tx/{purchase}", "Tickets.buy(2)"),
+        (f"/address/{shop}", "Read and write"),
+        (f"/block/{int(receipt['blockNumber'], 16)}", receipt["blockHash"]),
+        (f"/token/{shop}?a={receipt['from']}", "Read and write"),
+        (f"/block/{receipt['blockHash']}", "State root"),
+        (f"/address/{shop}#code", "buy(uint256)"),
+        ("", "Add shard 0 to wallet"),
+    ):
+        page.open(base + link)
+        page.wait_text(text)
+        assert page.evaluate("location.href").startswith(f"{url}/net/explorer/#/")
+
+
 def test_proxy_that_changes_the_host_fails_the_origin_check(page: Page, cluster: NodeCluster, forward: Forward) -> None:
     url = forward(cluster.options.rpc_port, requests=lambda data: data.replace(b"Host: 127.0.0.1", b"Host: localhost"))
     page.open(f"{url}/explorer/")

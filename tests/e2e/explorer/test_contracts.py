@@ -191,7 +191,7 @@ def test_typed_text_survives_new_blocks_new_abis_and_a_reload(page: Page, dev: D
     page.open(f"{home}#/contract/{ledger}")
     type_into(page, "add", {"amount": "12"})
     dev.write_artifact("Later", [{"type": "function", "name": "later"}])
-    page.wait("import('/lib/abis.js').then(({ abiNames }) => abiNames().includes('Later'))")
+    page.wait("import('/lib/abis.js').then(({ abiChoices }) => abiChoices().some(({ label }) => label === 'Later'))")
     dev.send(0, ledger, sample("Ledger").encode_call("add", 5))
     wait_result(page, "total", "5")
     assert page.evaluate("document.activeElement.value") == "12"

@@ -205,6 +205,7 @@ def test_add_to_wallet_button_handles_no_wallet_and_several_wallets(page: Page, 
                     "chainId": hex(CHAIN_IDS[1]),
                     "chainName": "shardnet shard 1",
                     "rpcUrls": [cluster.options.url(0, 0) + "/shard/1"],
+                    "blockExplorerUrls": [cluster.options.url(0, 0) + "/explorer/shard/1"],
                     "nativeCurrency": {"name": "Coin", "symbol": "COIN", "decimals": 18},
                 }
             ],

@@ -2,6 +2,7 @@
 
 import json
 from functools import partial
+from urllib.parse import urljoin
 
 import pytest
 import trio
@@ -16,6 +17,8 @@ from p2p.limits import Rate
 from tests.node.rpc.fake import GENESIS, Client, FakeConnection
 
 ABIS = b"{}".ljust(10 * BYTES_PER_CALL)
+HASH = "0x" + "aB" * 32
+ADDRESS = HASH[:42]
 
 
 @pytest.fixture
@@ -42,6 +45,25 @@ async def test_page_may_call_only_its_own_origin(client, site):
 async def test_missing_slash_redirects_relatively(client):
     response = await client.http("GET", "/explorer")
     assert (response.status, response.headers[b"location"]) == (302, b"./explorer/")
+
+
+@pytest.mark.parametrize("end", ["", "/"])
+@pytest.mark.parametrize("link", ["", f"/tx/{HASH}", "/block/0", f"/block/{HASH}", f"/address/{ADDRESS}", f"/token/{ADDRESS}"])
+async def test_standard_link_redirects_within_a_proxys_prefix(client, link, end):
+    path = f"/explorer/shard/1{link}{end}"
+    response = await client.http("GET", path)
+    view = f"?shard=1&address={ADDRESS}" if link.endswith(ADDRESS) else f"#/shard/1{link}"
+    assert response.status == 302
+    assert urljoin(f"https://example.org/net{path}", response.headers[b"location"].decode()) == f"https://example.org/net/explorer/{view}"
+
+
+@pytest.mark.parametrize(
+    "link", ["", "x", "1/tx", f"1/tx/{ADDRESS}", f"1/address/{HASH}", "1/block/1\n", "1/block/\u0661", "1//example.org"]
+)
+async def test_malformed_link_names_the_valid_forms(client, link):
+    response = await client.http("GET", f"/explorer/shard/{link}")
+    assert response.status == 404
+    assert b"/tx/HASH" in response.body
 
 
 async def test_unchanged_file_has_no_body(client):

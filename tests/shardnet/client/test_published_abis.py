@@ -57,3 +57,17 @@ def test_published_functions_have_one_of_the_four_mutabilities(tmp_path):
     functions = json.loads(publisher(watch(tmp_path, tmp_path).current)())["function"].values()
     found = {each["name"]: each["mutability"] for entries in functions for each in entries if each["contracts"] == ["A"]}
     assert found == {"a": "pure", "b": "view", "c": "payable", "d": "nonpayable"}
+
+
+def test_namesakes_are_listed_apart_and_copies_once(tmp_path):
+    for folder, name, code in (("a", "Late", "c2"), ("b", "Early", "c3"), ("c", "Late", "c2")):
+        (tmp_path / folder).mkdir()
+        abi = [ERROR | {"name": name}, {"type": "function", "name": "pay"}]
+        (tmp_path / folder / "A.json").write_text(json.dumps({"abi": abi, "deployedBytecode": code * 40}))
+    document = json.loads(publisher(watch(tmp_path, tmp_path).current)())
+    entries = [entry for kind in ("function", "error", "event") for found in document[kind].values() for entry in found]
+    own = [each for each in document["contracts"] if each["name"] == "A"]
+    assert [[entries[number]["name"] for number in each["entries"]] for each in own] == [["pay", "Late"], ["pay", "Early"]]
+    assert [len(each["patterns"]) for each in own] == [1, 1]
+    assert entries[own[0]["entries"][0]] == {"name": "pay", "inputs": [], "outputs": [], "mutability": "nonpayable", "contracts": ["A"]}
+    assert [set(each) for each in document["fingerprints"]] == [{"name", "size", "length", "gaps", "crc32"}] * 3

@@ -1,7 +1,7 @@
 // Parses typed arguments, and encodes them for a call. The notations are those of cast and of shardnet/cli/develop/abi_arguments.py.
 
 import { addressError } from "../lib/checksum.js";
-import { arrayOf, staticSize } from "../lib/values.js";
+import { arrayOf, staticSize, typeOf } from "../lib/values.js";
 import { isList, memberOf, reject, splitList, trimmed, trimmedEnd } from "./lists.js";
 
 export { BadInput } from "./lists.js";
@@ -11,9 +11,6 @@ const UNIT_DECIMALS = { ether: COIN_DECIMALS, gwei: 9, nanoether: 9, nano: 9, we
 const DECIMAL = /^(\d{1,100})(?:\.(\d{1,100}))?(?:e([+-]?\d{1,2}))?$/i;
 const NUMBER = /^([+-]?)(?:(0[xX][\da-fA-F]{1,80}(?![\da-fA-F])|0[oO][0-7]{1,100}|0[bB][01]{1,256})|([\d.]+(?:[eE][+-]?\d+)?))[ \t]*(ether|gwei|nanoether|nano|wei)?$/;
 const DIGIT_SEPARATOR = /([\da-fA-Fx])_(?=[\da-fA-Fgw])/g;
-
-/** Return a parameter's type as a signature writes it, such as `(uint8,string)[]`. */
-export const typeOf = ({ type, components }) => (components ? `(${components.map(typeOf).join(",")})${type.slice("tuple".length)}` : type);
 
 /** Return an example of the text that a parameter takes. */
 export function exampleOf(parameter) {

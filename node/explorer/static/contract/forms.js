@@ -8,8 +8,8 @@ import { addressLink, pill, transactionLink } from "../lib/parts.js";
 import { reasonOf } from "../lib/reason.js";
 import { CallRefused, orNull } from "../lib/rpc.js";
 import { abiName } from "../lib/signatures.js";
-import { decodeValues } from "../lib/values.js";
-import { BadInput, encodeArgument, exampleOf, joined, typeOf, weiOf } from "./arguments.js";
+import { decodeValues, typeOf } from "../lib/values.js";
+import { BadInput, encodeArgument, exampleOf, joined, weiOf } from "./arguments.js";
 import { withDraft, withFolding } from "./drafts.js";
 import { NotSent, sentenceOf } from "./senders.js";
 
@@ -32,6 +32,7 @@ function whole({ name, type, value }, budget) {
 }
 
 function returned({ outputs }, output) {
+  if (!outputs) return [problem("The artifacts disagree on the result's type, so choose one of them:"), h("p", { class: "returned mono" }, short(output, DIGITS_SHOWN_MAX))];
   const values = decodeValues(outputs, output), budget = { left: ELEMENTS_SHOWN_MAX };
   if (!values) return [problem(`The result (${counted(sizeOf(output), "bytes")}) is too large or does not fit the ABI:`), h("p", { class: "returned mono" }, short(output, DIGITS_SHOWN_MAX))];
   return values.length ? values.map((one) => h("p", { class: "returned mono" }, whole(one, budget))) : h("p", { class: "quiet" }, "It returned nothing.");

@@ -1,14 +1,17 @@
 // The ABIs of the project, the system contracts and the standard tokens, from `abis.json` (shardnet/client/abis/publishing.py).
+//
+// The decoders take `owners`: the ABIs of a contract and of the implementations behind it, with null for unknown code. A verified ABI is
+// used only as an owner, so it never decodes the data of an unrelated contract.
 
+import { Catalog, grouped, hasFunctions } from "./catalog.js";
 import { eventOf } from "./events.js";
-import { bytesOf, visible } from "./format.js";
-import { decodeEvent, decodeValues, parametersOf } from "./values.js";
+import { decodeEvent, decodeValues, parametersOf, typeOf } from "./values.js";
 
 export const CONSOLE = "0x000000000000000000636f6e736f6c652e6c6f67";
 const REFRESH_MS = 2000, TIMEOUT_MS = 5000;
-const CRC_TABLE = Array.from({ length: 256 }, (_, byte) => Array(8).fill().reduce((crc) => (crc & 1 ? 0xedb88320 ^ (crc >>> 1) : crc >>> 1), byte));
 
 let abis = {}, version = null, nextRefresh = 0;
+let catalog = new Catalog(abis);
 
 /** Fetch the ABIs, unless that was done recently and `isUrgent` is false. Return true if they have changed. */
 export async function refreshAbis(isUrgent = false) {
@@ -19,35 +22,52 @@ export async function refreshAbis(isUrgent = false) {
     const text = await response.text(), tag = response.headers.get("etag") ?? text; // A proxy may remove the header.
     if (!response.ok || tag === version) return false;
     [abis, version] = [JSON.parse(text), tag];
+    catalog = new Catalog(abis);
     return true;
   } catch {
     return false; // The known ABIs stay in use.
   }
 }
 
-export const knowsCode = () => abis.fingerprints?.length > 0;
+const isProjectCode = ({ origin, patterns }) => origin === "project" && patterns.length > 0;
+
+export const knowsCode = () => catalog.abis.some(isProjectCode);
 
 /** Return the `name`, `size`, code `hash`, `isAdapter` and `isPart` of each contract of the adapters. */
 export const kitContracts = () => abis.kit ?? [];
 
 export const systemName = (address) => abis.system?.[address] ?? null;
 
+export const systemAbi = (address) => catalog.abis.find((abi) => abi.address === address) ?? null;
+
 export const systemAddresses = () => Object.keys(abis.system ?? {});
 
 /** Return the names of the project's contracts whose code can be recognized. */
-export const projectNames = () => [...new Set((abis.fingerprints ?? []).map(({ name }) => visible(name)))];
+export const projectNames = () => [...new Set(catalog.abis.filter(isProjectCode).map(({ name }) => name))];
 
-/** Return the sorted names of all ABIs that have functions, except those of the system contracts. */
-export function abiNames() {
-  const names = new Set(Object.values(abis.function ?? {}).flat().flatMap(({ contracts }) => contracts.map(visible)));
-  return [...names].filter((name) => name && !Object.values(abis.system).includes(name)).sort();
+/** Return each `abi` that has functions, except those of the system contracts, sorted by `label`. Contracts of one name are numbered. */
+export function abiChoices() {
+  const distinct = new Map(catalog.abis.filter((abi) => abi.origin !== "system" && hasFunctions(abi)).map((abi) => [abi.id, abi]));
+  const byName = grouped([...distinct.values()].map((abi) => [abi.name, abi]));
+  return [...byName.keys()].sort().flatMap((name) =>
+    byName.get(name).map((abi, i, { length }) => ({ abi, label: length > 1 ? `${name} (${i + 1} of ${length})` : name })));
 }
 
-/** Return the functions of the contracts named `owners`, each with its `selector`, sorted by name. For a shared selector, the first owner wins. */
+export const isVerified = (abi) => abi?.origin === "verified";
+
+/** Return the known `owners`: artifacts, then exact matches, then partial ones. A proxy's source can declare any event or error. */
+function byTrust(owners) {
+  const rank = (abi) => (!isVerified(abi) ? 0 : abi.match === "exact" ? 1 : 2);
+  return owners.filter(Boolean).sort((a, b) => rank(a) - rank(b));
+}
+
+/** Return the functions of `owners`, each with its `selector`, sorted by name. `outputs` is null if equally good artifacts disagree. */
 export function functionsOf(owners) {
-  const found = Object.entries(abis.function ?? {}).flatMap(([selector, entries]) => {
-    const [entry] = owners.filter(Boolean).flatMap((owner) => entries.filter(({ contracts }) => contracts.some((name) => visible(name) === owner)));
-    return entry ? { selector, name: entry.name, inputs: entry.inputs, outputs: entry.outputs, mutability: entry.mutability } : [];
+  const preferred = new Map(byTrust(owners).reverse().flatMap((abi) => [...abi.entries]));
+  const found = [...preferred].flatMap(([key, entries]) => {
+    const [kind, selector] = key.split(" ");
+    const resultTypes = new Set(entries.map(({ outputs }) => outputs.map(typeOf).join()));
+    return kind === "function" ? { ...entries[0], selector, outputs: resultTypes.size === 1 ? entries[0].outputs : null } : [];
   });
   return found.sort((a, b) => a.name.localeCompare(b.name, "en") || a.inputs.length - b.inputs.length);
 }
@@ -63,13 +83,10 @@ function merged([first, ...others]) {
   return isSwapped ? { ...first, values: first.values.map((one) => ({ ...one, name: "" })) } : first;
 }
 
-/** Whether an entry may describe an unknown contract. Other contracts pass on the errors of the standard tokens, but share nothing else. */
-const isShared = ({ contracts }) => contracts.some((name) => !abis.tokens?.some((token) => token.name === name));
-
-/** Return the decoding by the first of the contracts named `owners` whose ABI fits, or else by `known` and all `others` together. */
-function bestFit(entries = [], owners, decode, known = null, others = entries.filter(isShared)) {
-  for (const owner of owners.filter(Boolean)) {
-    const fitting = entries.filter((one) => one.contracts.includes(owner)).map(decode).filter(Boolean);
+/** Return the decoding by the first of `owners` whose entry for `key` fits, or else by `known` and all `others` together. */
+function bestFit(key, owners, decode, known = null, others = catalog.shared.get(key) ?? []) {
+  for (const owner of byTrust(owners)) {
+    const fitting = (owner.entries.get(key) ?? []).map(decode).filter(Boolean);
     if (fitting.length) return merged(fitting);
   }
   const fitting = [known, ...others.map(decode)].filter(Boolean);
@@ -82,26 +99,27 @@ function argumentsOf({ name, inputs }, hex) {
 }
 
 /** Decode call data. Return the function's `name` and its argument `values`, or null. */
-export const decodeCall = (input, owners = []) => bestFit(abis.function?.[input.slice(0, 10)], owners, (entry) => argumentsOf(entry, input));
+export const decodeCall = (input, owners = []) => bestFit(`function ${input.slice(0, 10)}`, owners, (entry) => argumentsOf(entry, input));
 
 /** Decode the `output` of a call. If an owner has the function, no other contract's types are tried. */
 export function decodeResult({ input, output }, owners = []) {
-  const all = abis.function?.[input.slice(0, 10)] ?? [], own = all.filter((one) => one.contracts.some((name) => owners.includes(name)));
-  return bestFit(own.length ? own : all, owners, (entry) => {
+  const key = `function ${input.slice(0, 10)}`;
+  const decode = (entry) => {
     const values = entry.outputs.length && argumentsOf(entry, input) && decodeValues(entry.outputs, output);
     return values && { name: "", values };
-  });
+  };
+  return owners.some((owner) => owner?.entries.has(key)) ? bestFit(key, owners, decode, null, []) : bestFit(key, owners, decode);
 }
 
-/** Decode revert data. Return the error's `name` and `values`, or null. */
+/** Decode revert data. Return the error's `name` and `values`, or null. Any contract may pass on the error of a standard token. */
 export function decodeError(output, owners = []) {
-  const entries = abis.error?.[output.slice(0, 10)] ?? [];
-  return bestFit(entries, owners, (entry) => argumentsOf(entry, output), null, entries);
+  const key = `error ${output.slice(0, 10)}`;
+  return bestFit(key, owners, (entry) => argumentsOf(entry, output), null, catalog.all.get(key) ?? []);
 }
 
 /** Decode a log. The result `isStandard` if it equals that of `eventOf`. */
 export function decodeLog(log, owners = []) {
-  const standard = eventOf(log), event = bestFit(abis.event?.[log.topics[0]], owners, (entry) => decodeEvent(entry, log), standard);
+  const standard = eventOf(log), event = bestFit(`event ${log.topics[0]}`, owners, (entry) => decodeEvent(entry, log), standard);
   return event && { ...event, isStandard: Boolean(standard) && comparisonKey(event) === comparisonKey(standard) };
 }
 
@@ -113,22 +131,7 @@ export function decodeConsole(input) {
   return values ? { name: "log", values: (listed && decodeValues(listed, values[1].value)) || values } : null;
 }
 
-/** Return the name of the project's contract, or else of the standard token, with the runtime code `code`. Return null if none is the best fit. */
-export const contractName = (code) => nameAmong(abis.fingerprints, code) ?? nameAmong(abis.tokens, code);
+/** Return the loaded ABI of a runtime code, or null if none is the best fit. */
+export const artifactAbi = (code) => catalog.identify(code);
 
-function nameAmong(fingerprints, code) {
-  const size = (code.length - 2) / 2;
-  // Vyper appends immutables to the code, one word each.
-  const candidates = (fingerprints ?? []).filter((one) => size >= one.size && (size - one.size) % 32 === 0);
-  const bytes = candidates.length ? bytesOf(code) : [];
-  const fitting = candidates.filter((one) => checksum(bytes, one) === one.crc32);
-  const longest = Math.max(...fitting.map((one) => one.length));
-  const names = new Set(fitting.filter((one) => one.length === longest).map((one) => one.name));
-  return names.size === 1 ? visible([...names][0]) : null;
-}
-
-function checksum(bytes, { length, gaps }) {
-  const compared = bytes.slice(0, length);
-  for (const [start, end] of gaps) compared.fill(0, start, end);
-  return ~compared.reduce((crc, byte) => CRC_TABLE[(crc ^ byte) & 0xff] ^ (crc >>> 8), ~0) >>> 0;
-}
+export const hasArtifact = (code) => catalog.matches(code).length > 0;

@@ -2,14 +2,15 @@
 
 import { kitContracts } from "./abis.js";
 import { cached } from "./cache.js";
-import { keccak, keccakOfBytes } from "./checksum.js";
+import { codeHashOf } from "./catalog.js";
+import { keccak, keccakOfBytes } from "./keccak.js";
 import { word } from "./decode.js";
 import { bytesOf, sizeOf } from "./format.js";
 import { orNull } from "./rpc.js";
 
-const CODES_CACHED_MAX = 200, HASHES_CACHED_MAX = 16;
+const CODES_CACHED_MAX = 200;
 const ESCROW_CODE = "0x33ff";
-const codes = cached(CODES_CACHED_MAX), hashes = cached(HASHES_CACHED_MAX);
+const codes = cached(CODES_CACHED_MAX);
 
 export const selectorOf = (signature) => `0x${keccak(signature).slice(0, 8)}`;
 const ARRIVE = selectorOf("arrive(bytes32,uint64,uint8,uint8,bytes)"), PROCEED = selectorOf("proceed(bytes32)");
@@ -19,16 +20,11 @@ export const codeAt = (rpc, shard, address, blockNumber) =>
   codes(`${shard} ${address} ${blockNumber}`, () => orNull(rpc.shard(shard, "eth_getCode", address, blockNumber)));
 
 /** Return the entry of `kitContracts` that has exactly this code, or null. */
-export async function kitContractOf(rpc, shard, code) {
-  const candidates = code ? kitContracts().filter(({ size }) => size === sizeOf(code)) : [];
-  // The node hashes much faster than this page.
-  const hash = candidates.length && await hashes(code, () => orNull(rpc.shard(shard, "web3_sha3", code)));
-  return candidates.find((one) => one.hash === hash) ?? null;
-}
+export const kitContractOf = (code) => kitContracts().find(({ size, hash }) => code && size === sizeOf(code) && hash === codeHashOf(code)) ?? null;
 
 /** Return whether an adapter is at `address` now. Only a positive result is cached, because one may be deployed there later. */
 export const isAdapter = async (rpc, shard, address) => Boolean(await codes(`${shard} ${address} adapter`, async () =>
-  (await kitContractOf(rpc, shard, await orNull(rpc.shard(shard, "eth_getCode", address, "latest"))))?.isAdapter || null));
+  kitContractOf(await orNull(rpc.shard(shard, "eth_getCode", address, "latest")))?.isAdapter || null));
 
 /**
  * Return what a message from the shard `source` carries: the `adapter`, the `id` of the standard's message, and the number of its

@@ -24,3 +24,13 @@ export function cached(entriesMax) {
     return loading;
   };
 }
+
+/** Return a pure function of one argument, with a cache of its results. */
+export function memoized(entriesMax, compute) {
+  const entries = new Map();
+  return (key) => {
+    if (entries.has(key)) return entries.get(key);
+    if (entries.size >= entriesMax) entries.delete(entries.keys().next().value);
+    return entries.set(key, compute(key)).get(key);
+  };
+}

@@ -1,12 +1,13 @@
-// Identifies the account at an address: a system contract, a contract of the project, an alias, or an address without code.
+// Identifies the account at an address: a system contract, a contract of the project, a verified one, an alias, or an address without code.
 
-import { CONSOLE, contractName, knowsCode } from "./abis.js";
+import { artifactAbi, CONSOLE, hasArtifact, isVerified, knowsCode, systemAbi } from "./abis.js";
 import { codeAt, kitContractOf } from "./adapters.js";
 import { cached } from "./cache.js";
 import { withChecksum } from "./checksum.js";
 import { h, link } from "./dom.js";
-import { int, sizeOf } from "./format.js";
+import { int, short, sizeOf } from "./format.js";
 import { addressLink, chainName, nameOf, pill } from "./parts.js";
+import { records } from "./records.js";
 import { orNull } from "./rpc.js";
 
 export const DEPLOYER = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
@@ -34,27 +35,39 @@ async function storedImplementation(rpc, shard, address, blockNumber) {
 }
 
 /**
+ * Return a contract's `abi` and `name`, and whether its code `isVerifiable`, which built-in code is not. Anybody can verify a contract under
+ * any name. So a record counts only if no artifact fits, and its name gets a prefix and the address, as in `shardnet trace`.
+ */
+export async function identify(shard, address, code, usesRecords = true) {
+  if (nameOf(address) || !code || code === "0x") return { abi: systemAbi(address), name: nameOf(address), isVerifiable: false };
+  const abi = usesRecords && !hasArtifact(code) ? await records.abiOf(shard, code) : artifactAbi(code);
+  const name = isVerified(abi) ? `${abi.match === "exact" ? "verified" : "unproven"}:${short(abi.name, 32, 8)}@${short(withChecksum(address), 6, 4)}` : abi?.name;
+  return { abi, name, isVerifiable: !["kit", "token"].includes(abi?.origin) };
+}
+
+/**
  * Return the `name` of the account at `address` after a block, whether it `isAdapter` or `isPart` of one, and whether it `lacksCode`.
  * All are unset if that state is pruned.
- * `owners` are the names of the contracts whose ABIs describe it: its own, and those of the implementations behind it.
+ * `layers` describe its own code and that of the implementations behind it, like `identify`. `owners` are their ABIs.
  */
-export async function accountAt(rpc, shard, address, blockNumber, proxies = []) {
+export async function accountAt(rpc, shard, address, blockNumber, { proxies = [], usesRecords = true } = {}) {
   if (!address || address === CONSOLE || isPrecompile(address)) return { address, name: address === CONSOLE ? "console" : null, lacksCode: false };
-  const code = await codeAt(rpc, shard, address, blockNumber), kit = await kitContractOf(rpc, shard, code);
-  const name = nameOf(address) ?? kit?.name ?? (code && contractName(code));
+  const code = await codeAt(rpc, shard, address, blockNumber), kit = kitContractOf(code);
+  const own = await identify(shard, address, code, usesRecords);
   const chain = [...proxies, address], fixed = FORWARDER.exec(code ?? "");
-  const mayBeProxy = code && code !== "0x" && !nameOf(address) && !kit && knowsCode() && chain.length < PROXY_DEPTH_MAX;
+  const mayBeProxy = code && code !== "0x" && !nameOf(address) && !kit && (knowsCode() || records.isEnabled) && chain.length < PROXY_DEPTH_MAX;
   // All delegated code uses the storage of the first address.
   const stored = () => implementations(`${shard} ${chain[0]} ${blockNumber}`, () => storedImplementation(rpc, shard, chain[0], blockNumber));
   const next = mayBeProxy && (fixed ? `0x${fixed[1] ?? fixed[2]}` : await stored());
-  const behind = next && !chain.includes(next) ? (await accountAt(rpc, shard, next, blockNumber, chain)).owners ?? [] : [];
-  return { address, name, owners: [name, ...behind], isAdapter: Boolean(kit?.isAdapter), isPart: Boolean(kit?.isPart),
+  const behind = next && !chain.includes(next) ? (await accountAt(rpc, shard, next, blockNumber, { proxies: chain, usesRecords })).layers ?? [] : [];
+  const layers = [{ ...own, address, code, isForwarder: Boolean(fixed) }, ...behind];
+  return { address, name: own.name, layers, owners: layers.map(({ abi }) => abi), isAdapter: Boolean(kit?.isAdapter), isPart: Boolean(kit?.isPart),
     hasCode: Boolean(code) && code !== "0x", lacksCode: code === "0x" && address !== DEVELOPER };
 }
 
 /** Return the result of `accountAt` for a shard's newest block. It always has `owners`. */
-export const latestAccount = async ({ rpc, network }, shard, address) =>
-  ({ owners: [], ...await accountAt(rpc, shard, address, `0x${network.head(shard).toString(16)}`) });
+export const latestAccount = async ({ rpc, network }, shard, address, options) =>
+  ({ owners: [], ...await accountAt(rpc, shard, address, `0x${network.head(shard).toString(16)}`, options) });
 
 /** Return the logs. Those of the first `EMITTERS_MAX` emitters get the `owners` from `accountAt`. */
 export function withOwners(rpc, shard, logs) {

@@ -1,7 +1,8 @@
 // Finds the addresses of contracts by name. Nodes have no index of code, so this reads a development chain's state, or else recent history.
 
-import { contractName, functionsOf, projectNames } from "./abis.js";
+import { artifactAbi, projectNames, systemAbi } from "./abis.js";
 import { cached } from "./cache.js";
+import { hasFunctions } from "./catalog.js";
 import { DEPLOYER, latestAccount } from "./contracts.js";
 import { bytesOf } from "./format.js";
 import { namedAddresses } from "./parts.js";
@@ -28,7 +29,7 @@ async function dumpedContracts(rpc, shard) {
 async function inState({ rpc, config, network }, shard, wanted) {
   const contracts = config.devnet && await states(`${shard} ${network.head(shard)}`, () => dumpedContracts(rpc, shard));
   if (!contracts) return null;
-  const named = contracts.filter(([, code]) => wanted.has(contractName(code)));
+  const named = contracts.filter(([, code]) => wanted.has(artifactAbi(code)?.name));
   return [...named, ...contracts].map(([address]) => address);
 }
 
@@ -52,10 +53,10 @@ async function inHistory({ rpc, network }, shard) {
 
 async function onShard(app, shard, wanted) {
   const all = await inState(app, shard, wanted), history = all ? null : await inHistory(app, shard), candidates = [...new Set(all ?? history.addresses)];
-  const accounts = await Promise.all(candidates.slice(0, CANDIDATES_MAX).map((address) => latestAccount(app, shard, address)));
+  const accounts = await Promise.all(candidates.slice(0, CANDIDATES_MAX).map((address) => latestAccount(app, shard, address, { usesRecords: false })));
   const found = accounts.flatMap(({ address, owners }) => {
-    const name = owners.find((owner) => wanted.has(owner));
-    return name ? { address, name, shard, isProxy: name !== owners[0], hasFunctions: functionsOf(owners).length > 0 } : [];
+    const abi = owners.find((owner) => wanted.has(owner?.name) && owner.origin !== "system");
+    return abi ? { address, name: abi.name, shard, isProxy: abi !== owners[0], hasFunctions: owners.some(hasFunctions) } : [];
   });
   return { found, range: history?.range, isComplete: Boolean(all) && candidates.length <= CANDIDATES_MAX };
 }
@@ -70,7 +71,7 @@ export async function contractsNamed(app, text) {
   const exact = known.filter((name) => folded(name) === folded(text));
   const matching = new Set(exact.length ? exact : known.filter((name) => folded(name).includes(folded(text))));
   const names = projectNames().filter((name) => matching.has(name));
-  const contracts = new Map(system.filter(([, name]) => matching.has(name)).map(([address, name]) => [address, { address, name, shards: [], hasFunctions: functionsOf([name]).length > 0 }]));
+  const contracts = new Map(system.filter(([, name]) => matching.has(name)).map(([address, name]) => [address, { address, name, shards: [], hasFunctions: hasFunctions(systemAbi(address)) }]));
   const shards = names.length ? [...Array(app.network.shardCount).keys()] : [], searches = [];
   for (let first = 0; first < shards.length; first += SHARDS_AT_ONCE) {
     searches.push(...await Promise.all(shards.slice(first, first + SHARDS_AT_ONCE).map((shard) => onShard(app, shard, new Set(names)))));

@@ -1,6 +1,6 @@
 // Events that are known by their signature: those of ERC-20 and ERC-721, of Outbox, and of the tokens that move between shards.
 
-import { keccak } from "./checksum.js";
+import { keccak } from "./keccak.js";
 import { decodeEvent } from "./values.js";
 
 export const TRANSFER_TOPIC = `0x${keccak("Transfer(address,address,uint256)")}`;

@@ -8,7 +8,7 @@ import { isCoinTransfer } from "./events.js";
 import { foldedSteps } from "./folding.js";
 import { coins, count, int, short } from "./format.js";
 import { addressLink, empty, messageLink } from "./parts.js";
-import { reasonOf } from "./reason.js";
+import { raisersOf, reasonOf } from "./reason.js";
 import { ambiguityMark, signature, value } from "./signatures.js";
 
 const ROWS_MAX = 300, ACCOUNTS_MAX = 40, INDENT_MAX = 8, PROXY_DEPTH_MAX = 4;
@@ -56,7 +56,7 @@ async function callbackOf(rpc, { trace, parent }) {
   const call = decodeCall(trace.input);
   if (call?.name !== "onCrossShardResult" || call.values.length !== 3) return null;
   const [id, success, data] = call.values, called = parent.trace?.input ? parent.trace : parent.transaction;
-  const accounts = await Promise.all(handlersOf(called).map((address) => accountAt(rpc, parent.shard, address, parent.receipt.blockNumber)));
+  const accounts = await Promise.all((success.value ? handlersOf(called) : raisersOf(called)).map((address) => accountAt(rpc, parent.shard, address, parent.receipt.blockNumber)));
   const owners = accounts.flatMap((account) => account.owners ?? []);
   const meaning = success.value ? decodeResult({ input: called.input, output: data.value }, owners) : decodeError(data.value, owners);
   return { ...call, values: [id, success, { ...data, meaning }] };
@@ -67,11 +67,12 @@ export async function frameRows(rpc, leg, hidden) {
   const { trace, receipt, transaction, message } = leg;
   const { steps, isCut } = flatten(leg.steps, ({ log }) => !(log?.address === OUTBOX && hidden.has(log.topics[1]))), accounts = await accountsOf(rpc, leg, steps);
   const alias = isDeliveredCall(transaction) ? transaction.from : null;
-  const ownersOf = (frame) => handlersOf(frame).flatMap((address) => accounts.get(address)?.owners ?? []);
+  const ownersOf = (addresses) => addresses.flatMap((address) => accounts.get(address)?.owners ?? []);
   const callback = message?.kind === RESULT ? await callbackOf(rpc, leg) : null;
   const row = ({ frame, log, isEnd, isLeaf, depth }) => {
     const called = accounts.get(frame.to) ?? { address: frame.to };
-    const account = { ...called, owners: log ? [called.name, ...(accounts.get(log.address)?.owners ?? [])] : ownersOf(frame) };
+    const owners = log ? [called.owners?.[0], ...ownersOf([log.address])] : ownersOf(isEnd && frame.error ? raisersOf(frame) : handlersOf(frame));
+    const account = { ...called, owners };
     const content = log ? logRow(log, account, receipt) : isEnd ? endRow(frame, account) : callRow(frame, callback && frame.input === trace.input ? callback : callOf(frame, account), account, alias, frame === trace ? expectsCode(transaction) : frame.input !== "0x", isLeaf);
     return content && h("p", { class: isEnd && frame.error ? "frame failed" : "frame", vars: { depth: Math.min(depth, INDENT_MAX) } }, content);
   };

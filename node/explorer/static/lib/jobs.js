@@ -5,7 +5,7 @@
 
 import { carrierOf, isAdapter, selectorOf } from "./adapters.js";
 import { cached, chainMap } from "./cache.js";
-import { keccak } from "./checksum.js";
+import { keccak } from "./keccak.js";
 import { addressIn, word } from "./decode.js";
 import { int, sizeOf } from "./format.js";
 import { newestLogs } from "./log_search.js";

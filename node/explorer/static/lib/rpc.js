@@ -2,8 +2,10 @@
 
 const CALLS_PER_BATCH_MAX = 200;
 const TIMEOUT_SECONDS = 10;
+/** On several nodes, the faucet responds only once its grant is mined. */
+const FAUCET_TIMEOUT_SECONDS = 60;
 /** A batch returns when its slowest call does. So each of these methods is batched only with itself. */
-const SEARCHES = new Set(["eth_getLogs", "ots_searchTransactionsBefore", "trace_filter", "shard_getRevenue", "shard_getMove", "shard_advisePlacement"]);
+const SLOW_METHODS = new Set(["eth_getLogs", "ots_searchTransactionsBefore", "trace_filter", "shard_getRevenue", "shard_getMove", "shard_advisePlacement", "dev_faucet"]);
 const FORBIDDEN = 403, REFUSAL_CHARACTERS_MAX = 300;
 
 /** The node responded with an error. */
@@ -62,7 +64,7 @@ export class Rpc {
 
   call(path, method, params) {
     return new Promise((resolve, reject) => {
-      const key = SEARCHES.has(method) ? `${path} ${method}` : path, queue = this.queues.get(key);
+      const key = SLOW_METHODS.has(method) ? `${path} ${method}` : path, queue = this.queues.get(key);
       const entry = { method, params, resolve, reject };
       if (queue) return queue.push(entry);
       this.queues.set(key, [entry]);
@@ -83,7 +85,7 @@ export class Rpc {
         method: "POST",
         headers: { "content-type": "application/json" },
         body: JSON.stringify(body),
-        signal: AbortSignal.timeout(TIMEOUT_SECONDS * 1000),
+        signal: AbortSignal.timeout((entries[0].method === "dev_faucet" ? FAUCET_TIMEOUT_SECONDS : TIMEOUT_SECONDS) * 1000),
       });
       if (response.status === FORBIDDEN) {
         throw new CallRefused(entries[0].method, { message: (await response.text()).trim().slice(0, REFUSAL_CHARACTERS_MAX) });

@@ -32,6 +32,9 @@ export function parametersOf(list) {
   return open.length === 1 && !rest.length && outer?.type === "tuple" && !/tuple/.test(list) ? outer.components : null;
 }
 
+/** Return a parameter's type as a signature writes it, such as `(uint8,string)[]`. */
+export const typeOf = ({ type, components }) => (components ? `(${components.map(typeOf).join(",")})${type.slice("tuple".length)}` : type);
+
 /** Return the element and the length of an array type, or null for other types. A dynamic array has the length null. */
 export function arrayOf(parameter) {
   const found = /\[(\d*)\]$/.exec(parameter.type);

@@ -23,6 +23,8 @@ export function chainOf(entry) {
     chainName: `shardnet shard ${entry.shard}`,
     nativeCurrency: { name: "Coin", symbol: "COIN", decimals: 18 },
     rpcUrls: [entry.url],
+    // A wallet may refuse the whole chain if this URL is neither HTTPS nor local.
+    ...(!remedy(entry) && { blockExplorerUrls: [entry.explorerUrl] }),
   };
 }
 
@@ -95,6 +97,7 @@ export function walletFacts(entry) {
   const chain = chainOf(entry);
   const value = (text, what) => h("span", { class: "copied" }, h("code", null, text), copyButton(text, what));
   const fields = facts([["Network name", value(chain.chainName, "the name")], ["RPC URL", value(chain.rpcUrls[0], "the RPC URL")],
-    ["Chain id", value(String(entry.chainId), "the chain id")], ["Currency symbol", value(chain.nativeCurrency.symbol, "the symbol")]]);
+    ["Chain id", value(String(entry.chainId), "the chain id")], ["Currency symbol", value(chain.nativeCurrency.symbol, "the symbol")],
+    ["Explorer URL", value(entry.explorerUrl, "the explorer URL")]]);
   return remedy(entry) ? [fields, h("p", { class: "lead" }, remedy(entry))] : fields;
 }

@@ -1,8 +1,7 @@
 // An address on all shards.
 
-import { contractName } from "../lib/abis.js";
 import { withChecksum } from "../lib/checksum.js";
-import { aliasOf, isDeliveredCall, withOwners } from "../lib/contracts.js";
+import { aliasOf, identify, isDeliveredCall, withOwners } from "../lib/contracts.js";
 import { h, link, slot } from "../lib/dom.js";
 import { count, counted, int, sizeOf } from "../lib/format.js";
 import { gapNotice, gapOf } from "../lib/gaps.js";
@@ -78,7 +77,7 @@ async function describe(rpc, shard, address) {
   if (code === "0x" || code === null) return { shard, code };
   const callString = (input) => rpc.shard(shard, "eth_call", { to: address, input }, "latest").then(stringIn, () => null);
   const [name, symbol] = await Promise.all([callString(NAME_CALL), callString(SYMBOL_CALL)]);
-  return { shard, code, contract: contractName(code), name, symbol };
+  return { shard, code, contract: !nameOf(address) && (await identify(shard, address, code)).name, name, symbol };
 }
 
 function code(one) {

@@ -1,13 +1,14 @@
-// A contract's functions on one shard, with forms that read them and send transactions.
+// A contract's functions on one shard, with forms that read them and send transactions, and its verified sources.
 
-import { withDraft } from "../contract/drafts.js";
+import { abiChoice } from "../contract/choice.js";
 import { functionForm, isRead } from "../contract/forms.js";
 import { senderChoice } from "../contract/senders.js";
-import { abiNames, functionsOf, refreshAbis } from "../lib/abis.js";
+import { sourcePanels } from "../contract/sources.js";
+import { functionsOf, isVerified, refreshAbis } from "../lib/abis.js";
 import { withChecksum } from "../lib/checksum.js";
 import { latestAccount } from "../lib/contracts.js";
 import { h, link, slot } from "../lib/dom.js";
-import { abiAdvice, chainMark, copyButton, empty, heading, nameOf, notFound, panel } from "../lib/parts.js";
+import { chainMark, copyButton, empty, heading, nameOf, notFound, panel, pill } from "../lib/parts.js";
 
 const AUTOMATIC_READS_MAX = 30;
 
@@ -16,22 +17,6 @@ const isGetter = (entry) => isRead(entry) && !entry.inputs.length;
 const shardTabs = (address, shards, current) => h("nav", { class: "tabs", "aria-label": "Shards that have this contract" },
   shards.map((shard) => link(`/contract/${address}/${shard}`, { "aria-current": shard === current && "page" }, chainMark(shard), `Shard ${shard}`)));
 
-/** Return the notice for a contract that no artifact matches, and `current`, which returns the name of the ABI that the user chose instead. */
-function abiChoice(address, onChange) {
-  const notice = slot(h("div", { class: "notice unknown-abi" }));
-  let field = null;
-  const current = () => {
-    const names = abiNames();
-    notice.set(names.join(), () => {
-      field = withDraft(h("select", { id: "abi", on: { change: onChange } }, h("option", { value: "" }, "none"), names.map((name) => h("option", { value: name }, name))), `${address} abi`);
-      return [h("p", null, "No known ABI matches this contract's code: ", abiAdvice()),
-        names.length > 0 && h("label", { class: "sender" }, "Or use the ABI of", field)];
-    });
-    return field.value;
-  };
-  return { element: notice.element, current };
-}
-
 export async function contractView(app, address, shardText) {
   const { network } = app;
   const shards = [...Array(network.shardCount).keys()];
@@ -39,12 +24,14 @@ export async function contractView(app, address, shardText) {
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   const senders = await senderChoice(app), chosenAbi = abiChoice(address, () => update());
   const top = slot(h("div")), notice = slot(h("div", { class: "stack" })), body = slot(h("div", { class: "stack" }));
+  const sources = sourcePanels();
   const written = withChecksum(address);
   const caution = !app.config.minesOnDemand && !nameOf(address) && h("p", { class: "lead" }, "Anyone can deploy code that gets the same name, so check the address before you send.");
-  const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), caution, notice.element, body.element);
+  const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), caution, notice.element, body.element, sources.element);
   let forms = [], lastRead = null, isUpdating = false;
 
-  const build = (entries, owners) => {
+  const build = (owners) => {
+    const entries = functionsOf(owners);
     const target = { app, address, shard, owners, sender: senders.current };
     forms = [...entries.filter(isGetter), ...entries.filter((entry) => !isGetter(entry))].map((entry) => ({ entry, ...functionForm(target, entry) }));
     lastRead = null;
@@ -56,21 +43,23 @@ export async function contractView(app, address, shardText) {
     const [accounts] = await Promise.all([Promise.all(shards.map((each) => latestAccount(app, each, address))), refreshAbis()]);
     const holders = shards.filter((each) => accounts[each].hasCode);
     shard ??= holders[0] ?? null;
-    const hasCode = holders.includes(shard), known = hasCode ? accounts[shard].owners.filter(Boolean) : [];
-    const isUnknown = hasCode && !functionsOf(known).length, owners = isUnknown ? [chosenAbi.current()].filter(Boolean) : known;
-    const [name, ...behind] = hasCode ? accounts[shard].owners : [], implementation = behind.filter(Boolean).at(-1);
-    top.set(JSON.stringify([holders, shard, name, implementation]), () => heading(
-      [implementation ? "Proxy" : "Contract", " · ", link(`/address/${address}`, null, "balances and transactions")], implementation ?? name ?? "Contract", shardTabs(address, holders, shard)));
-    notice.set(JSON.stringify([hasCode, isUnknown, holders.length > 0]), () => (hasCode ? isUnknown && chosenAbi.element
+    const hasCode = holders.includes(shard);
+    const layers = hasCode ? accounts[shard].layers : [];
+    const owners = hasCode ? chosenAbi.owners(accounts[shard].owners.filter(Boolean)) : [];
+    const implementation = layers.slice(1).findLast(({ name }) => name);
+    const { abi, name } = implementation ?? layers[0] ?? {};
+    top.set(JSON.stringify([holders, shard, name, Boolean(implementation)]), () => heading(
+      [implementation ? "Proxy" : "Contract", " · ", link(`/address/${address}`, null, "balances and transactions")],
+      isVerified(abi) ? [abi.name, " ", pill("plain", "named by a user", "Anybody can verify a contract under any name")] : name ?? "Contract", shardTabs(address, holders, shard)));
+    notice.set(JSON.stringify([hasCode, holders.length > 0]), () => (hasCode ? chosenAbi.element
       : h("p", { class: "notice" }, holders.length ? `This address has no code on shard ${shard}, so choose another shard.` : "This address has no code on any shard that this node can read.")));
-    const entries = functionsOf(owners);
-    body.set(JSON.stringify([entries, owners]), () => build(entries, owners));
+    body.set(owners.map(({ id }) => id).join(), () => build(owners));
     const state = JSON.stringify([network.shard(shard)?.latest ?? network.shard(shard)?.finalized, network.reverts, senders.current()?.address]);
     const due = state === lastRead ? [] : forms.filter(({ entry }) => isGetter(entry)).slice(0, AUTOMATIC_READS_MAX);
     lastRead = state;
     // A slow function must not delay the page, so the reads are not awaited.
     for (const form of due) form.refresh();
-    await Promise.all(forms.map((form) => form.follow()));
+    await Promise.all([sources.show(shard, layers), ...forms.map((form) => form.follow())]);
   };
   const update = async () => {
     if (isUpdating) return;

@@ -4,9 +4,11 @@ import { addressError } from "../lib/checksum.js";
 import { h } from "../lib/dom.js";
 import { coins, int, visible } from "../lib/format.js";
 import { blockLink, chainMark, chainName, heading, panel, transactionLink } from "../lib/parts.js";
+import { Unreachable } from "../lib/rpc.js";
 import { addButton, hasWallet, walletAccount, walletFacts } from "../lib/wallet.js";
 
 const GRANTS_SHOWN = 10;
+const NOT_MINED_YET = 4;
 
 export async function faucetView(app) {
   const { config } = app;
@@ -55,7 +57,8 @@ function faucet(app, grants) {
       done.prepend(h("li", null, `${coins(grant.amount)} coins on `, chainName(shard), " by ", transactionLink(shard, grant.transactionHash), " ", place));
       while (done.children.length > GRANTS_SHOWN) done.lastChild.remove();
     } catch (error) {
-      statusText.textContent = `The faucet sent nothing: ${visible(error.message)}`;
+      statusText.textContent = error.code === NOT_MINED_YET || error instanceof Unreachable
+        ? "The coins have not arrived yet. Press the button again to keep waiting for them." : `The faucet sent nothing: ${visible(error.message)}`;
     }
     button.disabled = false;
   };

@@ -68,7 +68,7 @@ class Dev:
 
 
 @contextmanager
-def running_dev(folder: Path, stderr: Any, command: Sequence[str] = UNHURRIED_COMMAND) -> Iterator[Dev]:
-    with DevProcess((), folder, (*command, "dev", "--port", "0"), stderr=stderr) as dev, ExitStack() as stack:
+def running_dev(folder: Path, stderr: Any, command: Sequence[str] = UNHURRIED_COMMAND, options: Sequence[str] = ()) -> Iterator[Dev]:
+    with DevProcess((), folder, (*command, "dev", "--port", "0", *options), stderr=stderr) as dev, ExitStack() as stack:
         shards = [stack.enter_context(closing(Client(each["url"], HANG_TIMEOUT_SECONDS))) for each in dev.ready["shards"]]
         yield Dev(dev.process, folder, dev.ready, shards)
