@@ -9,7 +9,7 @@ import os
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-from node.verification.compilers import find_compilers
+from node.verification.compilers import find_compilers, programs_at
 from node.verification.limits import COMPILERS_MAX
 from primitives.errors import UserError
 
@@ -26,11 +26,9 @@ def usable_compilers(paths: Iterable[Path], warn: Callable[[str], None]) -> tupl
 
 
 def _files(path: Path, warn: Callable[[str], None]) -> list[Path]:
-    if not os.path.isdir(path):
-        return [path]
     try:
-        return sorted(each for each in path.iterdir() if "solc" in each.name and not each.name.startswith(".") and not each.is_dir())
-    except OSError:
+        return programs_at(path)
+    except UserError:
         warn(f"the compilers in {path} cannot be read: see docs/guide/compose.md#file-permissions")
         return []
 

@@ -1,4 +1,4 @@
-"""Builds the image once, from a clone with the line-end setting of Windows, and starts a network for each module."""
+"""Builds the image once, from a clone with the line-end setting of Windows and a strict umask, and starts a network for each module."""
 
 from __future__ import annotations
 
@@ -24,6 +24,7 @@ def engine() -> Iterator[Engine]:
     try:
         archive = saved.current_archive()
         clone_as_on_windows(engine.clone)
+        engine.in_clone("sh", "-ec", "chmod -R go= .\n" + examples("compose", "File permissions")[0])
         with saved.lock(), engine.running(*ONLY_BUILDS), ThreadPoolExecutor(1) as thread:
             engine.docker("import", str(images.base_archive()), images.base_name())
             prometheus = thread.submit(images.build_prometheus, engine.docker, folder)

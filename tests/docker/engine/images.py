@@ -24,6 +24,8 @@ OWN_AUTHORITIES = Path("/usr/local/share/ca-certificates")
 PROMETHEUS = """
 FROM {base}
 RUN apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -q --yes --no-install-recommends prometheus
+RUN install -d -o nobody /prometheus
+USER nobody
 ENTRYPOINT ["/usr/bin/prometheus"]
 CMD ["--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]
 """
