@@ -61,7 +61,7 @@ def test_open_page_follows_verification_and_removal(page: Page, dev: Dev, home: 
     build = vault("Vault", "amount", "tip")
     address = build.deploy(dev)
     page.open(f"{dev.description['url']}/explorer/shard/1/address/{address}#code")
-    page.wait_text("Not verified", f"--verifier-url {dev.description['url']}/shard/1/api", "+commit.")
+    page.wait_text("Not verified", f"--verifier-url {dev.description['url']}/shard/1/api", "--chain 735701", "+commit.")
     check_layout(page, tmp_path / "unverified")
     record = build.verify(dev, address)
     page.wait_text(
@@ -124,6 +124,12 @@ def test_record_cannot_pose_as_a_system_contract(page: Page, dev: Dev, home: str
     check_layout(page, tmp_path / "partial")
     open_transaction(page, dev, address, build.call("pay", 1, 2))
     page.wait_text("unproven:Outbox@0x")
+    open_transaction(page, dev, deploy(dev, 1, bytes.fromhex(slot_proxy(address[2:]))), build.call("pay", 1, 2))
+    wait_decoded(page, "pay amount 1 tip 2 unproven", "PaidOutbox amount 1 tip 2 unproven")
+    text = f"contract Poser {{ constructor() {{ assembly {{ sstore(0x{IMPLEMENTATION_SLOT.hex()}, {OUTBOX}) }} }} }}"
+    page.open(f"{home}#/contract/{verified(dev, Build('Poser', {'Poser.sol': text}))}")
+    page.wait_text("Poser named by a user")
+    assert [each for each in ("Outbox", "No known ABI") if each in page.text()] == []
     page.open(f"{home}#/address/{address}")
     page.wait_text("PaidOutbox")
     assert "Outbox" not in page.text().replace("unproven:Outbox@0x", "").replace("PaidOutbox", "")

@@ -12,12 +12,12 @@ const PARTIAL = "The verified source is only a partial match, so its names are u
 /** Return the key under which a choice is stored. A unique name survives recompiling, but a namesake's number may pass to another. */
 const keyOf = ({ abi, label }) => (label === abi.name && label) || abi.id;
 
-/** Return the notice's `element`, and a function `owners`, which takes a contract's known ABIs and returns those to use. */
+/** Return the notice's `element`, and a function `owners`, which takes the `owners` of an account and returns the ABIs to use. */
 export function abiChoice(address, onChange) {
   const notice = slot(h("div", { class: "stack" }));
   let field = null;
-  const build = (known, choices) => {
-    const isUnknown = !known.some(hasFunctions);
+  const build = (known, choices, hasSource) => {
+    const isUnknown = !hasSource && !known.some(hasFunctions);
     const isAmbiguous = known.some((abi) => abi.isAmbiguous);
     const warnings = [
       isUnknown && ["No known ABI matches this contract's code: ", abiAdvice()],
@@ -38,9 +38,10 @@ export function abiChoice(address, onChange) {
         )
       : choice;
   };
-  const owners = (known) => {
+  const owners = (all) => {
+    const known = all.filter(Boolean);
     const choices = abiChoices();
-    notice.set(JSON.stringify([known.map(({ id }) => id), choices.map(keyOf)]), () => build(known, choices));
+    notice.set(JSON.stringify([all.map((abi) => abi?.id), choices.map(keyOf)]), () => build(known, choices, isVerified(all.at(-1))));
     const chosen = choices.find((one) => keyOf(one) === field?.value);
     return chosen ? [chosen.abi] : known;
   };

@@ -14,7 +14,7 @@ const MATCHES =
 const PARTIAL = "The metadata hash is missing or differs, so the names and comments are unproven.";
 
 /** Return the panels' `element`, and a function `show` that takes a shard and the `layers` of a result of `accountAt`. */
-export function sourcePanels() {
+export function sourcePanels(config) {
   const all = slot(h("div", { class: "stack sources" }));
   let panels = [];
   const show = async (shard, layers) => {
@@ -22,7 +22,7 @@ export function sourcePanels() {
       layers.map(async (layer) => ({ ...layer, record: layer.isVerifiable ? await records.abiOf(shard, layer.code) : null })),
     );
     all.set(JSON.stringify(found.map(({ address, abi, record }) => [address, abi?.id, record?.id ?? String(record)])), () => {
-      panels = found.flatMap((layer, depth) => panelOf(shard, layer, depth > 0 ? "Source of the implementation" : "Source"));
+      panels = found.flatMap((layer, depth) => panelOf(config.shards[shard], layer, depth > 0 ? "Source of the implementation" : "Source"));
       return panels.map(({ element }) => element);
     });
     await updateAll(...panels.filter(({ update }) => update));
@@ -30,16 +30,19 @@ export function sourcePanels() {
   return { element: all.element, show };
 }
 
-function panelOf(shard, layer, title) {
+function panelOf({ shard, chainId }, layer, title) {
   if (layer.record) return verifiedPanel(shard, layer, title);
   if (layer.record === undefined) return { element: panel(title, empty("The node has not yet reported whether this code is verified.")) };
   if (!layer.isVerifiable || layer.isForwarder || !records.compilers.length) return [];
-  return { element: panel(title, instructions(shard, layer.address), pill("plain", "Not verified")) };
+  return { element: panel(title, instructions(shard, chainId, layer.address), pill("plain", "Not verified")) };
 }
 
-function instructions(shard, address) {
+function instructions(shard, chainId, address) {
   const url = records.apiUrl(shard);
-  const command = `forge verify-contract ${withChecksum(address)} FILE:NAME --verifier blockscout --verifier-url ${url} --watch`;
+  const version = records.compilers.length === 1 ? records.compilers[0] : "VERSION";
+  const command =
+    `forge verify-contract ${withChecksum(address)} FILE:NAME --chain ${chainId} --watch ` +
+    `--verifier blockscout --verifier-url ${url} --compiler-version ${version} --compilation-profile default`;
   return [
     h(
       "p",

@@ -87,7 +87,7 @@ function merged([first, ...others]) {
 function bestFit(key, owners, decode, known = null, others = catalog.shared.get(key) ?? []) {
   for (const owner of byTrust(owners)) {
     const fitting = (owner.entries.get(key) ?? []).map(decode).filter(Boolean);
-    if (fitting.length) return merged(fitting);
+    if (fitting.length) return { ...merged(fitting), isUnproven: owner.match === "partial" };
   }
   const fitting = [known, ...others.map(decode)].filter(Boolean);
   return fitting.length ? merged(fitting) : null;

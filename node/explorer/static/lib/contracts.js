@@ -59,7 +59,8 @@ export async function accountAt(rpc, shard, address, blockNumber, { proxies = []
   // All delegated code uses the storage of the first address.
   const stored = () => implementations(`${shard} ${chain[0]} ${blockNumber}`, () => storedImplementation(rpc, shard, chain[0], blockNumber));
   const next = mayBeProxy && (fixed ? `0x${fixed[1] ?? fixed[2]}` : await stored());
-  const behind = next && !chain.includes(next) ? (await accountAt(rpc, shard, next, blockNumber, { proxies: chain, usesRecords })).layers ?? [] : [];
+  // Any contract could name a system contract as its implementation, to get that name.
+  const behind = next && !nameOf(next) && !chain.includes(next) ? (await accountAt(rpc, shard, next, blockNumber, { proxies: chain, usesRecords })).layers ?? [] : [];
   const layers = [{ ...own, address, code, isForwarder: Boolean(fixed) }, ...behind];
   return { address, name: own.name, layers, owners: layers.map(({ abi }) => abi), isAdapter: Boolean(kit?.isAdapter), isPart: Boolean(kit?.isPart),
     hasCode: Boolean(code) && code !== "0x", lacksCode: code === "0x" && address !== DEVELOPER };

@@ -9,7 +9,7 @@ import { foldedSteps } from "./folding.js";
 import { coins, count, int, short } from "./format.js";
 import { addressLink, empty, messageLink } from "./parts.js";
 import { raisersOf, reasonOf } from "./reason.js";
-import { ambiguityMark, signature, value } from "./signatures.js";
+import { cautionMarks, signature, value } from "./signatures.js";
 
 const ROWS_MAX = 300, ACCOUNTS_MAX = 40, INDENT_MAX = 8, PROXY_DEPTH_MAX = 4;
 export const RESULT = 4;
@@ -100,7 +100,7 @@ function resultOf(frame, account) {
   if (isCreation(frame) || !frame.output) return null;
   const result = decodeResult(frame, account.owners);
   if (!result) return h("span", { class: "mono" }, short(frame.output, 10, 8));
-  return result.values.length === 1 ? [value(result.values[0]), ambiguityMark(result)] : signature(result);
+  return result.values.length === 1 ? [value(result.values[0]), cautionMarks(result)] : signature(result);
 }
 
 function endRow(frame, account) {

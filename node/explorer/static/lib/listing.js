@@ -10,12 +10,12 @@ import { failedJobsIn, isSettled } from "./jobs.js";
 import { guarded, searchedText } from "./panels.js";
 import { minedTransaction } from "./related.js";
 import { addressLink, blockLink, chainName, empty, pill, table, timeAgo, transactionLink, chainWords } from "./parts.js";
-import { abiName, ambiguityMark } from "./signatures.js";
+import { abiName, cautionMarks } from "./signatures.js";
 
 /** Describe a transaction in a few words: its function, and the message that it delivers. */
 function kindOf(transaction, account) {
   const call = transaction.to && decodeCall(transaction.input, account.owners);
-  const action = !transaction.to || transaction.to === DEPLOYER ? "Creation" : call ? [abiName(call.name), ambiguityMark(call)] : transaction.input !== "0x" && `Call ${transaction.input.slice(0, 10)}`;
+  const action = !transaction.to || transaction.to === DEPLOYER ? "Creation" : call ? [abiName(call.name), cautionMarks(call)] : transaction.input !== "0x" && `Call ${transaction.input.slice(0, 10)}`;
   if (!transaction.receiptId) return action || "Transfer";
   return [action, h("small", { class: "origin" }, `${kindName(int(transaction.kind))} from ${chainWords(int(transaction.sourceShard))}`)];
 }

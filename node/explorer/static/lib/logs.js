@@ -6,7 +6,7 @@ import { h } from "./dom.js";
 import { eventOf, isCoinTransfer } from "./events.js";
 import { count, int, textOf } from "./format.js";
 import { addressLink, amount, bytes, chainName, messageLink, timeAgo, transactionLink } from "./parts.js";
-import { abiName, ambiguityMark, namedValues } from "./signatures.js";
+import { abiName, cautionMarks, namedValues } from "./signatures.js";
 
 /** Render a list of logs from `withOwners`. If a shard is given, each links to its transaction there. */
 export function logs(list, shard = null) {
@@ -17,7 +17,7 @@ export function logs(list, shard = null) {
     const event = decodeLog(log, log.owners);
     return h("li", null, h("p", null, h("span", { class: "quiet num" }, `#${int(log.logIndex)} `), addressLink(log.address),
       shard !== null && [h("span", { class: "quiet" }, " in "), transactionLink(shard, log.transactionHash), " ", timeAgo(int(log.blockTimestamp))]),
-      event ? [h("p", { class: "event" }, abiName(event.name), namedValues(event.values, event.isStandard ? shown : undefined), ambiguityMark(event)),
+      event ? [h("p", { class: "event" }, abiName(event.name), namedValues(event.values, event.isStandard ? shown : undefined), cautionMarks(event)),
         h("details", null, h("summary", null, "Topics and data"), raw(log))] : raw(log));
   }));
 }

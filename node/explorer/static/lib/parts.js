@@ -100,7 +100,7 @@ export const hop = (source, destination) => h("span", { class: "hop", title: `${
 export const empty = (sentence) => h("p", { class: "empty" }, sentence);
 
 /** Render the ways to give the explorer a contract's ABI, as the end of a sentence. */
-export const abiAdvice = () => [records.compilers.length > 0 && "verify its source as its contract page describes, or ", "pass its artifact to ", h("code", null, "shardnet dev"), " or ", h("code", null, "up"), " with ",
+export const abiAdvice = () => [records.compilers.length > 0 && "verify its source, or ", "pass its artifact to ", h("code", null, "shardnet dev"), " or ", h("code", null, "up"), " with ",
   h("code", null, "--abi PATH"), ". With Compose, put it in ", h("code", null, "docker/contracts"), "."];
 
 /** Render an error with the node's message. */

@@ -11,11 +11,13 @@ const cut = (text) => visible(text.length > CHARACTERS_SHOWN_MAX ? `${text.slice
 
 export const abiName = (name) => h("b", { class: "symbol" }, cut(name));
 
-/** Render the mark that must follow an ambiguous decoding. */
-export const ambiguityMark = ({ isAmbiguous }) => isAmbiguous && [" ", pill("wait", "ambiguous", "Other ABIs fit too, and give other values")];
+/** Render the marks that must follow an ambiguous or unproven decoding. */
+export const cautionMarks = ({ isAmbiguous, isUnproven }) => [
+  isAmbiguous ? [" ", pill("wait", "ambiguous", "Other ABIs fit too, and give other values")] : null,
+  isUnproven ? [" ", pill("plain", "unproven", "These names come from a source that is only a partial match")] : null];
 
 /** Render a result of `decodeCall`, `decodeError` or `decodeLog` as `SoldOut(2, 1)`. Each value has its name as a tooltip. */
-export const signature = (decoded, depth = 0) => h("span", { class: "mono" }, abiName(decoded.name), "(", listed(decoded.values, depth), ")", ambiguityMark(decoded));
+export const signature = (decoded, depth = 0) => h("span", { class: "mono" }, abiName(decoded.name), "(", listed(decoded.values, depth), ")", cautionMarks(decoded));
 
 function listed(values, depth) {
   const shown = values.slice(0, ELEMENTS_SHOWN_MAX).map((one, i) => [i > 0 && ", ", value(one, depth)]);

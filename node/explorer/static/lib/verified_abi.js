@@ -12,6 +12,8 @@ const KEY_DIGITS = new Map([
 ]);
 const NESTING_MAX = 16;
 
+let conversions = 0;
+
 /** Whether arrays and tuples nest few enough levels. A stranger's deeper types could make decoding block the page. */
 function isShallow(parameters, depth = 0) {
   return parameters.every(({ type, components = [] }) => {
@@ -22,7 +24,8 @@ function isShallow(parameters, depth = 0) {
 
 /** Return the ABI in a response of `getabi`. It also has its `match`, its `codeHash`, and its JSON as `text`. */
 export function verifiedAbi({ result: text, contract: { name, match, codeHash } }) {
-  const id = keccak([codeHash, name, match, text].join());
+  conversions += 1;
+  const id = `verified ${conversions}`;
   return { id, name: visible(name), origin: "verified", entries: grouped(JSON.parse(text).flatMap(keyed)), match, codeHash, text };
 }
 

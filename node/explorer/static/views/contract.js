@@ -24,7 +24,7 @@ export async function contractView(app, address, shardText) {
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   const senders = await senderChoice(app), chosenAbi = abiChoice(address, () => update());
   const top = slot(h("div")), notice = slot(h("div", { class: "stack" })), body = slot(h("div", { class: "stack" }));
-  const sources = sourcePanels();
+  const sources = sourcePanels(app.config);
   const written = withChecksum(address);
   const caution = !app.config.minesOnDemand && !nameOf(address) && h("p", { class: "lead" }, "Anyone can deploy code that gets the same name, so check the address before you send.");
   const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), caution, notice.element, body.element, sources.element);
@@ -45,7 +45,7 @@ export async function contractView(app, address, shardText) {
     shard ??= holders[0] ?? null;
     const hasCode = holders.includes(shard);
     const layers = hasCode ? accounts[shard].layers : [];
-    const owners = hasCode ? chosenAbi.owners(accounts[shard].owners.filter(Boolean)) : [];
+    const owners = hasCode ? chosenAbi.owners(accounts[shard].owners) : [];
     const implementation = layers.slice(1).findLast(({ name }) => name);
     const { abi, name } = implementation ?? layers[0] ?? {};
     top.set(JSON.stringify([holders, shard, name, Boolean(implementation)]), () => heading(

@@ -13,7 +13,7 @@ import { logs } from "../lib/logs.js";
 import { outcomeOf, outcomePills } from "../lib/outcome.js";
 import { guarded, updateAll } from "../lib/panels.js";
 import { failureNotice } from "../lib/reason.js";
-import { abiName, ambiguityMark, namedValues } from "../lib/signatures.js";
+import { abiName, cautionMarks, namedValues } from "../lib/signatures.js";
 import { callTree } from "../lib/tree.js";
 import { abiAdvice, addressLink, amount, blockLink, bytes, chainName, chainOf, copyButton, facts, finalityPill, gasPrice, heading,
   messageLink, meter, nameOf, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
@@ -108,7 +108,7 @@ function requestFacts(one, receipt, account, progress) {
     ["Message", isDelivery ? [chainOf(int(one.sourceShard)) !== "beacon" && [messageLink(one.receiptId), " · "], `${kindName(int(one.kind))} from `, chainName(int(one.sourceShard))] : null],
     ["From", [addressLink(one.from, true), isDeliveredCall(one) && [" ", progress ? aliasOf(progress) : aliasPill()]]],
     ["To", one.to ? [named(account), account.lacksCode && expectsCode(one) && [" ", noCodePill()]] : addressLink(null)], ["Value", amount(one.value)],
-    ["Call", call ? h("p", { class: "event" }, abiName(call.name), namedValues(call.values), ambiguityMark(call))
+    ["Call", call ? h("p", { class: "event" }, abiName(call.name), namedValues(call.values), cautionMarks(call))
       : one.to && needsAbi(one.input, account) ? h("span", { class: "quiet" }, "No known ABI fits this contract: ", abiAdvice()) : null],
     ["Refund", one.refundTo && [amount(one.refund), " to ", addressLink(one.refundTo, true)]],
     isDelivery ? ["Position in its channel", count(int(one.channelPosition ?? one.nonce))] : ["Nonce", count(int(one.nonce))],
