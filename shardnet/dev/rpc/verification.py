@@ -5,6 +5,7 @@ from __future__ import annotations
 import tempfile
 from contextlib import ExitStack
 from pathlib import Path
+from typing import Any
 
 import trio
 
@@ -19,9 +20,7 @@ _LIMITS = JobLimits(niceness=0)
 """There is no consensus to yield to, and the developer waits for the job."""
 
 
-async def serve_verification(
-    router: RpcRouter, settings: Settings, metrics: Metrics, *, task_status: trio.TaskStatus[list[str] | None]
-) -> None:
+async def serve_verification(router: RpcRouter, settings: Settings, metrics: Metrics, *, task_status: Any) -> None:
     """Run verification until cancelled. Report the result of `start_verification` as the task's status."""
     with ExitStack() as stack:
         folder = None
