@@ -30,6 +30,7 @@ from node.rpc.errors import (
     transaction_error,
     unavailable_error,
 )
+from node.rpc.grants.turns import turn
 from node.rpc.limits import (
     BATCH_CALLS_AT_ONCE_MAX,
     BATCH_CALLS_MAX,
@@ -247,7 +248,21 @@ class Dispatcher:
             return self._refused(RpcError(INVALID_REQUEST, "empty batch"))
         if charge is not None and (cost := _cost(calls)) > 1:
             charge(cost - 1)
-        responses: list[bytes] = []
+        if any(map(_is_faucet, calls)) and not self._context.backend.runs_all_validators():
+            async with trio.open_nursery() as grants:
+                responses = await self._in_order(calls, grants)
+        else:
+            responses = await self._in_order(calls, None)
+        return b"[" + b",".join(filter(None, responses)) + b"]" if any(responses) else b""
+
+    async def _in_order(self, calls: Sequence[_Call | RpcError], grants: trio.Nursery | None) -> list[bytes]:
+        """Return the response to each call. Faucet requests wait for their block in `grants`, and fill in their responses later."""
+        responses = [b""] * len(calls)
+
+        async def run_grant(place: int, call: _Call, task_status: trio.TaskStatus[None]) -> None:
+            with turn(task_status.started):
+                responses[place] = await self._call(call)
+
         room = self._response_bytes_max
         found: list[object] = []
         late: RpcError | None = None
@@ -264,15 +279,17 @@ class Dispatcher:
                 response = self._refused(call)
             elif room <= 0:
                 response = self._too_large(call, self._response_bytes_max) if call.id else b""
+            elif grants is not None and result is _NOT_FOUND and _is_faucet(call):
+                await grants.start(run_grant, i, call)
+                continue
             else:
                 response = await self._call(call) if result is _NOT_FOUND else self._response(call, result)
                 room -= len(response) + 1
                 if room < 0:
                     response = self._too_large(call, self._response_bytes_max)
                     room = 0
-            if response:
-                responses.append(response)
-        return b"[" + b",".join(responses) + b"]" if responses else b""
+            responses[i] = response
+        return responses
 
     async def _many(self, calls: Sequence[_Call | RpcError], first: int) -> list[object]:
         """Run `calls[first]` and the directly following calls of the same method together, through the method's batch handler.
@@ -432,6 +449,10 @@ def _fault(name: str, error: Exception) -> RpcError:
 def _cost(calls: Sequence[_Call | RpcError]) -> int:
     names = (call.method if isinstance(call, _Call) else None for call in calls)
     return sum(HEAVY_CALL_COST if isinstance(name, str) and name in HEAVY else 1 for name in names)
+
+
+def _is_faucet(call: _Call | RpcError) -> bool:
+    return isinstance(call, _Call) and call.method == "dev_faucet"
 
 
 def _try_decode(item: bytes) -> _Call | RpcError:

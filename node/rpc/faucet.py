@@ -11,6 +11,7 @@ import trio
 from coincurve import PrivateKey
 from eth_utils.address import to_checksum_address
 
+from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, RpcObserver, ShardBackend
 from node.rpc.errors import BUSY, NOT_MINED, SERVER, RpcError
 from node.rpc.grants.retries import OpenGrants
@@ -65,7 +66,9 @@ class Faucet:
         """The address of the account that pays, or None if the faucet is off."""
         return None if self.key is None else address_of(self.key)
 
-    async def give(self, backend: NetworkBackend, number: int, address: bytes, next_head: Callable[[int], trio.Event]) -> Transfer:
+    async def give(
+        self, backend: NetworkBackend, number: int, address: bytes, next_head: Callable[[int], trio.Event], gate: CallGate
+    ) -> Transfer:
         """Pay a grant to `address` on shard `number`, and return its transfer. If other nodes build blocks, wait until it is certain.
 
         Raise `RpcError` if the faucet is off, rate-limited or empty, or the wait times out. Raise `InvalidTransaction` for the pool.
@@ -77,7 +80,7 @@ class Faucet:
             raise RpcError(SERVER, "the faucet of this node is turned off: request coins from the network's operator")
         if number not in self._shards:
             payer = Payer(self.key, self.genesis.parameters.chain_config(number), self._why_empty(address_of(self.key)))
-            self._shards[number] = _ShardFaucet(payer, GrantWaiter(backend, number, payer, next_head), OpenGrants())
+            self._shards[number] = _ShardFaucet(payer, GrantWaiter(backend, number, payer, next_head, gate), OpenGrants(gate))
         if backend.runs_all_validators():
             return await self._give_at_once(self._shards[number].payer, shard, address)
         with trio.move_on_after(FAUCET_WAIT_SECONDS_MAX):
@@ -98,8 +101,7 @@ class Faucet:
 
     async def _give_and_wait(self, faucet: _ShardFaucet, shard: ShardBackend, address: bytes) -> Transfer:
         await faucet.open_grants.wait_for_overdue(address)
-        pending = shard.pool_content(faucet.payer.address).pending.get(faucet.payer.address, {})
-        resumed = faucet.open_grants.resume(address, [each.raw for each in pending.values()])
+        resumed = await faucet.open_grants.resume(address, shard)
         if resumed is None:
             self._count(address)
         grant = resumed or Grant(address)

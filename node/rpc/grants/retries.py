@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Container, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 
 import trio
 
+from node.backend.call_gate import CallGate
+from node.backend.interface import ShardBackend
 from node.rpc.grants.transfers import Grant
+from node.rpc.grants.turns import idle
 from node.rpc.grants.waiting import LostTrackError
 from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_WINDOW_SECONDS
 
@@ -19,26 +22,32 @@ IMPATIENCE_SECONDS = 9.0
 class OpenGrants:
     """The grants of one shard whose clients have no result yet."""
 
-    def __init__(self) -> None:
+    def __init__(self, gate: CallGate) -> None:
+        self._gate = gate
         self._running: dict[trio.Event, tuple[float, Grant]] = {}
         """The start and the grant of each running request, by the event of its end."""
         self._abandoned: deque[tuple[float, Grant]] = deque(maxlen=FAUCET_GRANTS_MAX)
         """The end and the grant of each request that failed after its transfer was signed."""
 
     async def wait_for_overdue(self, address: bytes) -> None:
-        """Wait until the oldest overdue request for `address` ends. A retry arrives before the server notices the disconnect."""
+        """Wait until the oldest overdue request for `address` ends. A retry arrives before the server notices the disconnect.
+
+        Only one retry waits for each request, because only one can resume its grant.
+        """
         overdue = trio.current_time() - IMPATIENCE_SECONDS
         for ended, (began, grant) in self._running.items():
-            if grant.address == address and began <= overdue:
-                await ended.wait()
+            if grant.address == address and began <= overdue and not ended.statistics().tasks_waiting:
+                async with idle(self._gate):
+                    await ended.wait()
                 return
 
-    def resume(self, address: bytes, pooled: Container[bytes]) -> Grant | None:
-        """Remove and return an abandoned grant to `address` that is recent, or whose raw transfer is among `pooled`."""
+    async def resume(self, address: bytes, shard: ShardBackend) -> Grant | None:
+        """Remove and return an abandoned grant to `address` that is recent, or whose transfer is still in the pool."""
         recent = trio.current_time() - FAUCET_WINDOW_SECONDS
-        for place, (ended, grant) in enumerate(self._abandoned):
-            if grant.address == address and grant.transfer is not None and (ended > recent or grant.transfer.raw in pooled):
-                del self._abandoned[place]
+        for ended, grant in [each for each in self._abandoned if each[1].address == address]:
+            is_open = grant.transfer is not None and (ended > recent or await shard.pooled_transaction(grant.transfer.hash) is not None)
+            if is_open and (ended, grant) in self._abandoned:  # Another request may have taken it meanwhile.
+                self._abandoned.remove((ended, grant))
                 return grant
         return None
 

@@ -13,10 +13,12 @@ from functools import partial
 
 import trio
 
+from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, ShardBackend
 from node.executors.requests.reads import Account, TransactionAt
 from node.rpc.errors import SERVER, RpcError
 from node.rpc.grants.transfers import NONCE_TAKEN, Grant, Payer, Transfer
+from node.rpc.grants.turns import idle
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, Unavailable
 
 SLOW_BLOCK_MS = 4_000
@@ -35,11 +37,12 @@ class LostTrackError(RpcError):
 class GrantWaiter:
     """Sends the grants of one shard, and follows their transfers."""
 
-    def __init__(self, backend: NetworkBackend, number: int, payer: Payer, next_head: Callable[[int], trio.Event]) -> None:
+    def __init__(self, backend: NetworkBackend, number: int, payer: Payer, next_head: Callable[[int], trio.Event], gate: CallGate) -> None:
         self._backend = backend
         self._number = number
         self._payer = payer
         self._next_head = next_head
+        self._gate = gate
         self._paused_until = trio.current_time()
 
     async def pay(self, grant: Grant) -> Transfer:
@@ -52,7 +55,9 @@ class GrantWaiter:
         raise LostTrackError
 
     async def _send(self, shard: ShardBackend, grant: Grant) -> None:
-        await trio.sleep_until(self._paused_until)
+        if trio.current_time() < self._paused_until:
+            async with idle(self._gate):
+                await trio.sleep_until(self._paused_until)
         try:
             await self._payer.send(shard, grant, is_salted=True)
         except InvalidTransaction as error:
@@ -83,12 +88,15 @@ class GrantWaiter:
                     gossiped_at = trio.current_time() + GOSSIP_SECONDS
                 elif trio.current_time() >= gossiped_at and self._has_slow_blocks(shard) and shard.is_uncontested(transfer.hash):
                     return True
-            with trio.move_on_after(GOSSIP_SECONDS):
-                await moved.wait()
+            async with idle(self._gate):
+                with trio.move_on_after(GOSSIP_SECONDS):
+                    await moved.wait()
         return False
 
     async def _is_mined(self, shard: ShardBackend, transfer: Transfer) -> bool | None:
         """Return whether the transfer or another transaction has used its nonce, or None if the nonce is still unused."""
+        if shard.heads().latest.number < transfer.height:  # The chain was rewound, and may never reach this nonce again.
+            raise LostTrackError
         # In the other order, a block between the two reads would make a mined transfer look lost.
         account = await shard.request(Account("latest", self._payer.address))
         if account is None or account.nonce <= transfer.nonce:

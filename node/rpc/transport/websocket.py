@@ -24,6 +24,7 @@ from node.backend.interface import RpcObserver
 from node.open_files import scale_connections
 from node.rpc.dispatch import Dispatcher
 from node.rpc.errors import RateLimitError
+from node.rpc.grants.turns import turn
 from node.rpc.limits import (
     BODY_BYTES_MAX,
     BODY_TIMEOUT_SECONDS,
@@ -320,11 +321,9 @@ class _Socket:
 
     async def _call(self) -> None:
         message = self._unstarted.popleft()
-        try:
+        with turn(self._slots.release):
             notifier = Notifier(self._session)
             async with self._app.handle_message(self._dispatcher.with_notifier(notifier), message, self._quota) as response:
                 await self._session.send_response(response, notifier)
             if self._quota is not None and self._quota.flood_limit is not None:
                 self._close_flood()
-        finally:
-            self._slots.release()

@@ -1,13 +1,19 @@
 """Nodes with real faucets and pools on one shard. The test decides when they gossip, and whose pool fills a block."""
 
+import json
 from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
+from types import SimpleNamespace
 
 import trio
+import trio.testing
+import wsproto
+from wsproto.events import Request, TextMessage
 
 from node.backend.values import HeadMoved, PooledTransaction, PoolView
 from node.executors.requests import reads
+from node.rpc.transport.websocket import WebSockets
 from primitives.dev_accounts import FAUCET_ACCOUNT
 from primitives.errors import InvalidTransaction
 from shard.pool import Pool, PoolLimits
@@ -17,6 +23,10 @@ from tests.node.rpc.fake import BASE_FEE, Client, FakeNode, FakeShard
 
 FAUCET = bytes.fromhex(FAUCET_ACCOUNT.address[2:])
 BALANCE = 10**27
+
+
+def envelopes(calls):
+    return [{"jsonrpc": "2.0", "id": i, "method": method, "params": params} for i, (method, *params) in enumerate(calls)]
 
 
 class PoolShard(FakeShard):
@@ -88,6 +98,33 @@ class Network:
         self.nursery.start_soon(call)
         await trio.sleep(0.001)
         return scope
+
+    async def batch(self, node, calls):
+        """Start a batch of (method, *params), and let it run until it waits."""
+
+        async def post():
+            self.responses += (await self.clients[node].post(envelopes(calls))).json
+
+        self.nursery.start_soon(post)
+        await trio.sleep(0.001)
+
+    async def websocket(self, node, calls):
+        """Send each call as a message of one WebSocket, and let them run until they wait."""
+        client = self.clients[node]
+        frames = wsproto.WSConnection(wsproto.ConnectionType.CLIENT)
+        wire = trio.testing.MemoryReceiveStream()
+
+        async def send_all(data):
+            frames.receive_data(data)
+            self.responses += [json.loads(each.data) for each in frames.events() if isinstance(each, TextMessage)]
+
+        stream = SimpleNamespace(quota=None, default_path="/shard/0", receive_some=wire.receive_some, send_all=send_all)
+        server = WebSockets(client.app, client.observer, trio.sleep_forever)
+        self.nursery.start_soon(server.serve, stream, frames.send(Request("localhost", "/")))
+        await trio.sleep(0.001)
+        for call in envelopes(calls):
+            wire.put_data(frames.send(TextMessage(json.dumps(call))))
+        await trio.sleep(0.001)
 
     def gossip(self):
         for raw in [raw for shard in self.shards for raw in shard.submitted]:

@@ -1,15 +1,19 @@
 """Every grant is paid once, by the transaction that its response names. All sleeps move a mock clock."""
 
 import random
+from dataclasses import replace
 from functools import partial
 
 import pytest
 import trio
 
+from node.backend.call_gate import CallGate
+from node.backend.values import BlockRef
 from node.executors.requests import reads
 from node.rpc.faucet import PUBLIC_KEY
 from node.rpc.grants import waiting
 from node.rpc.limits import FAUCET_GRANTS_PER_ADDRESS_MAX, FAUCET_WAIT_SECONDS_MAX, FAUCET_WINDOW_SECONDS
+from node.rpc.transport.app import RpcRouter
 from primitives.errors import ExecutorLost, InvalidQuery, QueryReason
 from shard.pool import DropReason
 from shard.transactions.encoding import encode_signed
@@ -80,6 +84,28 @@ async def test_retry_that_arrives_before_the_disconnect_is_noticed_resumes_the_g
     first.cancel()
     await network.mine(0)
     network.assert_paid(ANN)
+
+
+async def test_two_early_retries_for_one_address_resume_both_grants(start):
+    network = start()
+    firsts = [await network.request(0, ANN) for _ in range(2)]
+    await trio.sleep(10)
+    for _ in firsts:
+        await network.request(0, ANN)
+    for first in firsts:
+        first.cancel()
+        await trio.sleep(0.1)
+    await network.mine(0)
+    network.assert_paid(ANN, ANN)
+
+
+async def test_requests_cannot_pile_up_behind_an_overdue_one(start):
+    network = start()
+    await network.request(0, ANN)
+    await trio.sleep(10)
+    for _ in range(FAUCET_GRANTS_PER_ADDRESS_MAX + 3):
+        await network.request(0, ANN)
+    assert [each["error"]["code"] for each in network.responses] == [-32005] * 3
 
 
 async def test_late_request_after_a_disconnect_is_a_new_grant(start):
@@ -170,16 +196,43 @@ async def test_node_that_misses_the_block_does_not_pay_again(start, is_hosted):
 async def test_batch_waits_for_one_block_and_keeps_the_limits(start):
     network = start()
     users = USERS[1:] + [ANN] * FAUCET_GRANTS_PER_ADDRESS_MAX
-    calls = [{"jsonrpc": "2.0", "id": i, "method": "dev_faucet", "params": [user]} for i, user in enumerate([*users, ANN, "0x1"])]
-
-    async def post():
-        network.responses += (await network.clients[0].post(calls)).json
-
-    network.nursery.start_soon(post)
-    await trio.sleep(1)
+    await network.batch(0, [("dev_faucet", user) for user in [*users, ANN, "0x1"]])
     await network.mine(1)
     network.assert_paid(*users)
-    assert [each["error"]["code"] for each in network.responses if "error" in each] == [-32005, -32602]
+    assert [each["error"]["code"] for each in network.responses[-2:]] == [-32005, -32602]
+    assert [int(each["result"]["nonce"], 16) for each in network.responses[:-2]] == [*range(len(users))]
+
+
+async def test_grants_between_other_calls_of_a_batch_wait_for_one_block(start):
+    network = start()
+    count = ("eth_getTransactionCount", "0x" + FAUCET.hex(), "pending")
+    await network.batch(0, [call for user in USERS for call in (("dev_faucet", user), count)])
+    await network.mine(1)
+    assert [int(each["result"], 16) for each in network.responses[1::2]] == [*range(1, len(USERS) + 1)]
+    del network.responses[1::2]
+    network.assert_paid(*USERS)
+
+
+async def test_grants_on_one_websocket_wait_for_one_block_and_delay_no_other_call(start):
+    network = start()
+    await network.websocket(0, [*(("dev_faucet", user) for user in USERS), ("eth_chainId",)])
+    assert [each["result"] for each in network.responses] == [hex(CHAIN_ID)]
+    network.responses.clear()
+    await network.mine(1)
+    network.assert_paid(*USERS)
+
+
+async def test_reset_during_a_stall_does_not_wait_for_a_grant_and_ends_it(start):
+    network = start()
+    client = network.clients[0]
+    gate = CallGate()
+    client.app = RpcRouter(client.node, version="shardnet/test", allowed_hosts=[], observe=client.observer, call_gate=gate)
+    await network.request(0, ANN)
+    heads = client.shard.heads()
+    async with gate.closed():
+        client.shard.heads = lambda: replace(heads, latest=BlockRef(0, bytes(32)))
+    await trio.sleep(5)
+    assert "if the coins do not arrive" in network.responses[0]["error"]["message"]
 
 
 @pytest.mark.parametrize("factor", [50, 10**6])
