@@ -259,8 +259,8 @@ class Dispatcher:
         """Return the response to each call. Faucet requests wait for their block in `grants`, and fill in their responses later."""
         responses = [b""] * len(calls)
 
-        async def run_grant(place: int, call: _Call, task_status: trio.TaskStatus[None]) -> None:
-            with turn(task_status.started):
+        async def run_grant(place: int, call: _Call, turn_ended: trio.Event) -> None:
+            with turn(turn_ended.set):
                 responses[place] = await self._call(call)
 
         room = self._response_bytes_max
@@ -280,7 +280,9 @@ class Dispatcher:
             elif room <= 0:
                 response = self._too_large(call, self._response_bytes_max) if call.id else b""
             elif grants is not None and result is _NOT_FOUND and _is_faucet(call):
-                await grants.start(run_grant, i, call)
+                turn_ended = trio.Event()
+                grants.start_soon(run_grant, i, call, turn_ended)
+                await turn_ended.wait()
                 continue
             else:
                 response = await self._call(call) if result is _NOT_FOUND else self._response(call, result)

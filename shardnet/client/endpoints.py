@@ -33,6 +33,12 @@ def public_url(url: str) -> str:
     return printable(scheme + user + host.rpartition("@")[2] + path + (f"?{HIDDEN}" if parts["query"] else ""))
 
 
+def node_url(url: str) -> str:
+    """Return the URL that a node's own paths follow. It keeps a proxy's path prefix, but not a chain's path or the query."""
+    parts = urlsplit(url.strip())
+    return f"{parts.scheme}://{parts.netloc}{_CHAIN_PATH.sub('', parts.path, count=1)}"
+
+
 def has_credentials(url: str) -> bool:
     """Return whether a URL has parts that may be secret, and so must not be displayed."""
     return public_url(url) != url

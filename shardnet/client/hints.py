@@ -8,9 +8,8 @@ import shutil
 import sys
 from dataclasses import dataclass
 from pathlib import Path
-from urllib.parse import urlsplit
 
-from shardnet.client.endpoints import public_url
+from shardnet.client.endpoints import node_url, public_url
 
 NAME = "shardnet"
 DEFAULT_FOLDER = Path(".shardnet")
@@ -53,8 +52,7 @@ class CommandTarget:
         """A hint that tells the user how to check whether the chains are still producing blocks. Used in error messages."""
         if self.url is None:
             return f"{self.status} shows whether the chains grow"
-        parts = urlsplit(public_url(self.url))
-        return f"{parts.scheme}://{parts.netloc}/health shows whether that node is healthy"
+        return f"{node_url(public_url(self.url))}/health shows whether that node is healthy"
 
 
 def _program() -> str:

@@ -6,7 +6,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Literal, Self
-from urllib.parse import urlsplit
 
 from eth_utils import to_checksum_address
 
@@ -19,7 +18,7 @@ from shardnet.client.abis.tokens import token_contract
 from shardnet.client.adapters.pending import Job, list_jobs
 from shardnet.client.adapters.placements import Placement
 from shardnet.client.deployment import Deployment, constructor_inputs, deploy_everywhere, free_salt, link
-from shardnet.client.endpoints import public_url
+from shardnet.client.endpoints import node_url, public_url
 from shardnet.client.rpc import Client
 from shardnet.client.scripts.forge import ForgeScript
 from shardnet.client.scripts.running import SCRIPT_TIMEOUT_SECONDS
@@ -51,8 +50,7 @@ class Network:
         self._folder = folder.absolute()
         self._process = process
         self._client = Client(url, TIMEOUT_SECONDS, hint=lambda: "check that the network still runs", option="url")
-        parts = urlsplit(url)
-        self.url = f"{parts.scheme}://{parts.netloc}"
+        self.url = node_url(url)
         self.explorer: str | None = None if process is None else process.ready["explorer"]
         try:
             network, unlocked = self._client.batch([("shard_getNetwork", ()), ("eth_accounts", ())], "/shard/0")

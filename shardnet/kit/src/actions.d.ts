@@ -10,12 +10,13 @@ export * from "./tokens.js";
  * Return the viem chain of a shard. `url` is any JSON-RPC URL of a node, and `chainIdBase` is the chain id of shard 0.
  * The defaults are those of `shardnet dev` and `shardnet up`: `http://127.0.0.1:8545` and 735700.
  *
- * `explorer: true` adds the node's explorer as `blockExplorers`, to which wallets link. Behind a path prefix, pass the explorer's URL.
+ * The URL's path is ignored. If a proxy serves the node under that path, set `keepPath: true`.
+ * `explorer: true` adds the node's explorer as `blockExplorers`, to which wallets link. It also takes an explorer's URL.
  * `contracts` names the shard's well-known contracts for viem, such as `{ multicall3: { address } }`.
  */
 export function shardChain(
   shard: number,
-  options?: { url?: string; chainIdBase?: number; explorer?: boolean | string; contracts?: Chain["contracts"] },
+  options?: { url?: string; chainIdBase?: number; keepPath?: boolean; explorer?: boolean | string; contracts?: Chain["contracts"] },
 ): Chain;
 
 /** A compiled contract, as forge, Hardhat, solc, Vyper, Remix or Ape writes it. */

@@ -3,7 +3,7 @@ import { createClient, createTestClient, http, publicActions, walletActions } fr
 import { hdKeyToAccount, mnemonicToAccount, privateKeyToAccount } from "viem/accounts";
 import { adapter } from "./adapters.js";
 import { callTree, runTrace } from "./call-trees.js";
-import { shardChain } from "./chains.js";
+import { pathPrefix, shardChain } from "./chains.js";
 import { create, deploy, deployEverywhere } from "./deploy.js";
 import { explainingReverts } from "./errors.js";
 import { waitForMessages } from "./following.js";
@@ -57,13 +57,20 @@ export async function startNetwork({
 export async function connect(url = "http://127.0.0.1:8545", { accounts = testAccounts(), command = defaultCommand() } = {}) {
   let described;
   try {
-    const client = createClient({ transport: http(new URL("/shard/0", url).href, { retryCount: 0 }) });
-    described = await Promise.all(["shard_getNetwork", "eth_chainId"].map((method) => client.request({ method })));
+    const prefix = pathPrefix(url);
+    // A path need not be a proxy's prefix. It may be the explorer's, for example.
+    described = await describeNode(url, prefix).catch((error) => (prefix ? describeNode(url, "") : Promise.reject(error)));
   } catch (cause) {
     throw new Error(`No shardnet node responds at ${url}: check the URL, or start one with \`shardnet dev\`.`, { cause });
   }
-  const [{ shardCount }, chainId] = described;
-  return network(new URL(url).origin, Number(shardCount), Number(chainId), accounts, null, async () => {}, command);
+  const { base, shardCount, chainId } = described;
+  return network(base, Number(shardCount), Number(chainId), accounts, null, async () => {}, command);
+}
+
+async function describeNode(url, prefix) {
+  const client = createClient({ transport: http(new URL(`${prefix}/shard/0`, url).href, { retryCount: 0 }) });
+  const [{ shardCount }, chainId] = await Promise.all(["shard_getNetwork", "eth_chainId"].map((method) => client.request({ method })));
+  return { base: new URL(url).origin + prefix, shardCount, chainId };
 }
 
 function testAccounts() {
@@ -72,10 +79,11 @@ function testAccounts() {
 }
 
 function network(url, shardCount, chainIdBase, accounts, explorer, stop, command) {
+  const rpcUrl = pathPrefix(url) ? `${url}/` : url; // A proxy may not serve its prefix without the slash.
   const shards = Array.from({ length: shardCount }, (_, shard) =>
     createTestClient({
       mode: "anvil",
-      chain: shardChain(shard, { url, chainIdBase }),
+      chain: shardChain(shard, { url, chainIdBase, keepPath: true }),
       account: accounts[0],
       transport: recording(explainingReverts(http(undefined, { timeout: REQUEST_MS_MAX }))),
       pollingInterval: POLL_MS,
@@ -105,7 +113,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
     deploy: (artifact, options) => deployWith(deploy, artifact, options),
     deployEverywhere: (artifact, options) => deployWith(deployEverywhere, artifact, options),
     async runScript(script, options) {
-      const outcome = await deployScript(command, url, shards, script, options);
+      const outcome = await deployScript(command, rpcUrl, shards, script, options);
       for (const { address, abi } of outcome.contracts) {
         learnErrors(abi);
         abis[options.shard].set(address, abi);
@@ -113,7 +121,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
       return scriptRun(shards, options.shard, outcome, [...errors.values()]);
     },
     waitForMessages: (hash, options) => waitForMessages(shards, hash, withAbis(options)),
-    trace: (subject, options) => callTree(command, url, subject, options),
+    trace: (subject, options) => callTree(command, rpcUrl, subject, options),
     holdMessages: () => holdMessages(shards),
     heldMessages: () => heldMessages(shards),
     deliverMessage: (source, destination, options) => deliverMessage(shards, source, destination, withAbis(options)),
@@ -124,7 +132,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
     runJob: (job, options) => runJob(shards, job, withAbis(options)),
     releaseJobs: () => releaseJobs(shards),
     explore: (users, invariant, options) => explore(shards, users, invariant, {
-      trace: (hash) => runTrace(command, url, hash, "--fold-inbox"), explorer, ...withAbis(options),
+      trace: (hash) => runTrace(command, rpcUrl, hash, "--fold-inbox"), explorer, ...withAbis(options),
       hasStrayCheck: typeof options === "function",
     }),
     snapshot: () => shards[0].snapshot(),

@@ -87,9 +87,7 @@ def test_commands_take_the_url(hosted: Hosted) -> None:
         f"--network=host --add-host={DOMAIN}:127.0.0.1 -e no_proxy=* -e SSL_CERT_FILE=/root.crt -v {hosted.root_certificate}:/root.crt"
     )
     hosted.root_certificate.chmod(0o644)
-    printed = hosted.containers.engine.docker(
-        "run", "--rm", *options.split(), "shardnet:latest", "balance", MEMBER, "--rpc", f"{hosted.url}/"
-    )
+    printed = hosted.containers.engine.docker("run", "--rm", *options.split(), "shardnet:latest", "balance", MEMBER, "--rpc", hosted.url)
     assert "total: 20,000 coins" in printed
 
 

@@ -23,3 +23,13 @@ def test_explorer_and_contracts_are_added_only_on_request():
         explorer = {"name": "shardnet explorer", "url": f"{base}/explorer/shard/1", "apiUrl": f"{base}/shard/1/api"}
         assert chain == plain | {"blockExplorers": {"default": explorer}}
     assert "pass true, or a URL" in error
+
+
+def test_path_is_kept_only_on_request():
+    require_installed("viem", PACKAGES / "viem")
+    cases = [{"url": "https://example.org/net/shard/0", "explorer": True} | each for each in ({}, {"keepPath": True})]
+    command = ["node", "--input-type=module", "-e", SCRIPT, json.dumps(cases)]
+    chains = json.loads(subprocess.check_output(command, cwd=ROOT, timeout=HANG_TIMEOUT_SECONDS))
+    for chain, base in zip(chains, ("example.org", "example.org/net"), strict=True):
+        assert chain["rpcUrls"]["default"] == {"http": [f"https://{base}/shard/1"], "webSocket": [f"wss://{base}/shard/1"]}
+        assert chain["blockExplorers"]["default"]["url"] == f"https://{base}/explorer/shard/1"
