@@ -78,11 +78,17 @@ class ContractApi:
             return None, {}
         else:
             code_hash = keccak256(await chain.code(address))
-        record = None if self._records is None else await trio.to_thread.run_sync(self._records.read, code_hash, limiter=self._readers)
+        record = await self._read(code_hash, chain)
         if record is None:
             return None, {}
-        chain.charge_bytes(len(record.abi) + len(record.source_code))
         return record, {"contract": {"name": record.name, "match": record.match, "codeHash": f"0x{code_hash.hex()}"}}
+
+    async def _read(self, code_hash: bytes, chain: Chain) -> Record | None:
+        """Return a code's record. The client pays first, or each refused request would still make the node decode megabytes."""
+        if self._records is None or not (size := await trio.to_thread.run_sync(self._records.size, code_hash, limiter=self._readers)):
+            return None
+        chain.charge_bytes(size)
+        return await trio.to_thread.run_sync(self._records.read, code_hash, limiter=self._readers)
 
     async def _abi(self, form: Form, chain: Chain) -> Body:
         record, summary = await self._find(form, chain)
@@ -126,6 +132,7 @@ class ContractApi:
 
     def _version(self, wanted: str) -> str:
         """Return the known version that a client names, with or without its commit and platform."""
+        wanted = wanted.replace(" ", "+")  # A plus sign that was not URL-encoded arrives as a space.
         for version in self._compilers:
             if wanted.startswith(version) or wanted == version.partition("+")[0]:
                 return version

@@ -115,7 +115,7 @@ def _record(submission: Submission, build: _Build, match: Match) -> Record:
         file=submission.file,
         match=match,
         version=submission.version,
-        is_optimized=given.settings.get("optimizer", {}).get("enabled", False),
+        is_optimized=(given.settings.get("optimizer") or {}).get("enabled", False),
         runs=settings["optimizer"]["runs"],
         evm_version=settings.get("evmVersion", "Default"),
         abi=_as_json_string(abi),

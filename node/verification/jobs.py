@@ -25,6 +25,7 @@ from primitives.support.log_events import LogEvent
 COMMAND = (sys.executable, "-P", "-m", "node.verification.worker")
 _SPARE_SECONDS = 120
 """A worker enforces the job's deadline itself. The node kills it this much later."""
+_CLEANUP_SECONDS = 2
 _LOG = logging.getLogger(__name__)
 
 
@@ -130,6 +131,15 @@ async def run_worker(submission: Submission, limits: JobLimits) -> bytes:
 
 
 async def _stop(process: trio.Process) -> None:
-    """Kill a worker and its compiler."""
+    """End a worker and its compiler. The worker first gets time to remove its temporary folder."""
+    _signal_group(process, signal.SIGTERM)
+    try:
+        with trio.move_on_after(_CLEANUP_SECONDS):
+            await process.wait()
+    finally:
+        _signal_group(process, signal.SIGKILL)
+
+
+def _signal_group(process: trio.Process, number: signal.Signals) -> None:
     with contextlib.suppress(ProcessLookupError, PermissionError):
-        os.killpg(process.pid, signal.SIGKILL)
+        os.killpg(process.pid, number)

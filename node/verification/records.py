@@ -25,6 +25,13 @@ class Records:
     def path(self, code_hash: bytes) -> Path:
         return self._folder / f"0x{code_hash.hex()}.json"
 
+    def size(self, code_hash: bytes) -> int:
+        """Return the size of a code's record in bytes, or 0 if it has none."""
+        try:
+            return self.path(code_hash).stat().st_size
+        except FileNotFoundError:
+            return 0
+
     def read(self, code_hash: bytes) -> Record | None:
         """Return a code's record. A damaged file counts as missing, so the next verification replaces it."""
         try:

@@ -6,6 +6,7 @@ import contextlib
 import math
 import os
 import resource
+import signal
 import sys
 from pathlib import Path
 
@@ -21,7 +22,8 @@ _SPARE_PROCESSOR_SECONDS = 30
 
 
 def main() -> None:
-    """Run one job. Kill its compiler and exit if the node has died."""
+    """Run one job. Kill its compiler and exit if the node stops or has died."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     task = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=Task)
     _lower_priority(task.limits.niceness)
     _set_hard_limits(task.limits)

@@ -1,10 +1,12 @@
 #!/usr/bin/env node
 // Runs the compiler of npm's `solc` package for forge, on machines where forge cannot download one. Set `solc` in foundry.toml to this file.
-const { readFileSync } = require("node:fs");
+const { readdirSync, readFileSync } = require("node:fs");
 
 function loadCompiler() {
+  // A node runs this script in an empty temporary folder. Any user of the machine could put a package into /tmp/node_modules.
+  const paths = readdirSync(".").length ? [process.cwd(), __dirname] : [__dirname, process.cwd()];
   try {
-    return require(require.resolve("solc", { paths: [process.cwd(), __dirname] }));
+    return require(require.resolve("solc", { paths }));
   } catch (error) {
     if (error.code !== "MODULE_NOT_FOUND") throw error;
     console.error("The npm package solc is missing: run `npm install --save-dev solc`.");

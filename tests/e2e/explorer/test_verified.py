@@ -206,3 +206,11 @@ def test_one_view_requests_a_limited_number_of_records(page: Page, home: str) ->
     found = f"import('/lib/records.js').then(({{ records }}) => Promise.all({codes}.map((code) => records.abiOf(0, code))))"
     page.wait(f"{found}.then((all) => all.filter((abi) => abi === null).length >= 128)")
     assert len({url for url in page.requests if "/api?" in url}) == 64
+
+
+def test_only_a_few_events_of_one_signature_are_tried(page: Page, home: str) -> None:
+    page.open(home)
+    page.wait_text("Shard 0")
+    abi = [{"type": "event", "name": "Paid", "inputs": [{"name": f"a{number}", "type": "uint256[]"}]} for number in range(50)]
+    response = json.dumps({"result": json.dumps(abi), "contract": {"name": "Till"}})
+    page.wait(f"import('/lib/verified_abi.js').then(({{ verifiedAbi }}) => [...verifiedAbi({response}).entries.values()][0].length === 4)")

@@ -73,6 +73,7 @@ def test_record_covers_all_shards_survives_a_restart_and_can_be_removed(tmp_path
         ({"contractname": "A.sol:*"}, "FILE:NAME"),
         ({"contractname": "A" * 3000}, "is over 2048 bytes"),
         ({"compilerversion": "v0.8.3"}, f"only solc {VERSION}"),
+        ({"compilerversion": VERSION.replace("+", " "), "contractaddress": TWIN}, "Unable to locate"),
         ({"codeformat": "solidity-single-file"}, "flattened"),
         ({"module": "account"}, "the only module"),
         ({"action": "other"}, "one of getabi"),

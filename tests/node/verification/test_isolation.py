@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import subprocess
 from dataclasses import replace
 
@@ -14,9 +15,12 @@ from node.verification.compilers import compile_command, find_compilers
 from node.verification.jobs import COMMAND, run_worker
 from node.verification.limits import MIB, NICENESS, JobLimits
 from node.verification.messages import Task, VerificationError
+from node.verification.running import Runner
 from primitives.errors import InvalidConfig
+from tests.e2e.clients import require_npm
 from tests.e2e.harness import wait_for
-from tests.node.verification.support import LAMP, VERSION, runtime_code, stand_in, standard_input, submission
+from tests.node.verification.support import LAMP, SOLC, VERSION, runtime_code, stand_in, standard_input, submission
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 LIMITS = JobLimits(niceness=0)
 NO_IMPORTS = "fail(given['sources']['Trial.sol']['content'])"
@@ -89,7 +93,9 @@ async def test_malformed_input_is_rejected(text):
     assert str(await error_of(msgspec.structs.replace(submission(), encoded_input=text))).startswith("sourceCode is invalid")
 
 
-async def test_cancelled_job_kills_its_compiler(tmp_path):
+async def test_cancelled_job_kills_its_compiler_and_leaves_no_folder(tmp_path, monkeypatch):
+    monkeypatch.setattr("node.verification.jobs._CLEANUP_SECONDS", HANG_TIMEOUT_SECONDS)
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
     os.mkfifo(pipe := tmp_path / "pid")
     compiler = stand_in(tmp_path, f"open({str(pipe)!r}, 'w').write(str(os.getpid())); signal.pause()")
     async with trio.open_nursery() as nursery:
@@ -97,6 +103,17 @@ async def test_cancelled_job_kills_its_compiler(tmp_path):
         pid = int(await trio.to_thread.run_sync(pipe.read_text, abandon_on_cancel=True))
         nursery.cancel_scope.cancel()
     wait_for("the compiler's end", lambda: has_ended(pid))
+    assert sorted(os.listdir(tmp_path)) == ["pid", "solc"]
+
+
+@pytest.mark.long
+def test_script_of_the_kit_ignores_a_package_in_the_shared_temporary_folder(tmp_path, monkeypatch):
+    require_npm("solc")
+    for name in ("project", "shared"):
+        (tmp_path / name / "node_modules").mkdir(parents=True)
+        (tmp_path / name / "node_modules/solc.js").write_text(f"exports.version = () => '{name}';")
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "shared"))
+    assert Runner(LIMITS).run([shutil.copy(SOLC, tmp_path / "project"), "--version"]).endswith(b"project\n")
 
 
 def test_worker_exits_when_the_node_is_no_longer_its_parent(tmp_path):

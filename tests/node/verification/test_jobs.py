@@ -7,7 +7,11 @@ import pytest
 import trio
 from trio.testing import wait_all_tasks_blocked
 
+from node.rpc.errors import RateLimitError
+from node.rpc.limits import CLIENT_CALLS_RATE
+from node.rpc.transport.exchange import Request
 from node.verification import jobs, records
+from node.verification.api import ContractApi
 from node.verification.limits import CLIENT_JOBS_QUEUED_MAX, JOBS_QUEUED_MAX, JobLimits
 from node.verification.messages import Record, VerificationError
 from tests.node.verification.support import VERSION, submission
@@ -76,3 +80,13 @@ def test_damaged_record_can_be_verified_again(store):
     store.path(b"a").write_bytes(encoded()[:-3])
     assert store.read(b"a") is None
     assert store.add(b"a", encoded())
+
+
+async def test_record_is_not_read_for_a_client_over_its_rate_limit(store):
+    store.add(bytes(32), encoded())
+    watched = Mock(wraps=store)
+    request = Request("GET", "/api", {}, b"module=contract&action=getabi&codehash=0x" + b"0" * 64)
+    charge = Mock(side_effect=RateLimitError(Mock(seconds=1, rate=CLIENT_CALLS_RATE)))
+    with pytest.raises(RateLimitError):
+        await ContractApi({}, watched, None, Mock()).respond(request, b"", Mock(), charge)
+    watched.read.assert_not_called()

@@ -73,3 +73,9 @@ def test_library_that_was_linked_after_the_build_matches_exactly_and_unrelated_f
     record = verified(given, code)
     assert record.match == "exact"
     assert json.loads(json.loads(bytes(record.source_code))[1:-1])["sources"] == {"A.sol": {"content": source}}
+
+
+@pytest.mark.long
+def test_null_turns_the_optimizer_off_as_in_solc():
+    record = verified(standard_input(LAMP, optimizer=None), runtime_code(standard_input(LAMP)))
+    assert (record.match, record.is_optimized) == ("exact", False)

@@ -11,6 +11,8 @@ const KEY_DIGITS = new Map([
   ["event", 64],
 ]);
 const NESTING_MAX = 16;
+/** A source can declare thousands of events with one signature, and each would be tried for every log. */
+const KEY_ENTRIES_MAX = 4;
 
 let conversions = 0;
 
@@ -26,7 +28,9 @@ function isShallow(parameters, depth = 0) {
 export function verifiedAbi({ result: text, contract: { name, match, codeHash } }) {
   conversions += 1;
   const id = `verified ${conversions}`;
-  return { id, name: visible(name), origin: "verified", entries: grouped(JSON.parse(text).flatMap(keyed)), match, codeHash, text };
+  const entries = grouped(JSON.parse(text).flatMap(keyed));
+  for (const list of entries.values()) list.splice(KEY_ENTRIES_MAX);
+  return { id, name: visible(name), origin: "verified", entries, match, codeHash, text };
 }
 
 function keyed({ type, name, inputs = [], outputs = [], stateMutability, anonymous }) {
