@@ -49,7 +49,7 @@ GENESIS_OPTIONS = (
     "committees",
 )
 """Fields of `Options` that cannot change once the genesis file exists. The `FORK_OPTIONS` cannot change either."""
-NODE_OPTIONS = ("storage", "allow_origin", "faucet")
+NODE_OPTIONS = ("storage", "delivery_nonces", "allow_origin", "faucet")
 """Fields of `Options` that are also settings of each node. Files hold them only if they differ from their defaults."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that come from the folder's other files, and are not stored in `network.json`."""
@@ -93,6 +93,8 @@ class Options:
     """How much history the nodes store: a duration such as `24h`, or `all`."""
     storage: str = "full"
     """The format in which the nodes write new records: `full` or `compact`."""
+    delivery_nonces: str = "wide"
+    """The nonces that JSON-RPC shows for deliveries: `wide` or `short`."""
     allow_origin: str = ANY_ORIGIN
     """Origin of web pages that may call JSON-RPC: `*` for any, or empty for none."""
     faucet: bool = True
@@ -448,6 +450,7 @@ def read_copied(layout: Layout) -> Options:
             metrics_port=int(settings["metrics_port"]) - node,
             keep=str(settings.get("keep") or KEEP_ALL),
             storage=str(settings.get("storage", defaults.storage)),
+            delivery_nonces=str(settings.get("delivery_nonces", defaults.delivery_nonces)),
             allow_origin=str(settings.get("allow_origin", ANY_ORIGIN)),
             faucet=settings.get("faucet") is not False,
             only=nodes if len(nodes) < count else None,

@@ -104,7 +104,6 @@ def up(
     detach: bool,
     abi_paths: tuple[Path, ...],
     compilers: tuple[Path, ...],
-    delivery_nonces: str | None,
     mnemonic: str | None,
     funding: Path | None,
     alloc: Path | None,
@@ -112,7 +111,7 @@ def up(
     **values: Any,
 ) -> None:
     """Start a local network with one process per node, or resume the one in the folder."""
-    _export_settings(abi_paths, compilers, log_format=log_format, engine=engine, delivery_nonces=delivery_nonces)
+    _export_settings(abi_paths, compilers, log_format=log_format, engine=engine)
     layout = Layout(data_dir)
     apply_no_cors(values)
     given = given_options(values)

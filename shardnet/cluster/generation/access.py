@@ -1,4 +1,4 @@
-"""Writes optional settings into the nodes' folders: the storage format, the allowed origin, and the faucet's switch and key."""
+"""Writes optional settings into the nodes' folders, such as the storage format, the allowed origin and the faucet's key."""
 
 from __future__ import annotations
 
