@@ -23,7 +23,12 @@ _REMEDY = "name solc itself, or lib/shardnet-kit/solc.cjs of a project that has 
 
 def find_compilers(paths: Iterable[Path]) -> dict[str, Path]:
     """Return the programs at `paths`, or in those folders, by version. Raise `InvalidConfig` if one is unsuitable."""
-    programs = [program for path in paths for program in programs_at(path.absolute())]
+    programs: list[Path] = []
+    for path in paths:
+        found = programs_at(path.absolute())
+        if not found:
+            raise InvalidConfig("", f"the folder {path} has no compiler: add a program with solc in its name, or name another path")
+        programs += found
     if len(programs) > COMPILERS_MAX:
         raise InvalidConfig("", f"there are over {COMPILERS_MAX} compilers: name only those that your users need")
     return {_check(program): program for program in programs}

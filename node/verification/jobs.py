@@ -38,7 +38,7 @@ class Metrics(Protocol):
 
 
 class Status(NamedTuple):
-    """The state of a job. `known` means that the sources match, and that the code already had such a record."""
+    """The state of a job. `known` means that the sources match, but the code keeps an earlier record with other sources."""
 
     result: Literal["pending", "exact", "partial", "known", "failed"]
     error: str = ""

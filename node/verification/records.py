@@ -42,11 +42,14 @@ class Records:
             return None
 
     def add(self, code_hash: bytes, encoded: bytes) -> Record | None:
-        """Store a record durably, and return it. Return None if the present one is as good. Raise `VerificationError` if full."""
+        """Store a record durably, unless the present one is as good. Raise `VerificationError` if the folder is full.
+
+        Return the stored record, or None if it has other sources or settings than the given one.
+        """
         record = msgspec.json.decode(encoded, type=Record)
         present = self.read(code_hash)
         if present is not None and (present.match, record.match) != ("partial", "exact"):
-            return None
+            return present if record.match == "exact" or record == present else None
         path = self.path(code_hash)
         self._folder.mkdir(exist_ok=True)
         self._check_room(path, len(encoded))

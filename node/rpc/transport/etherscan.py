@@ -13,7 +13,8 @@ API_PATH = re.compile(r"(?P<endpoint>/(shard/[0-9]+/)?)api/?")
 NO_SNIFFING: Header = (b"x-content-type-options", b"nosniff")
 ContractApi = Callable[[Request, bytes, Dispatcher, Charge | None], Awaitable[bytes]]
 """Takes a request for `API_PATH`, its body, its shard and the client's rate limit. Returns the response as JSON."""
-_LINK = re.compile(r"(?P<shard>/shard/[0-9]+)?(?P<view>/(tx|address|token|block)/[0-9a-zA-Z]+)/?")
+_LINK = re.compile(r"((?P<shard>/shard/[0-9]+)|/shard)?(?P<view>/(tx|address|token|block)/[0-9a-zA-Z]+)/?")
+"""forge drops the shard's number from its link. The page of an address shows all shards."""
 
 
 def link_redirect(request: Request, default_shard_path: str) -> Response | None:

@@ -2,6 +2,7 @@
 
 import json
 import re
+import urllib.request
 from contextlib import closing
 from pathlib import Path
 
@@ -102,12 +103,17 @@ def test_forge_verifies_and_other_tools_read_the_result(cluster, project):
     assert "the compiled code differs" in project.run(f"! {command} {linked} 2>&1")
     assert matches(project, [vault]) == [None]
     file.write_text(SOURCE)
-    project.run(f"{command} {linked} --constructor-args {100:064x}")
+    link = re.search(r"URL: (\S+)", project.run(f"{command} {linked} --constructor-args {100:064x}"))[1]
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(link) as response:
+        assert response.url.lower() == f"{project.url}/explorer/?shard=0&address={vault.lower()}"
     for name, address in (("Fees", fees), ("Front", front)):
         project.run(command.replace("$ADDRESS", address).replace(":Vault", f":{name}"))
     assert matches(project, [fees, vault, front]) == ["partial"] * 3
 
     assert SOURCE in project.run(*blocks("Reading sources and ABIs", "sh"))
+    with (project.folder / "foundry.toml").open("a") as config:
+        config.write(project.localized(*blocks("Reading sources and ABIs", "toml")))
+    assert "deposit(uint256 amount)" in project.run("npx cast interface $ADDRESS --chain 735700")
     (project.folder / "wagmi.config.js").write_text(project.localized(*blocks("Reading sources and ABIs", "js")))
     assert "credited" in project.run("npm install @wagmi/cli@2.10.0\nnpx wagmi generate\ncat generated.js")
     use_in_browser(cluster, project, front)

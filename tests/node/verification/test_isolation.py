@@ -124,7 +124,8 @@ def test_worker_exits_when_the_node_is_no_longer_its_parent(tmp_path):
 
 def test_folder_offers_the_files_that_are_named_like_solc(tmp_path):
     (tmp_path / "README").touch()
-    assert find_compilers([tmp_path]) == {}
+    with pytest.raises(InvalidConfig, match="has no compiler"):
+        find_compilers([tmp_path])
     compiler = stand_in(tmp_path, NO_IMPORTS)
     assert find_compilers([tmp_path]) == {VERSION: compiler}
     assert compile_command("solc", "0.8.21+commit.d9974bed") == ["solc", "--standard-json"]

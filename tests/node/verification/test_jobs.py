@@ -75,6 +75,13 @@ def test_full_folder_takes_no_new_record_until_one_is_removed(store, monkeypatch
     assert store.add(b"b", encoded())
 
 
+@pytest.mark.parametrize("match", ["exact", "partial"])
+def test_repeated_submission_passes_but_a_rival_partial_match_does_not(store, match):
+    assert store.add(b"a", encoded(match=match))
+    assert store.add(b"a", encoded(match=match))
+    assert store.add(b"a", encoded("Rival", "partial")) is None
+
+
 def test_damaged_record_can_be_verified_again(store):
     store.add(b"a", encoded())
     store.path(b"a").write_bytes(encoded()[:-3])
