@@ -58,7 +58,7 @@ def test_page_has_every_description_of_every_declaration_file() -> None:
     page = " ".join(re.sub(r"\[(`[^`]+`)\]\([^)]*\)", r"\1", PAGE).split())
     comments = [each for path in KIT.glob("src/*.d.ts") for each in re.findall(r"/\*\*(.*?)\*/", path.read_text(), re.DOTALL)]
     assert len(comments) > 100
-    assert [each for each in comments if " ".join(each.replace(" * ", " ").split()) not in page] == []
+    assert [each for each in comments if " ".join(re.sub(r"\n +\*", " ", each).split()) not in page] == []
 
 
 @pytest.mark.release
