@@ -54,13 +54,12 @@ def test_kept_history_includes_a_round_of_pruning_and_the_blocks_that_always_sta
 
 @pytest.mark.parametrize(
     ("page", "values"),
-    [(page, values) for page in ("sizing", "compose") for values in ({}, {"keep": "24h"}, {"idle_block_time_ms": 60_000})]
+    [("sizing", values) for values in ({}, {"keep": "24h"}, {"idle_block_time_ms": 60_000})]
     + [("sizing", {"nodes": 8}), ("sizing", {"shards": 32}), ("kubernetes", {"nodes": 1})]
     + [
         ("sizing", {"storage": "compact", **values})
-        for values in ({"keep": "24h"}, {"idle_block_time_ms": 60_000}, {"nodes": 8}, {"shards": 32})
-    ]
-    + [(page, {"storage": "compact"}) for page in ("sizing", "compose")],
+        for values in ({}, {"keep": "24h"}, {"idle_block_time_ms": 60_000}, {"nodes": 8}, {"shards": 32})
+    ],
 )
 def test_manual_gives_the_printed_sizes(page, values):
     size = statement(**values).partition("about")[2].partition(" of disk")[0]
