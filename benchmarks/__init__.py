@@ -2,9 +2,9 @@
 
 Run them with `shardnet bench NAME`, `python -m benchmarks NAME` or `make bench`. setup.py copies them into the wheel.
 
-Each benchmark is a `measure_*` function that returns a list of `benchmarks.statistics.Figure`, some with a target. Those in
-`benchmarks.measures` share one local network. Those in `benchmarks.offline` need none, and the others start their own.
-`benchmarks.load` and `benchmarks.scaling` are separate commands with their own options.
+Most benchmarks are functions that return a list of `benchmarks.statistics.Figure`, some with a target. Those in `benchmarks.measures` share
+one local network. Those in `benchmarks.offline` need none, and the others start their own. The benchmarks in
+`benchmarks.__main__.OWN_COMMANDS`, such as `load` and `network`, are instead separate commands with their own options and reports.
 
 A network that a benchmark starts uses a temporary folder and free ports, and is stopped afterwards. Benchmarks without a network mostly
 measure CPU time, which other load on the machine affects less than wall time.

@@ -20,6 +20,7 @@ PAGES = sorted(page for page in [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.m
 WRITTEN = [page for page in PAGES if not page.read_text().startswith("<!-- generated")]
 CURRENT = [page for page in WRITTEN if page.name != "CHANGELOG.md"]
 """The written pages that describe only the present release."""
+DECISIONS = [page for page in PAGES if page.parent == ROOT / "docs/decisions" and page.name != "README.md"]
 COMMANDS = {context.command_path: context for context in contexts()}
 
 
@@ -116,15 +117,15 @@ def test_figures_in_the_readme_are_those_of_the_performance_page() -> None:
 def test_table_of_contents_lists_every_page() -> None:
     contents = ROOT / "docs/README.md"
     linked = {contents.parent / link.partition("#")[0] for link in links(contents)}
-    pages = [page for page in PAGES if page.is_relative_to(contents.parent) and page != contents]
+    pages = [page for page in PAGES if page.is_relative_to(contents.parent) and page not in (contents, *DECISIONS)]
     assert len(pages) > 50
     assert [name(page) for page in pages if page not in linked] == []
 
 
 def test_index_of_decisions_gives_their_current_titles() -> None:
-    rows = re.findall(r"^\| (\d{4}) \| \[(.+)\]\((decisions/.+)\) \|$", (ROOT / "docs/README.md").read_text(), re.MULTILINE)
-    listed = {ROOT / "docs" / path: f"# {number} {title}" for number, title, path in rows}
-    assert listed == {page: page.read_text().splitlines()[0] for page in (ROOT / "docs/decisions").glob("*.md")}
+    rows = re.findall(r"^\| (\d{4}) \| \[(.+)\]\((.+)\) \|$", (ROOT / "docs/decisions/README.md").read_text(), re.MULTILINE)
+    listed = {ROOT / "docs/decisions" / path: f"# {number} {title}" for number, title, path in rows}
+    assert listed == {page: page.read_text().splitlines()[0] for page in DECISIONS}
 
 
 def test_pages_cited_in_any_tracked_file_exist() -> None:

@@ -1,4 +1,4 @@
-"""Measures the latency of each delivery step of cross-shard messages (docs/guide/cross-shard.md#following-a-message).
+"""Measures the latency of each delivery step of cross-shard messages (docs/guide/tracing.md#late-and-failed-messages).
 
 Messages between two shards travel in nonce order, so one time is stored per range of nonces. Old blocks are not timed.
 """

@@ -180,7 +180,8 @@ def test_guide_example_of_a_failing_message_order_matches_the_real_output(projec
     output = run(project, *command, check=False, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
     assert "1 failed, 5 passed" in output, output
     assert "FAILED test/test_Losing_copy.py::test_loses_no_addition_in_any_order" in output
-    section = (ROOT / "docs" / "guide" / "developing.md").read_text().partition("## Explore orders")[2]
+    section = (ROOT / "docs" / "guide" / "message-orders.md").read_text().partition("## Find a bug")[2]
+    assert section.split("```js\n")[1].partition("```")[0] in (ROOT / "shardnet/template/test/counter.test.js").read_text()
     assert section.partition("```python\n")[2].partition("```")[0] in tests
     quoted = section.partition("```text\n")[2].partition("```")[0].splitlines()
     assert quoted
