@@ -17,7 +17,7 @@ PYTEST = $(PYTHON) -m pytest $(if $(REPORTS),--reports="$(REPORTS)" --junitxml="
 PARALLEL = $(PYTEST) -n $(TEST_JOBS) --dist loadgroup
 WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 
-.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy require-root test-install test-arm up test test-long test-gate durations test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy require-root test-install test-arm up test test-long test-gate durations test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes npm-clients clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -105,8 +105,12 @@ test-install: setup-uv setup ## Run a fresh clone on Python 3.13 without a compi
 test-arm: setup-uv setup ## Run the native interpreter's known answers and the state tests as ARM64 code; needs Debian with qemu-user
 	@tools/check_arm.sh $(ARGS)
 
-clients: ## Install the clients that docs/guide/wallets.md names, and what the test projects need
+npm-clients: setup ## Install the clients that docs/guide/wallets.md names, and the other npm packages of the tests
 	@tools/clients.sh
+
+clients: npm-clients ## Run npm-clients, and then install Ape and Wake
+	@$(SETUP) ape
+	@$(SETUP) wake
 
 soak: setup ## Check that memory and restart time stay flat over BLOCKS=100000 blocks per chain; takes an hour; ARGS="--help"
 	$(PYTHON) -m benchmarks soak --blocks $(or $(BLOCKS),100000) $(ARGS)
@@ -120,7 +124,7 @@ test-rotation: setup ## Rotate nodes between shards under load, and account for 
 floods: setup ## Flood a node with every message type; make test-release covers one per entry point
 	FLOODS=all $(PYTHON) -m pytest tests/e2e/hostile/test_floods.py $(ARGS)
 
-conformance: setup ## Run the public test vectors and count the results; ARGS="SUITE ..." runs some suites
+conformance: setup ## Run the public test vectors in TEST_VECTORS=FOLDER and count the results; ARGS="SUITE ..." runs some suites
 	$(PYTHON) -m tests.conformance $(ARGS)
 
 differential: setup ## Run random programs on both engines, which must agree; SECONDS=600 SEED=1

@@ -1,11 +1,9 @@
 #!/usr/bin/env bash
 # Installs from npm the clients of docs/guide/wallets.md, in the versions that the page names, and the contracts of Uniswap v3 and Safe.
-# Also installs what the projects in tests/shardnet/dev/projects need.
+# Also installs the npm packages of the test projects. `make npm-clients` runs it once .venv exists, because Node 22 may go there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-tools/setup.sh ape
-tools/setup.sh wake
 if ! command -v npm >/dev/null; then
     echo "clients: npm is missing, so the tests of ethers, viem, cast, forge, hardhat, Uniswap and Safe will be skipped"
     exit 0
@@ -51,8 +49,9 @@ fi
 if has_node_22; then
     install_project docs/wallets/hardhat3
     install_project tests/shardnet/dev/projects/vitest
+    install_project docs/examples/observer
     # Hardhat's plugin finds its peer viem in the root folder.
     npm_config_legacy_peer_deps=true install_project tests/e2e/teams/packages
 else
-    echo "clients: Node 22 is missing, so the tests of Hardhat 3, Vite and prool will be skipped"
+    echo "clients: Node 22 is missing, so the tests of Hardhat 3, Vite, prool and js-libp2p will be skipped"
 fi

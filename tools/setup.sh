@@ -122,7 +122,10 @@ install_into() {
 }
 
 # install_locked ENVIRONMENT -r FILE...: install from wheels. The exceptions are pure Python and have none.
-install_locked() { install_into "$@" --require-hashes --only-binary :all: --no-binary varint --no-binary python-baseconv --no-binary lazyasd; }
+# In pip, `--only-binary :all:` cancels every --no-binary before it, so the caller's arguments come last.
+install_locked() {
+    install_into "$1" --require-hashes --only-binary :all: --no-binary varint --no-binary python-baseconv --no-binary lazyasd "${@:2}"
+}
 
 install_project() {
     install_locked .venv -r requirements/build.lock

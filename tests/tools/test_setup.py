@@ -21,7 +21,8 @@ case "$*" in
     *_base_executable*) echo HERE ;;
     "-c import pip" | "-c import ensurepip" | "-m pip --version" | "-m ensurepip"*) [ -z "$WITHOUT_PIP" ] ;;
     *"-m pip"*"-r requirements/runtime.lock"*) echo "pip $*" >>calls; echo "Collecting libp2p"; eval "$PIP" ;;
-    *"-m pip"*) ;;
+    *"-m pip"*) echo "other pip $*" >>calls ;;
+    *"sys.exit(sys."*) exit 1 ;;
     *) exec {sys.executable} "$@" ;;
 esac
 """
@@ -171,6 +172,23 @@ def test_only_root_in_ci_installs_system_packages(machine: Machine, mode: str, p
     # Installing Prometheus would start it.
     assert [call for call in machine.calls("apt-get") if "prometheus" in call] == ["apt-get download -q prometheus"] * (mode == "checks")
     assert {(machine.folder / ".venv/bin" / name).exists() for name in ("prometheus", "promtool")} == {mode == "checks"}
+
+
+@pytest.mark.parametrize("mode", ["checks", "ape", "wake", "uv"])
+def test_pip_gets_no_exception_before_the_option_that_would_cancel_it(machine: Machine, mode: str) -> None:
+    assert machine.run("tools/setup.sh", mode).returncode == 0
+    calls = [call for call in machine.calls("") if "--no-binary" in call]
+    assert any(f"{'vyper' if mode == 'checks' else mode}.lock" in call for call in calls)
+    assert not [call for call in calls if call.index("--no-binary") < call.rindex("--only-binary :all:")]
+
+
+def test_make_clients_installs_the_npm_clients_even_if_ape_fails(machine: Machine) -> None:
+    (machine.folder / "tools/clients.sh").symlink_to(machine.add("clients", "mkdir .venv/node22"))
+    machine.add("python3", f'case "$*" in *ape.lock*) exit 1 ;; esac{PYTHON}')
+    done = machine.run(shutil.which("make"), "clients")
+    assert done.returncode != 0
+    assert "ape.lock" in done.stderr
+    assert (machine.folder / ".venv/node22").is_dir()
 
 
 @pytest.fixture
