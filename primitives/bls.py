@@ -1,7 +1,7 @@
 """BLS12-381 signatures with minimal public keys and proofs of possession.
 
 The curve arithmetic comes from blst through `pyblst`. This module implements the scheme `BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_` of
-draft-irtf-cfrg-bls-signature. The test vectors of consensus-spec-tests are in tests/vectors.
+draft-irtf-cfrg-bls-signature. tests/conformance/curves.py runs the vectors of consensus-spec-tests.
 """
 
 from __future__ import annotations

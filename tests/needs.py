@@ -6,6 +6,10 @@ import sys
 
 import pytest
 
+from tests.conformance.cases import EXPECTS_VECTORS, NO_VECTORS
+
+NEEDS_VECTORS = pytest.mark.skipif(not EXPECTS_VECTORS, reason=NO_VECTORS)
+
 
 def need_program(names: tuple[str, ...], debian: str, macos: str) -> str:
     """Return the path of the first of `names` that is installed."""

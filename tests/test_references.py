@@ -17,7 +17,6 @@ EXEMPT = (
     "CHANGELOG.md",
     "tests/released/record/",
     "tests/released/data/",
-    "tests/vectors/",
     "tests/tools/test_check_source.py",
     "tests/tools/test_check_timeouts.py",
     "tests/test_areas.py",

@@ -171,7 +171,7 @@ def test_every_source_folder_has_an_init_file(top: str) -> None:
 def test_top_level_test_folders_are_named_after_a_source_package_or_a_known_suite() -> None:
     inside = [path.relative_to(ROOT / "tests") for path in PYTHON if path.is_relative_to(ROOT / "tests")]
     folders = {path.parts[0] for path in inside if len(path.parts) > 1}
-    others = {"benchmarks", "docker", "kubernetes", "docs", "tools", "vectors", "conformance", "simulation", "e2e", "network", "released"}
+    others = {"benchmarks", "docker", "kubernetes", "docs", "tools", "conformance", "simulation", "e2e", "network", "released"}
     assert folders <= {*PACKAGES, *others}
 
 

@@ -47,6 +47,11 @@ fi
 python -m shard.engine.native.loading install
 python -c 'import sys; from shard.engine.native.loading import preload_interpreter; sys.exit(preload_interpreter())'
 say "the interpreter gives the known answers"
+vectors=$(.venv/bin/python -c 'from tests.conformance.cases import EXPECTS_VECTORS, VECTORS; print(VECTORS if EXPECTS_VECTORS else "")')
+if [ -z "$vectors" ]; then
+    echo "SKIPPED the state tests: set TEST_VECTORS to the folder of the public test vectors"
+    exit 0
+fi
 [ $# -gt 0 ] || set -- eest_state_prague_fast eest_state_osaka_fast
 python -m tests.conformance "$@"
 python -m pytest -q -p no:cacheprovider tests/conformance/test_native.py

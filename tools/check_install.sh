@@ -70,7 +70,7 @@ check_forks() {
 }
 
 check_clone() {
-    local python
+    local python vectors
     python=$(find_python)
     git -c advice.detachedHead=false clone --quiet "$root" "$clone"
     CC=false CXX=false UV=$uv make --no-print-directory -C "$clone" up PYTHON="$python" \
@@ -81,9 +81,14 @@ check_clone() {
         .venv/bin/shardnet audit
         .venv/bin/shardnet down
         say "four nodes on $(.venv/bin/python -V) delivered a message between shards"
-        .venv/bin/python -m tests.conformance
     )
-    say "the conformance suites pass on Python 3.13"
+    vectors=$(.venv/bin/python -c 'from tests.conformance.cases import EXPECTS_VECTORS, VECTORS; print(VECTORS if EXPECTS_VECTORS else "")')
+    if [ -n "$vectors" ]; then
+        (cd "$clone" && TEST_VECTORS=$vectors .venv/bin/python -m tests.conformance)
+        say "the conformance suites pass on Python 3.13"
+    else
+        echo "SKIPPED the conformance suites: set TEST_VECTORS to the folder of the public test vectors"
+    fi
     check_forks
     say "plyvel and its forks read each other's data"
 }

@@ -17,14 +17,14 @@ from primitives.support.hash_backend import ETH_HASH_BACKEND
 # As in tests/conftest.py: before anything imports eth_hash.
 os.environ["ETH_HASH_BACKEND"] = ETH_HASH_BACKEND
 
-from tests.conformance.cases import Case, judge, load_exclusions
+from tests.conformance.cases import EXPECTS_VECTORS, NO_VECTORS, Case, judge, load_exclusions
 from tests.conformance.state import amsterdam_cases
-from tests.conformance.suites import SUITES, cases_of
+from tests.conformance.suites import SUITES, MissingSuite, cases_of
 from tests.shard.engine.state_tests import run, run_fast
 
 
 def main(wanted: list[str]) -> int:
-    """Return the exit code: 1 if a case fails or an excluded one passes, 2 for an unknown suite or folder."""
+    """Return the exit code: 1 if a case fails or an excluded one passes, 2 if a suite or folder is unknown, missing or empty."""
     if wanted[:1] == ["--amsterdam"]:
         if len(wanted) != 2 or next(amsterdam_cases(Path(wanted[1]), run), None) is None:
             print("--amsterdam needs one folder with state tests of Amsterdam, such as state_tests/for_amsterdam", file=sys.stderr)
@@ -35,7 +35,12 @@ def main(wanted: list[str]) -> int:
     if unknown:
         print(f"no such suite: {', '.join(unknown)}; there are {', '.join(SUITES)}", file=sys.stderr)
         return 2
-    return _run({suite: cases_of(suite) for suite in wanted or SUITES})
+    try:
+        suites = {suite: cases_of(suite) for suite in wanted or SUITES}
+    except MissingSuite as error:
+        print(error if EXPECTS_VECTORS else NO_VECTORS, file=sys.stderr)
+        return 2
+    return _run(suites)
 
 
 def _run(suites: Mapping[str, Iterable[Case]]) -> int:

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import os
 import tomllib
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
 
-VECTORS = Path(__file__).parents[1] / "vectors"
+VECTORS = Path(os.environ.get("TEST_VECTORS") or Path(__file__).parents[2] / "../shared/fixtures/vectors").resolve()
+EXPECTS_VECTORS = bool(os.environ.get("TEST_VECTORS")) or VECTORS.exists()
+"""True if missing vectors are a failure. A mistyped TEST_VECTORS must not skip the tests."""
+NO_VECTORS = "the public test vectors are missing: set TEST_VECTORS to their folder (docs/contributing/testing.md#public-vectors)"
 EXCLUSIONS = Path(__file__).parent / "exclusions.toml"
 
 

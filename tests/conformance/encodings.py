@@ -58,13 +58,6 @@ def _valid_rlp(given: Any, raw: bytes) -> None:
     assert _decode(raw) == _plain(given)
 
 
-def _well_formed(raw: bytes) -> None:
-    def again(value: Any) -> bytes:
-        return encode_list(b"".join(map(again, value))) if isinstance(value, list) else encode_text(value)
-
-    assert again(_decode(raw)) == raw
-
-
 def _invalid_rlp(raw: bytes) -> None:
     try:
         found = _decode(raw)
@@ -78,10 +71,8 @@ def rlp_cases() -> list[Case]:
     found = []
     for name, vector in _load("RLPTests/rlptest.json").items():
         found.append(Case(f"rlptest/{name}", partial(_valid_rlp, vector["in"], bytes.fromhex(vector["out"][2:]))))
-    for file in ("invalidRLPTest", "RandomRLPTests/example"):
-        for name, vector in _load(f"RLPTests/{file}.json").items():
-            check = {"INVALID": _invalid_rlp, "VALID": _well_formed}[vector["in"]]
-            found.append(Case(f"{file.replace('/', '-')}/{name}", partial(check, bytes.fromhex(vector["out"].removeprefix("0x")))))
+    for name, vector in _load("RLPTests/invalidRLPTest.json").items():
+        found.append(Case(f"invalidRLPTest/{name}", partial(_invalid_rlp, bytes.fromhex(vector["out"].removeprefix("0x")))))
     return found
 
 

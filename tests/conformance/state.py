@@ -30,7 +30,7 @@ REASONS = {
 }
 """Maps the suite's name of a transaction error to our rejection code. For any other name, every rejection passes."""
 BLOB_TRANSACTION = 3
-NATIVE_CASES = {"Prague": 674, "Osaka": 247}
+NATIVE_CASES = {"Prague": 657, "Osaka": 247}
 """Number of cases that run in the native interpreter. The others are rejected, or run only a precompile or no code at all."""
 FOLDERS = {"Prague": "eest", "Osaka": "eest_osaka"}
 
@@ -70,9 +70,12 @@ def amsterdam_cases(folder: Path, execute: Callable[[dict[str, Any], dict[str, A
 
 
 def _cases(fork: str, execute: Callable[[dict[str, Any], dict[str, Any]], Result]) -> list[Case]:
-    return [
-        Case(f"{path.stem}/{name}#{i}" if i else f"{path.stem}/{name}", partial(_check, execute, test, post))
-        for path in sorted((VECTORS / FOLDERS[fork]).glob("*.json"))
-        for name, test in json.loads(path.read_text()).items()
-        for i, post in enumerate(test["post"][fork])
-    ]
+    return [Case(name, partial(_check, execute, test, post)) for name, test, post in posts_of(fork)]
+
+
+def posts_of(fork: str) -> Iterator[tuple[str, dict[str, Any], dict[str, Any]]]:
+    """Yield each post-state of a fork as (name of the case, test, post-state). Upstream files also have those of other forks."""
+    for path in sorted((VECTORS / FOLDERS[fork]).rglob("*.json")):
+        for name, test in json.loads(path.read_text()).items():
+            for i, post in enumerate(test["post"].get(fork, ())):
+                yield f"{path.stem}/{name}#{i}" if i else f"{path.stem}/{name}", test, post

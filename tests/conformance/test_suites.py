@@ -3,9 +3,21 @@
 import pytest
 
 from tests.conformance.cases import judge, load_exclusions
-from tests.conformance.suites import SUITES, cases_of
+from tests.conformance.suites import SUITES, MissingSuite, cases_of
+from tests.needs import NEEDS_VECTORS
 
-GROUPS = [(suite, group) for suite in SUITES for group in dict.fromkeys(case.group for case in cases_of(suite))]
+pytestmark = NEEDS_VECTORS
+
+
+def groups_of(suite: str) -> list[str]:
+    """Return the names of a suite's groups. A missing suite gets one, so that it fails as a test and does not stop the collection."""
+    try:
+        return list(dict.fromkeys(case.group for case in cases_of(suite)))
+    except MissingSuite:
+        return ["missing"]
+
+
+GROUPS = [(suite, group) for suite in SUITES for group in groups_of(suite)]
 
 
 @pytest.mark.parametrize(("suite", "group"), GROUPS, ids=[f"{suite}-{group}" for suite, group in GROUPS])

@@ -35,10 +35,9 @@ def test_line_end_settings_change_no_kind_of_file(setting: str, tmp_path: Path) 
     assert [name for name, blob, found in zip(names, blobs, written, strict=True) if blob != found] == []
 
 
-@pytest.mark.parametrize("path", ["tests/vectors/new/case.json", "tests/released/data/new.txt"])
-def test_recorded_data_is_added_with_its_own_line_ends(path: str) -> None:
+def test_recorded_data_is_added_with_its_own_line_ends() -> None:
     words = "-c", "core.autocrlf=true", "hash-object", "--stdin"
-    assert git(*words, "--path", path, given="a\r\n") == git(*words, "--no-filters", given="a\r\n")
+    assert git(*words, "--path", "tests/released/data/new.txt", given="a\r\n") == git(*words, "--no-filters", given="a\r\n")
 
 
 def test_git_ignores_secrets_in_any_folder_and_no_tracked_file() -> None:

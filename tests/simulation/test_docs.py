@@ -13,7 +13,7 @@ from shardnet.simulator.drawn import EPOCHS, REAL_EVERY_SEEDS
 from shardnet.simulator.faults import FAULTS
 
 DOCS = Path(__file__).parents[2] / "docs"
-TEXT = (DOCS / "contributing/testing.md").read_text()
+TEXT = (DOCS / "contributing/long-runs.md").read_text()
 GUIDE = (DOCS / "guide/simulating.md").read_text()
 
 

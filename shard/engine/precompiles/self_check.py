@@ -12,13 +12,13 @@ from shard.engine.precompiles import BY_FORK
 PRECOMPILES = BY_FORK[FORKS[-1]]
 """The precompiles to check: those of the newest fork. Older forks use no additional native code."""
 P256_SIGNATURE = bytes.fromhex(
-    "af2bdbe1aa9b6ec1e2ade1d694f41fc71a831d0268e9891562113d8a62add1bf"
-    "efd48b2aacb6a8fd1140dd9cd45e81d69d2c877b56aaf991c34d0ea84eaf3716"
-    "f7cb1c942d657c41d436c7a1b6e29f65f3e900dbb9aff4064dc4ab2f843acda8"
-    "60fed4ba255a9d31c961eb74c6356d68c049b8923b61fa6ce669622e60f29fb6"
-    "7903fe1008b8bc99a41ae9e95628bc64f2f1b20c2d7e9f5177a3c294d4462299"
+    "ebd7b19d36dc3c7d6ce7377453dee4ef5d5316578185a8a26b4335f711e64bb9"
+    "e62edf045dffd6e3eb9fb960a05bba1286a1dfbfe00424a66af069b92652978b"
+    "8e79dbd2f21fdaa128595170f213c2e8c09a0196e4b95397c35653de187abd34"
+    "29a3b4e28bb587505b6cb6443530c5be148ab5561350d3b5842ce2976a9f3f16"
+    "57d59f4e03465d2f20432bbd9cd60b52ef1ba38efaa6fa5f25a1efb6a1fd65d1"
 )
-"""A valid input of the P-256 precompile: the SHA-256 of "sample", its signature and the public key from RFC 6979, section A.2.5."""
+"""A valid input of the P-256 precompile: the SHA-256 of "shardnet", its signature, and the public half of a discarded key."""
 
 
 def _words(*numbers: int) -> bytes:

@@ -1,9 +1,10 @@
-"""Results against the schemas of the Ethereum execution API specification (tests/vectors/execution-apis)."""
+"""Results against the schemas of the Ethereum execution API specification."""
 
 import pytest
 
 from shard.transactions import decode_transaction
 from tests.conformance.rpc.schema import problems
+from tests.needs import NEEDS_VECTORS
 from tests.node.rpc.fake import ALICE, SIGNED, Client
 
 
@@ -44,22 +45,26 @@ CALLS = [
 ]
 
 
+@NEEDS_VECTORS
 @pytest.mark.parametrize(("method", "params", "schema"), CALLS, ids=[f"{i}-{call[0]}" for i, call in enumerate(CALLS)])
 async def test_result_matches_the_specification_schema(method, params, schema):
     assert problems(await Client().result(method, *params), schema) == []
 
 
+@NEEDS_VECTORS
 async def test_syncing_result_matches_the_specification_schema():
     client = Client()
     client.node.ready = False
     assert problems(await client.result("eth_syncing"), ref("SyncingStatus")) == []
 
 
+@NEEDS_VECTORS
 async def test_block_receipts_other_than_deliveries_match_the_specification_schema():
     _, *receipts = await Client().result("eth_getBlockReceipts", "0x5")
     assert problems(receipts, {"type": "array", "items": ref("ReceiptInfo")}) == []
 
 
+@NEEDS_VECTORS
 async def test_full_block_without_deliveries_matches_the_specification_schema():
     block = await Client().result("eth_getBlockByNumber", "0x5", True)
     del block["transactions"][0]
@@ -67,7 +72,10 @@ async def test_full_block_without_deliveries_matches_the_specification_schema():
 
 
 def test_schema_checker_reports_missing_extra_and_malformed_fields():
+    quantity = {"type": "string", "pattern": "^0x(0|[1-9a-f][0-9a-f]*)$"}
+    fields = {"transactionHash": {}, "logIndex": quantity, "topics": {"type": "array", "items": {"type": "string"}}}
+    schema = {"required": ["transactionHash"], "additionalProperties": False, "properties": fields}
     log = {"transactionHash": "0x" + "00" * 32}
-    assert problems(log, ref("Log")) == []
+    assert problems(log, schema) == []
     for wrong in ({}, log | {"more": 1}, log | {"logIndex": "0x01"}, log | {"topics": "0x"}, log | {"topics": [5]}):
-        assert problems(wrong, ref("Log"))
+        assert problems(wrong, schema)

@@ -1,38 +1,40 @@
 """Well-known deployment transactions have no chain id. From version 2, the rules accept a fixed list of them."""
 
-from pathlib import Path
-
 import pytest
+import rlp
 
 from primitives.blocks import ShardBlock
 from primitives.genesis import GenesisAccount
+from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.rules import VERSIONS
 from shard.transactions import decode_transaction, recover_sender
+from shard.transactions.rlp import creation_address
 from tests.shard.executor.support import COINBASE, build, make_executor, make_genesis, reference, without_time
 
-RAW = bytes.fromhex((Path(__file__).parents[2] / "vectors" / "presigned" / "erc1820.txt").read_text().strip()[2:])
-REGISTRY = bytes.fromhex("1820a4b7618bde71dce8cdc73aab6c95905fad24")
+RAW = rlp.encode([0, 10**11, 100_000, b"", 0, bytes.fromhex("60015ff3"), 27, b"\x22" * 32, b"\x33" * 32])
+"""Creates a contract of one byte. As in the well-known deployments, the signature is made up, so nobody has the sender's key."""
+CREATED = creation_address(recover_sender(decode_transaction(RAW)), 0)
 
 
-def funded(**parameters):
-    genesis = make_genesis(**parameters)
-    sender = GenesisAccount(address=recover_sender(decode_transaction(RAW)), balance=10**17)
-    return genesis.model_copy(update={"accounts": (*genesis.accounts, sender)})
-
-
-@pytest.fixture(params=VERSIONS)
-def built(request):
-    genesis = funded(rules_version=request.param, rules_draft=VERSIONS[request.param].draft)
-    executor = make_executor(genesis)
-    return request.param, build(executor, [(RAW, recover_sender(decode_transaction(RAW)))]), make_executor(genesis)
-
-
-def test_erc_1820_registry_can_be_deployed_only_from_rules_version_2(built):
-    version, block, follower = built
-    assert len(ShardBlock.decode(block.block).transactions) == (version >= 2)
-    result = follower.execute(block.block, reference(), COINBASE, {})
-    assert without_time(result) == without_time(block.result)
+def deploys(raw, contract, version):
+    """Return whether a proposer includes the transaction. A follower must agree, and have the contract exactly then."""
+    sender = recover_sender(decode_transaction(raw))
+    genesis = make_genesis(rules_version=version, rules_draft=VERSIONS[version].draft)
+    genesis = genesis.model_copy(update={"accounts": (*genesis.accounts, GenesisAccount(address=sender, balance=10**17))})
+    built = build(make_executor(genesis), [(raw, sender)])
+    follower = make_executor(genesis)
+    result = follower.execute(built.block, reference(), COINBASE, {})
+    assert without_time(result) == without_time(built.result)
     follower.finalize(result.hash)
-    root = ShardHeader.decode(ShardBlock.decode(block.block).header).state_root
-    assert bool(follower.engine.code(root, REGISTRY)) == (version >= 2)
+    block = ShardBlock.decode(built.block)
+    assert bool(follower.engine.code(ShardHeader.decode(block.header).state_root, contract)) == bool(block.transactions)
+    return bool(block.transactions)
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+def test_deployment_without_chain_id_runs_only_if_the_rules_list_it(version, monkeypatch):
+    assert bool(VERSIONS[version].presigned) == (version >= 2)
+    assert not deploys(RAW, CREATED, version)
+    monkeypatch.setitem(VERSIONS, version, VERSIONS[version]._replace(presigned=frozenset({keccak256(RAW)})))
+    assert deploys(RAW, CREATED, version)

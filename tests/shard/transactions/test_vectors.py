@@ -1,10 +1,16 @@
-"""Public transaction vectors whose result differs under this network's rules. tests/conformance runs all the others."""
+"""Public transaction vectors whose result differs under this network's rules. tests/conformance runs all the others.
+
+test_checks.py checks the same rules on transactions of our own.
+"""
 
 import pytest
 
 from primitives.errors import InvalidTransaction, TransactionReason
 from shard.transactions import check_stateless, decode_transaction
 from tests.conformance.transactions import MAINNET, accept, expected, vectors
+from tests.needs import NEEDS_VECTORS
+
+pytestmark = NEEDS_VECTORS
 
 
 def test_pre_prague_test_vector_is_rejected_for_gas_below_the_calldata_floor() -> None:

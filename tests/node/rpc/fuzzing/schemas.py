@@ -1,38 +1,35 @@
-"""The parameters of every method as JSON Schema, taken from the specification where it defines the method."""
+"""The parameters of every method as JSON Schema."""
 
 from __future__ import annotations
 
-from functools import cache
-from typing import Any
-
-import yaml
-
 from node.rpc.methods.registry import ALIASES
-from tests.conformance.rpc.schema import SOURCES, schemas
+from tests.node.rpc.fuzzing.shapes import (
+    ADDRESS,
+    BLOCK,
+    DATA,
+    FLAG,
+    HASH,
+    HEIGHT,
+    LOG_FILTER,
+    LOG_QUERY,
+    SIMULATION,
+    SLOT,
+    STATE_OVERRIDES,
+    TRACE_OPTIONS,
+    TRANSACTION,
+    UINT,
+    Schema,
+    list_of,
+    map_of,
+)
 
-Schema = dict[str, Any]
-
-
-def _ref(name: str) -> Schema:
-    return {"$ref": f"#/components/schemas/{name}"}
-
-
-ADDRESS, HASH, UINT, BLOCK, DATA = _ref("address"), _ref("hash32"), _ref("uint"), _ref("BlockNumberOrTagOrHash"), _ref("bytes")
 SHARD: Schema = {"type": "integer", "minimum": 0, "maximum": 3}
 COUNT: Schema = {"type": "integer", "minimum": 0, "maximum": 2000}
-HEIGHT: Schema = {"oneOf": [_ref("BlockNumberOrTag"), {"type": "integer"}]}
 TRACE_TYPES: Schema = {"type": "array", "items": {"enum": ["trace", "stateDiff", "vmTrace"]}}
-LOG_FILTER: Schema = {
-    "type": "object",
-    "properties": {
-        "address": {"oneOf": [ADDRESS, {"type": "array", "items": ADDRESS}]},
-        "topics": {"type": "array", "items": {"oneOf": [HASH, {"type": "null"}]}},
-    },
-}
 TOPIC: Schema = {
     "oneOf": [{"enum": ["newHeads", "logs", "newPendingTransactions", "syncing", "finalized", "receipts"]}, {"type": "string"}]
 }
-OURS: dict[str, list[Schema]] = {
+PARAMETERS: dict[str, list[Schema]] = {
     "rpc_modules": [],
     "rpc.discover": [],
     "web3_clientVersion": [],
@@ -42,14 +39,14 @@ OURS: dict[str, list[Schema]] = {
     "shard_getNetwork": [],
     "shard_getBalances": [ADDRESS, BLOCK],
     "shard_getSupply": [],
-    "shard_findUsers": [{"type": "array", "items": ADDRESS}, {"oneOf": [HASH, {"type": "null"}]}],
+    "shard_findUsers": [list_of(ADDRESS), {"oneOf": [HASH, {"type": "null"}]}],
     "shard_getAccountsPage": [HEIGHT, {"oneOf": [HASH, {"type": "null"}]}, COUNT],
     "shard_getLoad": [],
     "shard_getAffinity": [{"oneOf": [ADDRESS, {"type": "null"}]}],
     "shard_advisePlacement": [],
-    "shard_chooseShard": [ADDRESS, {"type": "array", "items": ADDRESS}],
+    "shard_chooseShard": [ADDRESS, list_of(ADDRESS)],
     "shard_locate": [ADDRESS],
-    "shard_buildMove": [{"type": "array", "items": ADDRESS}, {"type": "array", "items": ADDRESS}, SHARD],
+    "shard_buildMove": [list_of(ADDRESS), list_of(ADDRESS), SHARD],
     "shard_getMove": [HASH],
     "shard_getRevenue": [{"type": "string"}, UINT],
     "shard_getRecordedLoad": [UINT, COUNT],
@@ -59,7 +56,7 @@ OURS: dict[str, list[Schema]] = {
     "shard_buildTransfer": [SHARD, ADDRESS, UINT, UINT],
     "shard_buildCall": [SHARD, ADDRESS, UINT, DATA, UINT, UINT, ADDRESS, ADDRESS],
     "shard_getReceiptProof": [HASH],
-    "shard_simulateTransaction": [_ref("GenericTransaction")],
+    "shard_simulateTransaction": [TRANSACTION],
     "beacon_getHead": [],
     "beacon_getBlock": [{"oneOf": [HEIGHT, HASH]}],
     "beacon_getValidators": [],
@@ -82,15 +79,15 @@ OURS: dict[str, list[Schema]] = {
     "dev_revert": [UINT],
     "dev_mine": [COUNT, COUNT],
     "dev_settle": [],
-    "dev_holdMessages": [{"type": "boolean"}],
+    "dev_holdMessages": [FLAG],
     "dev_heldMessages": [],
     "dev_deliverMessage": [SHARD, SHARD],
     "eth_sendRawTransactionSync": [DATA, COUNT],
     "anvil_mine": [COUNT, COUNT],
     "hardhat_metadata": [],
     "dev_jumpEpoch": [],
-    "dev_setAutomine": [{"type": "boolean"}],
-    "evm_setAutomine": [{"type": "boolean"}],
+    "dev_setAutomine": [FLAG],
+    "evm_setAutomine": [FLAG],
     "dev_getAutomine": [],
     "dev_setIntervalMining": [COUNT],
     "evm_setIntervalMining": [COUNT],
@@ -110,8 +107,8 @@ OURS: dict[str, list[Schema]] = {
     "evm_mine": [UINT],
     "anvil_rollback": [COUNT],
     "anvil_reorg": [COUNT, {"type": "array"}],
-    "eth_sendUnsignedTransaction": [_ref("GenericTransaction")],
-    "eth_sendTransactionSync": [_ref("GenericTransaction")],
+    "eth_sendUnsignedTransaction": [TRANSACTION],
+    "eth_sendTransactionSync": [TRANSACTION],
     "evm_mine_detailed": [UINT],
     "anvil_setTime": [UINT],
     "anvil_setBlockTimestampInterval": [COUNT],
@@ -122,8 +119,8 @@ OURS: dict[str, list[Schema]] = {
     "anvil_setERC20Allowance": [ADDRESS, ADDRESS, ADDRESS, UINT],
     "anvil_dropAllTransactions": [],
     "anvil_removePoolTransactions": [ADDRESS],
-    "anvil_setLoggingEnabled": [{"type": "boolean"}],
-    "hardhat_setLoggingEnabled": [{"type": "boolean"}],
+    "anvil_setLoggingEnabled": [FLAG],
+    "hardhat_setLoggingEnabled": [FLAG],
     "anvil_setMinGasPrice": [UINT],
     "anvil_enableTraces": [],
     "hardhat_addCompilationResult": [{"type": "string"}, {"type": "object"}, {"type": "object"}],
@@ -133,8 +130,8 @@ OURS: dict[str, list[Schema]] = {
     "dev_setStorageAt": [ADDRESS, UINT, HASH],
     "dev_impersonateAccount": [ADDRESS],
     "dev_stopImpersonatingAccount": [ADDRESS],
-    "dev_autoImpersonateAccount": [{"type": "boolean"}],
-    "eth_sendTransaction": [_ref("GenericTransaction")],
+    "dev_autoImpersonateAccount": [FLAG],
+    "eth_sendTransaction": [TRANSACTION],
     "shard_subscribe": [TOPIC, LOG_FILTER],
     "shard_unsubscribe": [UINT],
     "eth_subscribe": [TOPIC, LOG_FILTER],
@@ -168,45 +165,67 @@ OURS: dict[str, list[Schema]] = {
     "ots_getContractCreator": [ADDRESS],
     "trace_transaction": [HASH],
     "trace_block": [BLOCK],
-    "trace_filter": [
-        {"type": "object", "properties": {"fromBlock": HEIGHT, "toAddress": {"type": "array", "items": ADDRESS}, "count": COUNT}}
-    ],
-    "trace_call": [_ref("GenericTransaction"), TRACE_TYPES, BLOCK],
+    "trace_filter": [{"type": "object", "properties": {"fromBlock": HEIGHT, "toAddress": list_of(ADDRESS), "count": COUNT}}],
+    "trace_call": [TRANSACTION, TRACE_TYPES, BLOCK],
     "trace_replayTransaction": [HASH, TRACE_TYPES],
     "trace_replayBlockTransactions": [BLOCK, TRACE_TYPES],
     "erigon_getHeaderByNumber": [HEIGHT],
-    "debug_traceCall": [
-        _ref("GenericTransaction"),
-        BLOCK,
-        {
-            "type": "object",
-            "properties": {
-                "tracer": {"enum": ["callTracer", "prestateTracer", "noTracer"]},
-                "tracerConfig": {
-                    "type": "object",
-                    "properties": {"onlyTopCall": {"type": "boolean"}, "withLog": {"type": "boolean"}, "diffMode": {"type": "boolean"}},
-                },
-                "disableStack": {"type": "boolean"},
-                "enableMemory": {"type": "boolean"},
-                "limit": {"type": "integer"},
-            },
-        },
-    ],
+    "debug_traceCall": [TRANSACTION, BLOCK, TRACE_OPTIONS],
+    "debug_getBadBlocks": [],
+    "debug_getRawBlock": [HEIGHT],
+    "debug_getRawBlockAccessList": [HEIGHT],
+    "debug_getRawHeader": [HEIGHT],
+    "debug_getRawReceipts": [HEIGHT],
+    "debug_getRawTransaction": [HASH],
+    "debug_traceBlockByHash": [HASH, TRACE_OPTIONS],
+    "debug_traceBlockByNumber": [HEIGHT, TRACE_OPTIONS],
+    "debug_traceTransaction": [HASH, TRACE_OPTIONS],
+    "eth_accounts": [],
+    "eth_baseFee": [],
+    "eth_blobBaseFee": [],
+    "eth_blockNumber": [],
+    "eth_call": [TRANSACTION, BLOCK, STATE_OVERRIDES],
+    "eth_capabilities": [],
+    "eth_chainId": [],
+    "eth_coinbase": [],
+    "eth_config": [],
+    "eth_createAccessList": [TRANSACTION, BLOCK],
+    "eth_estimateGas": [TRANSACTION, BLOCK, STATE_OVERRIDES],
+    "eth_feeHistory": [UINT, HEIGHT, list_of({"type": "number", "maximum": 100})],
+    "eth_fillTransaction": [TRANSACTION],
+    "eth_gasPrice": [],
+    "eth_getBalance": [ADDRESS, BLOCK],
+    "eth_getBlockAccessList": [BLOCK],
+    "eth_getBlockByHash": [HASH, FLAG],
+    "eth_getBlockByNumber": [HEIGHT, FLAG],
+    "eth_getBlockReceipts": [BLOCK],
+    "eth_getBlockTransactionCountByHash": [HASH],
+    "eth_getBlockTransactionCountByNumber": [HEIGHT],
+    "eth_getCode": [ADDRESS, BLOCK],
+    "eth_getFilterChanges": [UINT],
+    "eth_getFilterLogs": [UINT],
+    "eth_getLogs": [LOG_QUERY],
+    "eth_getProof": [ADDRESS, list_of(SLOT), BLOCK],
+    "eth_getStorageAt": [ADDRESS, SLOT, BLOCK],
+    "eth_getStorageValues": [map_of(ADDRESS, list_of(SLOT)), BLOCK],
+    "eth_getTransactionByBlockHashAndIndex": [HASH, UINT],
+    "eth_getTransactionByBlockNumberAndIndex": [HEIGHT, UINT],
+    "eth_getTransactionByHash": [HASH],
+    "eth_getTransactionCount": [ADDRESS, BLOCK],
+    "eth_getTransactionReceipt": [HASH],
+    "eth_maxPriorityFeePerGas": [],
+    "eth_newBlockFilter": [],
+    "eth_newFilter": [LOG_QUERY],
+    "eth_newPendingTransactionFilter": [],
+    "eth_sendRawTransaction": [DATA],
+    "eth_sign": [ADDRESS, DATA],
+    "eth_signTransaction": [TRANSACTION],
+    "eth_simulateV1": [SIMULATION, BLOCK],
+    "eth_syncing": [],
+    "eth_uninstallFilter": [UINT],
+    "net_version": [],
+    "txpool_content": [],
+    "txpool_contentFrom": [ADDRESS],
+    "txpool_status": [],
 }
-"""Schemas of the methods that the specification does not define."""
-
-
-@cache
-def parameters() -> dict[str, list[Schema]]:
-    """Return the parameter schemas of each method."""
-    files = [file for folder in ("eth", "debug", "txpool") for file in sorted((SOURCES / folder).glob("*.yaml"))]
-    methods = [method for file in files for method in yaml.safe_load(file.read_text())]
-    ours = OURS | {alias: OURS[name] for alias, name in ALIASES.items()}
-    return ours | {method["name"]: [parameter["schema"] for parameter in method["params"]] for method in methods}
-
-
-def resolve(schema: Schema) -> Schema:
-    """Follow `$ref` and return the schema that it points to."""
-    while "$ref" in schema:
-        schema = schemas()[schema["$ref"].rpartition("/")[2]]
-    return schema
+PARAMETERS |= {alias: PARAMETERS[name] for alias, name in ALIASES.items()}

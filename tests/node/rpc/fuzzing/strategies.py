@@ -7,36 +7,19 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from tests.node.rpc.fuzzing.schemas import Schema, parameters, resolve
+from tests.node.rpc.fuzzing.chain import BLOCKS, history
+from tests.node.rpc.fuzzing.schemas import PARAMETERS
+from tests.node.rpc.fuzzing.shapes import TAG, Schema
 
-DEPTH_MAX = 8
-"""The deepest nesting of schemas."""
-KNOWN = [
-    "0x7dcd17433742f4c0ca53122ab541d0ba67fc27df",
-    "0x9344b07175800259691961298ca11c824e65032d",
-    "0xeda8645ba6948855e3b3cd596bbb07596d59c603",
-    "0x0ee3ab1371c93e7c0c281cc0c2107cdebc8b1930",
-    "0x0000000000000000000000000000000000000004",
-    "0x0000000000000000000000000000000000000009",
-    "0xc1d605c6612a5fe84dc95810030bfe5b1d327652b381bc695e28f50d13b2b09e",
-    "0x99f7e58af4dd2735931a3262705fbe57ea2fcc79497668f74309cdeaf37cc223",
-    "0x80e911b62f552f563a2544dfef5eb39ec8863d9082c998ca6b657f76e19de38e",
-    "0xe4165d5a6e4d31469f4a9354c30bffec633a640940b40bc0bc1ae86d1b391643",
-    "latest",
-    "earliest",
-    "pending",
-    "safe",
-    "finalized",
-    "0x0",
-    "0x1",
-    "0x2d",
-    "0x2f",
-    "0x30",
-    "0xffffffffffffffff",
-    "0x" + "f" * 64,
-]
-"""Accounts, transactions, blocks and numbers that the chain of the tests has, and some that are just beyond."""
-TEXT = st.one_of(st.sampled_from(KNOWN), st.text(max_size=40), st.from_regex(r"\A0x[0-9a-fA-F]{0,80}\Z"), st.just("0x" + "00" * 5000))
+
+def _known() -> list[str]:
+    """Return accounts, transactions, blocks and numbers that the chain has, and some that are just beyond."""
+    precompiles = [f"0x{number:040x}" for number in (4, 9)]
+    return [*history().names, *precompiles, *TAG["enum"], *map(hex, (0, 1, BLOCKS - 2, BLOCKS, BLOCKS + 1, 2**64 - 1, 2**256 - 1))]
+
+
+KNOWN = st.deferred(lambda: st.sampled_from(_known()))
+TEXT = st.one_of(KNOWN, st.text(max_size=40), st.from_regex(r"\A0x[0-9a-fA-F]{0,80}\Z"), st.just("0x" + "00" * 5000))
 NUMBERS = st.one_of(
     st.integers(-2, 100),
     st.sampled_from([2**31, 2**53 + 1, 2**64, 2**256, -(2**63), 10**40]),
@@ -49,29 +32,23 @@ ANYTHING = st.recursive(
 )
 
 
-def fitting(schema: Schema, depth: int = 0) -> st.SearchStrategy[Any]:
+def fitting(schema: Schema) -> st.SearchStrategy[Any]:
     """Return a strategy for values that fit the schema, with occasional ones that do not."""
-    schema = resolve(schema)
-    if depth > DEPTH_MAX:
-        return ANYTHING
-    choices = schema.get("oneOf") or schema.get("anyOf")
-    if choices:
-        return st.one_of([fitting(choice, depth + 1) for choice in choices])
-    if "allOf" in schema:
-        return fitting({"type": "object"} | {k: v for part in schema["allOf"] for k, v in resolve(part).items()}, depth + 1)
+    if "oneOf" in schema:
+        return st.one_of([fitting(choice) for choice in schema["oneOf"]])
     if "enum" in schema:
         return st.sampled_from(schema["enum"])
-    return _of_type(schema, depth)
+    return _of_type(schema)
 
 
-def _of_type(schema: Schema, depth: int) -> st.SearchStrategy[Any]:
+def _of_type(schema: Schema) -> st.SearchStrategy[Any]:
     match schema.get("type"):
         case "object":
-            return _object(schema, depth)
+            return _object(schema)
         case "array":
-            return st.lists(_now_and_then_wrong(schema.get("items", {}), depth), max_size=4)
+            return st.lists(_now_and_then_wrong(schema.get("items", {})), max_size=4)
         case "string":
-            known = [value for value in KNOWN if "pattern" not in schema or _fits(schema["pattern"], value)]
+            known = [value for value in _known() if "pattern" not in schema or _fits(schema["pattern"], value)]
             made = st.from_regex(schema["pattern"]) if "pattern" in schema else TEXT
             return st.one_of(st.sampled_from(known), made) if known else made
         case "boolean":
@@ -87,25 +64,25 @@ def _fits(pattern: str, value: str) -> bool:
     return re.search(pattern, value) is not None
 
 
-def _object(schema: Schema, depth: int) -> st.SearchStrategy[Any]:
-    properties = {name: _now_and_then_wrong(part, depth) for name, part in schema.get("properties", {}).items()}
+def _object(schema: Schema) -> st.SearchStrategy[Any]:
+    properties = {name: _now_and_then_wrong(part) for name, part in schema.get("properties", {}).items()}
     required = {name: properties.pop(name) for name in schema.get("required", []) if name in properties}
     others = schema.get("additionalProperties")
     fixed = st.fixed_dictionaries(required, optional=properties)
     if isinstance(others, dict):
-        free = st.dictionaries(st.sampled_from(KNOWN), _now_and_then_wrong(others, depth), max_size=3)
+        free = st.dictionaries(fitting(schema["propertyNames"]), _now_and_then_wrong(others), max_size=3)
         return st.builds(lambda one, two: two | one, fixed, free)
     return fixed
 
 
-def _now_and_then_wrong(schema: Schema, depth: int) -> st.SearchStrategy[Any]:
-    right = fitting(schema, depth + 1)
+def _now_and_then_wrong(schema: Schema) -> st.SearchStrategy[Any]:
+    right = fitting(schema)
     return st.integers(0, 15).flatmap(lambda dice: ANYTHING if dice == 0 else right)
 
 
 def arguments(method: str) -> st.SearchStrategy[Any]:
     """Return a strategy for the `params` of a call to `method`."""
-    parts = [_now_and_then_wrong(schema, 0) for schema in parameters()[method]]
+    parts = [_now_and_then_wrong(schema) for schema in PARAMETERS[method]]
     whole = st.tuples(*parts).map(list)
     shorter = st.builds(lambda values, count: values[:count], whole, st.integers(0, len(parts)))
     return st.one_of(whole, whole, whole, shorter, st.lists(ANYTHING, max_size=len(parts) + 1), ANYTHING)

@@ -13,16 +13,17 @@ from node.rpc.errors import CODES, INTERNAL
 from node.rpc.limits import RESPONSE_BYTES_MAX
 from node.rpc.methods.registry import SHARD
 from tests.conformance.rpc.node import serve
-from tests.conformance.rpc.schema import SOURCES
 from tests.node.clocks import run_on_stopped_clock
 from tests.node.rpc.fake import Client
 from tests.node.rpc.fuzzing.fixed_arguments import fixed_calls
-from tests.node.rpc.fuzzing.schemas import parameters
+from tests.node.rpc.fuzzing.schemas import PARAMETERS
 from tests.node.rpc.fuzzing.strategies import ANYTHING, arguments
 from tests.node.rpc.test_error_table import real_node
 
 EXAMPLES = int(os.environ.get("FUZZ_EXAMPLES", "6"))
-"""The number of batches per method."""
+"""The number of batches per method in the release suite."""
+GATE_EXAMPLES = 2
+"""Hypothesis starts with the simplest batch, so only the second one is drawn."""
 CALLS_MAX = 8
 """The most calls per batch."""
 
@@ -62,31 +63,36 @@ def ask(node: AbstractAsyncContextManager[Client], method: str, calls: list[Any]
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("examples", [GATE_EXAMPLES, pytest.param(EXAMPLES, marks=pytest.mark.release)], ids=["few", "many"])
 @pytest.mark.parametrize("method", sorted(SHARD))
-def test_generated_arguments_always_get_a_well_formed_response(specification_chain: Any, method: str) -> None:
-    @settings(max_examples=EXAMPLES, suppress_health_check=list(HealthCheck), deadline=None)
+def test_generated_arguments_always_get_a_well_formed_response(chain: Any, method: str, examples: int) -> None:
+    @settings(max_examples=examples, suppress_health_check=list(HealthCheck), deadline=None)
     @given(st.lists(arguments(method), min_size=1, max_size=CALLS_MAX))
     def batch(calls: list[Any]) -> None:
-        ask(serve(*specification_chain), method, calls)
+        ask(serve(*chain), method, calls)
 
     batch()
-    # The specification's chain has history, but only a real backend has a beacon chain and a second shard.
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("method", sorted(SHARD))
+def test_fixed_arguments_always_get_a_well_formed_response(method: str) -> None:
+    """The fuzzer's chain has history, but only a real backend has a beacon chain and a second shard."""
     for path in ("/", "/beacon"):
         ask(real_node(), method, fixed_calls(method), path)
 
 
 def test_every_method_has_a_schema() -> None:
-    assert SOURCES.is_dir()
-    assert SHARD.keys() <= parameters().keys()
-    short = {name: (len(parameters()[name]), m.required + m.optional) for name, m in SHARD.items() if len(parameters()[name]) < m.required}
+    assert SHARD.keys() <= PARAMETERS.keys()
+    short = {name: (len(PARAMETERS[name]), m.required + m.optional) for name, m in SHARD.items() if len(PARAMETERS[name]) < m.required}
     assert not short
 
 
 @settings(max_examples=EXAMPLES * 20, suppress_health_check=list(HealthCheck), deadline=None)
 @given(ANYTHING)
-def test_arbitrary_json_gets_a_documented_error(specification_chain: Any, body: Any) -> None:
+def test_arbitrary_json_gets_a_documented_error(chain: Any, body: Any) -> None:
     async def run() -> None:
-        async with serve(*specification_chain) as client:
+        async with serve(*chain) as client:
             answer = await client.post(json.dumps(body).encode())
             assert answer.status == 200
             for part in answer.json if isinstance(answer.json, list) else [answer.json]:

@@ -11,6 +11,7 @@ import sys
 import time
 from collections.abc import Iterable
 
+from tests.conformance.cases import NO_VECTORS
 from tests.shard.engine.ethereumjs.comparison import PACKAGE, Case, started_oracle
 from tests.shard.engine.ethereumjs.programs import random_case
 from tests.shard.engine.ethereumjs.vectors import state_test_cases, with_reservoir
@@ -32,6 +33,8 @@ def main() -> int:
         parser.error("ethereumjs is not installed: run make clients")
     parts = {}
     if not arguments.no_state_tests:
+        if next(state_test_cases(), None) is None:
+            parser.error(f"{NO_VECTORS}, or pass --no-state-tests")
         parts["state tests"] = state_test_cases
         parts["state tests with a reservoir"] = lambda: filter(None, map(with_reservoir, state_test_cases()))
     if arguments.seconds:

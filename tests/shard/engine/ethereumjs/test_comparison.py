@@ -6,6 +6,7 @@ import pytest
 
 from shard.transactions.rlp import creation_address
 from tests.e2e.clients import require_installed
+from tests.needs import NEEDS_VECTORS
 from tests.shard.engine.amsterdam.support import CAP, CLEAR, CONTRACT, LOG_GAS, PAY_ABSENT, RUN_LIBRARY, SET, account, block, transaction
 from tests.shard.engine.ethereumjs.comparison import PACKAGE, SAME, started_oracle
 from tests.shard.engine.ethereumjs.programs import random_case
@@ -34,10 +35,19 @@ def test_each_correction_removes_the_difference_of_one_small_program(oracle):
         assert oracle.blocks[f"differ until corrected: {name}"] == 1, oracle.report()
 
 
+@NEEDS_VECTORS
 @pytest.mark.long
-def test_both_engines_agree_with_ethereumjs_on_state_tests_and_random_blocks(oracle):
+def test_both_engines_agree_with_ethereumjs_on_state_tests(oracle):
     sample = list(itertools.islice(state_test_cases(), 0, None, 40))
-    for case in (*sample, *filter(None, map(with_reservoir, sample)), *map(random_case, range(30))):
+    for case in (*sample, *filter(None, map(with_reservoir, sample))):
         oracle.compare(case)
     assert not oracle.unexplained, oracle.report()
-    assert oracle.blocks[SAME] > 50
+    assert oracle.blocks[SAME] > 40
+
+
+@pytest.mark.long
+def test_both_engines_agree_with_ethereumjs_on_random_blocks(oracle):
+    for seed in range(30):
+        oracle.compare(random_case(seed))
+    assert not oracle.unexplained, oracle.report()
+    assert oracle.blocks[SAME] > 10

@@ -1,6 +1,5 @@
 """The inputs of the public state tests of Prague and Osaka, as blocks under Amsterdam."""
 
-import json
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -9,8 +8,7 @@ import rlp
 from primitives.errors import InvalidTransaction
 from primitives.forks import TRANSACTION_GAS_CAP
 from shard.transactions import decode_transaction, recover_sender
-from tests.conformance.cases import VECTORS
-from tests.conformance.state import BLOB_TRANSACTION, FOLDERS
+from tests.conformance.state import BLOB_TRANSACTION, FOLDERS, posts_of
 from tests.shard.engine.ethereumjs.comparison import Case
 from tests.shard.engine.state_tests import data, kind_of, number
 from tests.shard.transactions.mutations import TO_AT, encode, integer
@@ -20,13 +18,11 @@ AMPLE_GAS = 3 * TRANSACTION_GAS_CAP
 
 def state_test_cases() -> Iterator[Case]:
     """Yield every state test as it is, except those with a blob transaction, which no shard accepts."""
-    for fork, folder in FOLDERS.items():
-        for path in sorted((VECTORS / folder).glob("*.json")):
-            for name, test in json.loads(path.read_text()).items():
-                for index, post in enumerate(test["post"][fork]):
-                    if kind_of(post) != BLOB_TRANSACTION:
-                        chain_id, transactions = number(test["config"]["chainid"]), [(data(post["txbytes"]), None)]
-                        yield Case(f"{name}#{index}", test["pre"], test["env"], chain_id, transactions, may_be_left_out=False)
+    for fork in FOLDERS:
+        for name, test, post in posts_of(fork):
+            if kind_of(post) != BLOB_TRANSACTION:
+                transactions = [(data(post["txbytes"]), None)]
+                yield Case(name, test["pre"], test["env"], number(test["config"]["chainid"]), transactions, may_be_left_out=False)
 
 
 def with_reservoir(case: Case) -> Case | None:

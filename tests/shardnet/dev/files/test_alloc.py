@@ -3,26 +3,35 @@
 import json
 import re
 import subprocess
+import sys
 from contextlib import closing
 
 import pytest
 from eth_account import Account
 
 from primitives.dev_accounts import TEST_ACCOUNTS
+from primitives.hashing import keccak256
 from shardnet.client.rpc import CallRefused, Client
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
-from tests.shard.executor.test_presigned import RAW, REGISTRY
+from tests.shard.executor.test_presigned import CREATED, RAW
 from tests.shardnet.cli.operate.test_alloc import alloc as alloc
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.cluster.accounts.test_alloc_file import ACCOUNT, ADDRESS, CODE, FIELDS, LAST
 from tests.shardnet.dev.real_anvil import running_real_anvil
-from tests.shardnet.dev.support import COMMAND, SENDER, running
+from tests.shardnet.dev.support import COMMAND, SENDER, UNHURRIED_COMMAND, running
 from tests.shardnet.kit.test_message_pages import blocks, shell
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 PAGE = (ROOT / "docs/guide/usual-addresses.md").read_text()
+LISTING_RAW = f"""
+import runpy, sys
+from primitives.rules import NEWEST, VERSIONS
+VERSIONS[NEWEST] = VERSIONS[NEWEST]._replace(presigned=frozenset([{keccak256(RAW)!r}]))
+runpy.run_path(sys.argv.pop(1), run_name="__main__")
+"""
+"""Runs a script under rules that list `RAW` as a presigned deployment."""
 CREATION = "0x60088061000e6000396000f3fefe" + CODE[2:]
 """A constructor of 14 bytes, as Safe's factory has, and the code that it returns."""
 
@@ -75,7 +84,7 @@ def test_dump_of_real_anvil_loads_and_the_file_overrides_a_fork(alloc):
 
 
 def test_commands_of_the_guide(tmp_path, alloc):
-    """ERC-1820's transaction stands in for Multicall3's, and a contract of ours for Safe's."""
+    """A transaction of ours stands in for Multicall3's, and a contract of ours for Safe's."""
     require_installed("forge", PACKAGES / ".bin/cast", PACKAGES / "viem")
     presigned, factory = blocks(PAGE, "sh")
     presigned = re.sub(r"0x\w{40}", Account.recover_transaction(RAW), presigned)
@@ -85,11 +94,12 @@ def test_commands_of_the_guide(tmp_path, alloc):
     (package / "deployment.json").write_text(json.dumps({"address": ADDRESS, "transaction": signed_creation(chainId=1)}))
     shell(tmp_path, "", "\n".join(factory.splitlines()[1:-1]))
     example = json.loads(blocks(PAGE, "json")[0])
-    with running(*alloc(json.loads((tmp_path / "alloc.json").read_text()) | example)) as dev:
+    command = (sys.executable, "-c", LISTING_RAW, *UNHURRIED_COMMAND[2:])
+    with running("--port", "0", *alloc(json.loads((tmp_path / "alloc.json").read_text()) | example), command=command) as dev:
         assert dev("eth_getCode", ADDRESS, "latest", shard=1) == CODE
         assert words(dev, 16, *example) == [42, 42]
         (tmp_path / "multicall3.txt").write_text(f"0x{RAW.hex()}\n")
         shell(tmp_path, dev.url, presigned.replace("http://127.0.0.1:8545", dev.url))
-        assert all(dev("eth_getCode", "0x" + REGISTRY.hex(), "latest", shard=shard) != "0x" for shard in (0, 1))
+        assert all(dev("eth_getCode", "0x" + CREATED.hex(), "latest", shard=shard) != "0x" for shard in (0, 1))
         with pytest.raises(CallRefused, match=r"only replay-protected .* sign it for chain id 735700, or, .* with --alloc"):
             dev("eth_sendRawTransaction", signed_creation())

@@ -4,6 +4,7 @@ import pytest
 
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
+from tests.needs import NEEDS_VECTORS
 from tests.node.rpc import test_pending
 from tests.node.rpc.test_pending import APPROVAL, CODES, NOBODY, SLOT, call, text
 from tests.node.rpc.test_schemas import problems, ref
@@ -14,10 +15,14 @@ NEXT_BASE_FEE = GWEI * 7 // 8
 AUTHORIZATION = {"chainId": "0x0", "address": text(SLOT), "nonce": "0x0", "yParity": "0x0", "r": "0x1", "s": "0x1"}
 
 
+@NEEDS_VECTORS
+async def test_filled_transaction_matches_the_specification_schema(node):
+    assert problems(await node.result("eth_fillTransaction", call(SLOT)), ref("FillTransactionResult")) == []
+
+
 async def test_missing_fields_are_those_that_separate_requests_return(node):
     node.pool(0, 0, NOBODY)
     filled = await node.result("eth_fillTransaction", call(SLOT))
-    assert problems(filled, ref("FillTransactionResult")) == []
     tx = filled["tx"]
     assert (tx["nonce"], tx["chainId"], tx["maxFeePerGas"]) == ("0x1", await node.result("eth_chainId"), await node.result("eth_gasPrice"))
     assert tx["maxPriorityFeePerGas"] == await node.result("eth_maxPriorityFeePerGas")

@@ -1,21 +1,14 @@
-"""Poseidon against its authors' vector."""
+"""Poseidon in the ledger and in the circuit. tests/conformance/poseidon.py compares it with its authors' vector."""
 
-import json
-from pathlib import Path
-
-import pytest
-
-from shardnet.apps.zk.rules.constraints import PLAIN, Trace
+from shardnet.apps.zk.rules.constraints import Trace
 from shardnet.apps.zk.rules.poseidon import permute, poseidon
 
-VECTOR = json.loads((Path(__file__).parents[4] / "vectors" / "poseidon" / "x5_255_5.json").read_text())
-INPUT, OUTPUT = ([int(each, 16) for each in VECTOR[name]] for name in ("input", "output"))
+STATE = [7, 2**250, 1, 0, 0]
 
 
-@pytest.mark.parametrize("builder", [PLAIN, Trace()], ids=["ledger", "circuit"])
-def test_permutation_matches_published_vector(builder):
-    assert permute(INPUT, builder) == OUTPUT
+def test_ledger_and_circuit_have_the_same_permutation():
+    assert permute(STATE, Trace()) == permute(STATE) != STATE
 
 
-def test_hash_is_first_element_of_permutation():
-    assert poseidon(INPUT[0], INPUT[1:]) == OUTPUT[0]
+def test_hash_is_first_element_of_the_padded_permutation():
+    assert poseidon(STATE[0], STATE[1:3]) == permute(STATE)[0]
