@@ -29,7 +29,12 @@ def run_beside(module, arguments, folder):
         ("primitives.py", USES_FIXTURE),
         ("primitives.py", IMPORTS),
         ("shard.py", IMPORTS),
-        *((f"{package}.py", ("-m", "shardnet", "simulate", "--seed", "1")) for package in PACKAGES),
+        *(
+            pytest.param(
+                f"{package}.py", ("-m", "shardnet", "simulate", "--seed", "1"), marks=() if package == "node" else pytest.mark.release
+            )
+            for package in PACKAGES
+        ),
     ],
 )
 def test_error_names_the_module(module, arguments, tmp_path):

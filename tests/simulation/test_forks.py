@@ -17,7 +17,7 @@ def run_to(world, height, limit_ms=600_000):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", [2, 3])
+@pytest.mark.parametrize("seed", [2, pytest.param(3, marks=pytest.mark.release)])
 def test_nodes_on_conflicting_shard_branches_converge_on_the_crosslinked_one(seed, monkeypatch):
     left, leave = [], ForkHandler._leave
     monkeypatch.setattr(ForkHandler, "_leave", lambda forks, why: (left.append(forks._chain.number), leave(forks, why))[1])

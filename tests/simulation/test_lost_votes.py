@@ -25,7 +25,7 @@ def lose_all(world, node):
         world.checks.on_release(node, chain)
 
 
-@pytest.mark.parametrize("seed", [0, 1, 2, 3])
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.release) for seed in (1, 2, 3))])
 def test_node_that_lost_its_vote_log_resumes_voting_without_double_voting(seed):
     world = World(seed, 4, 2, "light", parameters=Parameters(shard_count=2, idle_block_time_ms=1000))
     node = world.nodes[seed % 4]
@@ -53,7 +53,7 @@ def test_new_network_starts_without_waiting_for_vote_recovery():
     assert not any(node.core.context.vote_recovery.careful_below(chain.instance) for node in world.nodes for chain in node.core.chains)
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.release)])
 @pytest.mark.parametrize(("late", "begun"), [((2, 1), {1}), ((2, 0), {1, 2}), ((4, 0), {1})])
 def test_stalled_chains_start_once_their_missing_validators_come_online(seed, late, begun):
     """Sampled committees start one by one. `late` lists each shard's late members, and `begun` the chains that can start without them."""
@@ -98,7 +98,7 @@ def lose_shard_in_a_later_instance(seed):
     return world, node, instance
 
 
-@pytest.mark.parametrize("seed", [0, 1, 2])
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.release) for seed in (1, 2))])
 def test_lost_shard_database_is_rebuilt_by_replaying_blocks_across_committee_changes(seed):
     world, node, _ = lose_shard_in_a_later_instance(seed)
     height = max(other.core.shards[0].tree.head.info.height for other in world.nodes if other.is_alive)

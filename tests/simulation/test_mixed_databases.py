@@ -72,7 +72,9 @@ def test_restart_before_the_node_has_caught_up_keeps_it_from_voting():
     assert grows(world, world.nodes), world.checks.violations
 
 
-@pytest.mark.parametrize(("lead_ms", "configured"), [(20_000, slice(0)), (60_000, slice(1, 4)), (60_000, slice(1, 5))])
+@pytest.mark.parametrize(
+    ("lead_ms", "configured"), [(20_000, slice(0)), pytest.param(60_000, slice(1, 4), marks=pytest.mark.release), (60_000, slice(1, 5))]
+)
 def test_stale_first_peer_does_not_make_the_node_vote_in_old_views(lead_ms, configured):
     world = started(epoch_length=1000, observers=1)
     node, stale = world.nodes[0], world.nodes[-1]

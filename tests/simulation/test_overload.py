@@ -87,6 +87,6 @@ def test_range_does_not_evict_its_own_blocks_that_gossip_had_delivered(monkeypat
     assert run(world, 20, lambda: lag(world, observer) <= 2), observer.core.beacon.sync.obstacle(height(observer, BEACON))
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_node_that_joins_a_shard_and_has_seen_no_finalization_yet_is_not_reported_as_a_stall():
     assert drawn.run_drawn(359, nodes=4, may_upgrade=False).violations == []

@@ -18,7 +18,7 @@ BUILDERS = ("equivocating-proposer", "fork-builder", "invalid-root-proposer")
 """They have executors build blocks that no honest node asks for. To the others it is all the same who executes."""
 RUNS = [
     *(pytest.param(name, 1, "none", "reference", marks=pytest.mark.release) for name in BUILDERS),
-    *(pytest.param(name, 2, "standard", "stand-in", marks=() if name in BUILDERS else pytest.mark.release) for name in PERSONA_NAMES),
+    *(pytest.param(name, 2, "standard", "stand-in", marks=() if name == BUILDERS[0] else pytest.mark.release) for name in PERSONA_NAMES),
 ]
 
 

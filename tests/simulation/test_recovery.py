@@ -21,7 +21,7 @@ from tests.simulation.recovery_faults import pruning_too_far
 from tests.simulation.test_pruning import height, wait
 
 SHARD, BEACON = 0, 1
-FAULTS = ["drips", *(pytest.param(fault, marks=pytest.mark.long) for fault in ("overstates", "silent", "stale"))]
+FAULTS = ["drips", *(pytest.param(fault, marks=pytest.mark.release) for fault in ("overstates", "silent", "stale"))]
 SHORTEST = Retention(5, 17)
 
 
@@ -73,7 +73,7 @@ def problems(world, node, seconds=60):
     return monitor.problems(node.clock.now())
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_shard_resumes_when_a_validator_returns_after_its_peers_ran_offline_pruning():
     world = started(epoch_length=16)
     leave_behind(world, world.nodes[3], 110)
@@ -129,7 +129,7 @@ def test_offline_pruning_keeps_the_beacon_blocks_that_a_notarized_shard_block_ne
     assert shard_grows(world)
 
 
-@pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.long)])
+@pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.release)])
 def test_shard_that_release_0_2_0_pruned_too_far_resumes_when_a_validator_returns(executors):
     world = started(epoch_length=1000, executors=executors)
     leave_behind(world, world.nodes[3], 50)
@@ -178,7 +178,7 @@ def test_returning_validator_catches_up_although_a_faulty_peer_connects_first(fa
     assert catch_up_ms(world, fault) < 10_000
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_slow_peer_increases_sync_time_of_2000_blocks_by_at_most_half():
     """One validator makes the blocks alone, and both measurements share them. Consensus costs far more than syncing."""
     world = started(epoch_length=10_000, nodes=1, observers=3)
@@ -194,7 +194,7 @@ def test_slow_peer_increases_sync_time_of_2000_blocks_by_at_most_half():
     assert times[1] <= 1.5 * times[0]
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_node_catches_up_in_time_even_if_only_a_slow_peer_has_the_old_blocks():
     world = started(observers=1)
     for node in world.nodes[:3]:
@@ -222,7 +222,7 @@ def from_state_sync(world, nodes):
         wait(world, lambda node=node, old=old: node.executors.get(SHARD, old) is not old and lag(world, node) <= 0)
 
 
-@pytest.mark.parametrize("missed", [6, 40])
+@pytest.mark.parametrize("missed", [6, pytest.param(40, marks=pytest.mark.release)])
 def test_node_catches_up_when_all_its_peers_started_from_state_sync(missed):
     world = started(observers=1)
     *validators, observer = world.nodes
@@ -232,8 +232,8 @@ def test_node_catches_up_when_all_its_peers_started_from_state_sync(missed):
     assert run(world, 30, lambda: height(observer, SHARD) >= height(validators[0], SHARD) > missed)
 
 
-@pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.long)])
-@pytest.mark.parametrize("missed", [1, 5])
+@pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.release)])
+@pytest.mark.parametrize("missed", [1, pytest.param(5, marks=pytest.mark.release)])
 def test_observer_syncs_a_stalled_shard_from_peers_that_have_its_state_but_no_blocks(missed, executors, monkeypatch):
     world = started(epoch_length=1000, observers=1, executors=executors)
     *validators, observer = world.nodes
@@ -254,7 +254,7 @@ def test_observer_syncs_a_stalled_shard_from_peers_that_have_its_state_but_no_bl
     assert run(world, 30, lambda: lag(world, observer) <= 2)
 
 
-@pytest.mark.long
+@pytest.mark.release
 def test_node_keeps_its_shard_database_while_peers_are_unreachable():
     world = started(observers=1)
     observer = world.nodes[4]
@@ -270,8 +270,8 @@ def test_node_keeps_its_shard_database_while_peers_are_unreachable():
     assert observer.disks[SHARD] is disk
 
 
-@pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.long)])
-@pytest.mark.parametrize("missed", [1, pytest.param(8, marks=pytest.mark.long)])
+@pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.release)])
+@pytest.mark.parametrize("missed", [1, pytest.param(8, marks=pytest.mark.release)])
 @pytest.mark.parametrize("serves_headers", [False, True])
 def test_node_keeps_its_shard_database_while_no_peer_proves_a_newer_state(serves_headers, missed, executors):
     world = started(epoch_length=1000, observers=1, executors=executors)

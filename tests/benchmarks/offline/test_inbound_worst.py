@@ -44,7 +44,11 @@ def test_programs_have_unique_names_and_fit_the_code_size_limit() -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("program", PLAIN, ids=lambda program: program.name)
+@pytest.mark.parametrize(
+    "program",
+    [pytest.param(program, marks=pytest.mark.release) if i % 10 else program for i, program in enumerate(PLAIN)],
+    ids=lambda program: program.name,
+)
 def test_every_program_consumes_most_of_its_gas_without_errors(program: Program) -> None:
     ran = run(program, TARGET, b"", 120_000)
     assert ran.error in ("", "out of gas"), ran.error

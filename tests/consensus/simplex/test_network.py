@@ -50,7 +50,7 @@ def turmoil(seed, heal=30_000):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", [*range(10), *(pytest.param(seed, marks=pytest.mark.release) for seed in range(10, 60))])
 def test_nodes_agree_and_make_progress_after_random_faults_end(seed):
     net = turmoil(seed).run(30_000)
     before = max(net.heights())
@@ -160,7 +160,7 @@ def test_chain_recovers_after_one_node_could_not_send_messages():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", [*range(3), *(pytest.param(seed, marks=pytest.mark.release) for seed in range(3, 12))])
 def test_equivocating_validator_is_detected_and_does_not_split_honest_nodes(seed):
     """Validator 0 sends a different block to each half of the network, and casts conflicting votes of every kind."""
     net = Network((1, 1, 1, 1), seed, loss=0.1, heal=20_000)

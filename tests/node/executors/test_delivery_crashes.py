@@ -100,7 +100,7 @@ def test_exception_in_both_engines_is_raised_with_message_id(service, expected, 
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("job", ["build", "verify", "sync"])
+@pytest.mark.parametrize("job", ["verify", *(pytest.param(job, marks=pytest.mark.release) for job in ("build", "sync"))])
 async def test_executor_that_dies_during_delivery_retries_on_the_reference_engine(tmp_path, expected, monkeypatch, job):
     sabotage_processes(monkeypatch, "FastBlock", DIE)
     async with started(make("link", tmp_path, genesis=GENESIS)) as link:

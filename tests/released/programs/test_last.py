@@ -6,9 +6,11 @@ from tests.released.kept import LAST
 from tests.released.programs import archive, catalog
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
+RUNS = [run for run in catalog.runs(archive.read(LAST)) if run.name.startswith("counter-") or not run.name.endswith("-old-kit")]
+"""One project shows that the old kit still works. test_all.py runs the others with it."""
 
 
-@pytest.mark.parametrize("run", [run for run in catalog.runs(archive.read(LAST)) if not run.is_repeat], ids=lambda run: run.name)
+@pytest.mark.parametrize("run", [run for run in RUNS if not run.is_repeat], ids=lambda run: run.name)
 @pytest.mark.parametrize("stage", [LAST], indirect=True)
 def test_program_of_the_last_release_runs_unedited(stage, run):
     run.execute(stage)

@@ -226,9 +226,10 @@ def add_delegators(shard, count, order, validator):
 
 
 @pytest.mark.long
-def test_settlement_gas_is_the_same_for_100000_delegators_as_for_one(used):
+@pytest.mark.parametrize("delegators", [1_000, pytest.param(100_000, marks=pytest.mark.release)])
+def test_settlement_gas_is_the_same_for_many_delegators_as_for_one(used, delegators):
     gas = []
-    for more in (0, 99_999):
+    for more in (0, delegators - 1):
         shard = Staker(engine=ReferenceEngine)
         shard.call("delegate", 7, value=COIN)
         if more:

@@ -43,7 +43,7 @@ def test_iterating_from_the_last_key_reads_only_one_trie_path() -> None:
     assert reads <= 5
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", [*range(5), *(pytest.param(seed, marks=pytest.mark.release) for seed in range(5, 20))])
 def test_inserts_updates_and_deletions_give_the_roots_and_values_of_py_trie(seed: int) -> None:
     draw = random.Random(seed)
     # Few different bytes give extensions, and short keys with short values give embedded nodes.

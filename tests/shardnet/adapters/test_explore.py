@@ -135,7 +135,7 @@ def test_a_compose_call_is_a_move_of_its_own(network):
     assert {"alice>1.1.1", "bob>1.1.1"} <= set(failed.value.replay.split(","))
 
 
-@pytest.mark.parametrize("standard", STANDARDS)
+@pytest.mark.parametrize("standard", [STANDARDS[0], *(pytest.param(standard, marks=pytest.mark.release) for standard in STANDARDS[1:])])
 @ON_BOTH_KINDS
 def test_every_permutation_of_jobs_runs_and_the_network_is_restored(network, standard):
     adapter = network.adapter(standard)

@@ -29,6 +29,7 @@ def blocks(language):
     return "\n\n".join(re.findall(rf"^```{language}\n(.*?)^```", start, re.MULTILINE | re.DOTALL))
 
 
+@pytest.mark.release
 def test_the_guide_takes_an_oft_from_its_script_to_a_complete_search(tmp_path):
     link_project(tmp_path, "optimizer = true\n")
     shutil.copy(PROJECT / "src" / "Tokens.sol", tmp_path / "src")

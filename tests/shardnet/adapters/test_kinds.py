@@ -106,6 +106,7 @@ def test_with_more_gas_the_search_finds_the_bug_of_a_heavy_recipient(network):
         network.explore({"owner": steps}, is_not_outdated, shrink=False)
 
 
+@pytest.mark.release
 def test_dev_places_strict_adapters_again_after_a_reset_and_the_command_finds_them():
     adapters = [f"layerzero@{FIRST}=30101,30110:strict:executor={SECOND}", "erc7786:strict:gas=900000"]
     with start_network(args=["--quiet"], adapters=adapters) as network:

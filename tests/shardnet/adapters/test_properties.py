@@ -154,7 +154,7 @@ class Machine:
 
 
 @pytest.mark.parametrize("seed", range(int(os.environ.get("ADAPTER_SEEDS", "1"))))
-@pytest.mark.parametrize("standard", STANDARDS)
+@pytest.mark.parametrize("standard", [STANDARDS[0], *(pytest.param(standard, marks=pytest.mark.release) for standard in STANDARDS[1:])])
 def test_each_job_succeeds_at_most_once_and_can_always_still_succeed(network, standard, seed):
     machine = Machine(network, standard, seed)
     weights = {

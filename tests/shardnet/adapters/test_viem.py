@@ -33,8 +33,8 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-def assert_passes(project: Path, name: str, count: int, **variables: str) -> None:
-    assert f"# pass {count}\n" in run(project, "node", "--test-reporter=tap", f"test/{name}.test.js", **variables)
+def assert_passes(project: Path, name: str, count: int, *options: str, **variables: str) -> None:
+    assert f"# pass {count}\n" in run(project, "node", "--test-reporter=tap", *options, f"test/{name}.test.js", **variables)
 
 
 def test_adapters_are_deployed_and_placed(project):
@@ -50,7 +50,10 @@ def test_jobs_are_awaited_held_and_run(project):
     assert_passes(project, "jobs", 10)
 
 
-def test_explore_searches_jobs_as_python_does(project, network):
+@pytest.mark.parametrize(
+    ("pattern", "count"), [("a replay string", 1), pytest.param(".", 9, marks=pytest.mark.release)], ids=["replay", "all"]
+)
+def test_explore_searches_jobs_as_python_does(project, network, pattern, count):
     mirror = wired_oapp(network, "RateMirror", False)
 
     def publish(rate):
@@ -63,7 +66,8 @@ def test_explore_searches_jobs_as_python_does(project, network):
     with pytest.raises(OrderFailed) as failed:
         network.explore(users, lambda: mirror.on[1].read.rate() == 2)
     assert failed.value.left_out == ("idler waits",)
-    assert_passes(project, "explore", 9, PYTHON_FAILURE=json.dumps({"lines": failed.value.lines, "replay": failed.value.replay}))
+    failure = json.dumps({"lines": failed.value.lines, "replay": failed.value.replay})
+    assert_passes(project, "explore", count, f"--test-name-pattern={pattern}", PYTHON_FAILURE=failure)
 
 
 def test_the_actions_load_without_the_modules_of_node(project):

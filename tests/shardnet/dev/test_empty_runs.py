@@ -84,7 +84,7 @@ def runs(monkeypatch):
     return lengths
 
 
-@pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.long)])
+@pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.release)])
 async def test_runs_give_the_same_chains_as_single_blocks(monkeypatch, runs, seed):
     requests = draw_requests(seed)
     in_runs = await history_after(requests)

@@ -93,7 +93,7 @@ def test_reorg_with_a_bad_transaction_changes_nothing(dev: Dev, pairs: object) -
     assert dev("eth_getTransactionByHash", waiting) is not None
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.release)])
 def test_random_rollbacks_neither_lose_nor_duplicate_cross_shard_transfers(dev: Dev, seed: int) -> None:
     draw, sent, snapshots = random.Random(seed), dict[str, int](), list[str]()
     for turn in range(70):

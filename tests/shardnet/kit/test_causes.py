@@ -129,6 +129,7 @@ def test_waiting_reports_a_message_before_and_after_its_delivery(network: Networ
     assert seen == [("call", call.id, None), ("call", call.id, call), ("result", result.id, None), ("result", result.id, result)]
 
 
+@pytest.mark.release
 def test_viem_finds_the_same_causes(project: Path) -> None:
     shutil.copy(Path(__file__).parent / "planted" / "causes.test.js", project / "test")
     assert "# pass 6\n" in run(project, "node", "--test", "--test-reporter=tap", "test/causes.test.js")

@@ -168,6 +168,7 @@ def test_python_api_can_hold_list_deliver_and_release_messages(network: Network)
     assert on[0].read.totalOn(1) == 3
 
 
+@pytest.mark.release
 def test_viem_tests_that_explore_message_orders_pass(project: Path) -> None:
     assert "# pass 9\n" in run(project, "node", "--test", "--test-reporter=tap", "test/planted.test.js", "test/counter.test.js")
 

@@ -137,6 +137,7 @@ def test_forge_trace_names_a_standard_token_by_its_symbol(project: Path) -> None
     assert "VM::label" not in trace
 
 
+@pytest.mark.release
 def test_a_contract_sends_the_standard_tokens_in_viem(project: Path) -> None:
     assert "# pass 7\n" in run(project, "node", "--test", "--test-reporter=tap", "test/tokens.test.js")
 

@@ -161,7 +161,9 @@ def deploy_until(network, name, last_step):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("kind", "last_step"), [("token", "paid"), ("token", "deployed"), ("nft", "deployed")])
+@pytest.mark.parametrize(
+    ("kind", "last_step"), [("token", "paid"), pytest.param("token", "deployed", marks=pytest.mark.release), ("nft", "deployed")]
+)
 def test_token_deploy_finishes_the_deployment_of_an_earlier_release(network, kind, last_step):
     last = deploy_until(network, f"{kind}_v1", last_step)
     address, names = run_token_deploy(network, kind)

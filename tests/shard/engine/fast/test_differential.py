@@ -11,7 +11,7 @@ from tests.shard.engine.fast.structured_programs import compare_structured
 from tests.shard.engine.fast.worlds import compare_accounts, compare_bytes
 
 
-@pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed >= 16 else ()) for seed in range(0, 48, 4)])
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.release if seed >= 16 else ()) for seed in range(0, 48, 4)])
 def test_fast_and_reference_engines_agree_on_random_programs(seed):
     pairs = [run(one) for one in range(seed, seed + 4)]
     assert any(pair.fast.engine.counts.messages for pair in pairs)

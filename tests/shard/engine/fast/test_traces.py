@@ -17,6 +17,12 @@ COUNTING = bytes.fromhex("5f54600101805f55" + "5f5260205ff3")
 """Adds one to slot 0 and returns the sum."""
 
 
+@pytest.mark.long
+def test_engines_produce_the_same_traces_for_a_few_random_programs():
+    assert "CALL" in sum((compare_traces(seed) for seed in range(4)), collections.Counter())
+
+
+@pytest.mark.release
 def test_engines_produce_the_same_traces_for_random_programs_and_gas_limits():
     seen = sum((compare_traces(seed) for seed in range(16)), collections.Counter())
     frames = {"CALL", "CALLCODE", "DELEGATECALL", "STATICCALL", "CREATE", "CREATE2", "SELFDESTRUCT"}

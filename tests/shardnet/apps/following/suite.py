@@ -70,7 +70,7 @@ class Application:
 
 @pytest.mark.long
 @pytest.mark.timeout(600)
-class Suite:
+class OnStage:
     """Each test starts on a fresh chain. After each, balances add up, and no output or readable file has a traceback or a credential."""
 
     adapter: type[Application]
@@ -104,6 +104,38 @@ class Suite:
         for path in stage.folder.rglob("*"):
             if path.is_file() and path.stat().st_mode & 0o044:
                 assert not any(secret in path.read_bytes() for secret in (API_KEY.encode(), b"sesame")), path
+
+    def hold_next_transaction(self, stage, application, then):
+        """Start work, stop mining just before the application's transaction arrives, and call `then()` before the node responds."""
+        held, is_held = [], threading.Event()
+
+        def hold(forward):
+            stage.chain.call("evm_setAutomine", False)
+            answer = forward()
+            held.append(stage.chain.call("eth_getTransactionByHash", answer["result"]))
+            then()
+            is_held.set()
+            return answer
+
+        stage.provider.around_send = hold
+        application.begin_work()
+        stage.wait_for("a transaction", is_held.is_set)
+        return held[0]
+
+    def mine_expensive_block(self, stage):
+        stage.chain.call("anvil_setNextBlockBaseFeePerGas", hex(HIGH_BASE_FEE))
+        stage.mine()
+
+    def check_nothing_was_wasted(self, stage, application):
+        """Assert that no duplicate was sent, which would have failed in a block or stayed in the pool."""
+        stage.wait_for("an empty pool", lambda: stage.mine() or not stage.pooled(application.account))
+        for number in range(1, int(stage.chain.call("eth_blockNumber"), 16) + 1):
+            for receipt in stage.chain.call("eth_getBlockReceipts", hex(number)):
+                assert receipt["status"] == "0x1" or receipt["from"].lower() != application.account.lower(), receipt
+
+
+class Suite(OnStage):
+    """Every fault. The gate runs all of them on the relayer, and one on each other application."""
 
     def test_after_a_chain_reset_the_application_either_recovers_or_refuses_to_continue(self, stage, application):
         application.start()
@@ -181,31 +213,3 @@ class Suite:
         application.work()
         application.work_across_jump(900)
         self.conclude(stage, application)
-
-    def hold_next_transaction(self, stage, application, then):
-        """Start work, stop mining just before the application's transaction arrives, and call `then()` before the node responds."""
-        held, is_held = [], threading.Event()
-
-        def hold(forward):
-            stage.chain.call("evm_setAutomine", False)
-            answer = forward()
-            held.append(stage.chain.call("eth_getTransactionByHash", answer["result"]))
-            then()
-            is_held.set()
-            return answer
-
-        stage.provider.around_send = hold
-        application.begin_work()
-        stage.wait_for("a transaction", is_held.is_set)
-        return held[0]
-
-    def mine_expensive_block(self, stage):
-        stage.chain.call("anvil_setNextBlockBaseFeePerGas", hex(HIGH_BASE_FEE))
-        stage.mine()
-
-    def check_nothing_was_wasted(self, stage, application):
-        """Assert that no duplicate was sent, which would have failed in a block or stayed in the pool."""
-        stage.wait_for("an empty pool", lambda: stage.mine() or not stage.pooled(application.account))
-        for number in range(1, int(stage.chain.call("eth_blockNumber"), 16) + 1):
-            for receipt in stage.chain.call("eth_getBlockReceipts", hex(number)):
-                assert receipt["status"] == "0x1" or receipt["from"].lower() != application.account.lower(), receipt

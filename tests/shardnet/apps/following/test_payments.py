@@ -9,7 +9,7 @@ from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shardnet.apps.errors import Refused
 from shardnet.apps.payments.wire import Bill, Locked, Pay
 from shardnet.client.tracker import run_steps
-from tests.shardnet.apps.following.suite import Application, Suite
+from tests.shardnet.apps.following.suite import Application, OnStage, Suite
 from tests.shardnet.apps.payments.users import BANK, PERIOD_SECONDS, Users
 
 OWNER = TEST_ACCOUNTS[3]
@@ -129,7 +129,7 @@ class Hub(Payee):
         super().check_balances()
 
 
-class PaymentSuite(Suite):
+class OnPaymentStage(OnStage):
     @pytest.fixture
     def application(self, stage, monkeypatch):
         monkeypatch.setattr("shardnet.apps.payments.payer.FIRST_LOCK_SECONDS", LOCK_SECONDS)
@@ -139,12 +139,24 @@ class PaymentSuite(Suite):
             application.kill()
 
 
-class TestPayee(PaymentSuite):
+@pytest.mark.release
+class TestPayeeWithEveryFault(OnPaymentStage, Suite):
     adapter = Payee
 
 
-class TestHub(PaymentSuite):
+class TestPayee(OnPaymentStage):
+    adapter = Payee
+    test_chain_reset = Suite.test_after_a_chain_reset_the_application_either_recovers_or_refuses_to_continue
+
+
+@pytest.mark.release
+class TestHubWithEveryFault(OnPaymentStage, Suite):
     adapter = Hub
+
+
+class TestHub(OnPaymentStage):
+    adapter = Hub
+    test_jumps_in_time = Suite.test_application_works_on_an_old_clock_and_after_jumps_in_time
 
     def test_payment_server_imports_no_module_after_it_starts_serving(self, stage, application, monkeypatch):
         monkeypatch.setenv("PYTHONPROFILEIMPORTTIME", "1")

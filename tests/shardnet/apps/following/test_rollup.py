@@ -3,6 +3,8 @@
 import json
 from contextlib import closing, suppress
 
+import pytest
+
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shard.contracts.artefacts import artefact
 from shard.database import MemoryDatabase
@@ -12,7 +14,7 @@ from shardnet.apps.rollup.ledger import Ledger
 from shardnet.client.rpc import Client, ShardClient, Unreachable
 from shardnet.client.sender import Fees, TransactionSender, load_account
 from shardnet.client.tracker import run_steps
-from tests.shardnet.apps.following.suite import Application, Suite
+from tests.shardnet.apps.following.suite import Application, OnStage, Suite
 
 SEQUENCER, VERIFIER, USER = TEST_ACCOUNTS[1:4]
 FRIEND = "0x" + "77" * 20
@@ -142,8 +144,14 @@ class Verifier(Rollup):
         assert self.ledger.head * BOND // 4 < gained < self.ledger.head * BOND // 2
 
 
-class TestSequencer(Suite):
+@pytest.mark.release
+class TestSequencerWithEveryFault(Suite):
     adapter = Sequencer
+
+
+class TestSequencer(OnStage):
+    adapter = Sequencer
+    test_kill_while_sending = Suite.test_application_killed_while_sending_does_not_duplicate_its_transaction
 
     def test_withdrawal_is_paid_although_the_node_has_pruned_earlier_blocks(self, stage, application):
         application.start()
@@ -162,5 +170,11 @@ class TestSequencer(Suite):
         assert int(stage.chain.call("eth_getBalance", FRIEND, "latest"), 16) == COIN // 2
 
 
-class TestVerifier(Suite):
+@pytest.mark.release
+class TestVerifierWithEveryFault(Suite):
     adapter = Verifier
+
+
+class TestVerifier(OnStage):
+    adapter = Verifier
+    test_reverted_block = Suite.test_application_stays_consistent_after_a_reverted_block

@@ -14,7 +14,7 @@ from shardnet.apps.zk.contract import ACCOUNT_FEE_WEI, FEE_WEI, NAME, ZkContract
 from shardnet.apps.zk.proving.key_file import key_path
 from shardnet.apps.zk.replica import Replica
 from shardnet.apps.zk.wallet import Wallet
-from tests.shardnet.apps.following.suite import Application, Suite
+from tests.shardnet.apps.following.suite import Application, OnStage, Suite
 from tests.shardnet.apps.zk.keys import shared_key
 
 OPERATOR, USER = TEST_ACCOUNTS[1], TEST_ACCOUNTS[3]
@@ -94,8 +94,14 @@ class Operator(Application):
         assert self.contract.coins() == sum(each.balance for each in accounts) > 0
 
 
-class TestOperator(Suite):
+@pytest.mark.release
+class TestOperatorWithEveryFault(Suite):
     adapter = Operator
+
+
+class TestOperator(OnStage):
+    adapter = Operator
+    test_rising_base_fee = Suite.test_application_replaces_a_transaction_stuck_below_a_rising_base_fee
 
     def test_acknowledged_transfer_survives_kill_9_of_operator_and_prover(self, stage, application):
         application.start()

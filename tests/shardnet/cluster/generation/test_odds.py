@@ -16,7 +16,7 @@ def bad_share(draws: list[Seats], byzantine: int) -> float:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("validators", "shards"), [(8, 2), (13, 3), (7, 2), (6, 4)])
+@pytest.mark.parametrize(("validators", "shards"), [(8, 2), pytest.param(13, 3, marks=pytest.mark.release), (7, 2), (6, 4)])
 def test_computed_odds_match_sampled_committee_draws(validators: int, shards: int) -> None:
     chances = chances_of_bad_committee(validators, shards)
     assert len(chances) == (validators - 1) // 3

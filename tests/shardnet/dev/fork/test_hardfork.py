@@ -115,6 +115,7 @@ def test_hardfork_option_wins_with_a_warning(amsterdam, tmp_path):
     assert "follows Amsterdam, so gas costs differ: leave out --hardfork" in warning
 
 
+@pytest.mark.release
 def test_state_file_keeps_its_hard_fork_also_offline(amsterdam, tmp_path):
     path = tmp_path / "chains"
     with like_ethereum(amsterdam) as url:

@@ -62,6 +62,7 @@ def run_ape(folder: Path, url: str, *path: Path) -> None:
     assert " 6 passed" in run("ape", folder, APE, "test", path=(*path, APE.parent), APE_FOUNDRY_HOST=url)
 
 
+@pytest.mark.release
 def test_ape_project_passes_its_tests_against_the_dev_node(tmp_path: Path) -> None:
     with running() as dev:
         run_ape(tmp_path, dev.url)
@@ -85,6 +86,7 @@ def install_compiler_for_wake(home: Path) -> None:
     (program.parents[1] / "solc.json").write_text(json.dumps({"builds": [build], "releases": {version: "solc"}, "latestRelease": version}))
 
 
+@pytest.mark.release
 def test_wake_project_passes_its_tests_when_wake_launches_shardnet_as_anvil(tmp_path: Path) -> None:
     solc = HERE / "hardhat" / "node_modules" / "solc"
     if not WAKE.exists() or not solc.exists() or platform.machine() == "aarch64":

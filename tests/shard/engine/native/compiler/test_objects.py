@@ -44,7 +44,7 @@ def test_object_exports_the_entry_and_imports_only_memory_functions(triple):
     assert {"memmove"} <= imports <= ALLOWED_IMPORTS
 
 
-@pytest.mark.parametrize("triple", TRIPLES)
+@pytest.mark.parametrize("triple", [TRIPLES[-1], *(pytest.param(triple, marks=pytest.mark.release) for triple in TRIPLES[:-1])])
 def test_interpreter_imports_only_memory_functions(triple):
     """LLVM would end the process that loads code with an unknown symbol."""
     exports, imports = exports_and_imports(compile_object(resume, triple))

@@ -77,7 +77,7 @@ def root_of(index, account, path):
     return node
 
 
-@pytest.mark.parametrize("examples", [4, pytest.param(20, marks=pytest.mark.long)])
+@pytest.mark.parametrize("examples", [4, pytest.param(20, marks=pytest.mark.release)])
 def test_ledger_and_circuit_match_a_simple_model_on_random_operations(examples):
     @settings(max_examples=examples)
     @given(st.data())
