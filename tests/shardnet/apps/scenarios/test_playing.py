@@ -33,7 +33,9 @@ def is_near(name, a, b):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", OF_CONTRACTS)
+@pytest.mark.parametrize(
+    "name", [name if name in ("holders", "lending") else pytest.param(name, marks=pytest.mark.release) for name in OF_CONTRACTS]
+)
 def test_earnings_are_the_same_on_any_number_of_shards(name):
     earned = []
     for shards in (1, 2, 4):
