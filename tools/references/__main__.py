@@ -6,7 +6,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from tools.references import commands, javascript_api, methods, metrics, providers, python_api, settings
+from tools.references import commands, javascript_api, limits, methods, metrics, providers, python_api, settings, wire
 from tools.references.typescript import DeclarationError
 
 FOLDER = Path(__file__).parents[2] / "docs" / "reference"
@@ -14,10 +14,12 @@ PAGES = {
     "commands.md": commands.render,
     "settings.md": settings.render,
     "metrics.md": metrics.render,
+    "limits.md": limits.render,
     "methods.md": methods.render,
     "providers.md": providers.render,
     "testing-api.md": python_api.render,
     "javascript-api.md": javascript_api.render,
+    "protocol/wire.md": wire.render,
 }
 HEADER = "<!-- generated from the code by `make references`; do not edit -->\n"
 
@@ -34,6 +36,7 @@ def main(arguments: Sequence[str], folder: Path = FOLDER) -> int:
         if "--check" in arguments:
             print(f"{path.name} differs from the code: run make references", file=sys.stderr)
         else:
+            path.parent.mkdir(exist_ok=True)
             path.write_text(texts[path])
             print(f"wrote {path.name}")
     return int(bool(stale) and "--check" in arguments)

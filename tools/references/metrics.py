@@ -18,4 +18,5 @@ def render() -> str:
             name = family.name + ("_total" if family.type == "counter" else "")
             rows.append((f"`{name}`", family.type, ", ".join(f"`{label}`" for label in owner._labelnames), family.documentation))
     intro = "[Monitoring](../guide/monitoring.md#metrics) explains the endpoint, the labels and the alerts."
+    intro += "\n[Limits](limits.md) explains each value of the label `limit`."
     return page("# Metrics", intro, table(("metric", "type", "labels", "meaning"), sorted(rows)))

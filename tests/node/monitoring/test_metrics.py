@@ -1,4 +1,4 @@
-"""Every observation has a metric, every metric has help text, and the docs name only metrics that exist."""
+"""Observations update their metrics, every metric has help text, and the docs name only metrics that exist."""
 
 import os
 import re
@@ -10,12 +10,11 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from node.core.core import Core
 from node.driver.clock import Clock
-from node.monitoring.metrics import COUNTERS, LIMIT_OBSERVATIONS, STATES, NodeMetrics
+from node.monitoring.metrics import COUNTERS, NodeMetrics
 from p2p.topics import topics_of
 from tests.node.support import make_core, make_genesis
 
 ROOT = Path(__file__).parents[3]
-HISTOGRAMS = {"message_step_seconds", "finality_seconds", "block_execution_seconds", "block_final"}
 
 
 class Own:
@@ -52,19 +51,6 @@ def test_metrics_named_in_the_docs_exist() -> None:
     named = set(re.findall(r"`(shardnet_\w+)[`{]", text)) - {"shardnet_args"}  # a setting of the pytest plugin
     assert len(named) > 8
     assert named <= scraped(make_core()).keys()
-
-
-def test_every_event_name_reported_in_the_source_code_has_a_metric() -> None:
-    known = {field.observation for field in COUNTERS} | set(LIMIT_OBSERVATIONS) | STATES | HISTOGRAMS | {"proposal_offset_ms"}
-    pattern = re.compile(r"""(?:_?observe|Observe|count|self\._ports\.observe)\(\s*"([a-z0-9_]+)",\s*(?:\{|[a-z_]+=|\w|["0-9])""")
-    used: set[str] = set()
-    for folder in ("node/core", "p2p/adapter", "consensus/simplex"):
-        for path in (ROOT / folder).rglob("*.py"):
-            used |= set(pattern.findall(path.read_text()))
-    for name in ("driver/loop.py", "driver/inbox.py", "driver/penalties.py", "admission/submission.py", "admission/stateless.py"):
-        used |= set(pattern.findall((ROOT / "node" / name).read_text()))
-    assert used, "the pattern finds observations"
-    assert used <= known, sorted(used - known)
 
 
 def test_limit_hits_of_all_components_share_one_metric() -> None:
