@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 import tests
-from tests.released import abis, frozen, solidity
+from tests.released import abis, frozen, reports, solidity
 from tests.released.changes import CORRECTIONS
 from tests.released.kept import CHANGES, DATA, RECORDS
 from tests.released.programs import archive
@@ -79,6 +79,11 @@ def _record_abis(tree: Path, folder: Path) -> None:
     write(folder, "solidity", solidity.declarations(tree))
 
 
+def _record_reports(tree: Path, folder: Path) -> None:
+    for kind, value in reports.describe(tree).items():
+        write(folder, kind, value)
+
+
 def _record_dev(tree: Path, folder: Path) -> None:
     from tests.released import dev
 
@@ -104,7 +109,14 @@ def _record_nodes(tree: Path, folder: Path) -> None:
             fork.record(Path(empty) / "fork", path)
 
 
-PARTS = {"programs": _record_programs, "exports": _record_exports, "abis": _record_abis, "dev": _record_dev, "nodes": _record_nodes}
+PARTS = {
+    "programs": _record_programs,
+    "exports": _record_exports,
+    "abis": _record_abis,
+    "reports": _record_reports,
+    "dev": _record_dev,
+    "nodes": _record_nodes,
+}
 
 
 def main() -> None:

@@ -3,8 +3,8 @@
 import pytest
 
 from tests.docker.dashboard import TARGET_LABELS, parse, targets
-from tests.released import metrics
-from tests.released.kept import RELEASES, compare, released, require_kept
+from tests.released import metrics, reports
+from tests.released.kept import RELEASES, ROOT, SINCE_0_6, compare, released, require_kept
 from tests.released.kinds import KINDS
 
 
@@ -12,6 +12,12 @@ from tests.released.kinds import KINDS
 @pytest.mark.parametrize("release", RELEASES)
 def test_interface_of_each_release_is_still_supported(release: str, kind: str) -> None:
     require_kept(release, kind, compare(released(release, kind), KINDS[kind](), kind))
+
+
+@pytest.mark.parametrize("release", SINCE_0_6)
+def test_labels_of_limits_and_log_events_are_still_reported(release: str) -> None:
+    for kind, today in reports.describe(ROOT).items():
+        require_kept(release, kind, compare(released(release, kind), today, kind))
 
 
 def test_dashboard_queries_only_metrics_that_nodes_serve() -> None:
