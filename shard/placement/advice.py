@@ -10,6 +10,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from shard.placement.crossings import predict_crossing
 from shard.placement.figures import gas_of
 from shard.placement.measure import ShardLoad
 from shard.placement.names import address_of, is_users_name, name_of, shard_of, users_of
@@ -79,34 +80,33 @@ class Graph:
     """The network's contracts as a graph, whose edges are weighted by the cost of placing two contracts on different shards."""
 
     shards: int
+    reports: Mapping[int, ShardLoad]
+    everywhere: Collection[bytes]
+    """The addresses of the contracts that exist on every shard."""
     gas: dict[bytes, int] = field(default_factory=dict)
     """Gas used per epoch, by contract."""
     slots: dict[bytes, int] = field(default_factory=dict)
     near: dict[bytes, dict[bytes, float]] = field(default_factory=lambda: defaultdict(dict))
     """`near[a][b]` is the extra gas per epoch that contracts a and b cost if they are on different shards."""
-    crossings: dict[bytes, dict[bytes, int]] = field(default_factory=lambda: defaultdict(dict))
-    """`crossings[a][b]` counts the transactions per epoch that would be cross-shard if contracts a and b were on different shards."""
     loads: list[int] = field(default_factory=list)
     """Total gas per epoch, by shard."""
     transactions: int = 0
-    crossing: int = 0
     room: float = 0
     """Minimum overload threshold, in gas per epoch. A shard that uses less is not overloaded, even if it is far above the average."""
 
-    def join(self, a: bytes, b: bytes, price: float, count: int) -> None:
-        """Add a cost and a transaction count to the graph's edge between two contracts."""
+    def join(self, a: bytes, b: bytes, price: float) -> None:
+        """Add a cost to the graph's edge between two contracts."""
         for one, other in ((a, b), (b, a)):
             self.near[one][other] = self.near[one].get(other, 0) + price
-            self.crossings[one][other] = self.crossings[one].get(other, 0) + count
 
 
 def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everywhere: Collection[bytes] = ()) -> Graph:
     """Merge the shards' load reports into one graph of contracts. Leave out the contracts that exist on every shard."""
-    graph = Graph(shards, loads=[round(gas_of(loads[shard].totals)) if shard in loads else 0 for shard in range(shards)])
+    graph = Graph(shards, loads, everywhere)
+    graph.loads = [round(gas_of(loads[shard].totals)) if shard in loads else 0 for shard in range(shards)]
     graph.transactions = round(sum(load.totals.transactions for load in loads.values()))
-    graph.crossing = round(sum(load.totals.crossing for load in loads.values()))
     graph.room = ROOM * limits.gas * max((load.totals.blocks for load in loads.values()), default=0)
-    people: list[tuple[float, bytes, bytes, int]] = []
+    people: list[tuple[float, bytes, bytes]] = []
     for shard, load in loads.items():
         for contract in load.contracts:
             if contract.address in everywhere:
@@ -115,15 +115,15 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
             graph.gas[name] = contract.gas
             graph.slots[name] = SLOTS_MIN + contract.uses // USES_PER_SLOT
             if contract.people:
-                people.append((contract.people * SWITCH_GAS, users_of(shard), name, contract.people))
+                people.append((contract.people * SWITCH_GAS, users_of(shard), name))
     edges = [
-        (limits.price_of_calls(edge.calls, edge.gas) + edge.changes * SWITCH_GAS, edge.a, edge.b, edge.calls + edge.changes)
+        (limits.price_of_calls(edge.calls, edge.gas) + edge.changes * SWITCH_GAS, edge.a, edge.b)
         for load in loads.values()
         for edge in load.edges
         if edge.calls + edge.changes >= EDGE_COUNT_MIN and address_of(edge.a) not in everywhere and address_of(edge.b) not in everywhere
     ]
-    for price, a, b, count in sorted(edges, reverse=True)[:EDGES_MAX] + sorted(people, reverse=True)[:EDGES_MAX]:
-        graph.join(a, b, price, count)
+    for price, a, b in sorted(edges, reverse=True)[:EDGES_MAX] + sorted(people, reverse=True)[:EDGES_MAX]:
+        graph.join(a, b, price)
         for name in (a, b):
             if not is_users_name(name):
                 graph.gas.setdefault(name, 0)
@@ -171,7 +171,6 @@ class _Search:
         alone = sorted(graph.gas, key=lambda name: (-graph.gas[name], name))[:ALONE_MAX]
         groups = sorted(bundles(graph, max(self._mean, graph.room) / 2), key=self._cut_cost, reverse=True)[:GROUPS_MAX]
         self._groups = groups + [[name] for name in alone]
-        self._crossing = graph.crossing
 
     def _cut_cost(self, group: list[bytes]) -> float:
         """Return the gas per epoch that a group of contracts spends on interacting with contracts and users on other shards."""
@@ -198,7 +197,7 @@ class _Search:
                         best = value, leaving, target, cost, gain
             if best is None:
                 break
-            found.append(self._apply(*best[1:]))
+            found.append(self._apply(found[-1].after if found else self._state(), *best[1:]))
         return found
 
     def _targets(self, group: list[bytes]) -> set[int]:
@@ -236,31 +235,17 @@ class _Search:
         gain += self._over(self._loads[target]) - self._over(self._loads[target] + coming)
         return gain + sum(self._over(self._loads[home]) - self._over(self._loads[home] - gas) for home, gas in left.items() if gas)
 
-    def _cut(self, names: list[bytes]) -> int:
-        """Return the number of cross-shard transactions per epoch that involve the contracts in `names`."""
-        inside = set(names)
-        found = 0
-        for name in names:
-            for other, count in self._graph.crossings.get(name, {}).items():
-                if self._now[other] != self._now[name] and (other not in inside or name < other):
-                    found += count
-        return found
-
-    def _apply(self, leaving: list[bytes], target: int, cost: int, gain: float) -> Move:
-        before = self._state()
-        cut = self._cut(leaving)
+    def _apply(self, before: State, leaving: list[bytes], target: int, cost: int, gain: float) -> Move:
         # List first the contract that is the main reason for the move.
         leaving = sorted(leaving, key=lambda name: -self._cut_cost([name]))
         for name in leaving:
             self._loads[self._now[name]] -= self._graph.gas[name]
             self._loads[target] += self._graph.gas[name]
             self._now[name] = target
-        self._crossing += self._cut(leaving) - cut
         return Move(tuple(leaving), target, cost, max(1, round(gain)), before, self._state())
 
     def _state(self) -> State:
-        # A transaction with several cross-shard calls counts only once.
-        crossing = min(max(0, self._crossing), self._graph.transactions)
+        crossing = round(predict_crossing(self._graph.reports, self._now, self._graph.everywhere))
         return State(self._graph.transactions, crossing, tuple([max(0, load) for load in self._loads]))
 
 

@@ -14,6 +14,7 @@ from primitives.receipts import CALL_KINDS
 from shard.placement.names import NAME_BYTES, address_of, is_system_address, name_of, shard_of, users_of
 from shard.placement.prices import SWITCH_GAS, Limits
 from shard.placement.record import BlockLoad, Run
+from shard.placement.routes import ROUTE_NAMES_MAX, ROUTES_MAX, Route, RouteCounter
 
 KEEP_TENTHS = 7
 """Decay factor of the load statistics, in tenths: at each new epoch, every count is multiplied by 0.7."""
@@ -110,6 +111,8 @@ class ShardLoad(msgspec.Struct, frozen=True, array_like=True):
     """Recently delivered cross-shard messages, as (source shard, nonce, block time in Unix seconds)."""
     first: int = 0
     """Height of the first block that this load report includes, or 0 if it includes none."""
+    routes: tuple[Route, ...] | None = None
+    """None in the reports of releases up to 0.6.0, which also ignore this field."""
 
 
 def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
@@ -118,10 +121,15 @@ def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
     counts = [load.height, load.first, load.epochs, *msgspec.structs.astuple(load.totals)]
     counts += [count for one in load.contracts for count in (one.gas, one.uses, one.people)]
     counts += [count for one in load.edges for count in (one.calls, one.gas, one.changes)]
+    routes = load.routes or ()
+    counts += [route.count for route in routes]
     return (
         load.shard == shard
         and len(load.contracts) <= CONTRACTS_REPORTED
         and len(load.edges) <= EDGES_REPORTED
+        and len(routes) <= ROUTES_MAX
+        and all(len(route.arrival) in (0, 1 + NAME_BYTES) for route in routes)
+        and all(len(route.names) % NAME_BYTES == 0 and len(route.names) <= ROUTE_NAMES_MAX * NAME_BYTES for route in routes)
         and all(len(name) == NAME_BYTES and shard_of(name) < shards for name in names)
         and all(len(one.address) == NAME_BYTES - 1 for one in load.contracts)
         and all(0 <= count < COUNT_END for count in counts)
@@ -149,10 +157,11 @@ class LoadMeter:
         """Three counters per contract pair, packed into one integer: gas, calls, and users' switches from one contract to the other."""
         self._last: dict[int, bytes] = {}
         """The contract that each user called last, keyed by a prefix of the user's address."""
+        self._routes = RouteCounter(shard)
         self._sent: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)
         self._came: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)
         self.dropped = 0
-        """Number of contracts, contract pairs and users evicted from the load statistics for lack of space."""
+        """Number of contracts, contract pairs, routes and users evicted from the load statistics for lack of space."""
 
     def see(self, height: int, block: BlockLoad) -> None:
         """Add a finalized block to the load statistics."""
@@ -186,18 +195,20 @@ class LoadMeter:
         uses = dict[int, int]()
         pairs = dict[tuple[int, int], int]()
         last = self._last
+        previous = list[bytes | None]()
         for run in block.runs:
             for caller, called, count, gas in run.calls:
                 pair = caller, called
                 pairs[pair] = pairs.get(pair, 0) + ((gas << _FIELD | count) << _FIELD)
             contract = run.contract
             is_users = run.came is None
+            previous.append(last.get(_person(names[run.sender])) if is_users else None)
             uses[contract] = uses.get(contract, 0) + (run.gas << 2 * _FIELD | (_USE_BY_USER if is_users else _USE))
             if run.came is not None:
                 self._came.append((*run.came, block.timestamp))
             if run.sent:
                 self._add_messages(run, names, block.timestamp)
-            if is_users and last.get(_person(names[run.sender])) != names[contract]:
+            if is_users and (run.sent or previous[-1] != names[contract]):
                 self._change(names[run.sender], names[contract])
         for (_, called), value in pairs.items():
             uses[called] = uses.get(called, 0) + value
@@ -207,6 +218,7 @@ class LoadMeter:
                 self._contracts[address] = self._contracts.get(address, 0) + value
         for (a, b), value in pairs.items():
             self._join(names[a], names[b], value)
+        self.dropped += self._routes.add(block, names, previous)
 
     def _add_messages(self, run: Run, names: list[bytes], timestamp: int) -> None:
         for destination, nonce, kind, sender, to, gas_limit in run.sent:
@@ -235,6 +247,7 @@ class LoadMeter:
     def _decay(self, epochs: int) -> None:
         share = (KEEP_TENTHS / 10) ** min(epochs, 64)
         self._epochs_before = (self._epochs_before + 1) * share
+        self._routes.decay(share)
         for field in Totals.__struct_fields__:
             setattr(self.totals, field, getattr(self.totals, field) * share)
         for table in (self._contracts, self._edges):
@@ -275,6 +288,7 @@ class LoadMeter:
             sent=tuple(self._sent),
             came=tuple(self._came),
             first=self.first,
+            routes=self._routes.report(epochs),
         )
 
     def _price(self, value: int) -> float:

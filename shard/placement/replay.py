@@ -36,6 +36,8 @@ class Transaction(NamedTuple):
     shard: int
     """The shard to which the transaction was sent."""
     calls: tuple[Call, ...]
+    always_crosses: bool = False
+    """Whether it sent coins to somebody on another shard, or a message whose delivery is not in the record."""
 
 
 class RecordedLoad(NamedTuple):
@@ -50,7 +52,7 @@ class RecordedLoad(NamedTuple):
     total: int
     """Total number of user transactions."""
     crossing: int
-    """Number of cross-shard coin transfers between users. Moving contracts cannot change this number."""
+    """Number of the other transactions that crossed shards, such as coin transfers. Moving contracts cannot change this number."""
     left_out: int
     """Number of contract transactions missing from `transactions`, because their block's statistics had reached the size limit."""
 
@@ -93,6 +95,7 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
     for _, shard, _, run, names in sorted(sent, key=lambda one: one[:3]):
         calls = list(_calls_of(run, names, USER))
         person = address_of(names[run.sender])
+        always_crosses = False
         for destination, nonce, kind, sender, to, _ in run.sent:
             found = delivered.get((shard, destination, nonce))
             if kind in CALL_KINDS and found is not None:
@@ -101,10 +104,11 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
                 gas[shard] -= CALL_SENT
             elif kind not in CALL_KINDS and to == run.sender:
                 gas[shard] -= CREDIT_SENT
-            elif kind not in CALL_KINDS:
-                crossing += 1
+            else:
+                always_crosses = True
+        crossing += always_crosses and not calls
         if calls:
-            made.append(Transaction(person, shard, tuple(calls)))
+            made.append(Transaction(person, shard, tuple(calls), always_crosses))
             for _, called, _, used in calls:
                 gas[shard_of(called)] -= used
     return RecordedLoad(tuple(counts), tuple(made), tuple([max(0, one) for one in gas]), transactions, crossing, left_out)
@@ -139,13 +143,13 @@ class _Ledger:
 def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: frozenset[bytes] = frozenset()) -> Outcome:
     """Estimate the recorded transactions' gas if each contract were on the shard that `places` assigns to it.
 
-    `everywhere` holds the addresses of contracts that exist on every shard. Calls to them never cross shards.
+    `everywhere` holds the addresses of contracts that exist on every shard. A call to one crosses only if it was a message.
     """
     ledger = _Ledger(recorded)
     user_shards = dict[bytes, int]()
     crossing = recorded.crossing
     split = 0
-    for person, shard, calls in recorded.transactions:
+    for person, shard, calls, always_crosses in recorded.transactions:
         first = calls[0][1]
         is_split = False
         entry = _place(first, places)
@@ -160,7 +164,8 @@ def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: f
             ledger.credits[home] += CREDIT_TAKEN
         for caller, called, count, gas in calls:
             here = home if caller == USER else _place(caller, places)
-            there = here if address_of(called) in everywhere else _place(called, places)
+            was_local = shard_of(called) == (shard if caller == USER else shard_of(caller))
+            there = here if was_local and address_of(called) in everywhere else _place(called, places)
             if here == there:
                 ledger.gas[there] += gas
                 continue
@@ -169,7 +174,7 @@ def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: f
             ledger.calls[there] += count * CALL_TAKEN + gas
             ledger.calls[here] += count * RESULT_TAKEN
         split += is_split
-        crossing += is_split or source != home or home != entry
+        crossing += always_crosses or is_split or source != home or home != entry
     shards = range(len(recorded.blocks))
     fullest = tuple([ledger.fullest(shard, recorded.blocks[shard], limits) for shard in shards])
     needed = max((one.share * max(1, blocks) for one, blocks in zip(fullest, recorded.blocks, strict=True)), default=0.0)

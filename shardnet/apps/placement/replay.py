@@ -96,7 +96,7 @@ def _read(client: Client, shard: int) -> Iterator[BlockLoad]:
 def _shared(client: Client, recorded: RecordedLoad, shards: int) -> frozenset[bytes]:
     """Return the addresses of frequently called contracts that are deployed, with identical code, on every shard."""
     called: dict[bytes, int] = {}
-    for _, _, calls in recorded.transactions:
+    for _, _, calls, _ in recorded.transactions:
         for _, contract, count, _ in calls:
             called[address_of(contract)] = called.get(address_of(contract), 0) + count
     busiest = sorted(called, key=lambda address: (-called[address], address))[:SHARED_MAX]
