@@ -148,9 +148,13 @@ class ScenarioShard:
 
     def pause(self, deadline: float, problem: str) -> None:
         """Sleep until the next poll. If the deadline has passed, raise NotPlayed with a message that includes `problem`."""
+        self.check_deadline(deadline, problem)
+        time.sleep(POLL_SECONDS)
+
+    def check_deadline(self, deadline: float, problem: str) -> None:
+        """If the deadline has passed, raise NotPlayed with a message that includes `problem`."""
         if time.monotonic() > deadline:
             raise self._timeout_error(problem)
-        time.sleep(POLL_SECONDS)
 
     def _timeout_error(self, problem: str) -> NotPlayed:
         advice = "see shardnet status, and run the scenario again when its blocks grow"

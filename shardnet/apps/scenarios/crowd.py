@@ -6,7 +6,8 @@ import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
-from shardnet.apps.scenarios.chain import Transaction, WrongNetwork
+from shardnet.apps.scenarios.chain import NotPlayed, Transaction, WrongNetwork
+from shardnet.apps.scenarios.progress import Progress
 from shardnet.apps.scenarios.stage import Actor, Stage
 
 NOTE = b"\x01" * 1_024
@@ -24,6 +25,10 @@ PER_BLOCK = 0.8
 """Average number of payments that each payer sends per block. The base fee rises once all payers together send more than 16."""
 WAITING_MAX = 6
 """Maximum number of pending payments per payer. At this limit the payer sends no more."""
+STUCK_BLOCKS = 100
+"""The payers give up if none of their pending payments is mined for this many blocks, and for the scenario's timeout."""
+GAS_LIMIT = 2_000_000
+"""The block gas limit for which `PER_BLOCK` is chosen."""
 GAS_LIMIT_MAX = 4_000_000
 EPOCH_SECONDS_MAX = 30
 START = (
@@ -51,6 +56,11 @@ def require_small_blocks(stage: Stage) -> None:
         )
 
 
+def block_scale(stage: Stage) -> float:
+    """Return how many times more often a crowd must pay to fill this network's blocks than blocks of `GAS_LIMIT`, at least 1."""
+    return max(1.0, int(stage.chains[0].ask("beacon_getParameters")["gasLimit"], 16) / GAS_LIMIT)
+
+
 def raise_fees(stage: Stage) -> None:
     """Set the base fee to `FEE_START` to save time. On an idle network, traffic would need a minute to push the fee that high.
 
@@ -64,8 +74,10 @@ def raise_fees(stage: Stage) -> None:
 class Crowd:
     """Sends the payments of many actors and records each one."""
 
-    def __init__(self, stage: Stage) -> None:
+    def __init__(self, stage: Stage, scale: float = 1.0) -> None:
+        """Create a crowd in which each payer sends `scale` times `PER_BLOCK` payments per block."""
         self._stage = stage
+        self._scale = scale
         self.sent: dict[str, Sent] = {}
         """The payments sent so far, by transaction hash."""
 
@@ -74,13 +86,18 @@ class Crowd:
         return int(self._stage.chain(shard).ask("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16) > FEE_MAX - TIP
 
     def pay(self, phase: str, places: Mapping[Actor, int], is_over: Callable[[], bool]) -> None:
-        """Send payments until `is_over()` is true, then wait until they are mined. Raise NotPlayed if the shards stop making blocks.
+        """Send payments until `is_over()` is true, then wait until they are mined.
 
         `places` maps each payer to the shard on which it pays. `phase` labels the payments in the scenario's report.
+        Raise NotPlayed if a shard or the beacon chain stalls, or if the payments stay pending. Otherwise `is_over` must end the phase, so
+        let it wait for an epoch, or use `RisingFee`.
         """
-        lanes = [_Lane(self._stage, shard, [actor for actor, place in places.items() if place == shard]) for shard in set(places.values())]
-        deadline = time.monotonic() + self._stage.seconds_max
-        seen = -1
+        lanes = [
+            _Lane(self._stage, shard, [actor for actor, place in places.items() if place == shard], self._scale)
+            for shard in set(places.values())
+        ]
+        chain = self._stage.chains[0]
+        beacon = Progress(self._stage.seconds_max)
         is_open = True
         while True:
             is_open = is_open and not is_over()
@@ -88,29 +105,46 @@ class Crowd:
                 self.sent |= dict.fromkeys(lane.step(is_open), Sent(phase, lane.height))
             if not is_open and not any(lane.waiting for lane in lanes):
                 return
-            if (height := sum(lane.height for lane in lanes)) > seen:
-                seen = height
-                deadline = time.monotonic() + self._stage.seconds_max
-            self._stage.chains[0].pause(deadline, "makes no blocks")
+            chain.pause(beacon.deadline(int(chain.ask("beacon_getHead")["number"], 16)), "waits for the beacon chain")
 
 
 class _Lane:
     """The group of load-generating accounts that send their payments on one shard."""
 
-    def __init__(self, stage: Stage, shard: int, payers: list[Actor]) -> None:
+    def __init__(self, stage: Stage, shard: int, payers: list[Actor], scale: float) -> None:
         self._chain = stage.chain(shard)
         self._payers = payers
+        self._scale = scale
         self._start = int(self._chain.ask("eth_blockNumber"), 16)
         self.height = self._start
         self._begun = [actor.nonces.get(self._chain.shard, 0) for actor in payers]
         self.waiting = 0
         """The number of payments sent on this shard that are not yet in a block."""
+        self._blocks = Progress(stage.seconds_max)
+        self._payments = Progress(stage.seconds_max)
+        self._mined = 0
+        self._served_height = self._start
+        """The last height at which a payment was mined, or none was pending."""
+
+    def _require_progress(self, mined: int) -> None:
+        """Raise NotPlayed if the shard has stalled, or leaves the payments pending. `mined` is the sum of the payers' nonces."""
+        self._chain.check_deadline(self._blocks.deadline(self.height), "makes no blocks")
+        if mined > self._mined or not self.waiting:
+            self._mined = mined
+            self._served_height = self.height
+        blocks = self.height - self._served_height
+        if time.monotonic() > self._payments.deadline(self._served_height) and blocks >= STUCK_BLOCKS:
+            raise NotPlayed(
+                f"shard {self._chain.shard} has mined none of the pending payments in {blocks:,} blocks, although they offer "
+                f"{FEE_MAX / 10**9:g} gwei per gas: stop any other load on the network, and run the scenario again"
+            )
 
     def step(self, is_open: bool) -> list[str]:
         """Send the next payments, at a fixed rate per block, and return their hashes. If `is_open` is False, only count pending ones."""
         counts = [("eth_getTransactionCount", (actor.address, "latest")) for actor in self._payers]
         self.height, *taken = (int(answer, 16) for answer in self._chain.ask_many([("eth_blockNumber", ()), *counts]))
-        due = int((self.height - self._start + 1) * PER_BLOCK) if is_open else 0
+        self._require_progress(sum(taken))
+        due = int((self.height - self._start + 1) * PER_BLOCK * self._scale) if is_open else 0
         self.waiting = 0
         payments = []
         for actor, begun, count in zip(self._payers, self._begun, taken, strict=True):

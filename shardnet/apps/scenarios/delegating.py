@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from primitives.economy import BP
 from shard.contracts import STAKING_CONTRACT
 from shardnet.apps.scenarios.epochs import STAKING_ADDRESS
+from shardnet.apps.scenarios.progress import Progress
 from shardnet.apps.scenarios.stage import Actor, Order, Stage
 
 GAS = 400_000
 """Gas limit of a Staking call, low enough that several fit into a small block."""
 NEW_SLOTS = 7
 """The most storage slots that a Staking call creates, in Staking and in Outbox."""
+TRAVEL_EPOCHS = 8
+"""Epochs allowed for a request to reach the beacon chain, and for its result to return."""
 
 
 class Delegators:
@@ -37,22 +40,27 @@ class Delegators:
     def settle(self, actors: Iterable[Actor]) -> None:
         """Finish the actors' pending delegations and undelegations: wait for the beacon chain, then claim the shares or coins.
 
-        Raise NotPlayed if the beacon chain stalls.
+        Raise NotPlayed if the beacon chain stalls, or if a result is overdue.
         """
         waiting = list(actors)
-        epoch = -1
-        deadline = 0.0
+        progress = Progress(self._stage.seconds_max)
+        last = self._epoch() + self._epochs_max()
         while waiting:
-            head = self._stage.chains[0].ask("beacon_getHead")
-            if int(head["epoch"], 16) > epoch:
-                epoch = int(head["epoch"], 16)
-                deadline = time.monotonic() + self._stage.seconds_max
+            deadline = progress.deadline(min(self._epoch(), last))
             tickets = {actor: self._position(actor)["tickets"] for actor in waiting}
             ready = [(actor, ticket) for actor in waiting for ticket in tickets[actor] if ticket["ready"]]
             self._call((actor, "settle", (int(ticket["order"], 16), self._choices[actor], actor.address), 0) for actor, ticket in ready)
             waiting = [actor for actor in waiting if any(not ticket["ready"] for ticket in tickets[actor])]
             if waiting:
-                self._stage.chains[0].pause(deadline, "waits for the beacon chain")
+                self._stage.chain(waiting[0].home).pause(deadline, "waits for the beacon chain")
+
+    def _epoch(self) -> int:
+        return int(self._stage.chains[0].ask("beacon_getHead")["epoch"], 16)
+
+    def _epochs_max(self) -> int:
+        """Return the epochs after which a request is overdue. They allow for twice the network's whole stake in the unbonding queue."""
+        economy = self._stage.chains[0].ask("beacon_getParameters")["economy"]
+        return TRAVEL_EPOCHS + int(economy["unbonding"], 16) + 2 * BP // int(economy["churnBp"], 16)
 
     def flows(self) -> dict[Actor, tuple[int, int]]:
         """Return the wei that each actor delegated and got back, according to the Staking contract's events."""

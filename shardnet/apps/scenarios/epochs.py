@@ -12,6 +12,7 @@ from primitives.receipts import alias_of
 from shard.contracts import STAKING_CONTRACT
 from shardnet.apps.scenarios.account import Account, Accounts
 from shardnet.apps.scenarios.chain import ScenarioShard
+from shardnet.apps.scenarios.progress import Progress
 from shardnet.apps.scenarios.stage import Stage
 
 STAKING_ADDRESS = "0x" + STAKING.hex()
@@ -158,13 +159,9 @@ class Epochs:
 
     def wait_for(self, epoch: int) -> None:
         """Wait until `epoch` has started."""
-        deadline = time.monotonic() + self._stage.seconds_max
-        known = self.now
+        progress = Progress(self._stage.seconds_max)
         while (now := self.now) < epoch:
-            if now > known:
-                known = now
-                deadline = time.monotonic() + self._stage.seconds_max
-            self._beacon.pause(deadline, "sees no new epoch")
+            self._beacon.pause(progress.deadline(now), "sees no new epoch")
 
     def _await_crosslinks(self) -> int:
         """Wait until every shard's current head is crosslinked, then until the next epoch starts. Return the new epoch's number."""

@@ -6,9 +6,10 @@ fees fall.
 
 from __future__ import annotations
 
-from shardnet.apps.scenarios.crowd import Crowd, Sent, raise_fees, require_small_blocks
+from shardnet.apps.scenarios.crowd import Crowd, Sent, block_scale, raise_fees, require_small_blocks
 from shardnet.apps.scenarios.epochs import Epochs, Period
 from shardnet.apps.scenarios.report import Cell, Story, Table
+from shardnet.apps.scenarios.rising_fee import RisingFee
 from shardnet.apps.scenarios.stage import Actor, Stage
 
 SHARDS = 2
@@ -33,10 +34,10 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Send the same load twice: first on one shard, then spread over two."""
     crowd, others = ([actor for name, actor in cast.items() if name.startswith(kind)] for kind in ("crowd", "other"))
     epochs = Epochs(stage)
-    payers = Crowd(stage)
+    payers = Crowd(stage, block_scale(stage))
     raise_fees(stage)
     stage.tell(f"{CROWD} accounts pay on shard {stage.number(BUSY)} and {OTHERS} on the other, until the fee reaches their limit.")
-    payers.pay(TOGETHER, dict.fromkeys(crowd, BUSY) | dict.fromkeys(others, QUIET), lambda: payers.is_waiting(BUSY))
+    payers.pay(TOGETHER, dict.fromkeys(crowd, BUSY) | dict.fromkeys(others, QUIET), RisingFee(stage.chain(BUSY)).is_at_cap)
     stage.tell("Half of the crowd moves to the other shard, and everybody pays as often as before.")
     end = epochs.now + PHASE_EPOCHS
     moved = CROWD // 2

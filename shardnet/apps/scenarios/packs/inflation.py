@@ -10,6 +10,7 @@ from typing import Any
 
 from consensus.economy.years import Scenario, simulate
 from primitives.economy import EconomyRules, Policy
+from shardnet.apps.scenarios.chain import NotPlayed
 from shardnet.apps.scenarios.crowd import Crowd, raise_fees, require_small_blocks
 from shardnet.apps.scenarios.epochs import Epochs, Period
 from shardnet.apps.scenarios.packs.fees import BUSY
@@ -87,6 +88,8 @@ def _epochs_without_proposal(stage: Stage) -> Epochs:
     last = int(earlier["takesEffect"], 16) + 1
     stage.tell(f"Validator 0 has an earlier proposal. Waiting until it is over, in epoch {last} at the latest; this is epoch {epochs.now}.")
     while _proposal(stage) is not None:
+        if epochs.now > last and _proposal(stage) is not None:  # The first reading may be from an earlier epoch.
+            raise NotPlayed("validator 0 has made another proposal meanwhile: stop the program that makes them, and run the scenario again")
         epochs.wait_for(epochs.now + 1)
     return Epochs(stage)
 
@@ -95,7 +98,8 @@ def _vote(stage: Stage, burned: int) -> int:
     """Have all validators vote to set the burned share of fees, in basis points. Return the first epoch with the new share."""
     instruct(stage, 0, "PROPOSE", target=tuple(Policy.model_fields).index("burn_bp"), value=burned)
     proposal = _proposal(stage)
-    assert proposal is not None
+    if proposal is None:
+        raise NotPlayed("the vote closed before the validators could take part: start a network with longer epochs")
     for index, validator in enumerate(stakes(stage)["validators"]):
         if index and not validator["leaving"] and not validator["slashed"]:
             instruct(stage, index, "VOTE", target=int(proposal["number"], 16), value=1)
