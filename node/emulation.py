@@ -19,6 +19,9 @@ RELEASES = ("0.1.0", "0.1.1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.
 class Earlier(Enum):
     """A behaviour that a later release has replaced: the last release that had it, and its subject in the manual's table."""
 
+    # shardnet/client/abis/adapters.py and shardnet/kit/src/adapter-code.js repeat the first row.
+    UNNAMED_ADAPTER_ERRORS = "0.5.0", "revert reason for an error of LayerZero or a strict adapter"
+    LAST_RPC_WINS = "0.5.0", "repeated `--rpc` of `bench load`"
     QUOTED_STRINGS = "0.4.0", "quotes in string arguments"
     HARDHAT_2_FAILURES = "0.4.0", "Hardhat 2's failed send"
     TOKEN_CODE = "0.4.0", "new standard tokens"

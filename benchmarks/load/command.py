@@ -33,11 +33,12 @@ from benchmarks.load.target import Target, running_network, running_nodes
 from benchmarks.load.workload import SENDERS_MAX, Kind
 from benchmarks.paired.dev import other_command
 from benchmarks.statistics import PAIRS, show
+from node.emulation import Earlier, emulates
 from primitives.errors import InvalidConfig, UserError
 from shardnet.apps.scenarios.packs import OF_CONTRACTS
 from shardnet.apps.scenarios.playing import PlayOptions, perform
 from shardnet.cli.main import CONTEXT_SETTINGS
-from shardnet.cli.option_types import FloatRange
+from shardnet.cli.option_types import FloatRange, Percent, ShardCounts
 from shardnet.cli.options import SENDER, as_json
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import Client, ShardClient
@@ -58,31 +59,6 @@ SCENARIO_PLAYS = 4
 
 StartNetwork = Callable[[], AbstractContextManager[Target]]
 """A function that returns a network, which runs for the duration of a `with` block."""
-
-
-class Percent(click.ParamType[int]):
-    """Option type for a whole percentage such as 10%."""
-
-    name = "percent"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
-        text = str(value).removesuffix("%")
-        if not (text.isascii() and text.isdecimal() and int(text) <= 100):
-            self.fail(f"{value!r} is not a share: write a whole number from 0% to 100%", param, ctx)
-        return int(text)
-
-
-class ShardCounts(click.ParamType[tuple[int, ...]]):
-    """Option type for a number of shards, or several such as 1,2."""
-
-    name = "numbers"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[int, ...]:
-        words: list[Any] = str(value).split(",")
-        counts = tuple(click.IntRange(1, SHARDS_MAX).convert(word, param, ctx) for word in words)
-        if len(set(counts)) < len(counts):
-            self.fail(f"{value!r} repeats a number: name each once, as in 1,2", param, ctx)
-        return counts
 
 
 @click.command(
@@ -120,7 +96,7 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
 @click.option("--nodes", type=click.IntRange(1, NODES_MAX), default=1, show_default=True, help="Nodes of the fresh network.")
 @click.option(
     "--shards",
-    type=ShardCounts(),
+    type=ShardCounts(SHARDS_MAX),
     show_default="1, or 2 with --cross",
     help="Number of shards that are loaded. Several, such as 1,2, are compared.",
 )
@@ -149,6 +125,7 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
     metavar="URL",
     multiple=True,
     is_eager=True,
+    callback=lambda context, option, urls: urls[-1:] if emulates(Earlier.LAST_RPC_WINS) else urls,
     help="Load the network that runs at this JSON-RPC address, instead of a fresh one. "
     "Repeat it for several nodes: each shard's load is spread over those that host it.",
 )

@@ -6,13 +6,18 @@ import subprocess
 from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
+from benchmarks.load.command import load
 from node.config import ENVIRONMENT_PREFIX
 from node.emulation import RELEASES, VARIABLE, Earlier, emulates
+from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.cli.develop.abi_arguments import encode_arguments
+from shardnet.client.abis import Abis
+from shardnet.client.adapters.pending import describe_revert
 from shardnet.client.rpc import CallRefused
 from shardnet.testing.network import Network
 from tests.e2e.clients import PACKAGES, require_installed
@@ -27,10 +32,31 @@ import { createClient, http } from "viem";
 import { heldMessages } from "./shardnet/kit/src/actions.js";
 console.log((await heldMessages([createClient({ transport: http(process.argv[1], { timeout: 0 }) })]))[0].data);
 """
+ERROR_IN_VIEM = """
+import { decodeError } from "./shardnet/kit/src/errors.js";
+const error = decodeError([], process.argv[1]);
+console.log(error ? `${error.name}()` : process.argv[1]);
+"""
+LAYERZERO_ERROR = "LZ_Unauthorized()"
+SELECTOR = keccak256(LAYERZERO_ERROR.encode())[:4]
+NODES = "http://127.0.0.1:1", "http://127.0.0.1:2"
 
 
 def output_of(*command):
     return subprocess.check_output(command, cwd=ROOT, text=True, timeout=HANG_TIMEOUT_SECONDS).strip()
+
+
+def layerzero_reasons(dev):
+    require_installed("viem", PACKAGES / "viem")
+    return {
+        Abis().reason(SELECTOR),
+        describe_revert(SimpleNamespace(call=dev), Abis(), SimpleNamespace(app=SENDER), SELECTOR),
+        output_of("node", "--input-type=module", "-e", ERROR_IN_VIEM, "0x" + SELECTOR.hex()),
+    }
+
+
+def loaded_nodes(dev):
+    return load.make_context("load", [*(f"--rpc={url}" for url in NODES), "--from", "0x" + "11" * 32]).params["rpc"]
 
 
 def quoted_string(dev):
@@ -89,6 +115,8 @@ def mines_without_automine(dev):
 
 
 CASES = {
+    Earlier.UNNAMED_ADAPTER_ERRORS: (layerzero_reasons, {"0x" + SELECTOR.hex()}, {LAYERZERO_ERROR}),
+    Earlier.LAST_RPC_WINS: (loaded_nodes, NODES[1:], NODES),
     Earlier.QUOTED_STRINGS: (quoted_string, b'"hi"', b"hi"),
     Earlier.HARDHAT_2_FAILURES: (failed_sends, ({str}, "0x1"), ({dict}, "0x2")),
     Earlier.TOKEN_CODE: (token_address, "0xd5171ce0abd5eccb0d23e549344f1d2c69349f07", "0x2e798b6d937c099599d07d09cfa63eb4f06db487"),
@@ -123,9 +151,9 @@ def test_behaviour_ends_after_its_last_release(behaviour, dev_of, monkeypatch):
     assert seen == expected
 
 
-def test_no_behaviour_differs_from_0_5_0_and_the_first_release_selects_all(monkeypatch):
+def test_no_behaviour_differs_from_0_6_0_and_the_first_release_selects_all(monkeypatch):
     assert not any(map(emulates, Earlier))
-    for release, expected in (("", False), ("0.6.0", False), ("0.5.0", False), ("0.1.0\r", True)):
+    for release, expected in (("", False), ("0.7.0", False), ("0.6.0", False), ("0.1.0\r", True)):
         monkeypatch.setenv(VARIABLE, release)
         assert set(map(emulates, Earlier)) == {expected}
 

@@ -19,7 +19,9 @@ export const directoryArtifact = directory;
 /** An ABI that includes IAdapter, which all adapters share. */
 export const adapterAbi = erc7786.abi;
 
-const errors = adapterArtifacts.flatMap(({ abi }) => abi).filter(({ type }) => type === "error");
+// The kit of 0.5.0, which EMULATE_SHARDNET may select, had no strict adapters, and so left their errors in hex.
+const named = /^\s*0\.[1-5]\./.test(globalThis.process?.env?.EMULATE_SHARDNET ?? "") ? [...ADAPTERS.values()] : adapterArtifacts;
+const errors = named.flatMap(({ abi }) => abi).filter(({ type }) => type === "error");
 /** The distinct errors of all adapters. */
 export const adapterErrors = [...new Map(errors.map((entry) => [JSON.stringify(entry), entry])).values()];
 
