@@ -12,7 +12,6 @@ from pathlib import Path
 import click
 from rich.console import Console
 
-from benchmarks.load.command import Percent
 from benchmarks.load.run import POOL_SHARE
 from benchmarks.scaling.chart import chart_option
 from benchmarks.scaling.comparison import compare
@@ -22,7 +21,7 @@ from benchmarks.scaling.report import find_warnings, make_chart, make_table
 from benchmarks.scaling.shares import SHARE_MIN, Shares
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.main import CONTEXT_SETTINGS
-from shardnet.cli.option_types import FloatRange
+from shardnet.cli.option_types import FloatRange, Percent
 from shardnet.cli.options import as_json
 
 SETUPS = {4: 1, 8: 2, 16: 4}

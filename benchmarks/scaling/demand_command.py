@@ -11,11 +11,12 @@ import click
 from rich.console import Console
 from rich.table import Table
 
-from benchmarks.scaling.chart import Panel, chart_option, draw_bars
+from benchmarks.scaling.chart import chart_option
 from benchmarks.scaling.demand import BLOCK_TRANSFERS, GAS_LIMIT, Demand, Served, serve
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import as_json
+from shardnet.cli.verify.bar_chart import Panel, draw_bars
 from shardnet.client.format import counted
 
 SHARDS = (1, 2, 4)

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 
 from rich.table import Table
 
-from benchmarks.scaling.chart import Panel, draw_bars
 from benchmarks.scaling.comparison import COST_MAX, GROWTH_MIN, Row
 from benchmarks.scaling.measure import Plan
+from shardnet.cli.verify.bar_chart import Panel, draw_bars
 from shardnet.client.format import counted
 
 SATURATED_MIN = 0.7

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 
@@ -37,3 +38,8 @@ def read_text(path: Path) -> str:
 def printable(text: str) -> str:
     """Replace line breaks and control characters with spaces, so that text from the network cannot control a terminal."""
     return text if text.isprintable() else "".join(character if character.isprintable() else " " for character in text)
+
+
+def spreadsheet_text(text: str) -> str:
+    """Escape a CSV cell so that spreadsheets do not run it as a formula. Text after `;` is escaped too, as some split cells there."""
+    return re.sub(r'(^|;)(?=[ "]*[=+@-])', r"\1'", printable(text))

@@ -1,4 +1,4 @@
-"""Stricter click option types. They reject `nan`, `inf` and malformed host names, which click's own types accept."""
+"""Option types that several commands share. They reject `nan`, `inf` and malformed host names, which click's own types accept."""
 
 from __future__ import annotations
 
@@ -39,3 +39,31 @@ class FloatRange(click.FloatRange):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
         return Float().convert(super().convert(value, param, ctx), param, ctx)
+
+
+class Percent(click.ParamType[int]):
+    """Option type for a whole percentage such as 10%."""
+
+    name = "percent"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
+        text = str(value).removesuffix("%")
+        if not (text.isascii() and text.isdecimal() and int(text) <= 100):
+            self.fail(f"{value!r} is not a share: write a whole number from 0% to 100%", param, ctx)
+        return int(text)
+
+
+class ShardCounts(click.ParamType[tuple[int, ...]]):
+    """Option type for a number of shards, or several such as 1,2."""
+
+    name = "numbers"
+
+    def __init__(self, shards_max: int) -> None:
+        self._shards_max = shards_max
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[int, ...]:
+        words: list[Any] = str(value).split(",")
+        counts = tuple(click.IntRange(1, self._shards_max).convert(word, param, ctx) for word in words)
+        if len(set(counts)) < len(counts):
+            self.fail(f"{value!r} repeats a number: name each once, as in 1,2", param, ctx)
+        return counts

@@ -8,7 +8,7 @@ and `executors`, and accesses the world only through the `environment` interface
 The real state sync, shard rotation and pruning code runs on the scheduler in `runtime`.
 `accidents` injects failures such as data loss. `overload` freezes or slows nodes, which can make a request (`exchange`) time out.
 `upgrades` plays operators who adopt a new version. `congestion` sends more messages than blocks can hold.
-`transport` moves messages of any size equally fast, and `links` gives it a bandwidth.
+`transport` moves messages of any size equally fast, and `links` gives it a bandwidth. `traffic` replays transfers and measures them.
 After every batch of events, `checks` tests the invariants on all honest nodes.
 
 All randomness comes from the seed, and nothing reads a real clock. So the same arguments always give the same final blocks.

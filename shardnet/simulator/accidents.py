@@ -1,4 +1,4 @@
-"""Simulates operator mistakes and machine failures that a network must recover from (docs/contributing/testing.md#accidents).
+"""Simulates operator mistakes and machine failures that a network must recover from (docs/contributing/long-runs.md#accidents).
 
 Accidents run one at a time, except for `absence`, which keeps one validator offline while the other accidents happen.
 """

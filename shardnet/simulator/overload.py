@@ -1,4 +1,4 @@
-"""Models an overloaded machine: a frozen node, frozen executors, or a slow node (docs/contributing/testing.md#many-seeds)."""
+"""Models an overloaded machine: a frozen node, frozen executors, or a slow node (docs/contributing/long-runs.md#many-seeds)."""
 
 from __future__ import annotations
 

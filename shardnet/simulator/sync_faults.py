@@ -1,4 +1,4 @@
-"""Two accidents that disturb a state sync, each with its check (docs/contributing/testing.md#accidents)."""
+"""Two accidents that disturb a state sync, each with its check (docs/contributing/long-runs.md#accidents)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Simulates operators who upgrade a running network, and wallets that ignore the fork (docs/contributing/testing.md#upgrades)."""
+"""Simulates operators who upgrade a running network, and wallets that ignore the fork (docs/contributing/long-runs.md#upgrades)."""
 
 from __future__ import annotations
 

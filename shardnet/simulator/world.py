@@ -184,12 +184,15 @@ class World:
 
     def _make_nodes(self, validators: int, known: range, observers: Sequence[Collection[int]]) -> list[SimulatedNode]:
         """Return a node for each genesis validator, newcomer and observer, in this order, with the personas assigned."""
-        everything = range(self.genesis.parameters.shard_count)
-        nodes = [SimulatedNode(self, index, everything, is_validator=index < validators) for index in known]
+        nodes = [SimulatedNode(self, index, self._first_shards(index), is_validator=index < validators) for index in known]
         nodes += [SimulatedNode(self, index, hosted, is_validator=False) for index, hosted in enumerate(observers, len(known))]
         for index, name in self.personas.items():
             nodes[index].settings.persona_type = PERSONAS[name]
         return nodes
+
+    def _first_shards(self, node: int) -> Collection[int]:
+        """Return the shards that a validator's node opens at its first start."""
+        return range(self.genesis.parameters.shard_count)
 
     def _plan_starts(self, known: int, observers_join_ms: int) -> None:
         for node in self.nodes:
@@ -407,9 +410,10 @@ class World:
                 self.at(self.rng.randint(3000, span_ms), functools.partial(send_instruction, self, node))
         for index in list(self.owners)[:1]:
             self.at(3000, functools.partial(deposit_validator, self, self.nodes[index]))
-        self._plan_faults(span_ms)
+        self.plan_faults(span_ms)
 
-    def _plan_faults(self, span_ms: int) -> None:
+    def plan_faults(self, until_ms: int, from_ms: int = FAULTS_FROM_MS) -> None:
+        """Schedule the crashes, partitions and failing links of the fault profile, at random times within an interval."""
         rng = self.rng
         faults = self.network.faults
         network = self.network
@@ -423,14 +427,14 @@ class World:
                 ends = functools.partial(node.arm_crash, rng.choice((None, *range(6))), down_ms)
             else:
                 ends = functools.partial(self.crash, node, down_ms)
-            self.at(rng.randint(FAULTS_FROM_MS, span_ms), functools.partial(self._unless_healed, ends))
+            self.at(rng.randint(from_ms, until_ms), functools.partial(self._unless_healed, ends))
         for _ in range(faults.partitions):
             island = frozenset(rng.sample(range(count), count // 2))
-            self.at(rng.randint(FAULTS_FROM_MS, span_ms), functools.partial(self.split, island, rng.randint(2000, 15_000)))
+            self.at(rng.randint(from_ms, until_ms), functools.partial(self.split, island, rng.randint(2000, 15_000)))
         for links, planned in ((network.cut, faults.cuts), (network.slowed, faults.slow_links)):
             for _ in range(planned):
                 source, target = rng.sample(range(count), 2) if count > 1 else (0, 0)
-                start_ms = rng.randint(FAULTS_FROM_MS, span_ms)
+                start_ms = rng.randint(from_ms, until_ms)
                 self.at(start_ms, functools.partial(self._unless_healed, functools.partial(links.add, (source, target))))
                 self.at(start_ms + rng.randint(2000, 20_000), functools.partial(links.discard, (source, target)))
 

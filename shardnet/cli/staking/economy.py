@@ -5,7 +5,6 @@ from __future__ import annotations
 import csv
 import io
 import itertools
-import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
@@ -15,7 +14,7 @@ import click
 
 from primitives.economy import COIN
 from primitives.errors import InvalidConfig, UserError
-from primitives.support.texts import printable
+from primitives.support.texts import printable, spreadsheet_text
 from shardnet.cli.options import as_json, on_network, open_client, print_json
 from shardnet.client.format import counted, round_coins, show_coins
 from shardnet.client.idle_chains import is_idle
@@ -101,13 +100,8 @@ def _as_csv(cases: Mapping[str, Sequence[Row]]) -> str:
     for name, rows in cases.items():
         for row in rows:
             coins = (getattr(row, field) // COIN for field in COIN_FIELDS)
-            writer.writerow((_as_cell(name), row.epoch, *coins, round(row.yield_percent, 3)))
+            writer.writerow((spreadsheet_text(name), row.epoch, *coins, round(row.yield_percent, 3)))
     return written.getvalue()
-
-
-def _as_cell(text: str) -> str:
-    """Escape a CSV cell so that spreadsheets do not run it as a formula. Text after `;` is escaped too, as some split cells there."""
-    return re.sub(r'(^|;)(?=[ "]*[=+@-])', r"\1'", printable(text))
 
 
 def _as_chart(cases: Mapping[str, Sequence[Row]], years: int) -> str:

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import click
 from click.core import ParameterSource
 
 from node.faults.personas.names import parse_personas
 from primitives.errors import InvalidConfig
 from shardnet.cli.options import as_json, print_json
+from shardnet.cli.verify.traffic.options import GENERATED, SIMULATED_SHARDS_MAX, TrafficOptions, traffic_options
 
 
 @click.command(epilog="Example: shardnet simulate --seed 7 --nodes 7 --shards 2 --views 50 --faults standard")
 @click.option("--seed", type=click.IntRange(0, 2**63 - 1), required=True, help="Seed of all random choices.")
 @click.option("--nodes", type=click.IntRange(1, 100), default=4, show_default=True, help="Number of nodes, with one validator each.")
-@click.option("--shards", type=click.IntRange(1, 16), default=2, show_default=True, help="Number of shards.")
+@click.option("--shards", type=click.IntRange(1, SIMULATED_SHARDS_MAX), default=2, show_default=True, help="Number of shards.")
 @click.option("--views", type=click.IntRange(1, 1_000_000), default=50, show_default=True, help="Number of beacon views to run.")
 @click.option(
     "--faults",
@@ -41,6 +44,7 @@ from shardnet.cli.options import as_json, print_json
 @click.option("--congested", is_flag=True, help="Send more messages than blocks can hold, in a network that the seed chooses.")
 @click.option("--slow-links", is_flag=True, help="Send large transactions over links from 1 Mbit/s, in a network that the seed chooses.")
 @click.option("--persona", "personas", multiple=True, metavar="NAME@NODE", help="Make a validator break the rules. May be repeated.")
+@traffic_options
 @as_json
 def simulate(
     seed: int,
@@ -56,6 +60,7 @@ def simulate(
     slow_links: bool,
     personas: tuple[str, ...],
     as_json: bool,
+    **replayed: Any,
 ) -> int:
     """Run simulated nodes on simulated time. The same seed always gives the same run, which the printed digest confirms."""
     from shardnet.simulator import run
@@ -65,6 +70,10 @@ def simulate(
     from shardnet.simulator.links.plan import draw_links
     from shardnet.simulator.links.script import run_slow_links
 
+    if replayed["traffic"] is not None:
+        return _replay(TrafficOptions(**replayed), seed, nodes, shards, faults, personas, as_json)
+    if option := _first_given(*replayed):
+        raise InvalidConfig(option, f"it applies only to a replay of traffic: add --traffic FILE or --traffic {GENERATED}")
     if drawn and personas:
         raise InvalidConfig("--drawn", "--persona conflicts with --drawn, which picks misbehaving validators at random: leave one out")
     if drawn and committees != "everyone":
@@ -73,11 +82,11 @@ def simulate(
         raise InvalidConfig("--slow-links", "--congested conflicts with --slow-links: leave one out")
     chosen = parse_personas(personas, nodes)
     if congested:
-        _reject_network_options(click.get_current_context(), "--congested")
+        _reject_network_options("--congested")
         shards = draw_congestion(seed).shards
         report = run_congested(seed, faults)
     elif slow_links:
-        _reject_network_options(click.get_current_context(), "--slow-links")
+        _reject_network_options("--slow-links")
         shards = draw_links(seed).shards
         report = run_slow_links(seed, faults)
     elif drawn:
@@ -108,9 +117,36 @@ def simulate(
     return 1 if violations else 0
 
 
-def _reject_network_options(context: click.Context, flag: str) -> None:
+def _replay(options: TrafficOptions, seed: int, nodes: int, shards: int, faults: str, personas: tuple[str, ...], as_json: bool) -> int:
+    from shardnet.cli.verify.traffic.command import replay_traffic
+
+    if option := _first_given("views", "signatures", "executors", "committees", "drawn", "congested", "slow_links"):
+        raise InvalidConfig("--traffic", f"{option} does not apply to a replay of traffic: leave it out")
+    if options.traffic != GENERATED and (option := _first_given("cross", "skew")):
+        raise InvalidConfig(option, f"it shapes generated traffic only: leave it out, or use --traffic {GENERATED}")
+    for names in (("shards", "compare_shards"), ("nodes", "seats"), ("cross", "homes")):
+        one, other = map(_first_given, names)
+        if one and other:
+            raise InvalidConfig(other, f"{one} conflicts with {other}: leave one out")
+    return replay_traffic(
+        options,
+        seed=seed,
+        shards=shards,
+        nodes=nodes if _first_given("nodes") else None,
+        faults=faults if _first_given("faults") else "none",
+        personas=personas,
+        as_json=as_json,
+    )
+
+
+def _reject_network_options(flag: str) -> None:
     """Raise `InvalidConfig` if the command line has an option that `flag` would ignore."""
-    for name in ("nodes", "shards", "views", "signatures", "executors", "committees", "drawn", "personas"):
-        if context.get_parameter_source(name) is not ParameterSource.DEFAULT:
-            option = next(parameter.opts[0] for parameter in context.command.params if parameter.name == name)
-            raise InvalidConfig(flag, f"{option} conflicts with {flag}, which draws the network from the seed: leave one out")
+    if option := _first_given("nodes", "shards", "views", "signatures", "executors", "committees", "drawn", "personas"):
+        raise InvalidConfig(flag, f"{option} conflicts with {flag}, which draws the network from the seed: leave one out")
+
+
+def _first_given(*names: str) -> str | None:
+    """Return the flag of the first of these parameters that the command line has, or None."""
+    context = click.get_current_context()
+    flags = {parameter.name: parameter.opts[0] for parameter in context.command.params}
+    return next((flags[name] for name in names if context.get_parameter_source(name) is not ParameterSource.DEFAULT), None)

@@ -36,6 +36,8 @@ class Machine:
     """Time that this node wastes before it proposes a block in a long view."""
     gas_per_ms: int = NATIVE_GAS_PER_MS
     """Speed at which this node runs `LOOP`."""
+    job_ms: tuple[int, int] | None = None
+    """Minimum and maximum duration of an executor's job, if they differ from the usual ones. This applies to all kinds of executor."""
     wall_ms: int = 0
     cpu_ms: int = 0
 

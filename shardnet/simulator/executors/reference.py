@@ -41,6 +41,8 @@ class ReferenceDisk(CrashingDatabase):
 class ReferenceExecutor(ShardExecutor):
     """The real shard executor, with its pruner, its state sync and the queries that the simulator's checks need."""
 
+    state_bytes_max = STATE_BYTES_MAX
+
     def __init__(self, database: Database, genesis: Genesis, shard: int, engine: str, is_compact: bool = False) -> None:
         made = make_engine(engine, genesis.parameters, shard, StateReader(database))
         super().__init__(database, genesis, shard, made, lambda: 0.0, is_compact=is_compact)
@@ -54,7 +56,7 @@ class ReferenceExecutor(ShardExecutor):
         return self.store.begins
 
     def state_parts(self, wanted: Sequence[Part]) -> bytes:
-        return join(read_parts(self.nodes_for_peer(wanted), wanted, STATE_BYTES_MAX))
+        return join(read_parts(self.nodes_for_peer(wanted), wanted, self.state_bytes_max))
 
     def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool) -> None:
         self._join.begin(above, headers, summary, is_direct)

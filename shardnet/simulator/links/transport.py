@@ -33,6 +33,8 @@ class LimitedTransport(Transport):
         self._downloads: defaultdict[int, list[Download]] = defaultdict(list)
         """The running requests of each node."""
         self._quiet_until_ms: defaultdict[int, int] = defaultdict(int)
+        self.slowest_ms = 0
+        """The longest time so far from queueing a message to sending one of its frames."""
 
     def carry(self, source: int, target: SimulatedNode, event: fx.GossipReceived, delay_ms: int) -> None:
         chain = event.topic.chain
@@ -64,6 +66,7 @@ class LimitedTransport(Transport):
                 if download.server.index == source:
                     download.on_progress(size_bytes)
         now_ms = self._world.now_ms
+        self.slowest_ms = max(self.slowest_ms, now_ms - message.queued_ms)
         if message.is_bulk and now_ms - message.queued_ms >= 1000 * SLOW_TRANSFER_SECONDS:
             for node in (source, target):
                 if now_ms >= self._quiet_until_ms[node]:

@@ -68,7 +68,7 @@ class Jobs:
         self._jobs.pop(shard, None)
 
     def _cost_ms(self, effect: Work) -> int:
-        return self._rng.randint(*EXECUTION_MS)
+        return self._rng.randint(*(self._machine.job_ms or EXECUTION_MS))
 
     def _plan(self, shard: int, job: _Job, begin_ms: int) -> None:
         job.due_ms = begin_ms + job.cost_ms

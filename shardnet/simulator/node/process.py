@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from random import Random
 from typing import Any, assert_never, cast
@@ -69,6 +69,7 @@ class NodeProcess:
         """Open the databases in `folder`, and load the core from them. The caller takes the first turn, `Core.start`."""
         self._clock = clock
         self._callbacks = callbacks
+        self._admits_batches = settings.admits_batches
         self._decode = world.transaction
         self._is_withheld = functools.partial(world.network.withholds, index)
         folder.store.records.is_requested = settings.is_compact
@@ -134,8 +135,12 @@ class NodeProcess:
 
     def submit(self, shard: int, raw: bytes, *, is_local: bool, peer: str | None = None) -> None:
         """Submit a signed transaction to a shard's pool. `peer` is the node that has gossiped it, if any."""
+        self.submit_batch(shard, (raw,), is_local=is_local, peer=peer)
+
+    def submit_batch(self, shard: int, raws: Sequence[bytes], *, is_local: bool, peer: str | None = None) -> None:
+        """Submit several transactions in one turn."""
         if self._clock.is_running:
-            self.turns.take(lambda: self._submit(shard, raw, is_local, peer))
+            self.turns.take(lambda: self._submit(shard, raws, is_local, peer))
 
     def instruct(self, instruction: Instruction) -> None:
         """Submit a signed request from this node's validator to the beacon chain, such as an exit or a commission change."""
@@ -169,15 +174,21 @@ class NodeProcess:
         self._callbacks.after_events(events)
         return effects + admitted
 
-    def _submit(self, shard: int, raw: bytes, is_local: bool, peer: str | None) -> list[fx.Effect]:
+    def _submit(self, shard: int, raws: Sequence[bytes], is_local: bool, peer: str | None) -> list[fx.Effect]:
         if shard not in self.shards.followed:
             return []  # the shard was released while this turn waited
-        transaction, sender = self._decode(raw)
-        try:
-            submission = admit(self.core, shard, self.shards.followed[shard], transaction, sender, self._clock.now(), is_local=is_local)
-        except InvalidTransaction as error:
-            return [fx.Penalize(peer, error.reason)] if peer is not None and is_peer_fault(error) else []
-        return self.core.submit(shard, self.core.shards[shard].tree.head.info.root, (submission,), self._clock.now())[1]
+        now = self._clock.now()
+        submissions = []
+        effects: list[fx.Effect] = []
+        for transaction, sender in map(self._decode, raws):
+            try:
+                submissions.append(admit(self.core, shard, self.shards.followed[shard], transaction, sender, now, is_local=is_local))
+            except InvalidTransaction as error:
+                if peer is not None and is_peer_fault(error):
+                    effects.append(fx.Penalize(peer, error.reason))
+        if submissions:
+            effects += self.core.submit(shard, self.core.shards[shard].tree.head.info.root, submissions, now)[1]
+        return effects
 
     # -- effects
 
@@ -201,6 +212,8 @@ class NodeProcess:
                 self._port.send_request(request_id, peer, request)
             case fx.CancelRequest(request_id):
                 self._port.cancel_request(request_id)
+            case fx.Admit(shard, peer, transactions) if self._admits_batches:
+                self.submit_batch(shard, transactions, is_local=peer is None, peer=peer)
             case fx.Admit(shard, peer, transactions):
                 for raw in transactions:
                     self.submit(shard, raw, is_local=peer is None, peer=peer)

@@ -1,1 +1,1 @@
-"""Simulated restores of a whole network, with nodes that miss them (docs/contributing/testing.md#restores)."""
+"""Simulated restores of a whole network, with nodes that miss them (docs/contributing/long-runs.md#restores)."""

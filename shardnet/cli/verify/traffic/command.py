@@ -1,0 +1,68 @@
+"""Turns the options of `shardnet simulate --traffic` into one plan for each number of shards, runs them, and reports the results."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import nullcontext
+from pathlib import Path
+
+from node.faults.personas.names import parse_personas
+from primitives.errors import InvalidConfig
+from primitives.parameters import Committees
+from shardnet.cli.verify.traffic.files import claim_folder, write_files
+from shardnet.cli.verify.traffic.options import GENERATED, GENERATED_TRANSACTIONS, TrafficOptions
+from shardnet.cli.verify.traffic.report import print_report
+from shardnet.cli.verify.traffic.workers import run_all
+from shardnet.simulator.traffic.generated import generate_traffic
+from shardnet.simulator.traffic.homes import read_homes
+from shardnet.simulator.traffic.plan import Plan
+from shardnet.simulator.traffic.trace import Traffic, read_trace
+
+SHARDS_PLACEHOLDER = "{shards}"
+GWEI = 10**9
+
+
+def replay_traffic(
+    options: TrafficOptions, *, seed: int, shards: int, nodes: int | None, faults: str, personas: Sequence[str], as_json: bool
+) -> int:
+    """Run the command, and return its exit code. `nodes` is None for sampled committees. All input is checked before the first run."""
+    counts = options.compare_shards or (shards,)
+    if options.homes is not None and SHARDS_PLACEHOLDER not in options.homes and sum(count > 1 for count in counts) > 1:
+        raise InvalidConfig("--homes", f"each number of shards needs its own file: name them like 'homes-{SHARDS_PLACEHOLDER}.csv'")
+    trace = None if options.traffic == GENERATED else read_trace(Path(options.traffic), options.transactions)
+    plans = []
+    for count in counts:
+        traffic = trace or generate_traffic(seed, options.transactions or GENERATED_TRANSACTIONS, count, options.cross, options.skew)
+        size = nodes or options.seats * count
+        plan = Plan(
+            seed=seed,
+            traffic=traffic,
+            shards=count,
+            nodes=size,
+            committees=Committees.EVERYONE if nodes or count == 1 else Committees.SAMPLED,
+            homes=_homes(options.homes, count, traffic),
+            rate=options.rate,
+            delay_ms=options.delay,
+            bandwidth_mbit=options.bandwidth,
+            block_time_ms=round(options.block_time * 1000),
+            gas_limit=options.gas_limit,
+            epoch_length=options.epoch_length,
+            fee_cap_wei=None if options.fee_cap is None else round(options.fee_cap * GWEI),
+            faults=faults,
+            personas=parse_personas(personas, size),
+        )
+        plans.append(plan)
+    with nullcontext() if options.out is None else claim_folder(options.out, Path(options.traffic)):
+        runs = run_all(plans)
+        try:
+            if options.out is not None:
+                write_files(options.out, options, runs)
+        finally:
+            print_report(options, runs, as_json=as_json)
+    return int(any(run.result.violations or run.summary.unfinished for run in runs))
+
+
+def _homes(name: str | None, shards: int, traffic: Traffic) -> dict[bytes, int]:
+    if name is None or shards == 1:
+        return {}
+    return read_homes(Path(name.replace(SHARDS_PLACEHOLDER, str(shards))), shards, traffic.addresses())

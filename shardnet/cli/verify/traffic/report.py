@@ -1,0 +1,165 @@
+"""Shows the runs of `shardnet simulate --traffic` as text, as JSON and as a chart."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict
+from pathlib import Path
+
+import click
+
+from primitives.support.texts import printable
+from shardnet.cli.options import print_json
+from shardnet.cli.verify.bar_chart import Panel, draw_bars
+from shardnet.cli.verify.traffic.options import GENERATED, TrafficOptions
+from shardnet.cli.verify.traffic.workers import Run
+from shardnet.client.format import counted
+from shardnet.simulator.traffic.bottleneck import Limit
+from shardnet.simulator.traffic.summary import Summary
+
+REALISTIC_PER_SECOND_MAX = 1000
+"""About the transactions and deliveries per second that a shard of real nodes executes on a small machine."""
+NAME_CHARACTERS_MAX = 32
+"""Length of a file's name in a title."""
+MEANINGS = {
+    Limit.RATE: "The network kept up with the senders. Raise --rate to find its capacity.",
+    Limit.GAS: "The blocks of the slowest shard were full.",
+    Limit.OUTBOX: "Blocks sent as many messages to other shards as Outbox allows, before their gas ran out.",
+    Limit.DELIVERIES: "A shard got more messages than its blocks may deliver.",
+    Limit.BLOCK_SIZE: "Blocks reached their limit in bytes, before their gas ran out.",
+    Limit.FEE_CAP: "Full blocks raised the base fee above what senders pay, so shards waited for it to fall.",
+    Limit.POOL: "One sender had more transactions than a pool takes at a time.",
+    Limit.BANDWIDTH: "Transactions and blocks queued on the links between nodes.",
+    Limit.FAULTS: "The faults or personas delayed blocks.",
+    Limit.DELAY: "The delay between nodes was too long for the block time.",
+    Limit.COMMITTEES: "Shards paused while their committees changed.",
+    Limit.LATENCY: "The run was too short for a queue to form. Raise --transactions, or lower --gas-limit.",
+}
+_HEADINGS = ("shards", "nodes", "crossing", "per second", "mean wait", "95% wait", "busiest/mean")
+
+
+def print_report(options: TrafficOptions, runs: Sequence[Run], *, as_json: bool) -> None:
+    """Print the table and its notes. Warnings and violations go to standard error, unless they are part of the JSON."""
+    notes = [*_assumptions(options, runs), *_placements(runs)]
+    if as_json:
+        rows = [asdict(run.summary) | {"violations": run.result.violations} for run in runs]
+        print_json({"runs": rows, "notes": notes, "warnings": list(_warnings(options, runs))})
+        return
+    click.echo(f"{_title(options, runs)}\n{_conditions(options, runs)}\n")
+    click.echo("  ".join([*_HEADINGS, "limited by"]))
+    for run in runs:
+        cells = [cell.rjust(len(heading)) for cell, heading in zip(_cells(run.summary), _HEADINGS, strict=True)]
+        click.echo("  ".join([*cells, ", ".join(run.summary.limited_by)]))
+    limits = dict.fromkeys(limit for run in runs for limit in run.summary.limited_by)
+    click.echo("\n".join(["", *(f"{limit}: {MEANINGS[limit]}" for limit in limits), *notes]))
+    if options.out is None:
+        click.echo("Add --out FOLDER for a chart, each transaction's times and each block's load.")
+    for warning in _warnings(options, runs):
+        click.echo(f"warning: {warning}", err=True)
+    for run in runs:
+        for violation in run.result.violations:
+            click.echo(f"violated on {counted(run.plan.shards, 'shards')}: {violation}", err=True)
+
+
+def draw_chart(options: TrafficOptions, runs: Sequence[Run]) -> str:
+    """Return an SVG chart with a bar for each run."""
+    summaries = [run.summary for run in runs]
+    rates = [each.per_second for each in summaries]
+    waits = [each.wait_mean_seconds for each in summaries]
+    shares = [each.crossing_percent for each in summaries]
+    panels = [
+        Panel("Transactions per second", rates, [_rate(rate) for rate in rates]),
+        Panel("Mean waiting time", [wait or 0 for wait in waits], [_seconds(wait) for wait in waits]),
+        Panel("Share of crossings", shares, [f"{share:.0f}%" for share in shares], full_scale=100),
+    ]
+    limited: dict[str, list[str]] = {}
+    for each in summaries:
+        limited.setdefault(" and ".join(each.limited_by), []).append(str(each.shards))
+    notes = [
+        f"Limited by {limits} on {', '.join(counts)} {'shard' if counts == ['1'] else 'shards'}." for limits, counts in limited.items()
+    ]
+    return draw_bars(
+        _title(options, runs),
+        _conditions(options, runs),
+        [counted(each.shards, "shards").replace(" ", "\n") for each in summaries],
+        panels,
+        has_warnings=any(_warnings(options, runs)) or any(run.result.violations for run in runs),
+        notes=[*notes, *_assumptions(options, runs)],
+    )
+
+
+def _cells(summary: Summary) -> list[str]:
+    return [
+        str(summary.shards),
+        str(summary.nodes),
+        f"{summary.crossing_percent:.1f}%",
+        _rate(summary.per_second),
+        _seconds(summary.wait_mean_seconds),
+        _seconds(summary.wait_p95_seconds),
+        "-" if summary.busiest_over_mean is None else f"{summary.busiest_over_mean:.2f}",
+    ]
+
+
+def _rate(per_second: float) -> str:
+    return f"{per_second:,.0f}" if per_second >= 100 else f"{per_second:.1f}"
+
+
+def _seconds(seconds: float | None) -> str:
+    return "-" if seconds is None else f"{seconds:.1f} s"
+
+
+def _short_name(path: str) -> str:
+    name = printable(Path(path).name)
+    return name if len(name) <= NAME_CHARACTERS_MAX else name[: NAME_CHARACTERS_MAX - 3] + "..."
+
+
+def _title(options: TrafficOptions, runs: Sequence[Run]) -> str:
+    count = runs[0].summary.transactions
+    if options.traffic != GENERATED:
+        return f"{counted(count, 'transactions')} of {_short_name(options.traffic)}"
+    return counted(count, "generated transactions") + (f" with a skew of {options.skew:g}" if options.skew else "")
+
+
+def _conditions(options: TrafficOptions, runs: Sequence[Run]) -> str:
+    plan = runs[0].plan
+    parts = [
+        f"Placed by {'hash' if options.homes is None else _short_name(options.homes)}",
+        "sent at once" if plan.rate is None else f"sent at {plan.rate:,.10g} per second",
+        f"blocks of {plan.gas_limit:,} gas every {plan.block_time_ms / 1000:g} s",
+        f"seed {plan.seed}",
+    ]
+    return ", ".join(parts)
+
+
+def _assumptions(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[str]:
+    yield "Processors are not modelled: nodes take no time to execute or verify."
+    traffic = runs[0].plan.traffic
+    if options.traffic == GENERATED:
+        yield "All transactions are transfers. Calls of contracts would take more gas."
+    else:
+        calls = "an unknown number of calls" if traffic.calls is None else counted(traffic.calls, "calls")
+        yield f"Calls are replayed as transfers: these rows had {calls} and {counted(traffic.creations, 'creations')} of contracts."
+
+
+def _placements(runs: Sequence[Run]) -> Iterator[str]:
+    for plan, _, _ in runs:
+        if plan.homes and (missing := len(plan.traffic.addresses()) - len(plan.homes)):
+            yield f"On {plan.shards} shards, the file of homes placed {counted(len(plan.homes), 'accounts')}, and the hash {missing:,}."
+
+
+def _warnings(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[str]:
+    count = runs[0].summary.transactions
+    if count < (options.transactions or 0):
+        yield f"the file has only {counted(count, 'transactions')}, which is fewer than --transactions"
+    for plan, result, summary in runs:
+        place = f"on {counted(plan.shards, 'shards')}"
+        fullest = max((len(block.transactions) + len(block.deliveries) for chain in result.chains for block in chain), default=0)
+        if fullest * 1000 > REALISTIC_PER_SECOND_MAX * plan.block_time_ms:
+            yield f"{place}, a block held {fullest:,} transfers, which real nodes may not execute in time: lower --gas-limit or --rate"
+        if (summary.peak_base_fee_wei or 0) > plan.max_fee_wei != plan.fee_cap_wei:
+            yield f"{place}, full blocks raised the base fee beyond the senders' coins: lower --transactions, or raise --gas-limit"
+        if summary.failed:
+            yield f"{place}, {counted(summary.failed, 'transfers')} failed because a channel between shards was full: lower --rate"
+        if summary.unfinished and not result.violations:
+            remedy = "give it more bandwidth or fewer faults"
+            yield f"{place}, the network stalled with {counted(summary.unfinished, 'transfers')} left, which the figures omit: {remedy}"

@@ -1,0 +1,146 @@
+"""Streams the rows of a CSV file of any size, whichever compression, encoding and separator it was saved with."""
+
+from __future__ import annotations
+
+import csv
+import gzip
+import io
+import json
+import re
+import zlib
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import NamedTuple, TextIO
+
+from primitives.errors import InvalidConfig
+
+ROW_CHARACTERS_MAX = 16 * 1024 * 1024
+"""Size limit of a row. ethereum-etl writes each transaction's whole call data."""
+TITLE_LINES_MAX = 20
+"""Number of lines that may precede the header."""
+SHOWN_CHARACTERS_MAX = 50
+"""Length of a cell that an error quotes."""
+_SEPARATORS = ",;\t| "
+_PADDING = " \t\r\n'\"\u00a0\u200b\u200e\u200f\u2018\u2019\u201c\u201d\ufeff\x1a"
+_GZIP = b"\x1f\x8b"
+_ARCHIVES = (b"PK\x03\x04", b"BZh", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", b"PAR1")
+_ADDRESS = re.compile(r"(?:0[xX])?([0-9a-fA-F]{40})")
+
+
+class Row(NamedTuple):
+    """The cells of a row, and the number of the line on which it starts."""
+
+    line: int
+    cells: list[str]
+
+
+def column_name(cell: str) -> str:
+    """Return a header's cell in lower case, with only its letters and digits."""
+    return re.sub(r"[\W_]", "", cell.lower())
+
+
+def is_address(cell: str) -> bool:
+    """Return whether a cell has 40 hex digits, with or without 0x."""
+    return _ADDRESS.fullmatch(cell) is not None
+
+
+def _is_spaced_table(words: list[str]) -> bool:
+    """Return False for a title such as "Transactions from May to June", whose words only look like a header."""
+    return re.search(r"(?i)\bfrom .+ to\b", " ".join(words)) is None
+
+
+class Table:
+    """A CSV file that an option names. Every problem with it raises `InvalidConfig`. `header` describes the header that it needs."""
+
+    def __init__(self, path: Path, option: str, header: str) -> None:
+        self._path = path
+        self._option = option
+        self._header = header
+        self._line = 0
+        self._row_line = 1
+        self._row_characters = 0
+
+    def error(self, problem: str, line: int | None = None) -> InvalidConfig:
+        place = str(self._path) if line is None else f"line {line} of {self._path}"
+        return InvalidConfig(self._option, f"{place} {problem}")
+
+    def column(self, header: Row, names: tuple[str, ...]) -> int | None:
+        """Return the position of the column that has one of these names, or None."""
+        found = [position for position, cell in enumerate(header.cells) if column_name(cell) in names]
+        if len(found) > 1:
+            raise self.error(f"has {len(found)} columns for '{names[0]}': remove or rename all but one", header.line)
+        return found[0] if found else None
+
+    def cell(self, row: Row, column: int, meaning: str) -> str:
+        if column >= len(row.cells):
+            raise self.error(f"ends before its {meaning}: complete the row, or remove it", row.line)
+        return row.cells[column]
+
+    def address(self, row: Row, column: int, meaning: str) -> bytes:
+        cell = self.cell(row, column, meaning)
+        match = _ADDRESS.fullmatch(cell)
+        if match is None:
+            raise self.error(f"has {cell[:SHOWN_CHARACTERS_MAX]!r} as its {meaning}: write 0x and 40 hex digits", row.line)
+        return bytes.fromhex(match[1])
+
+    def rows(self, is_first: Callable[[list[str]], bool]) -> Iterator[Row]:
+        """Yield the first row for which `is_first` is true, and then all later rows that are not empty."""
+        csv.field_size_limit(ROW_CHARACTERS_MAX)
+        try:
+            with ExitStack() as files:
+                yield from self._parse(self._lines(self._open(files)), is_first)
+        except (EOFError, zlib.error, gzip.BadGzipFile):
+            raise self.error(f"is damaged or cut off after line {self._line}: download or compress it again") from None
+        except OSError as error:
+            raise self.error(f"cannot be read ({error.strerror}): name a CSV file") from None
+        except csv.Error:
+            raise self.error("is not valid CSV: close each quote at the end of its cell", self._row_line) from None
+
+    def _open(self, files: ExitStack) -> TextIO:
+        """Open the file without seeking, so that it may be a pipe."""
+        binary: io.BufferedReader | gzip.GzipFile = files.enter_context(self._path.open("rb"))
+        if binary.peek(2).startswith(_GZIP):
+            binary = files.enter_context(gzip.GzipFile(fileobj=binary))
+        start = binary.peek(8)
+        if start.startswith(_ARCHIVES):
+            raise self.error("is an archive or a binary table: unpack it, or save it as CSV")
+        # All cells that are used must be ASCII, so other columns may have any encoding.
+        return files.enter_context(io.TextIOWrapper(binary, encoding=json.detect_encoding(start), errors="replace"))
+
+    def _lines(self, text: TextIO) -> Iterator[str]:
+        while line := text.readline(ROW_CHARACTERS_MAX + 1):
+            self._line += 1
+            self._row_characters += len(line)
+            if self._row_characters > ROW_CHARACTERS_MAX:
+                raise self.error(f"starts a row of over {ROW_CHARACTERS_MAX:,} characters: close its quotes, or remove it", self._row_line)
+            yield line.rstrip(" \n") + "\n"
+
+    def _parse(self, lines: Iterator[str], is_first: Callable[[list[str]], bool]) -> Iterator[Row]:
+        first, separator = self._find_first(lines, is_first)
+        yield Row(self._line, first)
+        self._start_row()
+        for record in csv.reader(lines, delimiter=separator, skipinitialspace=True, strict=True):
+            cells = [cell.strip(_PADDING) for cell in record]
+            if any(cells[len(first) :]):
+                raise self.error("has more cells than the first row: name every column, and quote cells with a separator", self._row_line)
+            if any(cells) and cells != first:  # Files that were joined repeat their header.
+                yield Row(self._row_line, cells)
+            self._start_row()
+
+    def _start_row(self) -> None:
+        self._row_line = self._line + 1
+        self._row_characters = 0
+
+    def _find_first(self, lines: Iterator[str], is_first: Callable[[list[str]], bool]) -> tuple[list[str], str]:
+        for line in lines:
+            for separator in _SEPARATORS:
+                cells = [cell.strip(_PADDING) for cell in next(csv.reader([line], delimiter=separator, skipinitialspace=True))]
+                if is_first(cells) and (separator != " " or _is_spaced_table(cells)):
+                    return cells, separator
+            if re.search(r"(?i)0x[0-9a-f]|[0-9a-f]{20}", line):
+                raise self.error(f"has data before any header: start the file with {self._header}", self._line)
+            if self._line > TITLE_LINES_MAX:
+                break
+            self._start_row()
+        raise self.error(f"has no header: start it with {self._header}")
