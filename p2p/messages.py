@@ -164,7 +164,10 @@ class Certificates(Container):
 
 @dataclass(frozen=True, slots=True)
 class BundleByNonce(Container):
-    """Request for the cross-shard receipts of one channel with nonces in [`first_nonce`, `end_nonce`). The response may hold fewer."""
+    """Request for the cross-shard receipts of one channel with nonces in [`first_nonce`, `end_nonce`). The response may hold fewer.
+
+    The response is empty unless the range fits one `Bundle`, and the beacon chain has recorded all its receipts.
+    """
 
     encoded_bytes_max: ClassVar[int] = 64
 

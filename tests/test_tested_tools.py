@@ -19,6 +19,7 @@ PACKAGES = {
     "Wake": "eth-wake",
     "vitest": "vitest",
     "prool": "prool",
+    "js-libp2p": "libp2p",
     "pytest": "pytest",
     "solc": "solc",
     "Vyper": "vyper",

@@ -30,11 +30,11 @@ class Penalties:
         peer_id = PeerId(peer)
         now = trio.current_time()
         verdict = self._scores.on_fault(peer_id, reason.fault, points_of(reason), now)
-        if verdict is Verdict.DROP and self._network.disconnect(peer_id):
+        if verdict is Verdict.DROP and self._network.disconnect(peer_id, reason.code):
             self._observe("peers_dropped", {"reason": reason.code}, 1)
             self._dropped.add(peer)
             verdict = self._scores.on_fault(peer_id, Fault.PEER, DROP_POINTS, now)
-        if verdict is Verdict.BAN and self._network.ban(peer_id, self._scores.parameters.ban_seconds):
+        if verdict is Verdict.BAN and self._network.ban(peer_id, self._scores.parameters.ban_seconds, reason.code):
             self._observe("peers_banned", {"reason": reason.code}, 1)
 
     def discards_gossip(self, peer: str) -> bool:

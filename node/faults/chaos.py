@@ -53,7 +53,7 @@ class ChaosCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class Refuser(Protocol):
     """The interface through which fault injection makes the network layer ban peers."""
 
-    def ban(self, peer: PeerId, seconds: float) -> bool: ...
+    def ban(self, peer: PeerId, seconds: float, cause: str) -> bool: ...
 
     def pardon(self, peer: PeerId) -> None: ...
 
@@ -135,7 +135,7 @@ def apply_command(path: Path, network: Refuser, loop: Delayer, gate: Gate, activ
                 network.pardon(check_peer_id(replaced))
     for peer in peers:
         if command.refuse_seconds > 0:
-            network.ban(peer, command.refuse_seconds + margin)
+            network.ban(peer, command.refuse_seconds + margin, "chaos")
         else:
             network.pardon(peer)
     if peers:

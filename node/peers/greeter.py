@@ -196,7 +196,7 @@ class Greeter:
     def _refuse(self, peer: PeerId) -> None:
         if self._network.is_banned(peer):
             return
-        self._network.ban(peer, REFUSAL_SECONDS)
+        self._network.ban(peer, REFUSAL_SECONDS, "stale")
         self._observe("stale_peers_refused", {}, 1)
         if self._may_log(peer):
             _LOG.warning(LogEvent("stale_peer_refused", _REFUSED, peer=peer, restore_id=self._restores.own.decode()))

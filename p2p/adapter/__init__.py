@@ -3,6 +3,7 @@
 `host` is the entry point. It holds the topics, the bans and the peers to dial (`targets`), and runs a `session`. In a session,
 `connections`, `dialing` and `transport` manage connections, and `liveness` finds silent ones. `gossip` and `router` carry topics,
 `requests` carries request streams, and `guard` and `streams` apply limits and bans to all of them. `flow` shares slow links.
+`refusal_log` logs why a peer is refused or dropped.
 At start-up, `compat` checks that the private libp2p names that the adapter relies on still exist. `unused` prevents the import of libp2p
 modules that the adapter does not need.
 """

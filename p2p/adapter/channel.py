@@ -8,15 +8,18 @@ from __future__ import annotations
 
 import os
 import select
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final
 
 import trio
 from libp2p.io.exceptions import IOException
 from libp2p.security.noise.io import MAX_PLAINTEXT_LENGTH
+from noise.exceptions import NoiseInvalidMessage  # type: ignore[import-untyped,unused-ignore]
 
 from p2p.adapter.compat import READ_BYTES
 from p2p.adapter.flow.meter import ArrivalMeter
+from p2p.refusals import Refusal
 
 STEPS_BETWEEN_PAUSES_MAX: Final = 32
 """Maximum number of reads and decryptions in a row before yielding to other tasks. One system call can return thousands of packets."""
@@ -26,7 +29,7 @@ _LENGTH_BYTES: Final = 2
 class Channel:
     """Reads and writes the packets of a libp2p `SecureSession`, which must not do so any more. It allows one reader and one writer."""
 
-    def __init__(self, session: Any, meter: ArrivalMeter) -> None:
+    def __init__(self, session: Any, meter: ArrivalMeter, on_drop: Callable[[Refusal], None]) -> None:
         self._noise = session.conn.noise_state
         connection = session.conn.read_writer.read_write_closer
         self._socket = connection.stream.stream.socket
@@ -35,6 +38,7 @@ class Channel:
         self._plain = bytearray(session._drain(None))
         self._unsent = bytearray()
         self._meter = meter
+        self._on_drop = on_drop
         self._steps = 0
 
     @property
@@ -46,8 +50,7 @@ class Channel:
         """Return exactly `size` bytes.
 
         Raises:
-            IOException: the connection is closed, or a packet is empty.
-            NoiseInvalidMessage: a packet is not authentic.
+            IOException: the connection is closed, or a packet is empty or not authentic.
         """
         while True:
             self._steps += 1
@@ -66,9 +69,13 @@ class Channel:
         end = _LENGTH_BYTES + int.from_bytes(self._encrypted[:_LENGTH_BYTES], "big")
         if len(self._encrypted) < end:
             return False
-        plain = self._noise.decrypt(bytes(self._encrypted[_LENGTH_BYTES:end]))
+        try:
+            plain = self._noise.decrypt(bytes(self._encrypted[_LENGTH_BYTES:end]))
+        except NoiseInvalidMessage:
+            plain = b""
         if not plain:
-            raise IOException("a packet is empty")
+            self._on_drop(Refusal.BAD_PACKET)
+            raise IOException("a packet is empty or not authentic")
         self._plain += plain
         del self._encrypted[:end]
         return True
@@ -83,7 +90,7 @@ class Channel:
         except BlockingIOError:
             return
         except (OSError, trio.ClosedResourceError) as error:
-            raise IOException(f"the connection is lost: {error!r}") from error
+            raise self._lost(error) from error
         if not received:
             raise IOException("the peer has closed the connection")
         self._meter.on_read(len(received), trio.current_time() - began, int.from_bytes(self._encrypted[:_LENGTH_BYTES], "big"))
@@ -110,7 +117,7 @@ class Channel:
         except BlockingIOError:
             return 0
         except OSError as error:
-            raise IOException(f"the connection is lost: {error!r}") from error
+            raise self._lost(error) from error
         del self._unsent[:sent]
         return sent
 
@@ -130,10 +137,17 @@ class Channel:
         with suppress(trio.ClosedResourceError):
             await trio.lowlevel.wait_writable(self._socket)
 
-    def abort(self) -> None:
+    def abort(self, reason: Refusal) -> None:
         """Close the socket and drop the queued bytes. The reader then ends the connection."""
+        self._on_drop(reason)
         self._socket.close()
         self._unsent.clear()
+
+    def _lost(self, error: Exception) -> IOException:
+        """Return the exception for a failed socket. A timeout is this node's own decision (TCP_USER_TIMEOUT), so report it."""
+        if isinstance(error, TimeoutError):
+            self._on_drop(Refusal.NOT_READING)
+        return IOException(f"the connection is lost: {error!r}")
 
     def _require_open(self) -> None:
         if self._socket.fileno() < 0:

@@ -34,6 +34,8 @@ _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
     (BasicHost, ("_swarm_stream_handler",)),
     (Swarm, ("dial_peer", "set_resource_manager", "set_stream_handler", "register_notifee", "get_connections")),
     (Swarm, ("remove_conn", "notify_disconnected", "_notify")),
+    (Swarm, ("_handle_inbound_connection", "add_conn", "_close_connection_async")),
+    (TransportUpgrader, ("upgrade_security", "upgrade_connection")),
     (AutoConnector, ("maybe_connect",)),
     (SwarmConn, ("close", "new_stream", "_add_stream", "remove_stream")),
     (NetStream, ("read", "write", "close", "reset")),
@@ -83,7 +85,7 @@ _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
 )
 # Instance attributes, which are looked up among the names that the class's code mentions.
 _ATTRIBUTES: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
-    (Swarm, ("_negative_peer_cache", "auto_connector", "retry_config", "notifees", "listeners", "background_nursery")),
+    (Swarm, ("_negative_peer_cache", "auto_connector", "retry_config", "notifees", "listeners", "background_nursery", "_inbound_limiter")),
     (TransportUpgrader, ("muxer_multistream",)),
     (Yamux, ("stream_buffers", "secured_conn", "event_shutting_down", "_ping_event", "new_stream_send_channel")),
     (NetStream, ("_state_lock",)),

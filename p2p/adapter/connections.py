@@ -14,6 +14,7 @@ from p2p.adapter.events import EventQueue
 from p2p.adapter.guard import Guard
 from p2p.adapter.identity import peer_id_from
 from p2p.network import STRANGERS_CONNECTIONS_MIN, NetworkSettings, Observe, PeerAddress, PeerConnected, PeerDisconnected, PeerId
+from p2p.refusals import Refusal
 
 _CONNECTIONS_PER_KEPT_PEER: Final = 2
 """Number of connection slots reserved for each configured peer. One is not enough, because both ends may dial at the same time."""
@@ -51,7 +52,13 @@ class Connections:
 
     def admit(self, peer: ID, address: str) -> bool:
         """Record a new connection from an IP address. Return False if it is refused, and the caller must cut it."""
-        if self.is_blocked(peer) or not self._has_room(peer) or not self._guard.admits(peer, address):
+        reason = Refusal.OWN_KEY if peer == self._own_id else self._guard.why_blocked(peer)
+        if reason is None and not self._has_room(peer):
+            reason = Refusal.STRANGERS
+        if reason is None and not self._guard.admits(peer, address):
+            reason = Refusal.STRANGERS_PER_ADDRESS
+        if reason is not None:
+            self._guard.refusals.refused(peer, address, reason)
             self._observe("p2p_peers_refused", {}, 1)
             return False
         if self._connectivity.set_connected(peer, connected=True):

@@ -79,7 +79,7 @@ class GossipPorts:
     observe: Observe
     on_activity: Callable[[ID], None]
     """Called whenever a peer sends a frame, which shows that it is alive."""
-    on_malformed: Callable[[ID], None]
+    on_malformed: Callable[[ID, PeerReason], None]
     """Callback that closes a peer's connections. It is called when the peer violates the protocol."""
     known_peers: Callable[[], bool]
     """Callback that returns whether the node has any connected or configured peers. If it has none, publishing is skipped."""
@@ -257,7 +257,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             log.debug(LogEvent("malformed_frame", peer=peer, error=error))
             self._ports.observe("p2p_messages", {"topic": "", "result": "malformed"}, 1)
             self._ports.guard.blame(peer, PeerReason.MALFORMED_FRAME)
-            self._ports.on_malformed(peer)
+            self._ports.on_malformed(peer, PeerReason.MALFORMED_FRAME)
         except (StreamEndedError, IOException) as error:
             log.debug(LogEvent("stream_ended", peer=peer, error=repr(error)))
 
@@ -333,7 +333,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         if not _is_authentic(msg):
             self._count(topic, "bad_signature")
             guard.blame(msg_forwarder, PeerReason.FORGED_MESSAGE)
-            self._ports.on_malformed(msg_forwarder)
+            self._ports.on_malformed(msg_forwarder, PeerReason.FORGED_MESSAGE)
             return
         received = self._decode(msg_forwarder, msg, topic, subscribed.decoder)
         if received is not None and not self._ports.screen(peer_id_from(msg_forwarder), received):

@@ -9,6 +9,7 @@ import trio
 from libp2p.peer.id import ID
 
 from p2p.adapter.identity import is_node_id, peer_id_from
+from p2p.adapter.refusal_log import RefusalLog
 from p2p.limits import (
     ADDRESS_FACTOR,
     AUTHOR_LIMIT,
@@ -22,6 +23,7 @@ from p2p.limits import (
     RateLimiter,
 )
 from p2p.network import BANNED_PEERS_MAX, STRANGERS_PER_ADDRESS_MAX, Observe, Report
+from p2p.refusals import Refusal
 from primitives.errors import PeerReason, Reason
 
 
@@ -61,6 +63,7 @@ class Guard:
         self._report = report
         self._is_configured = is_configured
         self.bans = bans
+        self.refusals = RefusalLog(observe, is_configured, self.address_of)
         self._limiter = RateLimiter()
         self._sent = RateLimiter()
         self._addresses: dict[ID, str] = {}
@@ -74,12 +77,11 @@ class Guard:
         if self._limiter.take(address, CONNECTION_LIMIT.name, CONNECTION_LIMIT, 0, trio.current_time()):
             return True
         self._observe("p2p_limit_hits", {"limit": CONNECTION_LIMIT.name}, 1)
+        self.refusals.refused(None, address, Refusal.CONNECTION_RATE)
         return False
 
     def admits(self, peer: ID, address: str) -> bool:
-        """Return whether to accept a peer after the handshake. Reject it if blocked, or if its IP has too many unconfigured peers."""
-        if self.is_blocked(peer):
-            return False
+        """Record the address of a peer that is not blocked. Return False if that address has too many unconfigured peers."""
         if not self._is_configured(peer):
             neighbours = [
                 other for other, at in self._addresses.items() if at == address and other != peer and not self._is_configured(other)
@@ -110,11 +112,19 @@ class Guard:
         return True
 
     def is_blocked(self, peer: ID) -> bool:
-        """Return whether to ignore a peer: it is banned, is being disconnected, or does not use a secp256k1 key.
+        """Return whether to ignore a peer: it is banned, is being disconnected, or does not use a secp256k1 key."""
+        return self.why_blocked(peer) is not None
 
-        Other key types are invalid in peer lists, so this node would be penalised if it passed such a peer on to other nodes.
+    def why_blocked(self, peer: ID) -> Refusal | None:
+        """Return the reason to ignore a peer, if there is one.
+
+        Only secp256k1 keys are valid in peer lists, so this node would be penalised if it passed any other peer on to other nodes.
         """
-        return peer in self._leaving or peer in self.bans or not is_node_id(peer)
+        if peer in self.bans:
+            return Refusal.BANNED
+        if peer in self._leaving:
+            return Refusal.CLOSING
+        return None if is_node_id(peer) else Refusal.KEY_TYPE
 
     # Messages
 

@@ -20,6 +20,7 @@ from p2p.adapter.transport import SocketTcp, bind_exclusively
 from p2p.limits import MessageLimit
 from p2p.network import Decoder, NetworkSettings, Observe, PeerAddress, PeerId, RequestFailed, RequestFailure
 from p2p.node_key import load_or_create_identity
+from p2p.refusals import Refusal
 
 
 class Network:
@@ -127,19 +128,25 @@ class Network:
         """Return the IP address of a connected peer."""
         return None if self._session is None else self._session.guard.address_of(identity_of(peer))
 
-    def disconnect(self, peer: PeerId) -> bool:
-        """Close all connections to a peer. Return False if there are none or they are already closing. A configured peer is redialled."""
+    def disconnect(self, peer: PeerId, cause: str = "") -> bool:
+        """Close all connections to a peer for a violation, and log its code `cause`. A configured peer is redialled.
+
+        Return False if there are no connections, or they are already closing.
+        """
         identity = identity_of(peer)
         if self._session is None or not self._session.guard.dismiss(identity):
             return False
+        self._session.guard.refusals.dropped(identity, Refusal.VIOLATION, cause)
         self._session.cut_soon(identity)
         return True
 
-    def ban(self, peer: PeerId, seconds: float) -> bool:
-        """Disconnect the peer and refuse its connections for `seconds` from now. Return False if it was already banned."""
+    def ban(self, peer: PeerId, seconds: float, cause: str = "") -> bool:
+        """Disconnect the peer, refuse it for `seconds` from now, and log the code `cause`. Return False if it was already banned."""
         identity = identity_of(peer)
         is_new = self._bans.add(identity, seconds)
         if self._session is not None:
+            if is_new:
+                self._session.guard.refusals.dropped(identity, Refusal.BANNED, cause)
             self._session.cut_soon(identity)
         return is_new
 

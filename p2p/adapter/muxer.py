@@ -7,6 +7,7 @@ connections. A frame's changes to the streams have no checkpoint between them, s
 from __future__ import annotations
 
 import logging
+from functools import partial
 from typing import Any, Final
 from weakref import WeakValueDictionary
 
@@ -25,6 +26,7 @@ from p2p.adapter.flow.meter import ArrivalMeter, LinkPorts
 from p2p.adapter.flow.stream import HEADER, Stream
 from p2p.adapter.flow.writer import Writer
 from p2p.adapter.locks import QuickLock
+from p2p.refusals import Refusal
 from primitives.support.log_events import LogEvent
 
 log = logging.getLogger(__name__)
@@ -57,7 +59,8 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
         self.streams_lock: Any = QuickLock()
         self._ports = ports
         self._meter = ArrivalMeter(peer_id, ports)
-        self._channel = Channel(secured_conn, self._meter)
+        self._on_drop = partial(ports.on_drop, peer_id)
+        self._channel = Channel(secured_conn, self._meter, self._on_drop)
         self._writer = Writer(self._channel, ports.observe)
         self._in_use: WeakValueDictionary[int, Stream] = WeakValueDictionary()
         """Streams that something still refers to, even closed ones. libp2p finds buffers and events by id, so no two may share one."""
@@ -120,16 +123,20 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
 
     async def _read_data(self, length: int) -> bytearray:
         if length > yamux.MAX_WINDOW_SIZE:
+            self._on_drop(Refusal.FLOW_CONTROL)
             raise IOException(f"the frame announces {length} bytes, but the limit is {yamux.MAX_WINDOW_SIZE}")
         self._uncounted_bytes += length
         if self._uncounted_bytes >= RECOUNT_INTERVAL_BYTES:
             self._uncounted_bytes = 0
             if length + sum(map(len, self.stream_buffers.values())) > CONNECTION_BUFFER_BYTES_MAX:
+                self._on_drop(Refusal.FLOW_CONTROL)
                 raise IOException(f"the peer has sent over {CONNECTION_BUFFER_BYTES_MAX} unread bytes")
         if length <= self._channel.buffered_bytes:
             return await self._channel.read(length)
-        with trio.fail_after(FRAME_READ_TIMEOUT_SECONDS):
+        with trio.move_on_after(FRAME_READ_TIMEOUT_SECONDS):
             return await self._channel.read(length)
+        self._on_drop(Refusal.INCOMPLETE_FRAME)
+        raise IOException(f"the frame is incomplete after {FRAME_READ_TIMEOUT_SECONDS:g} s")
 
     async def _on_stream_frame(self, stream_id: int, flags: int, data: bytes | bytearray, credit_bytes: int) -> None:
         stream = self.streams.get(stream_id)

@@ -24,10 +24,13 @@ from p2p.adapter.gossip import Gossip, GossipPorts
 from p2p.adapter.guard import Guard
 from p2p.adapter.liveness import Liveness
 from p2p.adapter.muxer import BoundedYamuxSelector
+from p2p.adapter.refusal_log import SwarmRefusals
 from p2p.adapter.requests import GREETING_PROTOCOL, Requests
 from p2p.adapter.streams import InboundStreams
 from p2p.limits import GREETING_LIMIT, MessageLimit, request_limit
 from p2p.network import Decoder, NetworkSettings, Observe, PeerAddress, PeerId, Report, RequestHandler, Screen
+from p2p.refusals import Refusal
+from primitives.errors import PeerReason
 from primitives.support.log_events import LogEvent
 
 log = logging.getLogger("p2p.adapter.host")  # Released JSON logs name this logger.
@@ -103,8 +106,9 @@ class Session:
         for topic, (limit, decoder) in topics.items():
             self.gossip.add_topic(topic, limit, decoder)
         swarm = host.get_network()
-        link_ports = LinkPorts(observe, slow_transfers.report, self._liveness.on_heard, deadlines.on_progress)
+        link_ports = LinkPorts(observe, slow_transfers.report, self._liveness.on_heard, deadlines.on_progress, guard.refusals.dropped)
         swarm.upgrader.muxer_multistream = BoundedYamuxSelector(swarm.upgrader.muxer_multistream.negotiate_timeout, link_ports)
+        SwarmRefusals(swarm, guard.refusals).install()
         swarm.set_stream_handler(self._streams.serve)
         swarm.notifees[:] = [notifee for notifee in swarm.notifees if isinstance(notifee, PubsubNotifee)]
         swarm.register_notifee(Notifee(self._on_connected, self._on_disconnected))
@@ -180,6 +184,7 @@ class Session:
 
     async def _ping(self, peer: ID) -> None:
         if not await self._liveness.ping(peer, self.requests):
+            self.guard.refusals.dropped(peer, Refusal.SILENT)
             await self.connections.cut_peer(peer)
 
     def _on_connected(self, peer: ID, address: str) -> None:
@@ -192,8 +197,9 @@ class Session:
             if self.greetings is not None:
                 self.greetings.forget(peer)
 
-    def _on_malformed(self, peer: ID) -> None:
-        self.guard.dismiss(peer)
+    def _on_malformed(self, peer: ID, violation: PeerReason) -> None:
+        if self.guard.dismiss(peer):
+            self.guard.refusals.dropped(peer, Refusal.VIOLATION, violation.code)
         self.cut_soon(peer)
 
     def _spawn(self, task: Callable[..., Awaitable[None]], *arguments: Any) -> None:

@@ -11,6 +11,7 @@ import trio
 from libp2p.peer.id import ID
 
 from p2p.network import Observe, SlowTransfer
+from p2p.refusals import Refusal
 from p2p.transfers import BULK_BYTES_MIN, SLOW_TRANSFER_SECONDS
 
 COUNTED_WAIT_SECONDS_MAX: Final = SLOW_TRANSFER_SECONDS / 2
@@ -47,6 +48,8 @@ class LinkPorts:
     """Called while a peer's bulk message arrives slowly. The response to a ping may be queued behind it."""
     on_progress: Callable[[ID, int], None]
     """Called with the size of each piece of a large packet that arrives slowly. Its stream is unknown until it can be decrypted."""
+    on_drop: Callable[[ID, Refusal], None]
+    """Called when this node gives up a connection."""
 
 
 class ArrivalMeter:

@@ -18,6 +18,7 @@ from p2p.adapter.channel import Channel
 from p2p.adapter.flow.meter import COUNTED_WAIT_SECONDS_MAX
 from p2p.adapter.locks import QuickLock
 from p2p.network import Observe
+from p2p.refusals import Refusal
 from p2p.transfers import BULK_BYTES_MIN
 
 FRAME_BYTES_MIN: Final = 4 * 1024
@@ -54,7 +55,7 @@ class Writer:
         self._channel.write(frame)
         if self._channel.unsent_bytes > UNSENT_BYTES_MAX:
             self._observe("p2p_limit_hits", {"limit": "unsent_replies"}, 1)
-            self._channel.abort()
+            self._channel.abort(Refusal.NOT_READING)
         elif self._channel.unsent_bytes:
             self._has_unsent.set()
 
@@ -122,7 +123,7 @@ class Writer:
         stalled_at = self._full_since_seconds + STALL_TIMEOUT_SECONDS
         if now >= stalled_at:
             self._observe("p2p_limit_hits", {"limit": "write_stall"}, 1)
-            self._channel.abort()
+            self._channel.abort(Refusal.NOT_READING)
         with trio.move_on_at(now + CONGESTED_SECONDS if self._frame_bytes > FRAME_BYTES_MIN else stalled_at):
             await self._channel.wait_writable()
         return trio.current_time() - now

@@ -53,12 +53,12 @@ class Network:
         self.put, self.events = trio.open_memory_channel(INBOX_EVENTS_MAX)
         self.connected, self.banned = {"alice", "mallory"}, set()
 
-    def disconnect(self, peer):
+    def disconnect(self, peer, cause):
         is_leaving = peer in self.connected
         self.connected.discard(peer)
         return is_leaving
 
-    def ban(self, peer, seconds):
+    def ban(self, peer, seconds, cause):
         self.banned.add(peer)
         return True
 

@@ -19,7 +19,7 @@ class Node:
         self.done = []
         self.told = trio.Event()
 
-    def ban(self, peer, seconds):
+    def ban(self, peer, seconds, cause):
         self.done.append(("ban", peer, seconds))
         return True
 

@@ -73,7 +73,7 @@ async def test_partly_sent_and_partly_received_packets_arrive_whole(tmp_path, mo
 
 
 @pytest.mark.parametrize("fault", ["forged", "empty", "oversized", "go away"])
-async def test_invalid_packet_or_frame_closes_the_connection(tmp_path, fault):
+async def test_invalid_packet_or_frame_closes_the_connection(tmp_path, fault, refusals):
     async with connected_pair(tmp_path) as (_, peer, connection):
         (served,) = connections_of(peer)
         channel = connection.muxed_conn._channel
@@ -81,9 +81,11 @@ async def test_invalid_packet_or_frame_closes_the_connection(tmp_path, fault):
         packet = bytes(28) if fault == "forged" else channel._noise.encrypt(frames[fault])
         assert channel._send_nowait(len(packet).to_bytes(2, "big") + packet)
         await until_closed(served)
+        reasons = {"forged": ["bad_packet"], "empty": ["bad_packet"], "oversized": ["flow_control"], "go away": []}
+        assert [line["reason"] for line in refusals.lines] == reasons[fault]
 
 
-async def test_frame_whose_data_never_arrives_closes_the_connection(tmp_path):
+async def test_frame_whose_data_never_arrives_closes_the_connection(tmp_path, refusals):
     async with connected_pair(tmp_path) as (_, peer, connection):
         (served,) = connections_of(peer)
         await connection.muxed_conn._write_frame(header(yamux.TYPE_DATA, 500_000))
@@ -91,6 +93,7 @@ async def test_frame_whose_data_never_arrives_closes_the_connection(tmp_path):
             await trio.testing.wait_all_tasks_blocked()
         stall(FRAME_READ_TIMEOUT_SECONDS)
         await until_closed(served)
+        await refusals.until("incomplete_frame")
 
 
 async def test_quick_lock_serves_waiters_in_order_and_skips_a_cancelled_one():

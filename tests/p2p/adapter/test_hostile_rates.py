@@ -147,7 +147,7 @@ async def test_oversized_or_unknown_request_penalizes_the_requester(tmp_path):
         assert answerer.blamed == [(asker.peer_id, EncodingReason.TOO_LARGE), (asker.peer_id, EncodingReason.UNKNOWN_KIND)]
 
 
-async def test_malformed_frames_and_forged_or_oversized_messages_penalize_the_sender(tmp_path):
+async def test_malformed_frames_and_forged_or_oversized_messages_penalize_the_sender(tmp_path, refusals):
     node = Node(tmp_path / "node.key")
     subscribe(node, limit=MessageLimit("small", 10, 0, 0, Rate(100, 100), Rate(1e9, 1e9), ""))
     cases = (
@@ -161,6 +161,7 @@ async def test_malformed_frames_and_forged_or_oversized_messages_penalize_the_se
                 await (await attacker.open_pubsub(node)).write(sent)
                 await node.until(lambda attacker=attacker, reason=reason: (attacker.peer_id, reason) in node.blamed)
                 await node.until(lambda attacker=attacker: PeerDisconnected(attacker.peer_id) in node.received)
+                await refusals.until("violation", peer=attacker.peer_id, cause=reason.code)
                 assert reason.fault is Fault.PEER
         async with attacking() as attacker:
             await attacker.connect(node)
@@ -284,7 +285,7 @@ async def test_gossip_is_dropped_if_its_author_is_banned_or_too_many_new_authors
         assert node.payloads().count(b"again") == 1
 
 
-async def test_unknown_peers_are_limited_per_address_but_configured_peers_are_exempt(tmp_path):
+async def test_unknown_peers_are_limited_per_address_but_configured_peers_are_exempt(tmp_path, refusals):
     node, friend = nodes_in(tmp_path, 2)
     async with running(node, friend), AsyncExitStack() as stack:
         for number in range(STRANGERS_PER_ADDRESS_MAX):
@@ -295,6 +296,7 @@ async def test_unknown_peers_are_limited_per_address_but_configured_peers_are_ex
         await one_more.connect(node)
         await node.until(lambda: node.count("p2p_peers_refused") == 1)
         assert node.count("p2p_limit_hits", limit="strangers_per_address") == 1
+        await refusals.until("strangers_per_address", peer=one_more.peer_id)
         keep_each_other(node, friend)
         await node.until_connected(friend)
         node.network.disconnect(stranger.peer_id)
@@ -304,7 +306,7 @@ async def test_unknown_peers_are_limited_per_address_but_configured_peers_are_ex
         await node.until(lambda: another.peer_id in node.network.peers())
 
 
-async def test_unknown_peers_cannot_take_connection_slots_of_persistent_peers(tmp_path, monkeypatch):
+async def test_unknown_peers_cannot_take_connection_slots_of_persistent_peers(tmp_path, monkeypatch, refusals):
     monkeypatch.setattr(connections, "STRANGERS_CONNECTIONS_MIN", 1)
     node = Node(tmp_path / "node.key", settings=dataclasses.replace(FAST, connections_max=4))
     async with running(node), AsyncExitStack() as stack:
@@ -316,6 +318,7 @@ async def test_unknown_peers_cannot_take_connection_slots_of_persistent_peers(tm
             await stranger.connect(node)
             await node.until(lambda number=number: len(node.network.peers()) + node.count("p2p_peers_refused") == number + 1)
         assert (len(node.network.peers()), node.count("p2p_limit_hits", limit="strangers")) == (2, 2)
+        await refusals.until("strangers", peer=stranger.peer_id)
         release_port()
         async with running(friend):
             await node.until_connected(friend)
@@ -337,7 +340,7 @@ async def test_peers_on_one_address_share_a_rate_limit(tmp_path, monkeypatch):
         assert node.blamed == []
 
 
-async def test_excess_connections_from_one_address_are_refused_before_the_handshake(tmp_path, monkeypatch):
+async def test_excess_connections_from_one_address_are_refused_before_the_handshake(tmp_path, monkeypatch, refusals):
     monkeypatch.setattr(guard, "CONNECTION_LIMIT", MessageLimit("connections_per_address", 0, 0, 0, Rate(0.001, 1), Rate(1, 1), ""))
     node = Node(tmp_path / "node.key", settings=FAST)
     async with running(node), attacking() as first, attacking() as second:
@@ -346,4 +349,5 @@ async def test_excess_connections_from_one_address_are_refused_before_the_handsh
         with pytest.raises(Exception, match="unable to connect"):
             await second.connect(node)
         assert node.count("p2p_limit_hits", limit="connections_per_address") >= 1
+        await refusals.until("connection_rate", address="127.0.0.1")
         assert identity_of(second.peer_id) not in node.network._session.guard._addresses

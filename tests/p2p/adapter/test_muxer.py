@@ -33,7 +33,7 @@ async def test_cancelled_write_leaves_the_connection_usable(tmp_path):
         assert not connection.is_closed
 
 
-async def test_peer_is_disconnected_when_a_frame_cannot_be_written_in_time(tmp_path):
+async def test_peer_is_disconnected_when_a_frame_cannot_be_written_in_time(tmp_path, refusals):
     async def request():
         with pytest.raises(RequestFailed):
             await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
@@ -46,6 +46,7 @@ async def test_peer_is_disconnected_when_a_frame_cannot_be_written_in_time(tmp_p
         stall(STALL_TIMEOUT_SECONDS)
         await node.until(lambda: node.count("p2p_limit_hits", limit="write_stall") == 1)
         await node.until(lambda: PeerDisconnected(peer.peer_id) in node.received)
+        await refusals.until("not_reading", peer=peer.peer_id)
 
 
 async def test_shutdown_does_not_wait_for_a_blocked_write(tmp_path):
@@ -65,7 +66,7 @@ async def test_shutdown_does_not_wait_for_a_blocked_write(tmp_path):
         assert trio.current_time() - stopped_at < FAST.shutdown_seconds
 
 
-async def test_peer_is_disconnected_when_its_unread_data_exceeds_the_limit(tmp_path, monkeypatch):
+async def test_peer_is_disconnected_when_its_unread_data_exceeds_the_limit(tmp_path, monkeypatch, refusals):
     async def handler(peer, request):
         return bytes(2000)
 
@@ -75,6 +76,7 @@ async def test_peer_is_disconnected_when_its_unread_data_exceeds_the_limit(tmp_p
         with pytest.raises(RequestFailed):
             await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
         await node.until(lambda: PeerDisconnected(peer.peer_id) in node.received)
+        await refusals.until("flow_control", peer=peer.peer_id)
 
 
 async def test_small_frames_do_not_visit_every_stream(tmp_path):

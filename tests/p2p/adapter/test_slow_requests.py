@@ -141,7 +141,7 @@ def test_strangers_share_a_memory_limit_that_spares_configured_peers():
         assert results == [True, True, True, True, False, True]
 
 
-async def test_reader_continues_while_its_replies_wait_until_their_queue_is_full(tmp_path):
+async def test_reader_continues_while_its_replies_wait_until_their_queue_is_full(tmp_path, refusals):
     ping = HEADER.pack(0, yamux.TYPE_PING, yamux.FLAG_SYN, 0, 1)
     async with connected_pair(tmp_path) as (node, peer, connection):
         hold_writes(*connections_of(peer))
@@ -153,6 +153,7 @@ async def test_reader_continues_while_its_replies_wait_until_their_queue_is_full
         await connection.muxed_conn._write_frame(ping * 10_000)
         await peer.until(lambda: PeerDisconnected(node.peer_id) in peer.received)
         assert peer.count("p2p_limit_hits", limit="unsent_replies") == 1
+        await refusals.until("not_reading", peer=node.peer_id)
 
 
 async def test_think_time_and_small_messages_are_no_slow_transfer(tmp_path):

@@ -124,7 +124,7 @@ def start_stoppable(key_path):
     )
 
 
-async def test_frozen_peer_is_disconnected_after_ping_timeout_without_error_output(tmp_path):
+async def test_frozen_peer_is_disconnected_after_ping_timeout_without_error_output(tmp_path, refusals):
     settings = replace(
         PATIENT,
         ping_interval_seconds=0.2,
@@ -145,6 +145,7 @@ async def test_frozen_peer_is_disconnected_after_ping_timeout_without_error_outp
             node.network._session._liveness._settings = replace(settings, ping_timeout_seconds=0.5)
             await node.until(lambda: PeerDisconnected(peer_id) in node.received)
             assert node.count("p2p_peers_silent") == 1
+            await refusals.until("silent", event="peer_dropped", peer=peer_id)
             node.network._session._liveness._settings = settings
             child.send_signal(signal.SIGCONT)
             await node.until(lambda: node.received.count(PeerConnected(peer_id)) == 2)
@@ -212,12 +213,13 @@ async def test_node_does_not_dial_itself_or_connect_to_a_node_with_its_own_key(t
         assert not any(event == PeerConnected(node.peer_id) for event in node.received + twin.received)
 
 
-async def test_inbound_connection_using_the_nodes_own_key_is_refused(tmp_path):
+async def test_inbound_connection_using_the_nodes_own_key_is_refused(tmp_path, refusals):
     node = Node(tmp_path / "node.key")
     async with running(node), attacking() as thief:
         node.network._session.connections._own_id = thief.host.get_id()
         await thief.connect(node)
         await node.until(lambda: node.count("p2p_peers_refused") == 1)
+        await refusals.until("own_key")
         assert node.network.peers() == []
         assert node.received == []
 
@@ -272,7 +274,7 @@ async def test_rejecting_a_large_message_logs_a_short_line(tmp_path, caplog):
 
 
 @pytest.mark.parametrize("weakness", ["plaintext", "mplex"])
-async def test_plaintext_and_mplex_connections_are_refused(tmp_path, weakness):
+async def test_plaintext_and_mplex_connections_are_refused(tmp_path, weakness, refusals):
     node = Node(tmp_path / "node.key")
     key_pair = create_new_key_pair()
     muxers = {TProtocol(MPLEX_PROTOCOL_ID): Mplex} if weakness == "mplex" else {TProtocol(YAMUX_PROTOCOL): Yamux}
@@ -283,6 +285,7 @@ async def test_plaintext_and_mplex_connections_are_refused(tmp_path, weakness):
         with pytest.raises(Exception, match="unable to connect"):
             await stranger.connect(PeerInfo(identity_of(node.peer_id), [Multiaddr(f"/ip4/127.0.0.1/tcp/{node.network.port}")]))
         assert node.network.peers() == []
+        await refusals.until("multiplexer" if weakness == "mplex" else "handshake", address="127.0.0.1")
 
 
 async def test_request_succeeds_after_300_unanswered_requests(tmp_path):
