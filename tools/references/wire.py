@@ -1,4 +1,4 @@
-"""The reference of the wire protocol. Its text is in the template beside this file, and its names, figures and tables come from the code."""
+"""The reference of the wire protocol. Its text is in the template beside this file, and its figures and tables come from the code."""
 
 from __future__ import annotations
 
