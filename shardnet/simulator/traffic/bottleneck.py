@@ -20,8 +20,10 @@ LOCAL_BLOCK_TIMES = 1.5
 CROSSING_BLOCK_TIMES = 3.5
 """Time that a transfer to another shard may need without any queue."""
 FULL_BYTES_SHARE = 0.99
-DELAYS_PER_BLOCK = 3
-"""Number of one-way delays from a proposal to its confirmation."""
+DELAYS_PER_BLOCK = 2
+"""Number of one-way delays that each block takes on top of the block time: one for the proposal, and one for the votes."""
+BASE_DELAY_MS = 20
+"""About the time that each of these steps takes without --delay."""
 
 
 class Limit(StrEnum):
@@ -50,6 +52,7 @@ def find_limits(plan: Plan, result: Result) -> list[Limit]:
     lost_ms = _lost_in_blocks(plan, result, last)
     usual_ms = round(plan.block_time_ms * (CROSSING_BLOCK_TIMES if last.crosses else LOCAL_BLOCK_TIMES))
     lost_ms[_network_limit(plan, result)] += duration_ms - last.sent_ms - usual_ms - lost_ms.total()
+    del lost_ms[Limit.LATENCY]  # It means that there was no other limit.
     limits = [limit for limit, time_ms in lost_ms.most_common() if time_ms >= SHARE_MIN * duration_ms]
     return limits or [Limit.RATE if 2 * last.sent_ms >= duration_ms else Limit.LATENCY]
 
@@ -92,6 +95,6 @@ def _network_limit(plan: Plan, result: Result) -> Limit:
         return Limit.BANDWIDTH
     if plan.faults != "none" or plan.personas:
         return Limit.FAULTS
-    if DELAYS_PER_BLOCK * plan.delay_ms >= plan.block_time_ms:
+    if plan.nodes > 1 and DELAYS_PER_BLOCK * (BASE_DELAY_MS + plan.delay_ms) >= SHARE_MIN * plan.block_time_ms:
         return Limit.DELAY
     return Limit.COMMITTEES if result.has_changed_committees else Limit.LATENCY

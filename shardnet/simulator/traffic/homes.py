@@ -11,8 +11,8 @@ from shardnet.simulator.traffic.tables import SHOWN_CHARACTERS_MAX, Row, Table, 
 
 _ADDRESS = ("address", "account")
 _SHARD = ("shard", "home")
-_NUMBER = re.compile(r"([0-9]{1,9})(?:[.,]00?)?")
-"""A whole number, which a program for tables may have written as 3.0."""
+_NUMBER = re.compile(r"[0-9]{1,9}(?:[.,]00?)?|[0-9](?:[.,][0-9]+)?[eE]\+?0?[0-9]")
+"""A whole number, which a program for tables may have written as 3.0 or 3.00E+00."""
 
 
 def home_by_hash(address: bytes, shards: int) -> int:
@@ -30,7 +30,7 @@ def read_homes(path: Path, shards: int, wanted: Container[bytes]) -> dict[bytes,
     if address_at is None or shard_at is None:
         address_at = 0
         shard_at = 1
-        rows = chain([first], rows)
+        rows = chain(filter(_has_shard, table.titles), [first], rows)
     homes: dict[bytes, int] = {}
     for row in rows:
         address = table.address(row, address_at, "address")
@@ -50,10 +50,15 @@ def _is_first(cells: list[str]) -> bool:
     return not names.isdisjoint(_ADDRESS) and not names.isdisjoint(_SHARD)
 
 
+def _has_shard(title: Row) -> bool:
+    """Return whether a line that passed for a title is a row with a bad address."""
+    return len(title.cells) >= 2 and _NUMBER.fullmatch(title.cells[1]) is not None
+
+
 def _shard(table: Table, row: Row, column: int, shards: int) -> int:
     cell = table.cell(row, column, "shard")
-    match = _NUMBER.fullmatch(cell)
-    if match is None or int(match[1]) >= shards:
+    number = float(cell.replace(",", ".")) if _NUMBER.fullmatch(cell) else None
+    if number is None or number not in range(shards):
         remedy = f"write a number from 0 to {shards - 1}, because this run has {shards} shards"
         raise table.error(f"has {cell[:SHOWN_CHARACTERS_MAX]!r} as its shard: {remedy}", row.line)
-    return int(match[1])
+    return int(number)

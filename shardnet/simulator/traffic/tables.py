@@ -17,6 +17,8 @@ from primitives.errors import InvalidConfig
 
 ROW_CHARACTERS_MAX = 16 * 1024 * 1024
 """Size limit of a row. ethereum-etl writes each transaction's whole call data."""
+HEADER_CHARACTERS_MAX = 16 * 1024
+"""Size limit of the header, and of each line above it."""
 TITLE_LINES_MAX = 20
 """Number of lines that may precede the header."""
 SHOWN_CHARACTERS_MAX = 50
@@ -25,6 +27,7 @@ _SEPARATORS = ",;\t| "
 _PADDING = " \t\r\n'\"\u00a0\u200b\u200e\u200f\u2018\u2019\u201c\u201d\ufeff\x1a"
 _GZIP = b"\x1f\x8b"
 _ARCHIVES = (b"PK\x03\x04", b"BZh", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", b"PAR1")
+_JSON = ('{"', "[{")
 _ADDRESS = re.compile(r"(?:0[xX])?([0-9a-fA-F]{40})")
 
 
@@ -50,6 +53,10 @@ def _is_spaced_table(words: list[str]) -> bool:
     return re.search(r"(?i)\bfrom .+ to\b", " ".join(words)) is None
 
 
+def _split(line: str, separator: str) -> list[str]:
+    return [cell.strip(_PADDING) for cell in next(csv.reader([line], delimiter=separator, skipinitialspace=True))]
+
+
 class Table:
     """A CSV file that an option names. Every problem with it raises `InvalidConfig`. `header` describes the header that it needs."""
 
@@ -57,6 +64,8 @@ class Table:
         self._path = path
         self._option = option
         self._header = header
+        self.titles: list[Row] = []
+        """The lines above the first row, once that has been read."""
         self._line = 0
         self._row_line = 1
         self._row_characters = 0
@@ -133,14 +142,21 @@ class Table:
         self._row_characters = 0
 
     def _find_first(self, lines: Iterator[str], is_first: Callable[[list[str]], bool]) -> tuple[list[str], str]:
+        titles: list[str] = []
         for line in lines:
+            if line.startswith(_JSON):
+                raise self.error("is JSON: export it as CSV")
+            if len(line) > HEADER_CHARACTERS_MAX:
+                raise self.error(f"is too long for a header: start the file with {self._header}", self._line)
             for separator in _SEPARATORS:
-                cells = [cell.strip(_PADDING) for cell in next(csv.reader([line], delimiter=separator, skipinitialspace=True))]
+                cells = _split(line, separator)
                 if is_first(cells) and (separator != " " or _is_spaced_table(cells)):
+                    self.titles = [Row(number, _split(title, separator)) for number, title in enumerate(titles, 1)]
                     return cells, separator
             if re.search(r"(?i)0x[0-9a-f]|[0-9a-f]{20}", line):
                 raise self.error(f"has data before any header: start the file with {self._header}", self._line)
             if self._line > TITLE_LINES_MAX:
                 break
+            titles.append(line)
             self._start_row()
         raise self.error(f"has no header: start it with {self._header}")

@@ -54,7 +54,10 @@ def read_trace(path: Path, count: int | None) -> Traffic:
     creations = 0
     for row in islice(rows, count or WHOLE_FILE_ROWS_MAX + 1):
         sender = table.address(row, sender_at, "sender")
-        if table.cell(row, receiver_at, "receiver").lower() in _ABSENT and not _is_cut_off(row, header, receiver_at):
+        if table.cell(row, receiver_at, "receiver").lower() in _ABSENT:
+            # A row that was cut off, or has lost a cell, can look like a creation.
+            if any(header.cells[len(row.cells) :]):
+                raise table.error("has no receiver, and fewer cells than the header: complete the row, or remove it", row.line)
             transfers.append(Transfer(sender, sender))
             creations += 1
         else:
@@ -70,10 +73,6 @@ def read_trace(path: Path, count: int | None) -> Traffic:
 def _is_header(cells: list[str]) -> bool:
     names = set(map(column_name, cells))
     return not names.isdisjoint(_SENDER) and not names.isdisjoint(_RECEIVER)
-
-
-def _is_cut_off(row: Row, header: Row, column: int) -> bool:
-    return len(row.cells) == column + 1 and any(header.cells[column + 1 :])
 
 
 def _is_call(row: Row, column: int | None) -> bool:

@@ -48,7 +48,10 @@ BAD_TRACES = {
     "line 5 .* '0xaa' as its receiver": XBLOCK + f"3,{A},0xaa,None,0\n",
     "line 5 .* '' as its sender": XBLOCK + f"3,,{A},None,0\n",
     "line 5 .* ends before its receiver": XBLOCK + f"3,{A}",
-    "line 5 .* '0x' as its receiver": XBLOCK + f"3,{A},0x",
+    "line 5 .* no receiver": XBLOCK + f"3,{A},0x",
+    "line 5 .* fewer cells": XBLOCK + f"{A},{B},None,0\n",
+    "line 1 .* too long for a header": "to " + "from " * 4000,
+    "is JSON": f'{{"from_address": "{A}", "to_address": "{B}"}}\n' * 2,
     "line 5 .* more cells": XBLOCK + f"3,{A},,{B},None,0\n",
     "line 5 .* not valid CSV": XBLOCK + f'3,{A},{B},"None,0\n4,{A},{B},None,0\n',
     "line 4 .* 'x' as its sender": f'from,to,note\n{A},{B},"two\nlines"\nx,{B},\n',
@@ -86,7 +89,9 @@ def test_sizes_of_a_file_and_a_row_are_limited(save, monkeypatch):
         read_trace(save(ETL), 1)
 
 
-@pytest.mark.parametrize("text", [f"{A},1\n{B},0\n", f"{A[2:]} 1\n", f"id;Shard;Address\n0;1.0;{A.upper()}\n1;0;{B}\n"])
+@pytest.mark.parametrize(
+    "text", [f"{A},1\n{B},0\n", f"{A[2:]} 1\n", f"Homes\n{A},1.000E+00\n", f"id;Shard;Address\n0;1.0;{A.upper()}\n1;0;{B}\n"]
+)
 def test_homes_are_kept_only_for_the_addresses_of_the_traffic(save, text):
     assert read_homes(save(text), 2, {ALICE}) == {ALICE: 1}
 
@@ -94,6 +99,8 @@ def test_homes_are_kept_only_for_the_addresses_of_the_traffic(save, text):
 BAD_HOMES = {
     "line 2 .* from 0 to 1": f"{A},1\n{B},2\n",
     "line 1 .* '-1' as its shard": f"{A},-1\n",
+    "line 1 .* '1.5e0' as its shard": f"{A},1.5e0\n",
+    "line 1 .* 'bob' as its address": f"bob,0\n{A},1\n",
     "line 2 .* second home": f"{A},1\n{A},0\n",
     "line 1 .* before any header": f"{A},0,1\n",
     "no address of the replayed": f"{B},1\n",

@@ -79,6 +79,11 @@ def test_confirmed_block_that_is_never_crosslinked_does_not_count(small_run):
     assert ledger.ended == 200
 
 
+@pytest.mark.parametrize("options", [{"delay_ms": 200}, {"block_time_ms": 100}], ids=str)
+def test_round_trips_between_full_blocks_are_named_as_delay(options):
+    assert summary_of(generated(300, gas_limit=FIFTY_TRANSFERS, **options)).limited_by == [Limit.GAS, Limit.DELAY]
+
+
 LIMITED = {
     Limit.RATE: lambda: generated(100, 2, rate=10),
     Limit.GAS: lambda: generated(600, rate=65, gas_limit=FIFTY_TRANSFERS),

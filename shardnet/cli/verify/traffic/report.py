@@ -31,7 +31,7 @@ MEANINGS = {
     Limit.POOL: "One sender had more transactions than a pool takes at a time.",
     Limit.BANDWIDTH: "Transactions and blocks queued on the links between nodes.",
     Limit.FAULTS: "The faults or personas delayed blocks.",
-    Limit.DELAY: "The delay between nodes was too long for the block time.",
+    Limit.DELAY: "Each block took a round trip between nodes, on top of the block time.",
     Limit.COMMITTEES: "Shards paused while their committees changed.",
     Limit.LATENCY: "The run was too short for a queue to form. Raise --transactions, or lower --gas-limit.",
 }

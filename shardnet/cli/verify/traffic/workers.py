@@ -6,10 +6,12 @@ import gc
 import multiprocessing
 import os
 import signal
+import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
+from multiprocessing import resource_tracker
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import NamedTuple
@@ -83,13 +85,21 @@ def _run_in_processes(plans: Sequence[Plan], progress: _Progress) -> dict[int, R
 
 def _start(plan: Plan, cleanup: ExitStack) -> Connection:
     context = multiprocessing.get_context("spawn")
-    reader, writer = context.Pipe(duplex=False)
-    cleanup.enter_context(reader)
-    process = context.Process(target=_work, args=(plan, writer), daemon=True)
-    with writer:
-        process.start()
-    cleanup.callback(_stop, process)
-    return reader
+    ours, theirs = context.Pipe()
+    cleanup.enter_context(ours)
+    process = context.Process(target=_serve, args=(theirs,), daemon=True)
+    # The process inherits the blocked signal, so Ctrl-C reaches only the command. Starting the tracker later would unblock it.
+    resource_tracker.ensure_running()
+    blocked = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+    try:
+        with theirs:
+            process.start()
+        cleanup.callback(_stop, process)
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
+    with suppress(ConnectionError):  # `_receive` reports a process that has died.
+        ours.send(plan)
+    return ours
 
 
 def _stop(process: BaseProcess) -> None:
@@ -106,10 +116,26 @@ def _receive(pipe: Connection, plan: Plan) -> Result | int:
     return message
 
 
+def _serve(pipe: Connection) -> None:
+    """Receive a plan and replay it. End silently as soon as the command is killed."""
+    try:
+        plan = pipe.recv()
+    except (EOFError, OSError):
+        return
+    threading.Thread(target=_exit_with_command, daemon=True).start()
+    _work(plan, pipe)
+
+
+def _exit_with_command() -> None:
+    command = multiprocessing.parent_process()
+    assert command is not None, "the command has started this process"
+    command.join()
+    os._exit(1)
+
+
 def _work(plan: Plan, pipe: Connection) -> None:
-    """Send the progress and then the result. If the command has been killed, the next message fails, which ends this process."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    with suppress(BrokenPipeError):
+    """Send the progress and then the result."""
+    with suppress(ConnectionError):
         pipe.send(_replay(plan, pipe.send))
 
 
