@@ -16,6 +16,9 @@ from shard.placement.routes import Route, arrival_of
 HOPS_MAX = 8
 """Number of consecutive messages that a prediction follows. It also ends the cycles of contracts that call each other."""
 
+_Receivers = list[bytes] | None
+"""The contracts to which a route sent messages, if the placement makes all those calls local. None if the route crosses."""
+
 
 def predict_crossing(loads: Mapping[int, ShardLoad], places: Mapping[bytes, int], everywhere: Collection[bytes] = ()) -> float:
     """Return the transactions per epoch that would need a message if each contract in `places` were on its shard there.
@@ -32,7 +35,7 @@ def predict_crossing(loads: Mapping[int, ShardLoad], places: Mapping[bytes, int]
         for route in routes[shard]:
             if route.arrival:
                 continue
-            local = route.count * placement.local_share(shard, route, HOPS_MAX)
+            local = route.count * placement.local_share(shard, route)
             if route.always_crosses or any(shard_of(name) != shard for name in route.members):
                 crossing += route.count
                 joined += local
@@ -50,36 +53,45 @@ class _Placement:
     def __init__(self, routes: Mapping[int, Sequence[Route]], places: Mapping[bytes, int], everywhere: Collection[bytes]) -> None:
         self._places = places
         self._everywhere = everywhere
-        self._deliveries: dict[tuple[int, bytes], list[Route]] = defaultdict(list)
-        self._shares: dict[tuple[int, bytes, int], float] = {}
+        self._deliveries: dict[tuple[int, bytes], list[tuple[float, _Receivers]]] = defaultdict(list)
+        self._shares: dict[tuple[int, int], dict[bytes, float]] = defaultdict(dict)
+        """The results of `_delivered_share`, by source shard and hops, and then by contract."""
         for shard, reported in routes.items():
             for route in reported:
                 if route.arrival and route.count:
-                    self._deliveries[shard, route.arrival].append(route)
+                    self._deliveries[shard, route.arrival].append((route.count, self._receivers(shard, route)))
 
-    def local_share(self, shard: int, route: Route, hops: int) -> float:
+    def local_share(self, shard: int, route: Route) -> float:
         """Return the share of a route's transactions that would need no message. The route was measured on `shard`."""
+        return self._share(shard, self._receivers(shard, route), HOPS_MAX)
+
+    def _receivers(self, shard: int, route: Route) -> _Receivers:
         members = route.members
         remote = [name for name in members if shard_of(name) != shard]
         # A message to a contract that every shard has, such as a token's transfer, is meant to reach another shard.
         if route.always_crosses or any(address_of(name) in self._everywhere for name in remote):
+            return None
+        places = {self._places.get(name, shard_of(name)) for name in members if address_of(name) not in self._everywhere}
+        return remote if len(places) <= 1 else None
+
+    def _share(self, shard: int, receivers: _Receivers, hops: int) -> float:
+        if receivers is None:
             return 0.0
-        if len({self._places.get(name, shard_of(name)) for name in members if address_of(name) not in self._everywhere}) > 1:
-            return 0.0
+        known = self._shares[shard, hops - 1]
         share = 1.0
-        for name in remote if hops else ():
-            share *= self._delivered_share(shard, name, hops - 1)
+        for name in receivers if hops else ():
+            if name not in known:
+                known[name] = self._delivered_share(shard, name, hops - 1)
+            share *= known[name]
         return share
 
     def _delivered_share(self, source: int, contract: bytes, hops: int) -> float:
         """Return the share of the calls from shard `source` to a contract that would need no further message."""
-        key = source, contract, hops
-        if key not in self._shares:
-            shard = shard_of(contract)
-            routes = self._deliveries.get((shard, arrival_of(source, contract)), [])
-            local = sum(route.count * self.local_share(shard, route, hops) for route in routes)
-            self._shares[key] = local / sum(route.count for route in routes) if routes else 1.0
-        return self._shares[key]
+        shard = shard_of(contract)
+        routes = self._deliveries.get((shard, arrival_of(source, contract)))
+        if not routes:
+            return 1.0
+        return sum(count * self._share(shard, receivers, hops) for count, receivers in routes) / sum(count for count, _ in routes)
 
 
 def _routes_of_pairs(load: ShardLoad) -> Sequence[Route]:

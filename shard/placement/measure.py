@@ -117,17 +117,19 @@ class ShardLoad(msgspec.Struct, frozen=True, array_like=True):
 
 def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
     """Return whether a peer's load report for `shard` has valid sizes and ranges. This does not prove that its figures are true."""
+    routes = load.routes or ()
+    # The sizes come first, because the other checks visit every entry, on the event loop.
+    if len(load.contracts) > CONTRACTS_REPORTED or len(load.edges) > EDGES_REPORTED or len(routes) > ROUTES_MAX:
+        return False
+    if max(len(load.sent), len(load.came)) > MESSAGES_REMEMBERED:
+        return False
     names = [name for edge in load.edges for name in (edge.a, edge.b)]
     counts = [load.height, load.first, load.epochs, *msgspec.structs.astuple(load.totals)]
     counts += [count for one in load.contracts for count in (one.gas, one.uses, one.people)]
     counts += [count for one in load.edges for count in (one.calls, one.gas, one.changes)]
-    routes = load.routes or ()
     counts += [route.count for route in routes]
     return (
         load.shard == shard
-        and len(load.contracts) <= CONTRACTS_REPORTED
-        and len(load.edges) <= EDGES_REPORTED
-        and len(routes) <= ROUTES_MAX
         and all(len(route.arrival) in (0, 1 + NAME_BYTES) for route in routes)
         and all(len(route.names) % NAME_BYTES == 0 and len(route.names) <= ROUTE_NAMES_MAX * NAME_BYTES for route in routes)
         and all(len(name) == NAME_BYTES and shard_of(name) < shards for name in names)
@@ -196,7 +198,8 @@ class LoadMeter:
         pairs = dict[tuple[int, int], int]()
         last = self._last
         previous = list[bytes | None]()
-        for run in block.runs:
+        deployments = set(block.deployments)
+        for index, run in enumerate(block.runs):
             for caller, called, count, gas in run.calls:
                 pair = caller, called
                 pairs[pair] = pairs.get(pair, 0) + ((gas << _FIELD | count) << _FIELD)
@@ -208,7 +211,7 @@ class LoadMeter:
                 self._came.append((*run.came, block.timestamp))
             if run.sent:
                 self._add_messages(run, names, block.timestamp)
-            if is_users and (run.sent or previous[-1] != names[contract]):
+            if is_users and index not in deployments and (run.sent or previous[-1] != names[contract]):
                 self._change(names[run.sender], names[contract])
         for (_, called), value in pairs.items():
             uses[called] = uses.get(called, 0) + value

@@ -65,6 +65,8 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     runs: tuple[Run, ...]
     left_out: int
     """Number of transactions omitted from `runs` because of the size limit `STEPS_MAX`. The block's gas totals still include them."""
+    deployments: tuple[int, ...] = ()
+    """The indices of the `runs` that created their contract. Releases up to 0.6.0 neither write nor read this field."""
 
 
 class RecordedPage(msgspec.Struct, frozen=True, array_like=True):
@@ -74,6 +76,15 @@ class RecordedPage(msgspec.Struct, frozen=True, array_like=True):
     """Pairs of a block height and its MessagePack-encoded `BlockLoad`."""
     next: int | None
     """Height at which the next page starts, or None on the last page."""
+
+
+def split_deployments(encoded: bytes) -> tuple[bytes, tuple[int, ...]]:
+    """Return an encoded `BlockLoad` without its deployments, and the deployments. A client's decoder may refuse a longer array."""
+    fields = msgspec.msgpack.decode(encoded, type=list[msgspec.Raw])
+    index = BlockLoad.__struct_fields__.index("deployments")
+    if len(fields) <= index:
+        return encoded, ()
+    return msgspec.msgpack.encode(fields[:index]), msgspec.msgpack.decode(fields[index], type=tuple[int, ...])
 
 
 def load_of(
@@ -94,6 +105,7 @@ def load_of(
         messages.setdefault(transaction, []).append(receipt)
     places = dict[bytes, int]()
     runs = list[Run]()
+    deployments = list[int]()
     credits = 0
     calls = 0
     counted = 0
@@ -120,6 +132,8 @@ def load_of(
             left_out += 1
             continue
         came = (inbound[index].source, inbound[index].nonce) if index < received else None
+        if came is None and not outcome.to:
+            deployments.append(len(runs))
         runs.append(_run(outcome, own, came, places))
     users = outcomes[-1].cumulative_gas_used - credits - calls if outcomes else 0
     return BlockLoad(
@@ -133,6 +147,7 @@ def load_of(
         addresses=tuple(places),
         runs=tuple(runs),
         left_out=left_out,
+        deployments=tuple(deployments),
     )
 
 

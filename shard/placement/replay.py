@@ -77,6 +77,7 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
     counts = [0] * shards
     gas = [0] * shards
     transactions = 0
+    crossing = 0
     left_out = 0
     for shard, loads in sorted(blocks.items()):
         for load in loads:
@@ -85,13 +86,15 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
             gas[shard] += load.gas.users + load.gas.credits + load.gas.calls
             transactions += load.transactions
             left_out += load.left_out
+            deployments = set(load.deployments)
             for place, run in enumerate(load.runs):
                 if run.came is not None:
                     delivered[run.came[0], shard, run.came[1]] = run, names, shard
+                elif place in deployments:  # A move does not repeat the deployment.
+                    crossing += bool(run.sent)
                 else:
                     sent.append((load.timestamp, shard, place, run, names))
     made = []
-    crossing = 0
     for _, shard, _, run, names in sorted(sent, key=lambda one: one[:3]):
         calls = list(_calls_of(run, names, USER))
         person = address_of(names[run.sender])

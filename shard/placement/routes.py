@@ -65,8 +65,11 @@ class RouteCounter:
         """
         found = Counter[_Key]()
         plain: dict[tuple[int, bytes | None], _Key] = {}
-        for run, before in zip(block.runs, previous, strict=True):
-            if run.calls or run.sent or run.came:
+        deployments = set(block.deployments)
+        for index, (run, before) in enumerate(zip(block.runs, previous, strict=True)):
+            if index in deployments:  # A move does not repeat the deployment.
+                key = b"", b"", bool(run.sent)
+            elif run.calls or run.sent or run.came:
                 key = self._key(run, names, before)
             else:
                 call = run.contract, before

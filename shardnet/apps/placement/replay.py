@@ -89,7 +89,9 @@ def _read(client: Client, shard: int) -> Iterator[BlockLoad]:
     following: str | None = "0x0"
     while following is not None:
         (page,) = client.batch([("shard_getRecordedLoad", (following,))], f"/shard/{shard}")
-        yield from (_decode(bytes.fromhex(block["load"][2:])) for block in page["blocks"])
+        for block in page["blocks"]:
+            deployments = tuple(int(index, 16) for index in block.get("deployments", ()))
+            yield msgspec.structs.replace(_decode(bytes.fromhex(block["load"][2:])), deployments=deployments)
         following = page["next"]
 
 

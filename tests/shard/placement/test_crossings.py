@@ -8,11 +8,12 @@ import pytest
 
 from primitives.receipts import ReceiptKind
 from shard.contracts import OUTBOX
+from shard.engine.interface import TransactionOutcome
 from shard.placement.advice import advise, graph_of
 from shard.placement.crossings import predict_crossing
 from shard.placement.measure import LoadMeter, ShardLoad, is_well_formed
 from shard.placement.names import name_of
-from shard.placement.record import BlockLoad, Gas, Run
+from shard.placement.record import BlockLoad, Gas, Run, load_of
 from shard.placement.replay import join_blocks, replay
 from shard.placement.routes import ROUTE_NAMES_MAX, ROUTES_MAX, Route
 from tests.shard.placement.test_measure import EPOCH, LIMITS, account
@@ -31,6 +32,11 @@ class Traffic:
 
     def __init__(self):
         self.runs = [], []
+        self.deployments = ()
+
+    def deploy(self, contract, **constructor):
+        self.deployments += (len(self.runs[0]),)
+        return self.add(1, contract, **constructor)
 
     def add(self, times, entry, *, calls=(), messages=(), then=(), payments=0):
         """Add transactions whose `entry` calls local contracts, sends messages and pays. Each delivery calls the contracts `then`."""
@@ -46,7 +52,9 @@ class Traffic:
 
     def block(self, shard):
         own = [run for run in self.runs[shard] if run.came is None]
-        return BlockLoad(0, 0, Gas(10**6), 0, len(own), sum(bool(run.sent) for run in own), 0, ADDRESSES, tuple(self.runs[shard]), 0)
+        crossing = sum(bool(run.sent) for run in own)
+        deployments = () if shard else self.deployments
+        return BlockLoad(0, 0, Gas(10**6), 0, len(own), crossing, 0, ADDRESSES, tuple(self.runs[shard]), 0, deployments)
 
     def loads(self):
         return {shard: measured(shard, [self.block(shard)]) for shard in range(2)}
@@ -77,6 +85,9 @@ CASES = {
     "two local callees leave": (Traffic().add(9, ROUTER, calls=[POOL, GAME]).add(20, SHOP), moved(0, POOL, GAME), 9),
     "the user follows once": (Traffic().add(9, ROUTER, messages=[POOL]), moved(0, ROUTER), 1),
     "the user goes and returns": (Traffic().add(3, SHOP).add(3, GAME).add(3, SHOP), moved(0, GAME), 2),
+    "a deployer does not follow": (Traffic().deploy(GAME).deploy(SHOP, calls=[GAME]).add(3, SHOP), moved(0, GAME), 0),
+    "a deployer follows to call": (Traffic().deploy(GAME).add(3, GAME), moved(0, GAME), 1),
+    "a constructor's message": (Traffic().deploy(ROUTER, messages=[POOL]), moved(1, POOL), 1),
     "too many receivers": (Traffic().add(2, ROUTER, messages=range(10, 30)), moved(1, *range(10, 29)), 2),
 }
 
@@ -125,6 +136,24 @@ def test_reports_with_and_without_routes_are_compatible():
     load = FAN_OUT.loads()[0]
     read = msgspec.msgpack.decode(msgspec.msgpack.encode(load), type=older)
     assert msgspec.msgpack.decode(msgspec.msgpack.encode(read), type=ShardLoad) == msgspec.structs.replace(load, routes=None)
+
+
+def test_record_lists_its_deployments_and_older_releases_read_it():
+    def outcome(to, created, calls):
+        return TransactionOutcome(b"", b"", 2, ADDRESSES[USER], to, 1, 0, 0, 0, (), b"", created, b"", calls)
+
+    payment = outcome(ADDRESSES[USER], None, None)
+    block = load_of(0, 0, [payment, outcome(ADDRESSES[SHOP], None, ()), outcome(None, ADDRESSES[GAME], ())], (), (), 0)
+    assert block.deployments == (1,)
+    older = msgspec.defstruct("Older", [(each.name, each.type) for each in msgspec.structs.fields(BlockLoad)[:10]], array_like=True)
+    written = msgspec.msgpack.encode(msgspec.msgpack.decode(msgspec.msgpack.encode(block), type=older))
+    assert msgspec.msgpack.decode(written, type=BlockLoad) == msgspec.structs.replace(block, deployments=())
+
+
+@pytest.mark.parametrize("field", ["contracts", "edges", "routes", "sent", "came"])
+def test_oversized_report_is_rejected_before_its_entries_are_read(field):
+    unreadable = (None,) * (ROUTES_MAX + 1)
+    assert not is_well_formed(msgspec.structs.replace(FAN_OUT.loads()[0], **{field: unreadable}), 0, 2)
 
 
 @pytest.mark.parametrize(

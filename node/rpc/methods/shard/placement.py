@@ -19,6 +19,7 @@ from shard.placement.figures import fullest, gas_of, latencies
 from shard.placement.measure import Edge, ShardLoad
 from shard.placement.names import address_of, is_users_name, shard_of
 from shard.placement.prices import SWITCH_GAS, Limits
+from shard.placement.record import split_deployments
 
 AFFINITY_MAX = 256
 """Maximum contract pairs in a shard_getAffinity response."""
@@ -185,13 +186,18 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
     }
 
 
+def _recorded(number: int, encoded: bytes) -> Json:
+    load, deployments = split_deployments(encoded)
+    block: Json = {"number": hex(number), "load": data(load)}
+    if deployments:
+        block["deployments"] = [hex(index) for index in deployments]
+    return block
+
+
 @shard_method("shard_getRecordedLoad(from, count?) -> object")
 async def get_recorded_load(context: Context, arguments: list[object]) -> object:
     """Load measurements for up to `count` of this shard's confirmed blocks, starting at `from`, as input for simulations."""
     first = parse_quantity(arguments[0], "argument 0", 64)
     count = RECORDS_MAX if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 64)
     page = await context.shard().request(RecordedLoad(first, min(count, RECORDS_MAX)))
-    return {
-        "blocks": [{"number": hex(number), "load": data(load)} for number, load in page.blocks],
-        "next": None if page.next is None else hex(page.next),
-    }
+    return {"blocks": [_recorded(number, load) for number, load in page.blocks], "next": None if page.next is None else hex(page.next)}

@@ -3,6 +3,7 @@
 import json
 import math
 from dataclasses import replace
+from unittest.mock import AsyncMock, Mock
 
 import msgspec
 import pytest
@@ -19,7 +20,9 @@ from shard.moving.stubs import MOVED, MOVING, encode_stub
 from shard.placement.measure import ContractLoad, Edge, LoadMeter, ShardLoad, Totals
 from shard.placement.names import name_of
 from shard.placement.prices import Limits
+from shard.placement.record import BlockLoad, Gas, RecordedPage, Run
 from shard.views import CallOutcome
+from shardnet.apps.placement.replay import _read
 from tests.node.rpc.fake import CONTRACT, Client
 from tests.node.rpc.late import LateShard
 
@@ -48,6 +51,16 @@ def client():
     client.node.shards[0].load = BUSY
     client.node.shards[1].load = msgspec.structs.replace(EMPTY, came=((0, 0, 103), (0, 1, 105)))
     return client
+
+
+async def test_recorded_load_keeps_its_released_bytes_and_the_replay_gets_the_deployments(client):
+    block = BlockLoad(5, 100, Gas(60_000), 0, 1, 0, 0, (CONTRACT, ROUTER), (Run(0, 1, 60_000),), 0, (0,))
+    released = msgspec.msgpack.encode(msgspec.structs.astuple(block)[:10])
+    client.node.shards[0].request = AsyncMock(return_value=RecordedPage(((1, released), (2, msgspec.msgpack.encode(block))), None))
+    page = await client.result("shard_getRecordedLoad", "0x0")
+    load = "0x" + released.hex()
+    assert page["blocks"] == [{"number": "0x1", "load": load}, {"number": "0x2", "load": load, "deployments": ["0x0"]}]
+    assert list(_read(Mock(batch=lambda *request: [page]), 0)) == [msgspec.structs.replace(block, deployments=()), block]
 
 
 async def test_load_query_reports_every_shard(client):
