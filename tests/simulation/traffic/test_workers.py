@@ -8,8 +8,9 @@ from contextlib import suppress
 
 import pytest
 
+from tests.waiting import HANG_TIMEOUT_SECONDS
+
 pytestmark = pytest.mark.release
-END_SECONDS = 60
 COMMAND = """
 import signal, sys, threading
 from shardnet.cli.main import main
@@ -44,7 +45,7 @@ def test_stopped_command_leaves_no_process_and_no_traceback(tmp_path, phase, sen
             assert command.stdout.readline().startswith("ready")
             send(command.pid, number)
             # The output ends only when the workers, which share it, have ended too.
-            assert command.communicate(timeout=END_SECONDS)[1].strip() == message
+            assert command.communicate(timeout=HANG_TIMEOUT_SECONDS)[1].strip() == message
         finally:
             with suppress(ProcessLookupError):
                 os.killpg(command.pid, signal.SIGKILL)
