@@ -19,6 +19,7 @@ EXEMPT = (
     "tests/released/data/",
     "tests/tools/test_check_source.py",
     "tests/tools/test_check_timeouts.py",
+    "tests/tools/test_limits.py",
     "tests/test_areas.py",
     "tests/test_references.py",
     "tests/test_scheduling.py",
