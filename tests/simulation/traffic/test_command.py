@@ -40,15 +40,18 @@ def table(name):
 @pytest.mark.long
 def test_comparison_writes_files_that_agree_with_each_other_and_with_a_single_run(simulate, monkeypatch):
     monkeypatch.setattr(workers, "PROGRESS_SECONDS", 0)
+    monkeypatch.setattr("shardnet.cli.verify.traffic.command.BYTES_PER_COPY", 10**12)
     Path("=1+<b>&\x1b.csv").write_text(TRACE)
     Path("homes-2.csv").write_text("".join(f"0x{n:040x},{n // 20}\n" for n in range(40)))
-    options = "--traffic '=1+<b>&\x1b.csv' --homes homes-{shards}.csv --out results"
+    options = "--traffic '=1+<b>&\x1b.csv' --homes homes-{shards}.csv --delay 5 --out results"
     code, output, progress = simulate(f"{options} --compare-shards 1,2")
     assert code == 0
     assert "replayed 100% on 1 shard, 100% on 2 shards" in progress
+    assert "more than is free" in progress
     assert "placed 40 accounts, and the hash 1." in output
     for text in (output, " ".join(ElementTree.parse("results/chart.svg").getroot().itertext())):
         assert "40 transactions of =1+<b>& .csv" in text
+        assert "The network had a delay of 5 ms." in text
         assert "Processors are not modelled" in text
         assert "Calls are replayed as transfers" in text
     one, two = table("results/summary.csv")

@@ -6,13 +6,16 @@ from collections.abc import Sequence
 from contextlib import nullcontext
 from pathlib import Path
 
+import click
+import psutil
+
 from node.faults.personas.names import parse_personas
 from primitives.errors import InvalidConfig
 from primitives.parameters import Committees
 from shardnet.cli.verify.traffic.files import claim_folder, write_files
 from shardnet.cli.verify.traffic.options import GENERATED, GENERATED_TRANSACTIONS, TrafficOptions
 from shardnet.cli.verify.traffic.report import print_report
-from shardnet.cli.verify.traffic.workers import run_all
+from shardnet.cli.verify.traffic.workers import run_all, usable_cores
 from shardnet.simulator.traffic.generated import generate_traffic
 from shardnet.simulator.traffic.homes import read_homes
 from shardnet.simulator.traffic.plan import Plan
@@ -20,6 +23,8 @@ from shardnet.simulator.traffic.trace import Traffic, read_trace
 
 SHARDS_PLACEHOLDER = "{shards}"
 GWEI = 10**9
+BYTES_PER_COPY = 6000
+"""About the memory that one transaction takes for each node that runs its shard."""
 
 
 def replay_traffic(
@@ -52,14 +57,24 @@ def replay_traffic(
             personas=parse_personas(personas, size),
         )
         plans.append(plan)
+    _warn_of_memory(plans)
     with nullcontext() if options.out is None else claim_folder(options.out, Path(options.traffic)):
         runs = run_all(plans)
+        is_saved = False
         try:
             if options.out is not None:
                 write_files(options.out, options, runs)
+                is_saved = True
         finally:
-            print_report(options, runs, as_json=as_json)
+            print_report(options, runs, as_json=as_json, is_saved=is_saved)
     return int(any(run.result.violations or run.summary.unfinished for run in runs))
+
+
+def _warn_of_memory(plans: Sequence[Plan]) -> None:
+    copies = max(plan.nodes if plan.committees is Committees.EVERYONE else plan.nodes // plan.shards for plan in plans)
+    needed_bytes = len(plans[0].traffic.transfers) * copies * BYTES_PER_COPY * min(len(plans), usable_cores())
+    if needed_bytes > psutil.virtual_memory().available:
+        click.echo(f"warning: this needs about {needed_bytes / 1e9:.1f} GB of memory, more than is free: lower --transactions", err=True)
 
 
 def _homes(name: str | None, shards: int, traffic: Traffic) -> dict[bytes, int]:

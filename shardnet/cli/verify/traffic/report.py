@@ -28,7 +28,7 @@ MEANINGS = {
     Limit.DELIVERIES: "A shard got more messages than its blocks may deliver.",
     Limit.BLOCK_SIZE: "Blocks reached their limit in bytes, before their gas ran out.",
     Limit.FEE_CAP: "Full blocks raised the base fee above what senders pay, so shards waited for it to fall.",
-    Limit.POOL: "One sender had more transactions than a pool takes at a time.",
+    Limit.POOL: "Senders had more transactions than a pool takes at a time.",
     Limit.BANDWIDTH: "Transactions and blocks queued on the links between nodes.",
     Limit.FAULTS: "The faults or personas delayed blocks.",
     Limit.DELAY: "Each block took a round trip between nodes, on top of the block time.",
@@ -38,7 +38,7 @@ MEANINGS = {
 _HEADINGS = ("shards", "nodes", "crossing", "per second", "mean wait", "95% wait", "busiest/mean")
 
 
-def print_report(options: TrafficOptions, runs: Sequence[Run], *, as_json: bool) -> None:
+def print_report(options: TrafficOptions, runs: Sequence[Run], *, as_json: bool, is_saved: bool) -> None:
     """Print the table and its notes. Warnings and violations go to standard error, unless they are part of the JSON."""
     notes = [*_assumptions(options, runs), *_placements(runs)]
     if as_json:
@@ -54,6 +54,8 @@ def print_report(options: TrafficOptions, runs: Sequence[Run], *, as_json: bool)
     click.echo("\n".join(["", *(f"{limit}: {MEANINGS[limit]}" for limit in limits), *notes]))
     if options.out is None:
         click.echo("Add --out FOLDER for a chart, each transaction's times and each block's load.")
+    elif is_saved:
+        click.echo(f"The chart and the tables are in {printable(str(options.out))}.")
     for warning in _warnings(options, runs):
         click.echo(f"warning: {warning}", err=True)
     for run in runs:
@@ -131,7 +133,23 @@ def _conditions(options: TrafficOptions, runs: Sequence[Run]) -> str:
     return ", ".join(parts)
 
 
+def _other_settings(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[str]:
+    plan = runs[0].plan
+    if plan.delay_ms:
+        yield f"a delay of {plan.delay_ms} ms"
+    if plan.bandwidth_mbit is not None:
+        yield f"links of {plan.bandwidth_mbit:g} Mbit/s"
+    if options.fee_cap is not None:
+        yield f"a fee cap of {options.fee_cap:g} gwei"
+    if plan.faults != "none":
+        yield f"{plan.faults} faults"
+    if plan.personas:
+        yield counted(len(plan.personas), "misbehaving validators")
+
+
 def _assumptions(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[str]:
+    if settings := ", ".join(_other_settings(options, runs)):
+        yield f"The network had {settings}."
     yield "Processors are not modelled: nodes take no time to execute or verify."
     traffic = runs[0].plan.traffic
     if options.traffic == GENERATED:

@@ -53,6 +53,11 @@ class _Progress:
             click.echo(f"replayed {', '.join(parts)}", err=True)
 
 
+def usable_cores() -> int:
+    """Return the number of runs that work side by side."""
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+
+
 def run_all(plans: Sequence[Plan]) -> list[Run]:
     """Replay plans with different numbers of shards, and return their runs in the same order. Raise `UserError` if a process dies."""
     progress = _Progress(plans)
@@ -64,13 +69,12 @@ def run_all(plans: Sequence[Plan]) -> list[Run]:
 
 
 def _run_in_processes(plans: Sequence[Plan], progress: _Progress) -> dict[int, Result]:
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     waiting = sorted(plans, key=lambda plan: plan.shards)
     running: dict[Connection, Plan] = {}
     results = {}
     with ExitStack() as cleanup:
         while waiting or running:
-            while waiting and len(running) < cores:
+            while waiting and len(running) < usable_cores():
                 plan = waiting.pop()  # The largest network takes longest, so it starts first.
                 running[_start(plan, cleanup)] = plan
             for pipe in wait(running):
