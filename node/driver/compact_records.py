@@ -128,6 +128,8 @@ class CompactRecords:
             if is_reference and value is not None and _suffix(key) in new_heights:
                 beacon, height = new_heights[_suffix(key)]
                 writes[_by_height_key(_chain(key), height)] = value
+                if self._database.get(key) is not None:  # A copy in the full format would hide the new record.
+                    writes[key] = None
                 continue
             if is_reference and value is None and (moved := self._moved_key(key)):
                 writes[moved] = None

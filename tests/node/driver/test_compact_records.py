@@ -119,3 +119,12 @@ def test_marked_store_gets_large_table_blocks_without_the_setting(tmp_path):
         return sum(table.stat().st_size for table in (tmp_path / name).glob("*.ldb"))
 
     assert table_bytes("compact", records.compact_marker(ROOT, BEACON)) < 0.95 * table_bytes("full", ROOT)
+
+
+def test_reference_that_is_written_again_replaces_its_copy_in_the_full_format():
+    root = bytes(32)
+    key = records.reference_key(0, root)
+    database = MemoryDatabase({key: b"old"})
+    store = CompactRecords(database, is_requested=True)
+    store.write_batch([(records.beacon_root_key(2, root), bytes(8)), (key, b"new")], sync=False)
+    assert (store.get(key), database.get(key)) == (b"new", None)
