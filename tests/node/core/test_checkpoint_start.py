@@ -209,6 +209,15 @@ def test_trusted_root_above_every_peer_is_reported_once():
     assert node.observed.count("checkpoints_missed") == 1
 
 
+def test_checkpoint_below_the_trusted_root_is_neither_requested_nor_worth_a_skip():
+    trusted = last_handover()._replace(height=1000 * EPOCH_LENGTH)
+    node = starting(trusted, behind=full_peer())
+    node.wait(2000)
+    assert ("behind", CheckpointAfter) not in node.asked
+    start = node.core.beacon.checkpoint_start
+    assert [start.is_worth(trusted.height + offset, 0) for offset in (-1, 0)] == [False, True]
+
+
 def test_checkpoint_is_not_missed_while_committees_are_being_verified():
     released = []
     node = starting(slow=full_peer(lambda page: page if released and page.handovers else None))

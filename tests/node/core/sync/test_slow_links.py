@@ -104,6 +104,20 @@ def test_exact_scan_stays_with_its_peer_and_pauses_before_the_rate_limit():
     assert number == TURN_REQUESTS_MAX < REQUEST_FACTOR * REQUEST_LIMITS[BlocksByRange].messages.burst
 
 
+def test_ordinary_range_and_scan_alternate_after_failures():
+    """The peer may only have been busy. But if it has no finalization in the ordinary range, only the scan can succeed."""
+    shard = Shard(peer=None)
+    requests = shard.planner.requests
+    requests.follow(2, None, 0)
+    requests.start_scan("peer")
+    asked = []
+    for now_ms in (0, 10_000, 20_000):
+        sent = shard.fetcher.finish(send(shard, now_ms, is_overdue=False))
+        asked.append(sent.request)
+        shard.planner.on_failure(sent, now_ms, has_pruned=False, has_slow_links=False)
+    assert asked == [BlocksByRange(SHARD, 3, 1), BlocksByRange(SHARD, 2, 64), BlocksByRange(SHARD, 3, 1)]
+
+
 def test_single_peer_with_an_unproven_claim_is_scanned_as_a_last_resort():
     planner = Shard(peer=None).planner
     for now_ms in range(0, CLAIM_MS_MAX + 1, 10_000):
