@@ -24,9 +24,10 @@ from node.core.effects import Peer
 from node.core.history.bounds import read_height
 from node.core.history.gaps import Gap, Gaps
 from node.core.sync.fetch import PendingRequest
+from node.core.sync.needs import GapCheckpointNeed, GapRangeNeed
 from node.core.sync.patience import earned_ms
 from node.core.sync.postponement import Postponement
-from node.core.sync.range_requests import SCAN, RangeRequests
+from node.core.sync.range_requests import RangeRequests
 from node.core.sync.ranges import check_range, is_far
 from node.core.sync.runs import Fetched, size_bytes
 from node.core.sync.sources import REFUSALS_MAX
@@ -34,8 +35,6 @@ from p2p.messages import BLOCKS_PER_RESPONSE_MAX, Blocks, BlocksByRange, BlocksB
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidProof
 from primitives.votes import Certificate
 
-BACKFILL = "backfill"
-"""Request kind of skipped beacon blocks, and of checkpoints among them."""
 EMPTY_RESPONSES_MAX = 20
 """Number of empty responses without progress after which a peer is scanned, even if other peers have pruned or are dripping."""
 NEXT_PEER_MS = 1_000
@@ -102,7 +101,7 @@ class Backfill:
             self._postponement.start(now_ms)
         self._refusing.intersection_update(peers)
         is_scanning = any(self._requests_of(gap).is_promising for gap in needed)
-        pending = context.fetcher.pending(BACKFILL)
+        pending = self.pending()
         self._postponement.update(now_ms, is_busy=is_scanning or (self._is_slow and bool(pending)))
         has_source = len(self._refusing) < len(peers) or is_scanning or any(sent.is_overdue for sent in pending)
         self._beacon.is_backfilling = is_progressing or (has_source and not self._postponement.is_over(now_ms))
@@ -136,9 +135,13 @@ class Backfill:
 
     # -- requests
 
+    def pending(self) -> list[PendingRequest]:
+        """Return the requests in flight for skipped blocks, and for checkpoints among them."""
+        return self._context.fetcher.pending(GapRangeNeed, GapCheckpointNeed)
+
     @property
     def _is_slow(self) -> bool:
-        return self._context.has_slow_links or any(sent.is_overdue for sent in self._context.fetcher.pending(BACKFILL))
+        return self._context.has_slow_links or any(sent.is_overdue for sent in self.pending())
 
     def _requests_of(self, gap: Gap) -> RangeRequests:
         if gap.end not in self._requests:
@@ -150,7 +153,7 @@ class Backfill:
         """Return whether another request may start. On slow links, it waits for the pending ones."""
         if not self._is_slow:
             return True
-        pending = [sent for sent in self._context.fetcher.pending(BACKFILL) if self._is_current(sent)]
+        pending = [sent for sent in self.pending() if self._is_current(sent)]
         return not self._queue and self._requests_of(gap).may_send(pending, self._context.now.monotonic_ms)
 
     def _is_current(self, sent: PendingRequest) -> bool:
@@ -165,10 +168,10 @@ class Backfill:
         context = self._context
         if gap.state.height < self._height_min or self._is_unwanted(gap):
             self._on_refusal(peer, gap, has_pruned=True)
-        elif not context.fetcher.pending(BACKFILL, peer, gap.end):
+        elif all(context.fetcher.sent_ms(GapRangeNeed(peer, gap.end, is_scan)) is None for is_scan in (False, True)):
             requests = self._requests_of(gap)
             request = requests.request(peer, gap.state.height + BLOCKS_PER_RESPONSE_MAX, context.now.monotonic_ms)
-            context.request_from(peer, (BACKFILL, peer, gap.end, *requests.key_suffix(peer)), request)
+            context.request_from(peer, GapRangeNeed(peer, gap.end, requests.is_scanning(peer)), request)
 
     def _on_empty(self, sent: PendingRequest, gap: Gap) -> None:
         """Look further on for a finalization, if the range has shrunk or peers keep refusing it."""
@@ -192,12 +195,12 @@ class Backfill:
             self._request(peer, newer[0])
         elif has_pruned and peer in self._may_offer:
             self._may_offer.remove(peer)
-            self._context.request_from(peer, (BACKFILL, peer), CheckpointAfter(self._beacon.instance.epoch))
+            self._context.request_from(peer, GapCheckpointNeed(peer), CheckpointAfter(self._beacon.instance.epoch))
 
     def on_response(self, sent: PendingRequest, response: object) -> None:
         """Verify a peer's blocks or checkpoint. Penalize the peer if they are forged."""
         try:
-            if isinstance(sent.request, CheckpointAfter):
+            if isinstance(sent.need, GapCheckpointNeed):
                 for needed in self._needed() if sent.is_overdue else ():
                     self._requests_of(needed).patience.on_transfer(self._context.now.monotonic_ms - sent.sent_ms)
                 if isinstance(response, CheckpointPage) and response.checkpoint:
@@ -221,8 +224,8 @@ class Backfill:
 
     def _gap_for(self, sent: PendingRequest) -> Gap | None:
         """Return the gap whose blocks a request is for, or None if it is closed or the request is for a checkpoint."""
-        if sent.need[-1] == SCAN:
-            return next((gap for end, gap in self._gaps.by_end.items() if end == sent.need[2]), None)
+        if isinstance(sent.need, GapRangeNeed) and sent.need.is_scan:
+            return self._gaps.by_end.get(sent.need.gap_end)
         return self._gap_of(sent.request.first_height) if isinstance(sent.request, BlocksByRange) else None
 
     def _on_blocks(self, sent: PendingRequest, gap: Gap, response: Blocks) -> None:
@@ -237,7 +240,7 @@ class Backfill:
         requests.on_delivery(sent, len(blocks), size_bytes(blocks), context.now.monotonic_ms, is_slow=is_slow)
         allowed_ms = len(blocks) * context.parameters.block_time_ms // 2 + earned_ms(size_bytes(blocks))
         self._keeps_turn = not is_slow or context.now.monotonic_ms - sent.sent_ms <= allowed_ms
-        if sent.need[-1] == SCAN:
+        if isinstance(sent.need, GapRangeNeed) and sent.need.is_scan:
             is_current = requests.is_current(sent)
             if not requests.extend_run(sent, blocks, certificate):
                 context.observe("limit_hits", limit="run_size_max")

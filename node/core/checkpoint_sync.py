@@ -21,14 +21,13 @@ from node.core.history.checkpoint_start import RETRY_MS
 from node.core.history.checkpoints import WANTS_ANCHOR, decode_state
 from node.core.history.gaps import Gaps
 from node.core.sync.fetch import PendingRequest
+from node.core.sync.needs import CheckpointNeed
 from node.core.sync.patience import TIMEOUT_MS, Patience
 from node.core.sync.ranges import is_far
 from p2p.messages import Checkpoint, CheckpointAfter, CheckpointPage
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidProof
 from primitives.votes import Instance
 
-CHECKPOINT = "checkpoint"
-"""Request kind of checkpoints and the committee changes that prove them."""
 PEERS_ASKED_MAX = 8
 """Maximum number of peers from which the node requests a checkpoint at a time."""
 OFFERS_WAIT_MS = 3_000
@@ -95,12 +94,12 @@ class CheckpointSync:
         is_requested = bool(self._beacon.start_peers())
         if self._slow_at is not None and not is_requested and (is_far(final, self._slow_at) or not sync.pruned_peers()):
             self._slow_at = None
-        if (sync.must_skip or is_requested) and any(sent.is_overdue for sent in self._context.fetcher.pending(CHECKPOINT)):
+        if (sync.must_skip or is_requested) and any(sent.is_overdue for sent in self._context.fetcher.pending(CheckpointNeed)):
             self._slow_at = final
 
     def is_wanted(self, sent: PendingRequest) -> bool:
         """Return whether an overdue request should go on. Among those that were sent together, only one does: they divide the link."""
-        others = [other for other in self._context.fetcher.pending(CHECKPOINT) if other.is_overdue]
+        others = [other for other in self._context.fetcher.pending(CheckpointNeed) if other.is_overdue]
         together = [other for other in others if sent.sent_ms - other.sent_ms < TIMEOUT_MS]
         return sent.peer in self._peers() and sent.peer == together[0].peer
 
@@ -135,7 +134,7 @@ class CheckpointSync:
 
     def _start_round(self, peers: list[Peer], now_ms: int) -> None:
         # The wait counts from the start of the round. A peer could otherwise renew it with each page of committee changes.
-        pending = [replace(sent, sent_ms=self._round_ms, is_overdue=True) for sent in self._context.fetcher.pending(CHECKPOINT)]
+        pending = [replace(sent, sent_ms=self._round_ms, is_overdue=True) for sent in self._context.fetcher.pending(CheckpointNeed)]
         if self._slow_at is None:
             start = self._rounds * PEERS_ASKED_MAX % len(peers)
             chosen = (peers[start:] + peers[:start])[:PEERS_ASKED_MAX]
@@ -151,7 +150,7 @@ class CheckpointSync:
             self._request(peer)
 
     def _request(self, peer: Peer) -> None:
-        self._context.request_from(peer, (CHECKPOINT, peer), CheckpointAfter(self._lineage.known_epoch(peer)))
+        self._context.request_from(peer, CheckpointNeed(peer), CheckpointAfter(self._lineage.known_epoch(peer)))
 
     def on_page(self, peer: Peer, epoch: int, page: CheckpointPage | None) -> None:
         """Process a peer's response during checkpoint sync. Penalize the peer if the response is invalid."""
@@ -160,7 +159,7 @@ class CheckpointSync:
         self._asked[peer] = True
         if page is None:
             if self._lineage.needs_anchor and epoch < WANTS_ANCHOR:
-                self._context.request_from(peer, (CHECKPOINT, peer), CheckpointAfter(WANTS_ANCHOR + epoch))
+                self._context.request_from(peer, CheckpointNeed(peer), CheckpointAfter(WANTS_ANCHOR + epoch))
             return
         try:
             if bool(page.handovers) == bool(page.checkpoint):

@@ -16,6 +16,7 @@ from node.core.local_validators import runs_all_validators
 from node.core.message_timing import MessageTimings
 from node.core.records import INCARNATION_VIEW_BITS
 from node.core.sync.fetch import Fetcher
+from node.core.sync.needs import Need
 from node.core.sync.vote_recovery import VoteRecovery
 from p2p.messages import Request
 from primitives import upgrades
@@ -188,12 +189,12 @@ class Context:
             self.observe("unsound", why=problem)
             self.on_imbalance()
 
-    def request(self, need: tuple[object, ...], request: Request, prefer: Peer | None = None, interval_ms: int | None = None) -> None:
+    def request(self, need: Need, request: Request, prefer: Peer | None = None, interval_ms: int | None = None) -> None:
         """Request data from a peer, unless it was requested recently. Calls with the same `need` key count as the same request."""
         interval = 2 * self.parameters.delta_ms if interval_ms is None else interval_ms
         self.effects.extend(self.fetcher.request(need, request, self.now.monotonic_ms, interval, prefer))
 
-    def request_from(self, peer: Peer, need: tuple[object, ...], request: Request) -> None:
+    def request_from(self, peer: Peer, need: Need, request: Request) -> None:
         """Send a request to a peer, unless a request for the same data is already in flight. `need` identifies that data."""
         self.effects.extend(self.fetcher.request_from(peer, need, request, self.now.monotonic_ms))
 

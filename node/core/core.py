@@ -29,7 +29,7 @@ from node.core.peer_messages import PeerMessages
 from node.core.production.choice import production_for
 from node.core.production.interface import ProductionFactory
 from node.core.records import INCARNATION_KEY, Opening, instance_key, released_keys
-from node.core.sync.fetch import GREETING
+from node.core.sync.needs import GreetingNeed
 from node.core.transaction_batcher import TransactionBatcher
 from p2p.messages import ChainStatus, Status
 from p2p.topics import Topic, TopicKind
@@ -240,7 +240,7 @@ class Core:
                 self.peer_messages.on_gossip(peer, topic, message)
             case fx.PeerConnected(peer):
                 self.context.fetcher.connect(peer)
-                self.context.request_from(peer, (GREETING, peer), self.status())
+                self.context.request_from(peer, GreetingNeed(peer), self.status())
             case fx.PeerDisconnected(peer):
                 self.context.fetcher.disconnect(peer)
             case fx.ResponseReceived():

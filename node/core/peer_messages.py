@@ -7,7 +7,7 @@ from typing import Any
 
 from consensus.simplex import events as simplex
 from node.core import effects as fx
-from node.core.backfill import BACKFILL, Backfill
+from node.core.backfill import Backfill
 from node.core.bundles import BundleRouter
 from node.core.chains.beacon.chain import BeaconChain
 from node.core.chains.chain import Chain
@@ -17,12 +17,19 @@ from node.core.checkpoint_sync import CheckpointSync
 from node.core.context import Context
 from node.core.operation_pool.contents import BeaconContents
 from node.core.sync.fetch import PendingRequest
-from node.core.sync.sources import RANGE
+from node.core.sync.needs import (
+    BlockNeed,
+    BundleNeed,
+    CertificatesNeed,
+    CheckpointNeed,
+    GapCheckpointNeed,
+    GapRangeNeed,
+    GreetingNeed,
+    RangeNeed,
+    StatusNeed,
+)
 from p2p.messages import (
-    AncestryOf,
     Blocks,
-    BlocksByRange,
-    BlocksByRoot,
     BundleByNonce,
     Certificates,
     CertificatesByView,
@@ -30,14 +37,9 @@ from p2p.messages import (
     CheckpointAfter,
     CheckpointPage,
     ConsensusBatch,
-    Finality,
     GossipPayload,
     OperationBatch,
-    Peers,
-    Pooled,
-    RpcCall,
     ShardHead,
-    StateOf,
     Status,
     TransactionBatch,
 )
@@ -102,7 +104,7 @@ class PeerMessages:
         return self._beacon.tree.head.info.height == 0 and peer in (self._context.expected_peers or ())
 
     def _poll(self, peer: str) -> None:
-        self._context.request_from(peer, ("status", peer), self._status())
+        self._context.request_from(peer, StatusNeed(peer), self._status())
 
     def on_gossip(self, peer: str, topic: Topic, message: GossipPayload) -> None:
         """Pass a gossip message to the chain or pool that it concerns."""
@@ -145,35 +147,34 @@ class PeerMessages:
         if sent is None:
             return
         response = event.response
-        if sent.need[0] == BACKFILL:
-            self._backfill.on_response(sent, response)
-            return
-        match sent.request:
-            case Status():
+        match sent.need:
+            case GreetingNeed() | StatusNeed():
                 if isinstance(response, Status):
                     self._on_status_response(sent.peer, response)
-            case BlocksByRange(number):
-                self._on_final_blocks(number, sent, response)
-            case BlocksByRoot(number) if sent.need[0] == RANGE:
-                self._on_final_blocks(number, sent, response)
-            case BlocksByRoot(number, roots):
+            case RangeNeed(number):
+                chain = self._chain(number)
+                if chain is not None and not on_range_response(chain, sent, response if isinstance(response, Blocks) else None):
+                    self._poll(sent.peer)  # to tell a refusal from a broken connection
+            case BlockNeed(number, root):
                 chain = self._chain(number)
                 if chain is not None and isinstance(response, Blocks):
-                    on_block_response(chain, sent.peer, roots[0], response)
+                    on_block_response(chain, sent.peer, root, response)
                 elif chain is not None:
-                    chain.blocks.on_fetch_failed(roots[0], sent.peer)
-            case CertificatesByView(instance):
-                chain = self._chain(instance.chain)
+                    chain.blocks.on_fetch_failed(root, sent.peer)
+            case CertificatesNeed(number):
+                chain = self._chain(number)
                 if chain is not None and isinstance(response, Certificates):
                     for certificate in response.certificates:
                         chain.post(simplex.CertificateReceived(sent.peer, certificate))
-            case CheckpointAfter(epoch):
+            case CheckpointNeed():
+                assert isinstance(sent.request, CheckpointAfter)
                 self._checkpoints.on_ended(sent)
-                self._checkpoints.on_page(sent.peer, epoch, response if isinstance(response, CheckpointPage) else None)
-            case BundleByNonce() as request:
-                self._on_bundle_response(sent, request, response if isinstance(response, Bundle) else None)
-            case Peers() | RpcCall() | Finality() | AncestryOf() | StateOf() | Pooled():
-                raise AssertionError("only the driver sends these requests")
+                self._checkpoints.on_page(sent.peer, sent.request.epoch, response if isinstance(response, CheckpointPage) else None)
+            case GapRangeNeed() | GapCheckpointNeed():
+                self._backfill.on_response(sent, response)
+            case BundleNeed():
+                assert isinstance(sent.request, BundleByNonce)
+                self._on_bundle_response(sent, sent.request, response if isinstance(response, Bundle) else None)
 
     def cancel_unwanted(self) -> None:
         """Cancel the overdue requests whose data is no longer needed. They would occupy a slow link for minutes."""
@@ -183,34 +184,26 @@ class PeerMessages:
                 self._context.emit(fetcher.cancel(request_id))
 
     def _is_wanted(self, sent: PendingRequest) -> bool:
-        if sent.need[0] == BACKFILL:
-            return self._backfill.is_wanted(sent)
-        match sent.request:
-            case CheckpointAfter():
-                return self._checkpoints.is_wanted(sent)
-            case BlocksByRange(number):
-                return self._wants_final_blocks(number, sent)
-            case BlocksByRoot(number) if sent.need[0] == RANGE:
-                return self._wants_final_blocks(number, sent)
-            case BlocksByRoot(number, roots):
-                chain = self._chain(number)
-                return chain is not None and chain.awaits_block(roots[0])
-            case CertificatesByView(instance):
-                chain = self._chain(instance.chain)
-                return chain is not None and chain.instance == instance and not self._context.fetcher.is_superseded(sent)
-            case BundleByNonce() as request:
-                return self._bundles.lacks(request)
-            case Status() | Peers() | RpcCall() | Finality() | AncestryOf() | StateOf() | Pooled():
+        match sent.need:
+            case GreetingNeed() | StatusNeed():
                 return True
-
-    def _wants_final_blocks(self, number: int, sent: PendingRequest) -> bool:
-        chain = self._chain(number)
-        return chain is not None and not chain.halted and chain.sync.requests.is_current(sent)
-
-    def _on_final_blocks(self, number: int, sent: PendingRequest, response: object) -> None:
-        chain = self._chain(number)
-        if chain is not None and not on_range_response(chain, sent, response if isinstance(response, Blocks) else None):
-            self._poll(sent.peer)  # to tell a refusal from a broken connection
+            case RangeNeed(number):
+                chain = self._chain(number)
+                return chain is not None and not chain.halted and chain.sync.requests.is_current(sent)
+            case BlockNeed(number, root):
+                chain = self._chain(number)
+                return chain is not None and chain.awaits_block(root)
+            case CertificatesNeed(number):
+                assert isinstance(sent.request, CertificatesByView)
+                chain = self._chain(number)
+                return chain is not None and chain.instance == sent.request.instance and not self._context.fetcher.is_superseded(sent)
+            case CheckpointNeed():
+                return self._checkpoints.is_wanted(sent)
+            case GapRangeNeed() | GapCheckpointNeed():
+                return self._backfill.is_wanted(sent)
+            case BundleNeed():
+                assert isinstance(sent.request, BundleByNonce)
+                return self._bundles.lacks(sent.request)
 
     def _on_status_response(self, peer: str, status: Status) -> None:
         self.on_status(peer, status.genesis_root, status.chains)

@@ -10,6 +10,7 @@ from node.core.history.bounds import beacon_begins
 from node.core.history.checkpoints import checkpoint_of_head, final_state
 from node.core.records import CHECKPOINT_KEYS, instance_key
 from node.core.sync import sources
+from node.core.sync.needs import RangeNeed
 from node.driver import pruning, state_sync
 
 
@@ -38,7 +39,7 @@ def highest_claim_wins():
 
     def choose(self, candidates, now_ms, *, is_slow):
         peer = max(candidates, key=self.claims().__getitem__)
-        return peer if self._fetcher.sent_ms(self.need(peer)) is None and self.of(peer).retry_ms <= now_ms else None
+        return peer if self._fetcher.sent_ms(RangeNeed(self._chain, peer)) is None and self.of(peer).retry_ms <= now_ms else None
 
     return mock.patch.object(sources.Sources, "choose", choose)
 

@@ -12,6 +12,7 @@ from node.core.chains.tree import BlockEntry, BlockTree, PendingCheck, Status
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.records import body_key
+from node.core.sync.needs import BlockNeed
 from p2p.messages import BlocksByRoot
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding
 from primitives.types import Root
@@ -180,14 +181,14 @@ class BlockStore(Generic[Outcome]):
         if is_for_range:
             self._missing_in_range = root
         fetcher = self._context.fetcher
-        is_new = not fetcher.is_overdue(("block", self._number, root))
+        is_new = not fetcher.is_overdue(BlockNeed(self._number, root))
         is_full = is_new and fetcher.blocks_in_flight(self._number) >= FETCHES_WHILE_BEHIND_MAX
         # On a slow link, further downloads would only delay the oldest block, which all others wait for.
         can_wait = self._context.has_slow_links and root not in self._checks
         if is_full and not is_for_range and (can_wait or self._handler.is_proven_behind):
             self._context.observe("limit_hits", limit="fetches_while_behind_max")
             return
-        self._context.request(("block", self._number, root), BlocksByRoot(self._number, (root,)), prefer)
+        self._context.request(BlockNeed(self._number, root), BlocksByRoot(self._number, (root,)), prefer)
 
     def start_check(self, check: simplex.Check) -> None:
         if len(self._checks) >= CHECKS_WAITING_MAX:
@@ -204,7 +205,7 @@ class BlockStore(Generic[Outcome]):
 
     def _take_proposed(self, check: simplex.Check) -> bool:
         """Store the block of a proposal. Return False if it is not the block that the proposal names."""
-        if self._context.fetcher.is_overdue(("block", self._number, check.root)) and not self.is_authentic(check.root, check.block):
+        if self._context.fetcher.is_overdue(BlockNeed(self._number, check.root)) and not self.is_authentic(check.root, check.block):
             return False
         return self.insert(check.root, check.block, check.peer) or self.is_body(check.root, check.block)
 
@@ -216,7 +217,7 @@ class BlockStore(Generic[Outcome]):
         check.failed_peers.append(peer)
         others = [other for other in self._context.fetcher.followers(self._number) if other not in check.failed_peers]
         if others:
-            self._context.request_from(others[check.view % len(others)], ("block", self._number, root), BlocksByRoot(self._number, (root,)))
+            self._context.request_from(others[check.view % len(others)], BlockNeed(self._number, root), BlocksByRoot(self._number, (root,)))
 
     def awaits(self, root: bytes, view: int, notarized: bytes) -> bool:
         """Return whether consensus needs a missing block. `view` is the current view, and `notarized` the newest notarized block."""
@@ -235,7 +236,7 @@ class BlockStore(Generic[Outcome]):
         for root in [root for root, check in self._checks.items() if check.view < view]:
             del self._checks[root]
             if not self.awaits(root, view, notarized):
-                self._context.effects += self._context.fetcher.abandon(("block", self._number, root))
+                self._context.effects += self._context.fetcher.abandon(BlockNeed(self._number, root))
 
     def advance_all(self) -> None:
         """Continue fetching and executing every block that consensus is waiting for."""

@@ -22,6 +22,7 @@ from node.core.chains.tree import BlockEntry, BlockTree, Status
 from node.core.context import Context, KeyUse
 from node.core.effects import Notify, Observe
 from node.core.records import HeadRecord, Opening, certificate_key, engine_key, head_key
+from node.core.sync.needs import CertificatesNeed
 from node.core.sync.planner import DATA_WAIT_MS, Position, SyncPlanner
 from node.core.sync.ranges import is_far
 from p2p.messages import CertificatesByView, Finality
@@ -293,7 +294,7 @@ class Chain(BlockHandler[Outcome]):
                 case simplex.FetchBlock(root):
                     self.blocks.fetch_block(root)
                 case simplex.FetchCertificates(first, last):
-                    need = ("certificates", self.number)
+                    need = CertificatesNeed(self.number)
                     self.context.request(need, CertificatesByView(self.instance, first, last))
                 case simplex.Penalize(peer, reason):
                     self.context.penalize(peer, reason)

@@ -10,7 +10,7 @@ from node.core.chains.chain import Chain
 from node.core.chains.tree import BlockEntry
 from node.core.effects import Peer
 from node.core.sync.fetch import PendingRequest
-from node.core.sync.range_requests import SCAN
+from node.core.sync.needs import BlockNeed, RangeNeed
 from node.core.sync.ranges import check_range
 from node.core.sync.runs import Fetched, size_bytes
 from p2p.messages import Blocks, BlocksByRange, BlocksByRoot
@@ -51,7 +51,8 @@ def _on_delivery(chain: Chain[Any], sent: PendingRequest, blocks: list[Fetched],
     unseen = [block for block in blocks if block.info.height > chain.tree.head.info.height and chain.tree.get(block.info.root) is None]
     sync.sources.on_delivery(sent.peer, len(blocks), len(unseen), now_ms - sent.sent_ms, now_ms)
     sync.requests.on_delivery(sent, len(blocks), size_bytes(blocks), now_ms, is_slow=is_slow)
-    if sent.need[-1] != SCAN:
+    assert isinstance(sent.need, RangeNeed)
+    if not sent.need.is_scan:
         sync.search.credit(0, size_bytes(unseen) if is_slow else 0)
         _queue(chain, sent.peer, blocks, certificate)
         return
@@ -116,7 +117,7 @@ def _verify_range(chain: Chain[Any], first: int, blocks: Blocks) -> list[simplex
 def on_block_response(chain: Chain[Any], peer: Peer, root: bytes, blocks: Blocks) -> None:
     """Store a block that was requested by root, or penalize the peer if it sent anything else."""
     # The executor checks the body too, but only after the block has cancelled other peers' transfers.
-    is_valid = chain.blocks.is_authentic if chain.context.fetcher.is_overdue(("block", chain.number, root)) else chain.blocks.is_body
+    is_valid = chain.blocks.is_authentic if chain.context.fetcher.is_overdue(BlockNeed(chain.number, root)) else chain.blocks.is_body
     if len(blocks.blocks) != 1 or not is_valid(root, blocks.blocks[0]):
         chain.context.penalize(peer, BlockReason.BAD_BODY)
     elif chain.blocks.insert(root, blocks.blocks[0], peer):

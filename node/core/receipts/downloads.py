@@ -10,6 +10,7 @@ from node.core.context import Context
 from node.core.effects import Peer
 from node.core.receipts.channels import InboundChannel
 from node.core.sync.fetch import PendingRequest
+from node.core.sync.needs import BundleNeed
 from p2p.messages import BundleByNonce
 from primitives.receipts import Bundle
 
@@ -44,7 +45,7 @@ class Downloads:
         for place, (first, end) in enumerate(channel.gaps(count)):
             if not peers or (place and context.fetcher.is_half_full):
                 return
-            need = ("bundle", source, channel.destination, end)
+            need = BundleNeed(source, channel.destination, end)
             is_due = context.fetcher.is_due(need, context.now.monotonic_ms, 2 * context.parameters.delta_ms)
             if not is_due or (source, end) in self._unproven:
                 continue

@@ -6,6 +6,6 @@ Invariant: an honest node catches up as long as it can reach one honest, synced 
 - `sources` ranks the peers by what they deliver, and `ranges` verifies and queues their blocks.
 - `range_requests` fits ranges to the link and looks for a finalization, and `runs` collects the blocks before it.
 - `patience`, `search` and `postponement` are the timers for asking another peer, for skipping, and for awaiting skipped blocks.
-- `fetch` schedules all requests.
+- `fetch` schedules all requests, and `needs` has their keys.
 - `vote_recovery` prevents double votes after data loss, and `older_store` notices such a loss.
 """

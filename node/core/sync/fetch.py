@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from node.core.effects import CancelRequest, Effect, Observe, Peer, SendRequest
+from node.core.sync.needs import GreetingNeed, Need
 from p2p.messages import (
     AncestryOf,
     BlocksByRange,
@@ -33,15 +34,13 @@ OVERDUE_MAX = 24
 """Maximum number of overdue requests. Beyond it, the peer with the most loses its newest, so that dripping peers cannot hold all slots."""
 NEEDS_REMEMBERED_MAX = 4096
 PEERS_MAX = 256
-GREETING = "greeting"
-"""Request kind of the initial status request, which is sent to each peer when it connects."""
 
 
 @dataclass(frozen=True, slots=True)
 class PendingRequest:
     """A request in flight. The `need` field identifies the requested data, and is used to avoid duplicate requests."""
 
-    need: tuple[object, ...]
+    need: Need
     peer: Peer
     request: Request
     sent_ms: int
@@ -71,11 +70,11 @@ class Fetcher:
         self._follows: dict[Peer, Mapping[int, int]] = {}
         """Maps each peer to the chains that it follows and its final height on each, according to its last status message."""
         self._in_flight: dict[int, PendingRequest] = {}
-        self._needs: dict[tuple[object, ...], list[int]] = {}
+        self._needs: dict[Need, list[int]] = {}
         """The ids of the requests in flight for each item, oldest first."""
         self.overdue: dict[int, PendingRequest] = {}
         """The overdue requests that are not cancelled, by id."""
-        self._last_ms: dict[tuple[object, ...], int] = {}
+        self._last_ms: dict[Need, int] = {}
         self._serial = 0
 
     def connect(self, peer: Peer) -> None:
@@ -117,30 +116,30 @@ class Fetcher:
     @property
     def is_greeting(self) -> bool:
         """True while the first status request to a new peer is in flight."""
-        return any((GREETING, peer) in self._needs for peer in self.peers if peer not in self._follows)
+        return any(GreetingNeed(peer) in self._needs for peer in self.peers if peer not in self._follows)
 
     @property
     def is_half_full(self) -> bool:
         """True if half of the allowed requests are in flight. The other half is reserved for requests that cannot wait."""
         return 2 * len(self._in_flight) >= IN_FLIGHT_MAX
 
-    def sent_ms(self, need: tuple[object, ...]) -> int | None:
+    def sent_ms(self, need: Need) -> int | None:
         """Return the send time of the newest pending request with this key, or None if there is no such request."""
         return self._in_flight[self._needs[need][-1]].sent_ms if need in self._needs else None
 
-    def pending(self, *prefix: object) -> list[PendingRequest]:
-        """Return the requests in flight whose key starts with `prefix`, oldest first."""
-        return [sent for sent in self._in_flight.values() if sent.need[: len(prefix)] == prefix]
+    def pending(self, *kinds: type[Need]) -> list[PendingRequest]:
+        """Return the requests in flight whose key has one of these types, oldest first."""
+        return [sent for sent in self._in_flight.values() if isinstance(sent.need, kinds)]
 
     def is_superseded(self, sent: PendingRequest) -> bool:
         """Return whether a request with the same key was sent later, and has ended."""
         return self._last_ms.get(sent.need, 0) > (self.sent_ms(sent.need) or 0)
 
-    def is_overdue(self, need: tuple[object, ...]) -> bool:
+    def is_overdue(self, need: Need) -> bool:
         """Return whether an item has an overdue request."""
         return any(sent.need == need for sent in self.overdue.values())
 
-    def unasked(self, need: tuple[object, ...], peers: list[Peer]) -> list[Peer]:
+    def unasked(self, need: Need, peers: list[Peer]) -> list[Peer]:
         """Return those of `peers` that have no pending request with this key."""
         asked = [self._in_flight[request_id].peer for request_id in self._needs.get(need, ())]
         return [peer for peer in peers if peer not in asked]
@@ -149,9 +148,7 @@ class Fetcher:
         """Return the number of pending requests for single blocks of a chain."""
         return sum(isinstance(each.request, BlocksByRoot) and each.request.chain == chain for each in self._in_flight.values())
 
-    def request(
-        self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None
-    ) -> list[Effect]:
+    def request(self, need: Need, request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None) -> list[Effect]:
         """Return effects that send `request` to a peer, or [] if one with the key `need` is awaited or was sent within `interval_ms`."""
         if not self.peers or not self.is_due(need, now_ms, interval_ms):
             return []
@@ -161,7 +158,7 @@ class Fetcher:
         peer = prefer if prefer in peers and need not in self._last_ms else peers[(self._serial + 1) % len(peers)]
         return self.request_from(peer, need, request, now_ms)
 
-    def request_from(self, peer: Peer, need: tuple[object, ...], request: Request, now_ms: int) -> list[Effect]:
+    def request_from(self, peer: Peer, need: Need, request: Request, now_ms: int) -> list[Effect]:
         """Return the effects that send a request to a peer, or [] if a request for the same `need` is still awaited."""
         if self._is_awaited(need, now_ms) or peer not in self.unasked(need, self.peers):
             return []
@@ -202,11 +199,11 @@ class Fetcher:
         del self.overdue[request_id]
         return CancelRequest(request_id)
 
-    def abandon(self, need: tuple[object, ...]) -> list[CancelRequest]:
+    def abandon(self, need: Need) -> list[CancelRequest]:
         """Return the effects that cancel an item's requests before they are overdue."""
         return [CancelRequest(request_id) for request_id in self._needs.get(need, ()) if request_id not in self.overdue]
 
-    def _is_awaited(self, need: tuple[object, ...], now_ms: int) -> bool:
+    def _is_awaited(self, need: Need, now_ms: int) -> bool:
         """Return whether an item has a request in flight, and it is too early to ask another peer."""
         ids = self._needs.get(need)
         if ids is None:
@@ -214,7 +211,7 @@ class Fetcher:
         patience_ms = round(1000 * REQUEST_TIMEOUT_SECONDS) << (len(ids) - 1)
         return ids[-1] not in self.overdue or now_ms - self.overdue[ids[-1]].sent_ms < patience_ms
 
-    def is_due(self, need: tuple[object, ...], now_ms: int, interval_ms: int) -> bool:
+    def is_due(self, need: Need, now_ms: int, interval_ms: int) -> bool:
         """Return whether a request with this key may be sent: none is awaited, and none was sent in the last `interval_ms`."""
         last = self._last_ms.get(need)
         return not self._is_awaited(need, now_ms) and (last is None or now_ms - last >= interval_ms)

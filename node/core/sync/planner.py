@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from node.core.effects import Peer
 from node.core.sync.fetch import Fetcher, PendingRequest
+from node.core.sync.needs import RangeNeed
 from node.core.sync.patience import TIMEOUT_MS, TRANSFER_MS_MAX
 from node.core.sync.range_requests import RangeRequests
 from node.core.sync.ranges import RangeQueue, is_far
@@ -57,7 +58,7 @@ class FetchRange:
     """The decision to request final blocks from a peer. `need` is the request's key."""
 
     peer: Peer
-    need: tuple[object, ...]
+    need: RangeNeed
     request: BlocksByRange | BlocksByRoot
 
 
@@ -148,7 +149,7 @@ class SyncPlanner:
         if chosen is None:
             return None
         last = holders[chosen] if at.last is None else min(holders[chosen], at.last)
-        need = self.sources.need(chosen) + self.requests.key_suffix(chosen)
+        need = RangeNeed(self._chain, chosen, self.requests.is_scanning(chosen))
         return FetchRange(chosen, need, self.requests.request(chosen, last, now_ms))
 
     def _choose(self, holders: list[Peer], now_ms: int, *, has_slow_links: bool) -> Peer | None:

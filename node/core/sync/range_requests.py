@@ -15,8 +15,6 @@ from node.core.sync.runs import RUN_BLOCKS_MAX, Fetched, Run
 from p2p.messages import BLOCKS_PER_RESPONSE_MAX, BlocksByRange, BlocksByRoot
 from primitives.votes import Certificate
 
-SCAN = "scan"
-"""Last part of the key of a scan's request."""
 RANGE_MS = TIMEOUT_MS // 2
 """Duration that a range aims at on slow links. Peers of release 0.6.0 cut a response off after 10 s."""
 RANGE_BYTES_MIN = 128 * 1024
@@ -86,9 +84,9 @@ class RangeRequests:
         step = 1 if is_exact else min((scan.height - first) // 2, BLOCKS_PER_RESPONSE_MAX, self._last - scan.height + 1)
         return BlocksByRange(self._chain, scan.height, max(1, step))
 
-    def key_suffix(self, peer: Peer) -> tuple[str, ...]:
-        """Return the end of the key of the next request to a peer."""
-        return (SCAN,) if peer in self._scans and not self._scans[peer].retries_range else ()
+    def is_scanning(self, peer: Peer) -> bool:
+        """Return whether the next request to a peer belongs to its scan."""
+        return peer in self._scans and not self._scans[peer].retries_range
 
     def is_current(self, sent: PendingRequest) -> bool:
         """Return whether no other request has delivered the first block that this one is for."""

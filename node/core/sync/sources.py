@@ -5,11 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from node.core.effects import Peer
-from node.core.sync.fetch import Fetcher, PendingRequest
+from node.core.sync.fetch import Fetcher, PendingRequest, chain_of
+from node.core.sync.needs import RangeNeed
 from node.core.sync.patience import FIRST_WAIT_MS_MAX
 
-RANGE = "range"
-"""Request kind of a chain's next final blocks."""
 UNTRIED_MS_PER_BLOCK = 16.0
 """The speed that a peer is assumed to have before its first response: a full range in a second."""
 PATIENCE_MS = 1_000
@@ -88,13 +87,10 @@ class Sources:
         """Return the final height that each peer reports, oldest connection first."""
         return self._fetcher.heights(self._chain)
 
-    def need(self, peer: Peer) -> tuple[object, ...]:
-        """Return the key that identifies this chain's block range request to a peer."""
-        return RANGE, self._chain, peer
-
     def pending(self) -> list[PendingRequest]:
         """Return this chain's requests for final blocks that are in flight to connected peers."""
-        return [sent for sent in self._fetcher.pending(RANGE, self._chain) if sent.peer in self._fetcher.peers]
+        ranges = self._fetcher.pending(RangeNeed)
+        return [sent for sent in ranges if chain_of(sent.request) == self._chain and sent.peer in self._fetcher.peers]
 
     def choose(self, candidates: list[Peer], now_ms: int, *, is_slow: bool = False) -> Peer | None:
         """Return the peer to request the next block range from, or None to wait. Peers that have failed are retried in rotation.

@@ -20,6 +20,7 @@ from node.core.effects import (
     Tick,
     Withdraw,
 )
+from node.core.sync.needs import BlockNeed, BundleNeed, RangeNeed
 from p2p.messages import Blocks, BlocksByRange, BlocksByRoot, BundleByNonce
 from primitives.blocks import ExtraData, ShardBlock
 from primitives.errors import BlockReason, Fault, InvalidBlock, ReceiptsReason
@@ -67,7 +68,7 @@ def blamed(effects):
 @pytest.mark.parametrize("answer", [b"junk", "another"])
 def test_response_with_the_wrong_block_penalizes_the_peer(core, answer):
     root, data = block_of(core)
-    asked = ask(core, ("block", 0, b"\7" * 32), BlocksByRoot(0, (b"\7" * 32,)))
+    asked = ask(core, BlockNeed(0, b"\7" * 32), BlocksByRoot(0, (b"\7" * 32,)))
     effects = core.handle(ResponseReceived(asked, Blocks((data if answer == "another" else answer,), ())), Now(1_001, 1_000_001))
     assert blamed(effects) == [("peer", BlockReason.BAD_BODY)]
     assert BlockReason.BAD_BODY.fault is Fault.PEER
@@ -76,14 +77,14 @@ def test_response_with_the_wrong_block_penalizes_the_peer(core, answer):
 
 def test_response_with_extra_blocks_penalizes_the_peer(core):
     root, data = block_of(core)
-    asked = ask(core, ("block", 0, root), BlocksByRoot(0, (root,)))
+    asked = ask(core, BlockNeed(0, root), BlocksByRoot(0, (root,)))
     effects = core.handle(ResponseReceived(asked, Blocks((data, data), ())), Now(1_001, 1_000_001))
     assert blamed(effects) == [("peer", BlockReason.BAD_BODY)]
 
 
 def test_swapped_body_penalizes_the_peer_that_delivered_it(core):
     root, data = block_of(core, (FORGED,))
-    asked = ask(core, ("block", 0, root), BlocksByRoot(0, (root,)))
+    asked = ask(core, BlockNeed(0, root), BlocksByRoot(0, (root,)))
     core.handle(ResponseReceived(asked, Blocks((data,), ())), Now(1_001, 1_000_001))
     core.context.effects.clear()
     core.shards[0].blocks.advance(root)
@@ -93,14 +94,14 @@ def test_swapped_body_penalizes_the_peer_that_delivered_it(core):
 
 def test_range_without_finalization_penalizes_the_peer(core):
     _, data = block_of(core)
-    asked = ask(core, ("range", 0, 1), BlocksByRange(0, 1, 1))
+    asked = ask(core, RangeNeed(0, "peer"), BlocksByRange(0, 1, 1))
     effects = core.handle(ResponseReceived(asked, Blocks((data,), ())), Now(1_001, 1_000_001))
     assert blamed(effects) == [("peer", BlockReason.MALFORMED)]
     assert BlockReason.MALFORMED.fault is Fault.PEER
 
 
 def test_bundle_response_for_another_channel_penalizes_the_peer(core):
-    asked = ask(core, ("bundle", 1, 0, 1), BundleByNonce(1, 0, 0, 1))
+    asked = ask(core, BundleNeed(1, 0, 1), BundleByNonce(1, 0, 0, 1))
     effects = core.handle(ResponseReceived(asked, Bundle(0, 1, 0, b"\0" * 32, (FORGED,))), Now(1_001, 1_000_001))
     assert blamed(effects) == [("peer", ReceiptsReason.WRONG_CHANNEL)]
     assert ReceiptsReason.WRONG_CHANNEL.fault is Fault.PEER

@@ -18,6 +18,7 @@ from node.core.effects import (
     ResponseReceived,
     SendRequest,
 )
+from node.core.sync.needs import BundleNeed
 from p2p.limits import GOSSIP_LIMITS
 from p2p.messages import GOSSIP_BYTES_MAX, BundleByNonce, decode_gossip, decode_response
 from p2p.topics import Topic, TopicKind
@@ -62,7 +63,7 @@ def gossip(core, bundle, topic=1):
 def answer(core, bundle, source=0):
     request = BundleByNonce(source, 1, 0, 3)
     core.context.effects.clear()
-    core.context.request(("bundle", source, 1, 3), request, interval_ms=0)
+    core.context.request(BundleNeed(source, 1, 3), request, interval_ms=0)
     asked = next(effect.request_id for effect in core.context.effects if isinstance(effect, SendRequest) and effect.request == request)
     return core.handle(ResponseReceived(asked, bundle), NOW)
 

@@ -2,7 +2,6 @@
 
 import pytest
 
-from node.core.backfill import BACKFILL
 from node.core.effects import SlowTransfer
 from node.core.history.bounds import beacon_begins
 from shardnet.simulator.faults import HIDES
@@ -20,7 +19,7 @@ def start_peers(world):
 
 def closes_gap_while_shards_wait(world, node, seconds):
     start_peers(world)
-    assert run(world, 10, lambda: node.core.context.fetcher.pending(BACKFILL) and node.core.beacon.is_backfilling)
+    assert run(world, 10, lambda: node.core._backfill.pending() and node.core.beacon.is_backfilling)
     postponement = node.core._backfill._postponement
     run(world, seconds, lambda: not beacon_begins(node.store.read) or postponement.is_over(world.now_ms))
     return not beacon_begins(node.store.read)
@@ -43,11 +42,10 @@ def test_dripping_peers_lose_their_requests():
     for peer in world.nodes[:3]:
         peer.peer_fault = "drips"
     start_peers(world)
-    fetcher = node.core.context.fetcher
-    assert run(world, 60, lambda: any(sent.is_overdue for sent in fetcher.pending(BACKFILL)))
+    assert run(world, 60, lambda: any(sent.is_overdue for sent in node.core._backfill.pending()))
     world.nodes[4].peer_fault = None
     world.start(world.nodes[4])
-    assert run(world, 60, lambda: not beacon_begins(node.store.read) and not fetcher.pending(BACKFILL))
+    assert run(world, 60, lambda: not beacon_begins(node.store.read) and not node.core._backfill.pending())
 
 
 @pytest.mark.parametrize("first_peer_fault", [None, HIDES])

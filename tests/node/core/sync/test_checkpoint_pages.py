@@ -2,7 +2,7 @@
 
 from unittest.mock import Mock
 
-from node.core.checkpoint_sync import CHECKPOINT
+from node.core.sync.needs import CheckpointNeed
 from tests.node.core.sync.test_overdue_requests import later
 from tests.node.support import make_core
 
@@ -25,4 +25,4 @@ def test_pages_do_not_restart_the_wait_for_another_peer():
         sent = fetcher.finish(context.effects[-1].request_id)
         core.checkpoints.on_page(sent.peer, 0, Mock(checkpoint=()))
         core.checkpoints.advance()
-    assert [sent.peer for sent in fetcher.pending(CHECKPOINT)] == ["paging", "honest"]
+    assert [sent.peer for sent in fetcher.pending(CheckpointNeed)] == ["paging", "honest"]

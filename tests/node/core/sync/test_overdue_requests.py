@@ -10,7 +10,7 @@ from node.core.effects import CancelRequest, Now, PeerConnected, RequestOverdue,
 from node.core.sync.fetch import OVERDUE_MAX
 from p2p.messages import BlocksByRoot
 from tests.node.core.receipts.test_backlog import Destination
-from tests.node.core.sync.test_fetch import REQUEST, fetcher
+from tests.node.core.sync.test_fetch import REQUEST, fetcher, need
 from tests.node.support import make_core
 
 
@@ -32,7 +32,7 @@ def test_each_further_peer_is_asked_after_twice_the_time():
     for second in range(100):
         if second - 6 in sent:
             asking.on_overdue(sent[second - 6].request_id)
-        for request in asking.request(("x",), REQUEST, 1000 * second, 100):
+        for request in asking.request(need(0), REQUEST, 1000 * second, 100):
             sent[second] = request
     assert list(sent) == [0, 6, 18, 42]
     assert sorted(each.peer for each in sent.values()) == ["a", "b", "c", "d"]
@@ -40,7 +40,7 @@ def test_each_further_peer_is_asked_after_twice_the_time():
 
 def test_peer_with_the_most_overdue_requests_loses_one_at_the_limit():
     asking = fetcher("dripping", "honest")
-    sent = [asking.request_from(peer, (key,), REQUEST, 0)[0] for key, peer in enumerate(["dripping"] * OVERDUE_MAX + ["honest"])]
+    sent = [asking.request_from(peer, need(key), REQUEST, 0)[0] for key, peer in enumerate(["dripping"] * OVERDUE_MAX + ["honest"])]
     assert cancelled([effect for each in sent for effect in asking.on_overdue(each.request_id)]) == {sent[-2].request_id}
 
 

@@ -3,6 +3,7 @@
 from functools import partial
 from itertools import count
 
+from node.core.sync.needs import BlockNeed, RangeNeed
 from node.core.sync.patience import FIRST_WAIT_MS_MAX, TIMEOUT_MS, TRANSFER_MS_MAX, Patience
 from node.core.sync.planner import CLAIM_MS_MAX, DATA_WAIT_MS, Position
 from node.core.sync.postponement import PATIENCE_MS, Postponement
@@ -37,7 +38,7 @@ def test_slow_transfer_lengthens_the_wait_up_to_a_limit():
     send(shard, 0)
     patience = Patience()
     patience.on_transfer(TRANSFER_MS_MAX)
-    assert [patience.is_over(shard.fetcher.pending(), FIRST_WAIT_MS_MAX + ms) for ms in (-1, 0)] == [False, True]
+    assert [patience.is_over(shard.fetcher.pending(RangeNeed), FIRST_WAIT_MS_MAX + ms) for ms in (-1, 0)] == [False, True]
 
 
 def test_dripping_peer_delays_a_skip_for_one_transfer():
@@ -130,7 +131,7 @@ def test_single_peer_with_an_unproven_claim_is_scanned_as_a_last_resort():
 def test_range_does_not_repeat_a_block_that_consensus_is_downloading():
     shard = Shard(peer=None)
     shard.fetcher.set_heights("peer", {SHARD: 5})
-    shard.fetcher.request_from("peer", ("block",), BlocksByRoot(SHARD, (bytes(32),)), 0)
+    shard.fetcher.request_from("peer", BlockNeed(SHARD, bytes(32)), BlocksByRoot(SHARD, (bytes(32),)), 0)
     assert [bool(send(shard, ms, Position(1, 5, is_live=True))) for ms in (0, TIMEOUT_MS - 1, TIMEOUT_MS)] == [False, False, True]
 
 
