@@ -7,7 +7,7 @@ have pruned those, it starts from an older checkpoint. Blocks are verified as in
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from consensus.beacon.committees import committee_of, instance_of
 from consensus.beacon.lineage import SetProof, check_certificate
@@ -16,7 +16,7 @@ from consensus.simplex.events import BlockInfo
 from node.core import records
 from node.core.chains.beacon.chain import VALIDATED_PER_TURN_MAX, BeaconChain, shard_openings
 from node.core.chains.beacon.records import decode_block, persist_block
-from node.core.chains.responses import verify_parent
+from node.core.chains.responses import ChainVerifier
 from node.core.chains.shard.chain import ShardChain
 from node.core.checkpoint_sync import verified_state
 from node.core.context import Context
@@ -28,10 +28,10 @@ from node.core.sync.needs import GapCheckpointNeed, GapRangeNeed
 from node.core.sync.patience import earned_ms
 from node.core.sync.postponement import Postponement
 from node.core.sync.range_requests import RangeRequests
-from node.core.sync.ranges import check_range, is_far
-from node.core.sync.runs import Fetched, size_bytes
+from node.core.sync.ranges import is_far
+from node.core.sync.runs import size_bytes
 from node.core.sync.sources import REFUSALS_MAX
-from p2p.messages import BLOCKS_PER_RESPONSE_MAX, Blocks, BlocksByRange, BlocksByRoot, Checkpoint, CheckpointAfter, CheckpointPage
+from p2p.messages import BLOCKS_PER_RESPONSE_MAX, Blocks, BlocksByRange, Checkpoint, CheckpointAfter, CheckpointPage
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidProof
 from primitives.votes import Certificate
 
@@ -43,6 +43,23 @@ NEXT_PEER_MS = 1_000
 
 def _is_waiting(shard: ShardChain) -> bool:
     return shard.validation.lacks_reference or shard.validation.lacks_head_reference or bool(shard.instances.next)
+
+
+class _GapVerifier(ChainVerifier):
+    """The `RangeVerifier` for the beacon committee at the start of a gap. It expects no range while another one is being replayed."""
+
+    def __init__(self, beacon: BeaconChain, gap: Gap, *, is_replaying: bool) -> None:
+        super().__init__(beacon)
+        self._state = gap.state
+        self._is_replaying = is_replaying
+
+    def expects(self, certificate: Certificate) -> bool:
+        return not self._is_replaying and certificate.instance == instance_of(self._state, self._chain.number)
+
+    def finalizes(self, certificate: Certificate, infos: Sequence[BlockInfo]) -> bool:
+        committee = committee_of(self._state, self._chain.number)
+        check_certificate(certificate, infos[-1].root, certificate.instance, committee, self._chain.context.verifier, "the block range")
+        return True
 
 
 class Backfill:
@@ -229,48 +246,28 @@ class Backfill:
         return self._gap_of(sent.request.first_height) if isinstance(sent.request, BlocksByRange) else None
 
     def _on_blocks(self, sent: PendingRequest, gap: Gap, response: Blocks) -> None:
+        """Queue the run that a peer's blocks complete, or continue the peer's scan. Raise `Rejection` if they are forged."""
         context = self._context
+        now_ms = context.now.monotonic_ms
         requests = self._requests_of(gap)
-        blocks = [Fetched(info, data, sent.peer) for info, data in zip(self._verify(sent, gap, response), response.blocks, strict=False)]
-        if not blocks:
+        is_current = requests.is_current(sent)
+        is_slow = self._is_slow or sent.is_overdue
+        verifier = _GapVerifier(self._beacon, gap, is_replaying=bool(self._queue))
+        delivery = requests.on_blocks(sent, response, verifier, now_ms, is_slow=is_slow)
+        if delivery is None:
             requests.on_failure(sent.peer)
             return
-        certificate = response.finalization[0] if isinstance(sent.request, BlocksByRange) else None
-        is_slow = self._is_slow or sent.is_overdue
-        requests.on_delivery(sent, len(blocks), size_bytes(blocks), context.now.monotonic_ms, is_slow=is_slow)
-        allowed_ms = len(blocks) * context.parameters.block_time_ms // 2 + earned_ms(size_bytes(blocks))
-        self._keeps_turn = not is_slow or context.now.monotonic_ms - sent.sent_ms <= allowed_ms
-        if isinstance(sent.need, GapRangeNeed) and sent.need.is_scan:
-            is_current = requests.is_current(sent)
-            if not requests.extend_run(sent, blocks, certificate):
-                context.observe("limit_hits", limit="run_size_max")
-            if not requests.run.is_complete:
-                if is_current and self._keeps_turn:
-                    self._request(sent.peer, gap)
-                return
-            blocks = requests.run.take()
-            certificate = requests.run.certificate
-        assert certificate is not None, "a range ends with a finalization"
+        context.effects += delivery.effects
+        allowed_ms = len(delivery.blocks) * context.parameters.block_time_ms // 2 + earned_ms(size_bytes(delivery.blocks))
+        self._keeps_turn = not is_slow or now_ms - sent.sent_ms <= allowed_ms
+        if delivery.run is None:
+            if is_current and self._keeps_turn:
+                self._request(sent.peer, gap)
+            return
+        blocks, certificate = delivery.run
         if not self._queue and blocks[0].info.height <= gap.state.height + 1 and not self._is_dripping(gap, blocks[-1].info.height):
             self._queue.extend(block.data for block in blocks if gap.state.height < block.info.height <= gap.end)
             self._source = sent.peer, gap.end, certificate
-
-    def _verify(self, sent: PendingRequest, gap: Gap, response: Blocks) -> list[BlockInfo]:
-        """Verify and decode a peer's blocks, or raise `Rejection`. Return [] if another peer was faster."""
-        if isinstance(sent.request, BlocksByRoot):
-            return [verify_parent(self._beacon, sent.request, response)]
-        assert isinstance(sent.request, BlocksByRange)
-        if not response.blocks or len(response.finalization) != 1:
-            raise InvalidBlock(BlockReason.MALFORMED, "the block range is empty, or lacks the certificate of its last block")
-        certificate = response.finalization[0]
-        instance = instance_of(gap.state, self._beacon.number)
-        if self._queue or certificate.instance != instance:
-            return []
-        infos = [self._beacon.decode(data) for data in response.blocks]
-        check_range(infos, certificate, instance.chain, sent.request.first_height)
-        committee = committee_of(gap.state, instance.chain)
-        check_certificate(certificate, infos[-1].root, instance, committee, self._context.verifier, "the block range")
-        return infos
 
     def _is_dripping(self, gap: Gap, last: int) -> bool:
         """Return whether the blocks up to height `last` are too few and too late. They would only interrupt the shards' state sync."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 from consensus.signatures import verify_certificate
@@ -11,11 +12,34 @@ from node.core.chains.tree import BlockEntry
 from node.core.effects import Peer
 from node.core.sync.fetch import PendingRequest
 from node.core.sync.needs import BlockNeed, RangeNeed
-from node.core.sync.ranges import check_range
 from node.core.sync.runs import Fetched, size_bytes
 from p2p.messages import Blocks, BlocksByRange, BlocksByRoot
 from primitives.errors import BlockReason, InvalidBlock, InvalidConsensusMessage, InvalidEncoding
 from primitives.votes import Certificate
+
+
+class ChainVerifier:
+    """The `RangeVerifier` for the term of a chain's current committee."""
+
+    def __init__(self, chain: Chain[Any]) -> None:
+        self._chain = chain
+
+    def decode(self, data: bytes) -> simplex.BlockInfo:
+        return self._chain.decode(data)
+
+    def is_body(self, root: bytes, data: bytes) -> bool:
+        return self._chain.blocks.is_body(root, data)
+
+    def expects(self, certificate: Certificate) -> bool:
+        return certificate.instance.epoch == self._chain.instance.epoch
+
+    def finalizes(self, certificate: Certificate, infos: Sequence[simplex.BlockInfo]) -> bool:
+        context = self._chain.context
+        if self._chain.is_void(infos):
+            return False  # the peer does not know yet that the instance was closed
+        fork_version = context.parameters.fork_version
+        verify_certificate(certificate, self._chain.committee, context.scheme, fork_version, context.genesis.root, context.verified)
+        return True
 
 
 def on_range_response(chain: Chain[Any], sent: PendingRequest, blocks: Blocks | None) -> bool:
@@ -31,8 +55,7 @@ def on_range_response(chain: Chain[Any], sent: PendingRequest, blocks: Blocks | 
         context.observe("ranges_without_finalization", chain=str(chain.number))
         return True
     if blocks is not None and not has_pruned:
-        if fetched := _verified(chain, sent.peer, request, blocks):
-            _on_delivery(chain, sent, fetched, blocks.finalization[0] if isinstance(request, BlocksByRange) else None)
+        if _on_blocks(chain, sent, blocks):
             return True
         if sync.ranges:
             # Queued blocks may end a committee's term. Honest peers then respond with blocks that cannot be verified yet.
@@ -43,31 +66,35 @@ def on_range_response(chain: Chain[Any], sent: PendingRequest, blocks: Blocks | 
     return False
 
 
-def _on_delivery(chain: Chain[Any], sent: PendingRequest, blocks: list[Fetched], certificate: Certificate | None) -> None:
+def _on_blocks(chain: Chain[Any], sent: PendingRequest, response: Blocks) -> bool:
+    """Rate the peer, and queue the run that its blocks complete. Return False if they are unusable, and penalize a forgery."""
+    context = chain.context
     sync = chain.sync
-    now_ms = chain.context.now.monotonic_ms
-    is_slow = chain.context.has_slow_links or sent.is_overdue
-    run = sync.requests.run
+    now_ms = context.now.monotonic_ms
+    is_slow = context.has_slow_links or sent.is_overdue
+    try:
+        delivery = sync.requests.on_blocks(sent, response, ChainVerifier(chain), now_ms, is_slow=is_slow)
+    except (InvalidBlock, InvalidEncoding, InvalidConsensusMessage) as error:
+        context.penalize(sent.peer, error.reason)
+        return False
+    if delivery is None:
+        return False
+    context.effects += delivery.effects
+    blocks = delivery.blocks
     unseen = [block for block in blocks if block.info.height > chain.tree.head.info.height and chain.tree.get(block.info.root) is None]
     sync.sources.on_delivery(sent.peer, len(blocks), len(unseen), now_ms - sent.sent_ms, now_ms)
-    sync.requests.on_delivery(sent, len(blocks), size_bytes(blocks), now_ms, is_slow=is_slow)
     assert isinstance(sent.need, RangeNeed)
     if not sent.need.is_scan:
         sync.search.credit(0, size_bytes(unseen) if is_slow else 0)
-        _queue(chain, sent.peer, blocks, certificate)
-        return
-    most_blocks = run.most_blocks
-    if not sync.requests.extend_run(sent, blocks, certificate):
-        chain.context.observe("limit_hits", limit="run_size_max")
-    elif run.most_blocks > most_blocks:
+    elif delivery.has_grown:
         sync.search.credit(len(blocks), size_bytes(blocks) if is_slow else 0)
-    if run.is_complete:
-        _queue(chain, sent.peer, run.take(), run.certificate)
+    if delivery.run is not None:
+        _queue(chain, sent.peer, *delivery.run)
+    return True
 
 
-def _queue(chain: Chain[Any], sender: Peer, blocks: list[Fetched], certificate: Certificate | None) -> None:
+def _queue(chain: Chain[Any], sender: Peer, blocks: list[Fetched], certificate: Certificate) -> None:
     """Store verified blocks, and queue them for execution as one range."""
-    assert certificate is not None, "a range ends with a finalization"
     for info, data, peer in blocks:
         if info.height > chain.tree.head.info.height and not chain.tree.insert(BlockEntry(info, data, certified=True, peer=peer)):
             chain.context.observe("limit_hits", limit="blocks_held_max")
@@ -75,43 +102,6 @@ def _queue(chain: Chain[Any], sender: Peer, blocks: list[Fetched], certificate: 
             chain.sync.ranges.is_closed = True
             return
     chain.sync.ranges.push(blocks[-1].info.height, certificate)
-
-
-def _verified(chain: Chain[Any], peer: Peer, request: BlocksByRange | BlocksByRoot, blocks: Blocks) -> list[Fetched]:
-    """Return the blocks of a response, or [] if they cannot be verified. Penalize the peer if they are forged."""
-    try:
-        if isinstance(request, BlocksByRoot):
-            infos = [verify_parent(chain, request, blocks)]
-        else:
-            infos = _verify_range(chain, request.first_height, blocks)
-    except (InvalidBlock, InvalidEncoding, InvalidConsensusMessage) as error:
-        chain.context.penalize(peer, error.reason)
-        return []
-    return [Fetched(info, data, peer) for info, data in zip(infos, blocks.blocks, strict=False)]
-
-
-def verify_parent(chain: Chain[Any], request: BlocksByRoot, blocks: Blocks) -> simplex.BlockInfo:
-    """Decode the block that a scan has requested by root. Raise `InvalidBlock` if the response holds anything else."""
-    if len(blocks.blocks) != 1 or not chain.blocks.is_body(request.roots[0], blocks.blocks[0]):
-        raise InvalidBlock(BlockReason.BAD_BODY, "the response is not the requested block")
-    return chain.decode(blocks.blocks[0])
-
-
-def _verify_range(chain: Chain[Any], first: int, blocks: Blocks) -> list[simplex.BlockInfo]:
-    """Verify and decode blocks from a peer, or raise `Rejection`. Return [] if they are outside the current committee's term."""
-    if not blocks.blocks or len(blocks.finalization) != 1:
-        raise InvalidBlock(BlockReason.MALFORMED, "the block range is empty, or lacks the certificate of its last block")
-    context = chain.context
-    certificate = blocks.finalization[0]
-    if certificate.instance.epoch != chain.instance.epoch:
-        return []
-    infos = [chain.decode(data) for data in blocks.blocks]
-    check_range(infos, certificate, chain.number, first)
-    if chain.is_void(infos):
-        return []  # the peer does not know yet that the instance was closed
-    fork_version = context.parameters.fork_version
-    verify_certificate(certificate, chain.committee, context.scheme, fork_version, context.genesis.root, context.verified)
-    return infos
 
 
 def on_block_response(chain: Chain[Any], peer: Peer, root: bytes, blocks: Blocks) -> None:

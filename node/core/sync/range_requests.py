@@ -1,18 +1,22 @@
-"""Chooses the request for a chain's next final blocks (docs/decisions/0032-catching-up.md#runs-without-a-finalization).
+"""Requests a chain's next final blocks, and handles the responses (docs/decisions/0032-catching-up.md#runs-without-a-finalization).
 
 A range shrinks to fit the link. A peer sends nothing if none of its blocks has a finalization. The node then *scans* that peer: it requests
 later ranges until one arrives, and fetches the blocks before it by root. Peers store different finalizations, so each has its own scan.
+A chain that catches up and a backfill both fetch their ranges here. They differ only in their `RangeVerifier` and their choice of peers.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import NamedTuple
 
-from node.core.effects import Peer
+from node.core.effects import Effect, Observe, Peer
 from node.core.sync.fetch import Fetcher, PendingRequest
+from node.core.sync.needs import GapRangeNeed, RangeNeed
 from node.core.sync.patience import TIMEOUT_MS, Patience
-from node.core.sync.runs import RUN_BLOCKS_MAX, Fetched, Run
-from p2p.messages import BLOCKS_PER_RESPONSE_MAX, BlocksByRange, BlocksByRoot
+from node.core.sync.ranges import RangeVerifier, verify_response
+from node.core.sync.runs import RUN_BLOCKS_MAX, Fetched, Run, size_bytes
+from p2p.messages import BLOCKS_PER_RESPONSE_MAX, Blocks, BlocksByRange, BlocksByRoot
 from primitives.votes import Certificate
 
 RANGE_MS = TIMEOUT_MS // 2
@@ -35,6 +39,26 @@ class _Scan:
     failures: int = 0
     retries_range: bool = False
     """True if the next request is the ordinary range again, because the peer may have refused it only for a while."""
+
+
+class CompleteRun(NamedTuple):
+    """Verified blocks that leave no gap before them, and the finalization of the last one."""
+
+    blocks: list[Fetched]
+    certificate: Certificate
+
+
+@dataclass(frozen=True, slots=True)
+class Delivery:
+    """The result of a valid response."""
+
+    blocks: list[Fetched]
+    """The blocks of this response alone, by which its peer is rated."""
+    run: CompleteRun | None
+    """The blocks to execute, or None while a scan still lacks some."""
+    has_grown: bool = False
+    """True if a scan now holds more blocks than ever before."""
+    effects: tuple[Effect, ...] = ()
 
 
 class RangeRequests:
@@ -130,6 +154,22 @@ class RangeRequests:
 
     # -- responses
 
+    def on_blocks(self, sent: PendingRequest, response: Blocks, verifier: RangeVerifier, now_ms: int, *, is_slow: bool) -> Delivery | None:
+        """Verify a peer's blocks and return them, with the run that they complete.
+
+        Return None if they are unusable. Raise `Rejection` if they are forged.
+        """
+        assert isinstance(sent.need, RangeNeed | GapRangeNeed)
+        assert isinstance(sent.request, BlocksByRange | BlocksByRoot)
+        infos = verify_response(verifier, sent.request, response)
+        if not infos:
+            return None
+        blocks = [Fetched(info, data, sent.peer) for info, data in zip(infos, response.blocks, strict=True)]
+        self.on_delivery(sent, len(blocks), size_bytes(blocks), now_ms, is_slow=is_slow)
+        if not sent.need.is_scan:
+            return Delivery(blocks, CompleteRun(blocks, response.finalization[0]))
+        return self._extend_run(sent, blocks, response.finalization[0] if isinstance(sent.request, BlocksByRange) else None)
+
     def on_delivery(self, sent: PendingRequest, blocks: int, size_bytes: int, now_ms: int, *, is_slow: bool) -> None:
         """Fit the next range to the speed of a valid response."""
         took_ms = max(1, now_ms - sent.sent_ms)
@@ -143,12 +183,18 @@ class RangeRequests:
             scan.turn_ms = None
             scan.failures = 0
 
-    def extend_run(self, sent: PendingRequest, blocks: list[Fetched], certificate: Certificate | None) -> bool:
-        """Add the verified blocks that a scan has found, unless they come too late. Return False if they make the run too large."""
-        if self.is_current(sent) and not self.run.add(blocks, certificate):
+    def _extend_run(self, sent: PendingRequest, blocks: list[Fetched], certificate: Certificate | None) -> Delivery:
+        """Add the verified blocks that a scan has found, unless they come too late. End the scan if they make the run too large."""
+        run = self.run
+        most_blocks = run.most_blocks
+        if self.is_current(sent) and not run.add(blocks, certificate):
             self.end_scan(sent.peer)
-            return False
-        return True
+            return Delivery(blocks, None, effects=(Observe("limit_hits", {"limit": "run_size_max"}),))
+        has_grown = run.most_blocks > most_blocks
+        if not run.is_complete:
+            return Delivery(blocks, None, has_grown)
+        assert run.certificate is not None, "a run starts from its finalization"
+        return Delivery(blocks, CompleteRun(run.take(), run.certificate), has_grown)
 
     def on_empty(self, sent: PendingRequest, now_ms: int) -> bool:
         """Handle a request without a response. Return True if it may only have lacked a finalization, so that its peer is asked again."""

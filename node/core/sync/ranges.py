@@ -6,8 +6,10 @@ import itertools
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Protocol
 
 from consensus.simplex.events import BlockInfo
+from p2p.messages import Blocks, BlocksByRange, BlocksByRoot
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.votes import Certificate, VoteKind
 
@@ -21,6 +23,22 @@ WALK_BLOCKS_MAX = 16
 class _Range:
     last: int
     certificate: Certificate
+
+
+class RangeVerifier(Protocol):
+    """The checks of a response that depend on the chain, and on the committee that must have finalized its blocks."""
+
+    def decode(self, data: bytes) -> BlockInfo:
+        """Decode a block, or raise `Rejection`."""
+
+    def is_body(self, root: bytes, data: bytes) -> bool:
+        """Return whether `data` is the block with this root."""
+
+    def expects(self, certificate: Certificate) -> bool:
+        """Return whether a range that ends with this certificate can be verified and used now."""
+
+    def finalizes(self, certificate: Certificate, infos: Sequence[BlockInfo]) -> bool:
+        """Return whether the certificate makes these blocks final. Raise `Rejection` if it is forged."""
 
 
 class RangeQueue:
@@ -66,6 +84,25 @@ class RangeQueue:
 def is_far(height: int, final: int) -> bool:
     """Return whether a block is so far ahead of the final head that the node should catch up by range sync."""
     return height > final + WALK_BLOCKS_MAX
+
+
+def verify_response(verifier: RangeVerifier, request: BlocksByRange | BlocksByRoot, response: Blocks) -> list[BlockInfo]:
+    """Verify and decode a range, or the parent that a scan has requested by root.
+
+    Return [] if the blocks are unusable through no fault of the peer. Raise `Rejection` if they are forged.
+    """
+    if isinstance(request, BlocksByRoot):
+        if len(response.blocks) != 1 or not verifier.is_body(request.roots[0], response.blocks[0]):
+            raise InvalidBlock(BlockReason.BAD_BODY, "the response is not the requested block")
+        return [verifier.decode(response.blocks[0])]
+    if not response.blocks or len(response.finalization) != 1:
+        raise InvalidBlock(BlockReason.MALFORMED, "the block range is empty, or lacks the certificate of its last block")
+    certificate = response.finalization[0]
+    if not verifier.expects(certificate):
+        return []
+    infos = [verifier.decode(data) for data in response.blocks]
+    check_range(infos, certificate, request.chain, request.first_height)
+    return infos if verifier.finalizes(certificate, infos) else []
 
 
 def check_range(infos: Sequence[BlockInfo], certificate: Certificate, chain: int, first: int) -> None:

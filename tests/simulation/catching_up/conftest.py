@@ -9,7 +9,7 @@ def padded_link(monkeypatch):
 
     def create(world, node, **options):
         link = SlowLink(world, node, **options)
-        for module in ("node.core.chains.responses", "node.core.backfill"):
+        for module in ("node.core.sync.range_requests", "node.core.chains.responses", "node.core.backfill"):
             monkeypatch.setattr(f"{module}.size_bytes", link.size_bytes)
         return link
 
