@@ -1,6 +1,6 @@
 """How long a transfer may take, and when it counts as slow (docs/decisions/0062-slow-links.md).
 
-The adapter and the simulator share these rules.
+The adapter, the core, the driver and the simulator share these rules.
 """
 
 from __future__ import annotations
@@ -24,6 +24,15 @@ SLOW_TRANSFER_SECONDS: Final = 0.125
 def may_be_bulk(kind: type[Request] | None) -> bool:
     """Return whether a request of this type, or its response, can be large. Only then does progress extend its deadline."""
     return kind not in (None, Status, Peers, Finality)
+
+
+def duplicate_wait(first_wait: float, in_flight: int) -> float:
+    """Return how long the newest of `in_flight` requests for the same data runs before another peer is asked, in the unit of `first_wait`.
+
+    A peer may be dripping bytes, or this node's own link may be slow. The two look alike, and in the second case each further request
+    only divides the link. So the wait doubles with each request, which also limits their number.
+    """
+    return first_wait * (1 << (in_flight - 1))
 
 
 class Deadline:

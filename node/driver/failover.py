@@ -1,8 +1,8 @@
 """Tries peers in turn, and asks another one too while a request is overdue (docs/decisions/0062-slow-links.md).
 
-A request that makes progress outlasts its timeout. Its peer may be dripping bytes, so another peer gets a *duplicate*. The slow link may
-also be this node's own, which duplicates only divide. So the wait doubles with each one, and a peer gets none while it is already serving a
-duplicate or an overdue request. `node.core.sync.fetch` has this job for the core's requests.
+A request that makes progress outlasts its timeout. Its peer may be dripping bytes, so another peer gets a *duplicate*. Its time comes from
+`p2p.transfers.duplicate_wait`. A peer gets none while it is already serving a duplicate or an overdue request. `node.core.sync.fetch` has
+this job for the core's requests.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from functools import partial
 from typing import Protocol, TypeVar
 
 from node.driver.runtime import Runtime, Tasks
+from p2p.transfers import duplicate_wait
 
 TICK_SECONDS = 0.5
 """A request's age is counted in ticks of this length, so that a stall of this node does not count against the peer."""
@@ -88,7 +89,7 @@ class Failover:
     def _choose(self, query: Query[Result], running: list[_Attempt]) -> str | None:
         if not running:
             return query.next_peer()
-        if running[-1].age_seconds <= self._timeout_seconds * 2 ** (len(running) - 1):
+        if running[-1].age_seconds <= duplicate_wait(self._timeout_seconds, len(running)):
             return None
         duplicating = {attempt.peer for attempts in self._running.values() for attempt in attempts if attempt.is_duplicate}
         return query.spare_peer(duplicating | self.overdue_peers())

@@ -1,7 +1,7 @@
 """Requests to peers. Peers are used round-robin, and total requests are limited.
 
 A missing item normally has one request in flight. Once that is overdue, another peer is asked too, because the first may be dripping
-bytes. The slow link may also be this node's own, which each further request only divides. So the wait doubles each time.
+bytes. `p2p.transfers.duplicate_wait` says when.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from p2p.messages import (
     StateOf,
     Status,
 )
-from p2p.transfers import REQUEST_TIMEOUT_SECONDS
+from p2p.transfers import REQUEST_TIMEOUT_SECONDS, duplicate_wait
 
 IN_FLIGHT_MAX = 64
 OVERDUE_MAX = 24
@@ -208,8 +208,8 @@ class Fetcher:
         ids = self._needs.get(need)
         if ids is None:
             return False
-        patience_ms = round(1000 * REQUEST_TIMEOUT_SECONDS) << (len(ids) - 1)
-        return ids[-1] not in self.overdue or now_ms - self.overdue[ids[-1]].sent_ms < patience_ms
+        wait_ms = duplicate_wait(1000 * REQUEST_TIMEOUT_SECONDS, len(ids))
+        return ids[-1] not in self.overdue or now_ms - self.overdue[ids[-1]].sent_ms < wait_ms
 
     def is_due(self, need: Need, now_ms: int, interval_ms: int) -> bool:
         """Return whether a request with this key may be sent: none is awaited, and none was sent in the last `interval_ms`."""

@@ -1,7 +1,6 @@
 """Decides when a slow download of a range or a checkpoint is also requested from another peer (docs/decisions/0032-catching-up.md).
 
-The peer may be dripping bytes, or the node's own link may be slow. The two look alike, and in the second case each further request only
-divides the link. So the wait doubles with each request, which also limits their number.
+The first wait follows the duration of recent transfers. `p2p.transfers.duplicate_wait` gives the later ones.
 """
 
 from __future__ import annotations
@@ -9,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from node.core.sync.fetch import PendingRequest
-from p2p.transfers import REQUEST_TIMEOUT_SECONDS, TRANSFER_SECONDS_MAX
+from p2p.transfers import REQUEST_TIMEOUT_SECONDS, TRANSFER_SECONDS_MAX, duplicate_wait
 
 TIMEOUT_MS = round(1000 * REQUEST_TIMEOUT_SECONDS)
 TRANSFER_MS_MAX = round(1000 * TRANSFER_SECONDS_MAX)
@@ -36,4 +35,4 @@ class Patience:
 
     def is_over(self, pending: Sequence[PendingRequest], now_ms: int) -> bool:
         """Return whether another peer may be asked, given the requests in flight for the same data."""
-        return all(sent.is_overdue and now_ms - sent.sent_ms >= self._wait_ms << (len(pending) - 1) for sent in pending)
+        return all(sent.is_overdue and now_ms - sent.sent_ms >= duplicate_wait(self._wait_ms, len(pending)) for sent in pending)

@@ -98,8 +98,7 @@ class Sources:
         On slow links, the caller decides how long to wait for pending requests.
         """
         pending = {sent.peer: sent.sent_ms for sent in self.pending()}
-        is_early = (now_ms - pending[peer] < PATIENCE_MS + 2 * self.of(peer).took_ms for peer in self._fetcher.peers if peer in pending)
-        if not is_slow and (len(pending) >= REQUESTS_MAX or any(is_early)):
+        if not is_slow and self._awaits_fast_response(pending, now_ms):
             return None
         free = [peer for peer in candidates if peer not in pending and self.of(peer).retry_ms <= now_ms]
         fast = [peer for peer in free if is_slow and self.of(peer).took_ms and self.of(peer).ms_per_block < self._slowest]
@@ -119,6 +118,14 @@ class Sources:
             self._next_trial_ms = now_ms + TRIAL_INTERVAL_MS
         self.of(chosen).turn = self._next_turn()
         return chosen
+
+    def _awaits_fast_response(self, sent_ms: dict[Peer, int], now_ms: int) -> bool:
+        """Return whether it is too early to ask another peer on fast links. `sent_ms` has the time of each peer's pending request.
+
+        This wait does not double like `p2p.transfers.duplicate_wait`, because a duplicate costs a fast link little.
+        """
+        is_early = (now_ms - sent_ms[peer] < PATIENCE_MS + 2 * self.of(peer).took_ms for peer in self._fetcher.peers if peer in sent_ms)
+        return len(sent_ms) >= REQUESTS_MAX or any(is_early)
 
     def on_delivery(self, peer: Peer, blocks: int, unseen: int, took_ms: int, now_ms: int) -> None:
         """Record a peer's speed in delivering a valid range, and clear its failures. `unseen` counts the blocks that were new to us."""
