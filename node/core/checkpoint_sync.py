@@ -6,7 +6,7 @@ See docs/reference/protocol/beacon.md#sync-and-restart and docs/reference/protoc
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from consensus.beacon.lineage import check_certificate
 from consensus.beacon.staked import OutgoingReceipt
@@ -134,11 +134,11 @@ class CheckpointSync:
 
     def _start_round(self, peers: list[Peer], now_ms: int) -> None:
         # The wait counts from the start of the round. A peer could otherwise renew it with each page of committee changes.
-        pending = [replace(sent, sent_ms=self._round_ms, is_overdue=True) for sent in self._context.fetcher.pending(CheckpointNeed)]
+        pending = self._context.fetcher.pending(CheckpointNeed)
         if self._slow_at is None:
             start = self._rounds * PEERS_ASKED_MAX % len(peers)
             chosen = (peers[start:] + peers[:start])[:PEERS_ASKED_MAX]
-        elif self._patience.is_over(pending, now_ms):
+        elif self._patience.is_over(now_ms - self._round_ms, len(pending)):
             start = self._rounds % len(peers)
             chosen = [peer for peer in peers[start:] + peers[:start] if all(sent.peer != peer for sent in pending)][:1]
         else:

@@ -5,9 +5,6 @@ The first wait follows the duration of recent transfers. `p2p.transfers.duplicat
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
-from node.core.sync.fetch import PendingRequest
 from p2p.transfers import REQUEST_TIMEOUT_SECONDS, TRANSFER_SECONDS_MAX, duplicate_wait
 
 TIMEOUT_MS = round(1000 * REQUEST_TIMEOUT_SECONDS)
@@ -33,6 +30,6 @@ class Patience:
         """Record the duration of a request that has delivered data, or was cut off while it did."""
         self._wait_ms = min(max(TIMEOUT_MS + 2 * took_ms, self._wait_ms * 3 // 4), FIRST_WAIT_MS_MAX)
 
-    def is_over(self, pending: Sequence[PendingRequest], now_ms: int) -> bool:
-        """Return whether another peer may be asked, given the requests in flight for the same data."""
-        return all(sent.is_overdue and now_ms - sent.sent_ms >= duplicate_wait(self._wait_ms, len(pending)) for sent in pending)
+    def is_over(self, waited_ms: int, in_flight: int) -> bool:
+        """Return whether another peer may be asked, after a wait of `waited_ms` for `in_flight` requests for the same data."""
+        return in_flight == 0 or waited_ms >= duplicate_wait(self._wait_ms, in_flight)

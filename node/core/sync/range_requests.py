@@ -122,7 +122,7 @@ class RangeRequests:
 
     def may_send(self, current: list[PendingRequest], now_ms: int) -> bool:
         """Return whether another peer may be asked on slow links. Beside `current` requests, the next range is as small as possible."""
-        if not self.patience.is_over(current, now_ms):
+        if not all(sent.is_overdue and self.patience.is_over(now_ms - sent.sent_ms, len(current)) for sent in current):
             return False
         if current:
             self.count = 1

@@ -3,7 +3,7 @@
 from functools import partial
 from itertools import count
 
-from node.core.sync.needs import BlockNeed, RangeNeed
+from node.core.sync.needs import BlockNeed
 from node.core.sync.patience import FIRST_WAIT_MS_MAX, TIMEOUT_MS, TRANSFER_MS_MAX, Patience
 from node.core.sync.planner import CLAIM_MS_MAX, DATA_WAIT_MS, Position
 from node.core.sync.postponement import PATIENCE_MS, Postponement
@@ -34,11 +34,9 @@ def test_wait_for_the_next_peer_doubles():
 
 
 def test_slow_transfer_lengthens_the_wait_up_to_a_limit():
-    shard = Shard(peer=None)
-    send(shard, 0)
     patience = Patience()
     patience.on_transfer(TRANSFER_MS_MAX)
-    assert [patience.is_over(shard.fetcher.pending(RangeNeed), FIRST_WAIT_MS_MAX + ms) for ms in (-1, 0)] == [False, True]
+    assert [patience.is_over(FIRST_WAIT_MS_MAX + ms, 1) for ms in (-1, 0)] == [False, True]
 
 
 def test_dripping_peer_delays_a_skip_for_one_transfer():
