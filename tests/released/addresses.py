@@ -22,4 +22,7 @@ def describe(url: str) -> dict[str, str]:
             adapter = network.adapter(standard, strict=True)
             found[f"strict {standard}"] = adapter.address
             found |= {f"{role} of strict {standard}": contract.address for role, contract in adapter.contracts.items()}
+        mailbox = network.adapter("hyperlane", strict=True, relayer_gas=True)
+        found["hyperlane with the relayer's gas"] = mailbox.address
+        found |= {f"{role} of hyperlane with the relayer's gas": contract.address for role, contract in mailbox.contracts.items()}
     return found

@@ -10,6 +10,8 @@ from tests.released.devnet import Answered, Network
 from tests.released.shapes import shape_of
 
 JSON = {"content-type": "application/json"}
+FORM = {"content-type": "application/x-www-form-urlencoded"}
+ADDRESS = "0x" + "ac" * 20
 CALL = b'{"jsonrpc":"2.0","id":7,"method":"eth_chainId"}'
 BODY_BYTES_OVER = 5 * 1024 * 1024 + 1
 RPC: dict[str, tuple[str, str, bytes | None, dict[str, str]]] = {
@@ -28,6 +30,14 @@ RPC: dict[str, tuple[str, str, bytes | None, dict[str, str]]] = {
     "GET /health": ("GET", "/health", None, {}),
     "GET /ready": ("GET", "/ready", None, {}),
     "GET /explorer/": ("GET", "/explorer/", None, {}),
+    "GET /explorer/shard/1": ("GET", "/explorer/shard/1", None, {}),
+    "GET /explorer/shard/1/tx/HASH": ("GET", f"/explorer/shard/1/tx/0x{'ee' * 32}", None, {}),
+    "GET /explorer/shard/1/block/0": ("GET", "/explorer/shard/1/block/0", None, {}),
+    "GET /explorer/shard/1/address/ADDRESS": ("GET", f"/explorer/shard/1/address/{ADDRESS}", None, {}),
+    "GET /explorer/shard/1/token/ADDRESS": ("GET", f"/explorer/shard/1/token/{ADDRESS}", None, {}),
+    "GET /api": ("GET", f"/api?module=contract&action=getsourcecode&address={ADDRESS}", None, {}),
+    "GET /shard/1/api": ("GET", f"/shard/1/api?module=contract&action=getabi&address={ADDRESS}", None, {}),
+    "POST /shard/1/api": ("POST", "/shard/1/api", b"module=contract&action=checkverifystatus&guid=0", FORM),
     "OPTIONS /": ("OPTIONS", "/", None, {"origin": "http://a.example", "access-control-request-method": "POST"}),
 }
 METRICS: dict[str, tuple[str, str, bytes | None, dict[str, str]]] = {

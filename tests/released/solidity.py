@@ -14,7 +14,7 @@ from typing import Any
 from tests.released.abis import signatures
 from tests.released.kept import ROOT
 
-BASES = ("ShardApp", "ShardTest", "AdapterTest", "StrictAdapterTest")
+BASES = ("ShardApp", "ShardTest", "AdapterTest", "StrictAdapterTest", "RelayerGasTest")
 """Users inherit from these contracts, so their internal functions are part of the interface."""
 
 

@@ -6,17 +6,19 @@ From 0.3.0 on, it holds `zk`, a node with a zk rollup and its proving key. test_
 From 0.4.0 on, it holds `upgraded`, a node that moved from Osaka to Amsterdam, and `skipped.state`, a state file with skipped blocks.
 From 0.5.0 on, it holds `restored`, a network with wide committees, adapters and a failed job, and the `backup` that it came from.
 From 0.6.0 on, those two also have strict adapters, and the backup has checksums, which test_backups.py uses.
+From 0.7.0 on, it holds `team`, a network with compact storage, code from genesis, short nonces of deliveries and a verified contract.
 """
 
 import json
 import tarfile
 from contextlib import closing, contextmanager
+from urllib.request import urlopen
 
 import pytest
 
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
 from tests.e2e.harness import balance, make_options, run_command, wait_for
-from tests.released.kept import DATA, RELEASES, SINCE_0_2, SINCE_0_4, SINCE_0_5
+from tests.released.kept import DATA, RELEASES, SINCE_0_2, SINCE_0_4, SINCE_0_5, SINCE_0_7
 from tests.released.services import serving
 from tests.shardnet.dev.support import RECEIVER as DEV_RECEIVER
 from tests.shardnet.dev.support import running
@@ -35,6 +37,7 @@ CHECKED = {
     "upgraded": {"upgraded"},
     "restored": {"restored"},
     "backup": {"restored"},
+    "team": {"team"},
     "dev.state": {"dev"},
     "skipped.state": {"skipped"},
 }
@@ -184,6 +187,18 @@ def test_restored_network_and_backup_of_a_release_keep_their_adapters_and_retry_
     require_job_succeeds()
     shardnet(folder, "restore", str(tmp_path / "backup"))
     require_job_succeeds()
+
+
+@pytest.mark.parametrize("release", SINCE_0_7)
+def test_compact_network_of_a_release_keeps_its_states_and_verified_sources(release, tmp_path):
+    recorded, folder = unpack(release, tmp_path)["team"], tmp_path / "team"
+    with started(folder) as (options, clients):
+        require_same_responses(clients, recorded["rows"])
+        (page,) = recorded["pages"]
+        with urlopen(f"http://127.0.0.1:{options.rpc_port}{page['path']}", timeout=HANG_TIMEOUT_SECONDS) as response:
+            assert without_additions(json.load(response), page["answer"]) == page["answer"]
+        shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
+        shardnet(folder, "audit")
 
 
 @pytest.mark.parametrize("release", SINCE_0_2)

@@ -23,7 +23,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.timeout(900)]
 
-RELEASE = "a73801b"
+RELEASE = "ec18f11"
 """The last release."""
 RELEASE_0_4 = "9f190d7"
 """The last release that knows neither wide committees nor restore ids."""

@@ -14,6 +14,7 @@ from tests.released.programs.projects import SETTINGS, TESTS, Project, run_tests
 from tests.released.programs.stage import Stage
 
 HARDHAT_2 = "docs/wallets/hardhat/test/store.test.cjs"
+OBSERVER = "docs/examples/observer/observer.js"
 _FORGE = r"wallets/forge/(foundry\.toml|solc\.cjs|src/Jar\.sol|script/Cross\.s\.sol)"
 _STORE = r"wallets/store\.json"
 SCRIPTS = {
@@ -27,6 +28,7 @@ SCRIPTS = {
     "docs/examples/callback/Asker.sol": (scripts.asker, ""),
     "docs/examples/moving/shop.json": (scripts.moving_shop, r"examples/moving/shop\.vy"),
     "docs/examples/economy/policies.toml": (scripts.policies, ""),
+    OBSERVER: (scripts.observer, r"examples/observer/package\.json"),
     "docs/wallets/solo_web3.py": (scripts.wallet, ""),
     "docs/wallets/solo.mjs": (scripts.wallet, ""),
     "docs/wallets/forge/unlocked.sh": (scripts.wallet, _FORGE),

@@ -9,12 +9,15 @@ from pathlib import Path
 
 from primitives.dev_accounts import COIN
 from shardnet.testing import connect
+from tests.e2e import harness
+from tests.e2e.background import background
 from tests.e2e.clients import PACKAGES, require_hardhat_3, require_installed
 from tests.released.kept import ROOT, SINCE_0_2
 from tests.released.programs.stage import Stage
 from tests.released.solidity import compile_sources
 
 _INTERPRETERS = {".py": [sys.executable], ".mjs": ["node"], ".sh": []}
+_RECEIVER = "0x" + "12" * 20
 _IDENTITY = f"0x{4:040x}"
 """The precompile that returns its input."""
 
@@ -39,7 +42,24 @@ def hardhat(stage: Stage, path: str, **variables: str) -> None:
 
 def hardhat_3(stage: Stage, path: str) -> None:
     require_hardhat_3()
-    hardhat(stage, path, PATH=f"{ROOT / '.venv/node22/bin'}{os.pathsep}{os.environ['PATH']}")
+    hardhat(stage, path, PATH=_with_node_22())
+
+
+def _with_node_22() -> str:
+    return f"{ROOT / '.venv/node22/bin'}{os.pathsep}{os.environ['PATH']}"
+
+
+def observer(stage: Stage, path: str) -> None:
+    """Connect the observer to two real nodes. It must print a transfer between shards."""
+    require_installed("js-libp2p", (stage.folder / path).with_name("node_modules") / "libp2p")
+    with harness.running(stage.folder / "observed", harness.make_options(2)) as cluster:
+        command = ["node", path, cluster.layout.peer_address(cluster.options, 0)]
+        with background("observer", command, cwd=stage.folder, env=os.environ | {"PATH": _with_node_22()}) as process:
+            harness.wait_for("both subscriptions", lambda: process.stderr.read_text().count("listening to") == 2)
+            sent = cluster.send("--from", "0", "--to", _RECEIVER, "--value", "1", "--to-shard", "1")
+            assert sent.returncode == 0, sent.stderr
+            printed = next(event for event in process.events() if event["destination"] == "1")
+    assert (printed["to"], printed["amount"]) == (_RECEIVER, str(COIN))
 
 
 def swap(stage: Stage, path: str) -> None:

@@ -16,7 +16,14 @@ from tests.shardnet.dev.support import running
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 EMULATE = "EMULATE_SHARDNET"
-_LINKS = ("node_modules", "docs/wallets/hardhat/node_modules", "docs/wallets/hardhat3/node_modules", "shard", "shardnet")
+_LINKS = (
+    "node_modules",
+    "docs/wallets/hardhat/node_modules",
+    "docs/wallets/hardhat3/node_modules",
+    "docs/examples/observer/node_modules",
+    "shard",
+    "shardnet",
+)
 """Folders of this tree that programs reach by relative paths."""
 
 

@@ -6,8 +6,12 @@ from tests.released.kept import LAST
 from tests.released.programs import archive, catalog
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
-RUNS = [run for run in catalog.runs(archive.read(LAST)) if run.name.startswith("counter-") or not run.name.endswith("-old-kit")]
-"""One project shows that the old kit still works. test_all.py runs the others with it."""
+RUNS = [
+    run
+    for run in catalog.runs(archive.read(LAST))
+    if catalog.OBSERVER not in run.files and (run.name.startswith("counter-") or not run.name.endswith("-old-kit"))
+]
+"""One project shows that the old kit still works. test_all.py runs the others with it, and the observer, which needs real nodes."""
 
 
 @pytest.mark.parametrize("run", [run for run in RUNS if not run.is_repeat], ids=lambda run: run.name)
