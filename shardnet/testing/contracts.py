@@ -26,7 +26,10 @@ class _Function(partial[Result]):
 
 
 class Functions(Generic[Result]):
-    """The functions of a contract as attributes. Indexing also takes a signature, such as `["add(uint256)"]`, to select an overload."""
+    """The functions of a contract as attributes. Indexing also takes a signature, such as `["add(uint256)"]`, to select an overload.
+
+    A signature may end with result types, as in `["sold()(uint256)"]`, to select among artifacts with one name and code.
+    """
 
     def __init__(self, compiled: abis.Contract, run: Callable[..., Result]) -> None:
         self._compiled = compiled
@@ -35,7 +38,7 @@ class Functions(Generic[Result]):
     def __getitem__(self, name: str) -> Callable[..., Result]:
         __tracebackhide__ = True
         functions = [entry for entry in self._compiled.abi if entry["type"] == "function"]
-        entries = [entry for entry in functions if name in (entry["name"], _signature(entry))]
+        entries = [entry for entry in functions if name in (entry["name"], _signature(entry), _signature_with_results(entry))]
         if not entries:
             known = ", ".join(sorted({entry["name"] for entry in functions}))
             raise AttributeError(printable(f"{self._compiled.name} has no function {name}: compile it again, or use one of {known}"))
@@ -79,7 +82,8 @@ class Contract:
 
     def _write(self, entries: list[Entry], *args: object, sender: str | None = None, value: int = 0, gas: int | None = None) -> Transaction:
         __tracebackhide__ = True
-        return self.shard.send(self, _encode(entries, args)[1], value=value, sender=sender, gas=gas)
+        overloads = list({_signature(entry): entry for entry in entries}.values())  # A transaction does not depend on result types.
+        return self.shard.send(self, _encode(overloads, args)[1], value=value, sender=sender, gas=gas)
 
 
 class _Instances(list[Contract]):
@@ -118,6 +122,10 @@ def _signature(entry: Entry) -> str:
     return f"{entry['name']}({','.join(map(abi_type, entry['inputs']))})"
 
 
+def _signature_with_results(entry: Entry) -> str:
+    return f"{_signature(entry)}({','.join(map(abi_type, entry.get('outputs', ())))})"
+
+
 def _encode(overloads: list[Entry], args: Sequence[object]) -> tuple[Entry, bytes]:
     """Return the one overload that `args` fit, with its call data. Raise TypeError if there is none or more than one."""
     __tracebackhide__ = True
@@ -130,7 +138,9 @@ def _encode(overloads: list[Entry], args: Sequence[object]) -> tuple[Entry, byte
             if len(candidates) == 1:
                 raise
     if len(fitting) > 1:
-        first, second = (_signature(entry) for entry, _ in fitting[:2])
+        signatures = [_signature(entry) for entry, _ in fitting]
+        describe = _signature if len(set(signatures)) == len(signatures) else _signature_with_results
+        first, second = (describe(entry) for entry, _ in fitting[:2])
         raise TypeError(printable(f'the arguments fit both {first} and {second}: select one, as in ["{first}"](...)'))
     if not fitting:
         raise TypeError(printable(f"the arguments do not fit {' or '.join(map(_signature, overloads))}"))

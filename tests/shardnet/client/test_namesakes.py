@@ -1,6 +1,7 @@
 """Contracts that share a name, a selector or an address do not share an ABI."""
 
 import json
+import re
 from contextlib import closing
 from dataclasses import replace
 
@@ -85,6 +86,19 @@ def test_result_with_two_possible_types_needs_a_signature():
         assert find_function(text, 2, owners, abis, needs_outputs=False).signature == "pay(uint8,uint8)"
         with pytest.raises(BadCall, match=r"\(uint256\)' or .*\(int256\)"):
             find_function(text, 2, owners, abis, needs_outputs=True)
+
+
+@pytest.mark.long
+def test_python_reads_a_result_with_two_possible_types_by_the_advised_signature(network, tmp_path):
+    write(tmp_path, *(vault("a b", "5f195f5260205ff3", kind) for kind in ("uint256", "int256")))
+    contract = network.create(read_artifact("Vault", tmp_path), [0, 0], shard=0)
+    for name in ("pay", "pay(uint8,uint8)"):
+        with pytest.raises(TypeError, match="select one") as refusal:
+            contract.read[name](1, 2)
+        advised = re.findall(r"pay\S+", str(refusal.value).partition(":")[0])
+        assert f'["{advised[0]}"]' in str(refusal.value)
+        assert {contract.read[each](1, 2) for each in advised} == {-1, 2**256 - 1}
+    assert contract.write.pay(1, 2).receipt["status"] == "0x1"
 
 
 def test_malformed_call_is_not_read_as_another_contracts_function():
