@@ -54,6 +54,14 @@ def load_account(key: str | bytes) -> LocalAccount:
     return account
 
 
+class TransactionDropped(NotCompleted):
+    """Raised when a transaction has left the node's pool. `record` is the result of `shard_getDroppedTransaction`."""
+
+    def __init__(self, message: str, record: dict[str, Any]) -> None:
+        super().__init__(message)
+        self.record = record
+
+
 def poll(fetch: Callable[[], Value | None], deadline: float, on_timeout: Callable[[], Exception], interval: float = POLL_SECONDS) -> Value:
     """Call `fetch` until it returns something other than None. Raise `on_timeout()` once `time.monotonic()` passes `deadline`."""
     while (value := fetch()) is None:
@@ -139,7 +147,7 @@ class TransactionSender:
             return
         for hash, dropped in zip(hashes, results, strict=True):
             if isinstance(dropped, dict) and "message" in dropped:
-                raise NotCompleted(f"{hash} was dropped because {printable(str(dropped['message']))}")
+                raise TransactionDropped(f"{hash} was dropped because {printable(str(dropped['message']))}", dropped)
 
     def send_with_rising_tip(
         self,
@@ -240,3 +248,20 @@ def request_grant(client: Client, address: str, shard: int, deadline: float) -> 
                     raise
         if time.monotonic() >= deadline:
             return None
+
+
+def wait_for_grant(rpc: ShardClient, hash: str, deadline: float, on_timeout: Callable[[], Exception]) -> dict[str, Any] | None:
+    """Return the receipt of the faucet's transfer, or None once a block has given its nonce to another transaction.
+
+    After None, a repeated request returns the grant's new transfer. An earlier one would be a second grant.
+    """
+    try:
+        return TransactionSender(rpc).wait_for_receipts([hash], deadline, on_timeout)[0]
+    except TransactionDropped as error:
+        record = error.record
+        if record.get("reason") not in ("nonce_used", "replaced"):
+            raise
+    nonce = int(record["nonce"], 16)
+    poll(lambda: int(rpc.call("eth_getTransactionCount", record["from"], "latest"), 16) > nonce or None, deadline, on_timeout)
+    receipt: dict[str, Any] | None = rpc.call("eth_getTransactionReceipt", hash)
+    return receipt

@@ -20,7 +20,7 @@ from shardnet.client.fees import explain_wait, outbid
 from shardnet.client.format import show_coins
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards
-from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll, request_grant
+from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll, request_grant, wait_for_grant
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import held_advice
@@ -127,15 +127,15 @@ class TransactionTracker:
             yield Step(
                 ADVICE, f"warning: no code at {to_checksum_address(request.to)} on shard {request.to_shard}, so the call runs nothing"
             )
-        transaction_hash, nonce = self._send()
         where = request.source
-        yield Step("sent", f"sent to {where}: {transaction_hash}", {"hash": transaction_hash, "shard": request.shard, "nonce": nonce})
-        obstacle = self._explain_wait(nonce)
-        if obstacle is not None:
-            yield Step("waits", obstacle, {"reason": obstacle})
-        (receipt,) = TransactionSender(self._rpc).wait_for_receipts(
-            [transaction_hash], self._deadline, lambda: self._timeout_error(f"in no block of {where}", self._explain_wait(nonce))
-        )
+        receipt = None
+        while receipt is None:  # Only the faucet's transfer is requested again, after it has lost its nonce.
+            transaction_hash, nonce = self._send()
+            yield Step("sent", f"sent to {where}: {transaction_hash}", {"hash": transaction_hash, "shard": request.shard, "nonce": nonce})
+            obstacle = self._explain_wait(nonce)
+            if obstacle is not None:
+                yield Step("waits", obstacle, {"reason": obstacle})
+            receipt = self._wait_for_receipt(transaction_hash, nonce)
         self.receipt = receipt
         number = int(receipt["blockNumber"], 16)
         details = {"block": number, "block_hash": receipt["blockHash"], "gas_used": int(receipt["gasUsed"], 16)}
@@ -162,6 +162,16 @@ class TransactionTracker:
         self._check_shards()
         call = self._prepare(load_account(self._request.key).address)[1]
         return call, self._rpc.call("shard_simulateTransaction", call)
+
+    def _wait_for_receipt(self, transaction_hash: str, nonce: int) -> dict[str, Any] | None:
+        """Return the transaction's receipt. Return None if it is the faucet's, and can no longer be mined."""
+
+        def on_timeout() -> NotCompleted:
+            return self._timeout_error(f"in no block of {self._request.source}", self._explain_wait(nonce))
+
+        if self._request.key is None:
+            return wait_for_grant(self._rpc, transaction_hash, self._deadline, on_timeout)
+        return TransactionSender(self._rpc).wait_for_receipts([transaction_hash], self._deadline, on_timeout)[0]
 
     def _report_messages(self, transaction_hash: str, receipt: dict[str, Any]) -> Iterator[Step]:
         """Yield warnings about the transaction's cross-shard messages that have failed, and a hint if any is still in flight."""

@@ -5,8 +5,11 @@ import time
 
 import pytest
 
+from shardnet.client import tracker
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.client.sender import request_grant
+from tests.shardnet.client.test_tracker import client, wanted
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 NOT_MINED = {"error": {"code": 4, "message": "in no block"}}
 PAID = {"result": {"transactionHash": "0xaa", "nonce": "0x7"}}
@@ -40,3 +43,24 @@ def test_wait_ends_at_the_deadline(monkeypatch, outcome):
 def test_other_failures_are_not_repeated(monkeypatch, outcome, raised):
     with pytest.raises(raised):
         request(monkeypatch, 3600, outcome, PAID)
+
+
+@pytest.mark.parametrize("reason", ["nonce_used", "replaced"])
+@pytest.mark.parametrize(("mined", "sent"), [("0xaa", ["0xaa"]), ("0xbb", ["0xaa", "0xbb"])])
+def test_command_repeats_its_request_only_after_the_transfer_has_lost_its_nonce(monkeypatch, reason, mined, sent):
+    hashes = iter(["0xaa", "0xbb"])
+    nonces = ["0x7", "0x8"]
+
+    def grant(*arguments):
+        assert len(nonces) != 1, "the nonce is still unused"
+        return next(hashes), 7
+
+    monkeypatch.setattr(tracker, "request_grant", grant)
+    receipt = {"blockNumber": "0x5", "blockHash": "0xcc", "status": "0x1", "gasUsed": "0x5208"}
+    fake = client(
+        shard_getDroppedTransaction=lambda hash: {"from": "0x01", "nonce": "0x7", "reason": reason, "message": "of a rival"},
+        eth_getTransactionCount=lambda *arguments: nonces.pop(0),
+        eth_getTransactionReceipt=lambda hash: receipt if hash == mined and not nonces else None,
+    )
+    steps = list(tracker.TransactionTracker(fake, wanted(key=None, wait="included"), HANG_TIMEOUT_SECONDS).steps())
+    assert [step.details.get("hash", step.name) for step in steps] == [*sent, "included"]
