@@ -1,6 +1,6 @@
 """The inputs that have two released results, and the variable that selects the earlier one (docs/reference/versions.md#earlier-behaviour).
 
-Only commands, test helpers and development controls consult this table. It never changes which blocks are valid.
+Only commands, test helpers, the faucet and development controls consult this table. It never changes which blocks are valid.
 """
 
 from __future__ import annotations
@@ -19,7 +19,9 @@ RELEASES = ("0.1.0", "0.1.1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.
 class Earlier(Enum):
     """A behaviour that a later release has replaced: the last release that had it, and its subject in the manual's table."""
 
-    # shardnet/client/abis/adapters.py and shardnet/kit/src/adapter-code.js repeat the first row.
+    FAUCET_AT_ONCE = "0.6.0", "`dev_faucet` on several nodes"
+    UNCHECKED_DEPOSIT = "0.6.0", "`stake deposit` with too little stake or too high a commission"
+    # shardnet/client/abis/adapters.py and shardnet/kit/src/adapter-code.js repeat the next row.
     UNNAMED_ADAPTER_ERRORS = "0.5.0", "revert reason for an error of LayerZero or a strict adapter"
     LAST_RPC_WINS = "0.5.0", "repeated `--rpc` of `bench load`"
     QUOTED_STRINGS = "0.4.0", "quotes in string arguments"

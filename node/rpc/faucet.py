@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 
 import trio
@@ -14,6 +15,7 @@ from eth_utils.address import to_checksum_address
 from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, RpcObserver, ShardBackend
 from node.rpc.errors import BUSY, NOT_MINED, SERVER, RpcError
+from node.rpc.grants.promises import Promises
 from node.rpc.grants.retries import OpenGrants
 from node.rpc.grants.transfers import Grant, Payer, Transfer, address_of
 from node.rpc.grants.waiting import GrantWaiter
@@ -60,6 +62,11 @@ class Faucet:
     _given: deque[tuple[float, bytes]] = field(default_factory=deque)
     """Time and recipient of each recent faucet transfer, oldest first, for rate limiting. It has at most `FAUCET_GRANTS_MAX` entries."""
     _shards: dict[int, _ShardFaucet] = field(default_factory=dict)
+    promises: Promises = field(init=False)
+    """The grants that the node completes after their response. The server runs it."""
+
+    def __post_init__(self) -> None:
+        self.promises = Promises(self.observe)
 
     @property
     def payer(self) -> bytes | None:
@@ -69,7 +76,7 @@ class Faucet:
     async def give(
         self, backend: NetworkBackend, number: int, address: bytes, next_head: Callable[[int], trio.Event], gate: CallGate
     ) -> Transfer:
-        """Pay a grant to `address` on shard `number`, and return its transfer. If other nodes build blocks, wait until it is certain.
+        """Pay a grant to `address` on shard `number`, and return its transfer. While other nodes build blocks, wait until it is mined.
 
         Raise `RpcError` if the faucet is off, rate-limited or empty, or the wait times out. Raise `InvalidTransaction` for the pool.
         """
@@ -101,13 +108,13 @@ class Faucet:
 
     async def _give_and_wait(self, faucet: _ShardFaucet, shard: ShardBackend, address: bytes) -> Transfer:
         await faucet.open_grants.wait_for_overdue(address)
-        resumed = await faucet.open_grants.resume(address, shard)
+        resumed = await faucet.open_grants.resume(address, shard) or await self.promises.take_replaced(faucet.waiter, address)
         if resumed is None:
             self._count(address)
         grant = resumed or Grant(address)
         try:
             with faucet.open_grants.running(grant):
-                return await faucet.waiter.pay(grant)
+                return await faucet.waiter.pay(grant, partial(self.promises.add, faucet.waiter, address))
         except Exception:
             if resumed is None and grant.transfer is None:
                 self._forget(address)

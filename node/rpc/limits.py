@@ -195,6 +195,10 @@ FAUCET_GRANTS_PER_ADDRESS_MAX = 10
 """Maximum number of faucet transfers to one address within `FAUCET_WINDOW_SECONDS`, over all shards. Further requests get -32005."""
 FAUCET_WAIT_SECONDS_MAX = 50.0
 """Longest wait of dev_faucet for a block, after which it returns error 4. Proxies commonly give up after 60 s."""
+FAUCET_PROMISES_MAX = 1024
+"""Maximum number of grants that a node follows after their response, over all shards. Further requests wait for their block."""
+FAUCET_REPLACED_SECONDS = 300.0
+"""Time in which a repeated request returns a grant that was paid under a new hash. web3.py and viem wait up to 180 s for a receipt."""
 FAUCET_NONCE_TRIES_MAX = 4
 """Number of attempts to send a faucet transfer. An attempt fails if another transaction takes its nonce first."""
 MESSAGES_PER_TRANSACTION_MAX = 64

@@ -6,9 +6,12 @@ import subprocess
 from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 
 import pytest
+import trio
+import trio.testing
 
 from benchmarks.load.command import load
 from node.config import ENVIRONMENT_PREFIX
@@ -21,6 +24,7 @@ from shardnet.client.adapters.pending import describe_revert
 from shardnet.client.rpc import CallRefused
 from shardnet.testing.network import Network
 from tests.e2e.clients import PACKAGES, require_installed
+from tests.node.rpc.grants import network as grants
 from tests.shardnet.dev.rpc.test_dialects import CONTRACT, HARDHAT, caller
 from tests.shardnet.dev.support import COMMAND, RECEIVER, SENDER, running, running_anvil
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -44,6 +48,24 @@ NODES = "http://127.0.0.1:1", "http://127.0.0.1:2"
 
 def output_of(*command):
     return subprocess.check_output(command, cwd=ROOT, text=True, timeout=HANG_TIMEOUT_SECONDS).strip()
+
+
+def hashes_before_a_block(dev):
+    async def request():
+        async with trio.open_nursery() as nursery:
+            network = grants.Network(nursery)
+            await network.request(0, grants.ANN)
+            nursery.cancel_scope.cancel()
+        return len(network.responses)
+
+    return trio.run(request, clock=trio.testing.MockClock(autojump_threshold=0))
+
+
+def steps_of_small_deposit(dev):
+    command = [*COMMAND, "stake", "deposit", "--from", "1", "--value", "10", "--keys", "keys.json", "--rpc", dev.url, "--json"]
+    with TemporaryDirectory() as folder:
+        done = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS)
+    return done.returncode, [line.get("step", "error") for line in map(json.loads, done.stdout.splitlines())]
 
 
 def layerzero_reasons(dev):
@@ -115,6 +137,8 @@ def mines_without_automine(dev):
 
 
 CASES = {
+    Earlier.FAUCET_AT_ONCE: (hashes_before_a_block, 1, 0),
+    Earlier.UNCHECKED_DEPOSIT: (steps_of_small_deposit, (1, ["sent", "included", "error"]), (1, ["error"])),
     Earlier.UNNAMED_ADAPTER_ERRORS: (layerzero_reasons, {"0x" + SELECTOR.hex()}, {LAYERZERO_ERROR}),
     Earlier.LAST_RPC_WINS: (loaded_nodes, NODES[1:], NODES),
     Earlier.QUOTED_STRINGS: (quoted_string, b'"hi"', b"hi"),
@@ -151,9 +175,9 @@ def test_behaviour_ends_after_its_last_release(behaviour, dev_of, monkeypatch):
     assert seen == expected
 
 
-def test_no_behaviour_differs_from_0_6_0_and_the_first_release_selects_all(monkeypatch):
+def test_no_behaviour_differs_from_0_7_0_and_the_first_release_selects_all(monkeypatch):
     assert not any(map(emulates, Earlier))
-    for release, expected in (("", False), ("0.8.0", False), ("0.7.0", False), ("0.6.0", False), ("0.1.0\r", True)):
+    for release, expected in (("", False), ("0.8.0", False), ("0.7.0", False), ("0.1.0\r", True)):
         monkeypatch.setenv(VARIABLE, release)
         assert set(map(emulates, Earlier)) == {expected}
 

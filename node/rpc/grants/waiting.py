@@ -1,7 +1,7 @@
-"""Holds back the faucet's response until its transfer is certain (docs/decisions/0067-faucet-grants.md).
+"""Follows the faucet's transfers into a block, and decides when a request gets its response (docs/decisions/0067-faucet-grants.md).
 
 All nodes pay from one account, so their transfers compete for nonces. A grant is signed again only after a block has given its nonce to
-another transaction, and never after its response. So at most one of its transfers is mined, and the response names that one.
+another transaction. So at most one of its transfers is mined. While blocks come, the response waits for that one.
 """
 
 from __future__ import annotations
@@ -15,16 +15,22 @@ import trio
 
 from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, ShardBackend
+from node.emulation import Earlier, emulates
 from node.executors.requests.reads import Account, TransactionAt
 from node.rpc.errors import SERVER, RpcError
 from node.rpc.grants.transfers import NONCE_TAKEN, Grant, Payer, Transfer
 from node.rpc.grants.turns import idle
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, Unavailable
+from shard.pool import DropReason
 
 SLOW_BLOCK_MS = 4_000
 """From this block time on, clients may time out before a transfer is mined."""
 GOSSIP_SECONDS = 4.0
 """Time within which another node's transaction with the same nonce is expected to arrive here."""
+STALL_SECONDS = 6.0
+"""Time for which a transfer waits without a new block before the chain counts as stalled. viem gives up after 10 s."""
+_PASSING_ERRORS = (Interrupted, InvalidQuery, InvalidTransaction, Unavailable)
+_WITHDRAWN = (DropReason.DROPPED, DropReason.OPERATOR, DropReason.REVERTED)
 
 
 class LostTrackError(RpcError):
@@ -44,15 +50,36 @@ class GrantWaiter:
         self._next_head = next_head
         self._gate = gate
         self._paused_until = trio.current_time()
+        self._awaited: tuple[trio.Event, float] | None = None
+        """The event of the next block, and the time at which a transfer first waited for it."""
 
-    async def pay(self, grant: Grant) -> Transfer:
-        """Return the transfer that pays `grant`, or raise `LostTrackError`. The caller limits the time."""
+    async def pay(self, grant: Grant, promise: Callable[[Transfer], bool] | None) -> Transfer:
+        """Return the transfer that pays `grant`, or raise `LostTrackError`. The caller limits the time.
+
+        If the client should not wait for a block, offer the transfer to `promise`. If that returns True, return the transfer unmined.
+        """
         while (shard := self._backend.shard(self._number)) is not None:
             if grant.transfer is None:
                 await self._send(shard, grant)
-            elif await self._follow(shard, grant, grant.transfer):
+            elif await self._follow(shard, grant, grant.transfer, promise):
                 return grant.transfer
         raise LostTrackError
+
+    async def complete(self, grant: Grant) -> None:
+        """Wait until a grant whose client has its response is paid. Raise `RpcError` if the grant is given up."""
+        while True:
+            with suppress(*_PASSING_ERRORS):
+                async with self._gate.passed():
+                    await self.pay(grant, None)
+                    return
+            await trio.sleep(GOSSIP_SECONDS)
+
+    async def has_lost_nonce(self, transfer: Transfer) -> bool:
+        """Return whether a block is known to have given a transfer's nonce to another transaction."""
+        with suppress(LostTrackError):
+            if (shard := self._backend.shard(self._number)) is not None:
+                return await shard.rollbacks.read(partial(self._is_mined, shard, transfer)) is False
+        return False
 
     async def _send(self, shard: ShardBackend, grant: Grant) -> None:
         if trio.current_time() < self._paused_until:
@@ -71,12 +98,12 @@ class GrantWaiter:
         if self._paused_until <= now:
             self._paused_until = now + random.uniform(0, min(self._backend.genesis.parameters.block_time_ms, SLOW_BLOCK_MS) / 1000)
 
-    async def _follow(self, shard: ShardBackend, grant: Grant, transfer: Transfer) -> bool:
-        """Return True once a transfer is certain. Return False if it has lost its nonce, or the shard's backend is gone."""
+    async def _follow(self, shard: ShardBackend, grant: Grant, transfer: Transfer, promise: Callable[[Transfer], bool] | None) -> bool:
+        """Return True once a transfer is mined or promised. Return False if it has lost its nonce, or the shard's backend is gone."""
         gossiped_at = trio.current_time() + GOSSIP_SECONDS
         while self._backend.shard(self._number) is shard:
             moved = self._next_head(self._number)
-            with suppress(Interrupted, InvalidQuery, InvalidTransaction, Unavailable):  # The transfer may be mined all the same.
+            with suppress(*_PASSING_ERRORS):  # The transfer may be mined all the same.
                 is_mined = await shard.rollbacks.read(partial(self._is_mined, shard, transfer))
                 if is_mined is False:
                     grant.transfer = None
@@ -84,14 +111,29 @@ class GrantWaiter:
                 if is_mined is not None:
                     return is_mined
                 if await shard.pooled_transaction(transfer.hash) is None:
+                    if promise is None and (dropped := shard.dropped_transaction(transfer.hash)) and dropped.reason in _WITHDRAWN:
+                        raise RpcError(SERVER, "an operator or a developer has removed the transfer from the pool")
                     await shard.submit(transfer.raw)
                     gossiped_at = trio.current_time() + GOSSIP_SECONDS
-                elif trio.current_time() >= gossiped_at and self._has_slow_blocks(shard) and shard.is_uncontested(transfer.hash):
+            seconds = GOSSIP_SECONDS
+            if promise is not None and not moved.is_set():
+                patience = self._seconds_until_stall(shard, moved)
+                is_likely = trio.current_time() >= gossiped_at and self._has_slow_blocks(shard) and shard.is_uncontested(transfer.hash)
+                if (patience <= 0 or is_likely or emulates(Earlier.FAUCET_AT_ONCE)) and promise(transfer):
                     return True
+                if patience > 0:
+                    seconds = min(seconds, patience)
             async with idle(self._gate):
-                with trio.move_on_after(GOSSIP_SECONDS):
+                with trio.move_on_after(seconds):
                     await moved.wait()
         return False
+
+    def _seconds_until_stall(self, shard: ShardBackend, moved: trio.Event) -> float:
+        """Return the time left until the shard counts as stalled. Requests share the time, so only a stall's first one waits."""
+        if self._awaited is None or self._awaited[0] is not moved:
+            self._awaited = moved, trio.current_time()
+        by_design_ms = self._backend.genesis.parameters.block_time_ms if self._is_slow_and_on_time(shard) else 0
+        return self._awaited[1] + STALL_SECONDS + by_design_ms / 1000 - trio.current_time()
 
     async def _is_mined(self, shard: ShardBackend, transfer: Transfer) -> bool | None:
         """Return whether the transfer or another transaction has used its nonce, or None if the nonce is still unused."""
@@ -113,10 +155,10 @@ class GrantWaiter:
 
     def _has_slow_blocks(self, shard: ShardBackend) -> bool:
         """Return whether blocks take long by design, and not because the chain has stalled or this node is cut off."""
+        # With development controls, the first node may hold mining.
+        return self._backend.peers() > 0 and (self._backend.genesis.parameters.developer_controls or self._is_slow_and_on_time(shard))
+
+    def _is_slow_and_on_time(self, shard: ShardBackend) -> bool:
         parameters = self._backend.genesis.parameters
-        if not self._backend.peers():
-            return False
-        if parameters.developer_controls:  # The first node may hold mining.
-            return True
-        is_on_time = shard.head_age_ms() <= parameters.idle_block_time_ms + 2 * parameters.block_time_ms
-        return parameters.block_time_ms >= SLOW_BLOCK_MS and is_on_time
+        is_slow = parameters.block_time_ms >= SLOW_BLOCK_MS
+        return is_slow and shard.head_age_ms() <= parameters.idle_block_time_ms + 2 * parameters.block_time_ms

@@ -109,7 +109,7 @@ class RpcRouter:
         self._shard_count = parameters.shard_count
         self._addresses: dict[str, Dispatcher] = {}
         self._served: dict[int, Dispatcher] = {}
-        faucet = Faucet(observe, backend.genesis, faucet_key)
+        self.faucet = Faucet(observe, backend.genesis, faucet_key)
         self.hub = SubscriptionHub(backend, observe, call_gate, remote)
         for chain in range(parameters.shard_count + 1):
             is_beacon = chain == parameters.beacon
@@ -119,7 +119,7 @@ class RpcRouter:
                 version=version,
                 chain=chain,
                 cache=ShardCache(),
-                faucet=faucet,
+                faucet=self.faucet,
                 hub=self.hub,
                 call_gate=call_gate,
                 remote=remote,

@@ -77,6 +77,7 @@ class _Server:
             try:
                 async with trio.open_nursery() as accepting:
                     accepting.start_soon(self._app.hub.run)
+                    accepting.start_soon(self._app.faucet.promises.run)
                     accepting.start_soon(_abort_disconnected, self._open, self._idle, self._observe)
                     for listener, default_path in listeners:
                         handle = partial(self._limiter.serve, partial(self._connection, default_path))

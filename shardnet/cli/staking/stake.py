@@ -10,6 +10,7 @@ from typing import Any
 
 import click
 
+from node.emulation import Earlier, emulates
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, key_file, on_network, open_client, print_json, stacked
@@ -179,7 +180,8 @@ def deposit(
     check_shards(staking.client, {"--shard": shard})  # before the key file is written
     proof = signer.sign(deposit_message(signer.public_key, shard, owner))
     rate = round(commission * 100)
-    check_deposit(staking.stakes(), value, rate)
+    if not emulates(Earlier.UNCHECKED_DEPOSIT):
+        check_deposit(staking.stakes(), value, rate)
 
     def steps() -> Iterator[Step]:
         tracker = staking.tracker(key, "deposit", signer.public_key, proof, rate, owner, value=value + staking.call_fee)

@@ -1,18 +1,22 @@
-"""The faucets of four real nodes pay a class at once, also while a node is killed and restarts."""
+"""The faucets of four real nodes pay a class at once, also while a node is killed and restarts, and after a stall."""
 
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
+from node.rpc.faucet import PUBLIC_KEY
 from primitives.dev_accounts import FAUCET_ACCOUNT, GRANT_WEI
+from shard.transactions.encoding import encode_signed
 from tests.e2e.accounts import new_account
 from tests.e2e.harness import balance, make_options, running, try_call, wait_for
+from tests.node.rpc.grants.network import FAUCET
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.release
 
 
-def test_every_grant_is_paid_once_by_the_returned_transaction(tmp_path: Path) -> None:
+def test_every_grant_is_paid_once(tmp_path: Path) -> None:
     with ThreadPoolExecutor(40) as threads, running(tmp_path, make_options(4, shards=1)) as cluster:
         requests = []
 
@@ -27,6 +31,7 @@ def test_every_grant_is_paid_once_by_the_returned_transaction(tmp_path: Path) ->
         request([0, 1, 2, 3], new_account().address)
         request([0, 1, 2, 3] * 8)
         assert all(future.result() for _, future in requests)
+        before_stall = len(requests)
 
         cluster.wait_in_step()
         cluster.kill(1, 2)  # The chain stalls, so node 3 dies with its transfers in the journal.
@@ -42,11 +47,31 @@ def test_every_grant_is_paid_once_by_the_returned_transaction(tmp_path: Path) ->
             request([node] * 4)
 
         grants = [(user, future.result()) for user, future in requests]
+        wait_for("the last grant", lambda: all(balance(cluster.client(), user) for user, _ in grants))
         cluster.wait_growth(0, 4)
         cluster.wait_in_step()
         client = cluster.client()
-        for user, grant in grants:
+        for user, grant in grants[:before_stall]:
             receipt = client.call("eth_getTransactionReceipt", grant["transactionHash"])
             assert (receipt["from"], receipt["to"]) == (FAUCET_ACCOUNT.address.lower(), user.lower())
+        for user, grant in grants:
+            assert grant is not None
             assert balance(client, user) == GRANT_WEI * sum(user == other for other, _ in grants)
         assert all(balance(client, user) <= GRANT_WEI for user in cut_off)
+
+
+def test_command_sees_its_coins_if_its_hash_of_a_stall_loses_the_nonce(tmp_path: Path) -> None:
+    user = new_account().address
+    with running(tmp_path, make_options(2, shards=1)) as cluster:
+        client = cluster.client()
+        cluster.kill(1)
+        with cluster.background("faucet", user, "--timeout", str(HANG_TIMEOUT_SECONDS), "--json") as command:
+            events = command.events()
+            assert next(events)["nonce"] == 0
+            chain_id = int(client.call("eth_chainId"), 16)
+            rival = encode_signed(PUBLIC_KEY, chain_id=chain_id, nonce=0, fee=10**14, tip=10**13, gas=21_000, to=FAUCET, value=0, data=b"")
+            client.call("eth_sendRawTransaction", "0x" + rival.hex())
+            cluster.start(1)
+            assert [next(events)["nonce"], next(events)["step"]] == [1, "included"]
+        cluster.wait_growth(0, 4)
+        assert balance(client, user) == GRANT_WEI

@@ -23,6 +23,9 @@ from tests.node.rpc.fake import BASE_FEE, Client, FakeNode, FakeShard
 
 FAUCET = bytes.fromhex(FAUCET_ACCOUNT.address[2:])
 BALANCE = 10**27
+USERS = [f"0x{0xFA0000 + i:040x}" for i in range(32)]
+ANN, BEN = USERS[:2]
+SLOW = {"block_time_ms": 30_000, "idle_block_time_ms": 30_000}
 
 
 def envelopes(calls):
@@ -59,6 +62,9 @@ class PoolShard(FakeShard):
     async def pooled_transaction(self, hash):
         return self.held.get(hash)
 
+    def dropped_transaction(self, hash):
+        return self.held.why_dropped(hash)
+
     def is_uncontested(self, hash):
         return self.held.is_uncontested(hash)
 
@@ -85,6 +91,7 @@ class Network:
             node.runs_all_validators = lambda: nodes == 1
             node.shards[0] = PoolShard(self)
             self.clients.append(Client(node=node))
+            nursery.start_soon(self.clients[-1].app.faucet.promises.run)
         self.shards = [client.shard for client in self.clients]
 
     async def request(self, node, address):
@@ -137,17 +144,29 @@ class Network:
         for leader in leaders:
             self.gossip()
             self.mined |= {each.hash: each.transaction for each in self.shards[leader].held.preview(self.base_fee, 1000)}
-            self.mined_at = trio.current_time()
-            for client, shard in zip(self.clients, self.shards, strict=True):
-                shard.held.on_block({FAUCET: (len(self.mined), BALANCE)}, 0, self.mined)
-                client.node.feed.tell(HeadMoved(0, 10, shard.blocks[10].hash, shard.blocks[10].header))
-            await trio.sleep(1.01)
+            await self._announce_block()
+
+    async def mine_others(self, seconds):
+        """Make a block without the faucet's transfers in each second."""
+        for _ in range(int(seconds)):
+            await self._announce_block()
+
+    async def _announce_block(self):
+        self.mined_at = trio.current_time()
+        for client, shard in zip(self.clients, self.shards, strict=True):
+            shard.held.on_block({FAUCET: (len(self.mined), BALANCE)}, 0, self.mined)
+            client.node.feed.tell(HeadMoved(0, 10, shard.blocks[10].hash, shard.blocks[10].header))
+        await trio.sleep(1.01)
+
+    def recipients(self):
+        """Return the sorted recipients of the mined payments. Assert that no other payment can follow."""
+        self.gossip()
+        assert not any(len(shard.held) for shard in self.shards)
+        return sorted("0x" + each.to.hex() for each in self.mined.values() if each.value)
 
     def assert_paid(self, *addresses):
         """Assert that exactly these payments were mined, that the results name them, and that no other one can follow."""
-        self.gossip()
-        assert not any(len(shard.held) for shard in self.shards)
+        assert self.recipients() == sorted(addresses)
         mined = [("0x" + each.to.hex(), "0x" + each.hash.hex(), hex(each.nonce)) for each in self.mined.values() if each.value]
         results = [each["result"] for each in self.responses if "result" in each]
-        assert Counter(to for to, _, _ in mined) == Counter(addresses)
         assert Counter((each["address"], each["transactionHash"], each["nonce"]) for each in results) == Counter(mined)

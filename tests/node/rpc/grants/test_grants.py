@@ -1,8 +1,6 @@
 """Every grant is paid once, by the transaction that its response names. All sleeps move a mock clock."""
 
-import random
 from dataclasses import replace
-from functools import partial
 
 import pytest
 import trio
@@ -11,25 +9,13 @@ from node.backend.call_gate import CallGate
 from node.backend.values import BlockRef
 from node.executors.requests import reads
 from node.rpc.faucet import PUBLIC_KEY
-from node.rpc.grants import waiting
 from node.rpc.limits import FAUCET_GRANTS_PER_ADDRESS_MAX, FAUCET_WAIT_SECONDS_MAX, FAUCET_WINDOW_SECONDS
 from node.rpc.transport.app import RpcRouter
 from primitives.errors import ExecutorLost, InvalidQuery, QueryReason
 from shard.pool import DropReason
 from shard.transactions.encoding import encode_signed
 from tests.node.rpc.fake import CHAIN_ID, Client
-from tests.node.rpc.grants.network import FAUCET, Network
-
-USERS = [f"0x{0xFA0000 + i:040x}" for i in range(32)]
-ANN, BEN = USERS[:2]
-SLOW = {"block_time_ms": 30_000, "idle_block_time_ms": 30_000}
-
-
-@pytest.fixture
-async def start(nursery, monkeypatch):
-    trio.lowlevel.current_clock().autojump_threshold = 0
-    monkeypatch.setattr(waiting, "random", random.Random(1))
-    return partial(Network, nursery)
+from tests.node.rpc.grants.network import ANN, BEN, FAUCET, SLOW, USERS
 
 
 @pytest.mark.parametrize("users", [USERS, [ANN] * 8], ids=["a class", "one address"])
@@ -49,7 +35,7 @@ async def test_replaced_transfer_is_signed_again_only_if_no_other_node_mines_it(
     network.shards[0].add(
         encode_signed(PUBLIC_KEY, chain_id=CHAIN_ID, nonce=0, fee=10**14, tip=10**13, gas=21_000, to=FAUCET, value=0, data=b"")
     )
-    await trio.sleep(20)
+    await network.mine_others(20)
     await network.mine(leader, 0)
     network.assert_paid(ANN)
     assert len(network.mined) == 2 - leader
@@ -79,7 +65,7 @@ async def test_retry_after_a_disconnect_resumes_the_grant(start, leaders):
 async def test_retry_that_arrives_before_the_disconnect_is_noticed_resumes_the_grant(start):
     network = start()
     first = await network.request(0, ANN)
-    await trio.sleep(10)
+    await network.mine_others(10)
     await network.request(0, ANN)
     first.cancel()
     await network.mine(0)
@@ -89,7 +75,7 @@ async def test_retry_that_arrives_before_the_disconnect_is_noticed_resumes_the_g
 async def test_two_early_retries_for_one_address_resume_both_grants(start):
     network = start()
     firsts = [await network.request(0, ANN) for _ in range(2)]
-    await trio.sleep(10)
+    await network.mine_others(10)
     for _ in firsts:
         await network.request(0, ANN)
     for first in firsts:
@@ -102,7 +88,7 @@ async def test_two_early_retries_for_one_address_resume_both_grants(start):
 async def test_requests_cannot_pile_up_behind_an_overdue_one(start):
     network = start()
     await network.request(0, ANN)
-    await trio.sleep(10)
+    await network.mine_others(10)
     for _ in range(FAUCET_GRANTS_PER_ADDRESS_MAX + 3):
         await network.request(0, ANN)
     assert [each["error"]["code"] for each in network.responses] == [-32005] * 3
@@ -118,12 +104,10 @@ async def test_late_request_after_a_disconnect_is_a_new_grant(start):
     assert network.responses[0]["result"]["nonce"] == "0x1"
 
 
-@pytest.mark.parametrize("parameters", [{}, SLOW])
-async def test_stall_gives_an_error_and_a_much_later_retry_is_paid_once(start, parameters):
-    network = start(**parameters)
-    await trio.sleep(100)
+async def test_blocks_without_the_transfer_give_an_error_and_a_much_later_retry_is_paid_once(start):
+    network = start()
     await network.request(0, ANN)
-    await trio.sleep(FAUCET_WAIT_SECONDS_MAX + 2 * FAUCET_WINDOW_SECONDS)
+    await network.mine_others(FAUCET_WAIT_SECONDS_MAX + 2 * FAUCET_WINDOW_SECONDS)
     assert [each["error"]["code"] for each in network.responses] == [4]
     assert network.clients[0].observer.limits == ["faucet_wait_seconds_max"]
     await network.request(0, ANN)
@@ -148,15 +132,15 @@ async def test_with_slow_blocks_only_contested_transfers_wait_for_one(start, par
     for node, user in ((0, ANN), (1, BEN), (1, USERS[2])):
         await network.request(node, user)
     network.gossip()
-    await trio.sleep(9)
+    await trio.sleep(5)
     assert [each["result"]["address"] for each in network.responses] == [USERS[2]]
     await network.mine(0)
-    await trio.sleep(9)
+    await trio.sleep(8)
     await network.mine(0)
     network.assert_paid(*USERS[:3])
 
 
-async def test_node_without_peers_promises_nothing(start):
+async def test_node_without_peers_waits_for_a_slow_block(start):
     network = start(**SLOW)
     network.clients[0].node.peers = lambda: 0
     await network.request(0, ANN)
