@@ -163,7 +163,7 @@ class Backfill:
     def _requests_of(self, gap: Gap) -> RangeRequests:
         if gap.end not in self._requests:
             self._requests[gap.end] = RangeRequests(self._context.fetcher, self._beacon.number)
-        self._requests[gap.end].follow(gap.state.height + 1, None, self._context.now.monotonic_ms)
+        self._requests[gap.end].follow(gap.state.height + 1, None, self._context.now.monotonic_ms, gap.end)
         return self._requests[gap.end]
 
     def _may_send(self, gap: Gap) -> bool:

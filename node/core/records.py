@@ -107,7 +107,7 @@ def running_key(chain: int) -> bytes:
 
 
 def body_key(chain: int, root: bytes = b"") -> bytes:
-    """Return the key of an unfinalized block that this node voted for. Without `root`, return the prefix of all such blocks."""
+    """Return the key of an unfinalized block that this node voted for or has unloaded. Without `root`, return the prefix of all."""
     return _key(b"b", chain, root)
 
 

@@ -5,7 +5,7 @@ from node.core.sync.ranges import WALK_BLOCKS_MAX
 from tests.simulation.test_recovery import SHARD, height, run, started
 
 
-def test_shard_downloads_a_state_if_a_run_fits_neither_a_response_nor_its_memory(monkeypatch):
+def test_shard_replays_a_run_that_fits_neither_a_response_nor_a_scan(monkeypatch):
     world = started(epoch_length=1000, observers=1)
     peer, *_, absent = world.nodes
     world.stop(absent)
@@ -21,4 +21,4 @@ def test_shard_downloads_a_state_if_a_run_fits_neither_a_response_nor_its_memory
     monkeypatch.setattr("node.core.sync.runs.RUN_BYTES_MAX", 1)
     world.start(absent)
     assert run(world, 200, lambda: SHARD in absent.core.shards and height(absent, SHARD) > target)
-    assert not absent.executors[SHARD].blocks(first + 1, 1), "the node has replayed the blocks"
+    assert absent.executors[SHARD].blocks(first + 1, 1), "the node has skipped to a state"

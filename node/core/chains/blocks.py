@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Generic, TypeVar
 
 from consensus.simplex import events as simplex
+from node.core.chains.room import Needs, Room
 from node.core.chains.tree import BlockEntry, BlockTree, PendingCheck, Status
 from node.core.context import Context
 from node.core.effects import Peer
@@ -26,6 +27,8 @@ QUICK_RETRIES_MAX = 3
 """Number of failed requests for a proposed block that are repeated at once. Later ones wait for the usual interval."""
 FETCHES_WHILE_BEHIND_MAX = 2
 """Limit of a chain's requests for single blocks while it is far behind, or on slow links. More would delay the blocks needed first."""
+BODIES_PER_READ_MAX = 16
+"""Number of stored bodies that a start reads at once. All of them together may not fit the memory."""
 
 
 class BlockHandler(ABC, Generic[Outcome]):
@@ -35,6 +38,10 @@ class BlockHandler(ABC, Generic[Outcome]):
     @abstractmethod
     def is_proven_behind(self) -> bool:
         """True if a certificate or a crosslink proves that the node is far behind. A peer's claim does not count."""
+
+    @abstractmethod
+    def certified_tips(self) -> Needs:
+        """Return the block to commit next, the newest notarized block, and the current view."""
 
     @abstractmethod
     def is_left_to_ranges(self, height: int) -> bool:
@@ -90,6 +97,7 @@ class BlockStore(Generic[Outcome]):
         self._number = number
         self._tree = tree
         self._handler = handler
+        self.room = Room(context, number, tree, self._needs, handler.is_left_to_ranges)
         self._checks: dict[bytes, PendingCheck] = {}
         self._required: dict[bytes, int] = {}
         """Notarized or finalized blocks that still have to be executed. Maps each block root to the view of its certificate."""
@@ -101,17 +109,26 @@ class BlockStore(Generic[Outcome]):
         """True while a proposal awaits validation or a certified block awaits execution."""
         return bool(self._checks or self._required)
 
+    def _needs(self) -> Needs:
+        tips = self._handler.certified_tips()
+        checks = {root: check for root, check in self._checks.items() if check.view >= tips.view}
+        parents = [check.parent.root for check in checks.values()]
+        return replace(tips, notarized=(*tips.notarized, *parents, *reversed(self._required)), proposed=checks)
+
     def load(self) -> None:
-        """Reload the blocks that this node voted for before it restarted. Delete those at or below the finalized head."""
-        for key, data in self._context.scan(body_key(self._number)).items():
-            info = self._handler.decode(data)
-            if not self._tree.insert(BlockEntry(info, data)) and info.height <= self._tree.head.info.height:
-                self._context.persist(key, None, durable=False)
+        """Reload the blocks that this node had on disk before it restarted. Delete those at or below the finalized head."""
+        start = b""
+        while stored := self._context.scan(body_key(self._number), start, BODIES_PER_READ_MAX):
+            for key, data in stored.items():
+                if not self.room.add(BlockEntry(self._handler.decode(data), data, is_on_disk=True), is_urgent=True):
+                    self._context.persist(key, None, durable=False)
+            start = max(stored) + b"\0"
 
     def persist(self, root: bytes) -> None:
         """Write an unfinalized block to disk, so that this node still has the block if it votes for it and then restarts."""
         entry = self._tree.get(root)
         if entry is not None and entry is not self._tree.head:
+            entry.is_on_disk = True
             self._context.persist(body_key(self._number, root), entry.data)
 
     def reset(self) -> None:
@@ -136,7 +153,7 @@ class BlockStore(Generic[Outcome]):
     def require_executed(self, root: bytes, view: int) -> None:
         """Schedule a notarized or finalized block for execution, even if this node did not vote for it."""
         entry = self._tree.get(root)
-        if entry is not None and entry.status in (Status.VALID, Status.INVALID):
+        if entry is not None and entry.status in (Status.VALID, Status.INVALID) and not entry.is_abandoned:
             return
         if root not in self._required:
             if len(self._required) >= REQUIRED_BLOCKS_MAX:
@@ -145,7 +162,7 @@ class BlockStore(Generic[Outcome]):
             self._handler.mark_dirty()
 
     def insert(self, root: bytes, data: bytes, peer: Peer | None = None) -> bool:
-        """Store a peer's block. Return False if the store is full, or if the block has the wrong root or is not above the head."""
+        """Store a peer's block. Return False if it has no room yet, or if the block has the wrong root or is not above the head."""
         if self._tree.get(root) is not None:
             return True
         try:
@@ -154,10 +171,7 @@ class BlockStore(Generic[Outcome]):
             return False
         if info.root != root:
             return False
-        if not self._tree.insert(BlockEntry(info, data, since_ms=self._context.now.monotonic_ms, peer=peer)):
-            self._context.observe("limit_hits", limit="blocks_held_max")
-            return False
-        return True
+        return self.room.add(BlockEntry(info, data, since_ms=self._context.now.monotonic_ms, peer=peer))
 
     def is_body(self, root: bytes, data: bytes) -> bool:
         """Return whether `data` decodes to the block with this root."""
@@ -178,8 +192,6 @@ class BlockStore(Generic[Outcome]):
 
     def fetch_block(self, root: bytes, prefer: Peer | None = None, *, is_for_range: bool = False) -> None:
         """Request a block from peers. Repeat the call until it arrives, because only a block that a range needs is never skipped."""
-        if is_for_range:
-            self._missing_in_range = root
         fetcher = self._context.fetcher
         is_new = not fetcher.is_overdue(BlockNeed(self._number, root))
         is_full = is_new and fetcher.blocks_in_flight(self._number) >= FETCHES_WHILE_BEHIND_MAX
@@ -240,7 +252,13 @@ class BlockStore(Generic[Outcome]):
 
     def advance_all(self) -> None:
         """Continue fetching and executing every block that consensus is waiting for."""
-        for root in (*self._checks, *self._required):
+        self.room.release_written()
+        required = list(self._required)
+        if self._tree.has_unloaded:
+            # A block's advance includes its ancestors, and such a branch is too long to walk once for each of them.
+            parents = {entry.info.parent for entry in map(self._tree.get, required) if entry is not None}
+            required = [root for root in required if root not in parents]
+        for root in (*self._checks, *required):
             self.advance(root)
 
     def advance(self, root: bytes) -> None:
@@ -255,6 +273,8 @@ class BlockStore(Generic[Outcome]):
         parent = self._tree.head
         for place, entry in enumerate(path):
             entry.is_notarized |= root in self._required
+            if entry.is_abandoned and (entry.is_notarized or entry is not path[-1]):
+                entry.retry_if_abandoned()
             if entry.status is Status.UNCHECKED:
                 if entry.info.height == parent.info.height + 1:
                     self._handler.validate(entry, parent)
@@ -274,6 +294,13 @@ class BlockStore(Generic[Outcome]):
             self._report_verdict(entry)
         if root == self._tree.head.info.root:
             self._report_verdict(self._tree.head)
+
+    def fetch_for_range(self, root: bytes) -> bool:
+        """Request a block that a verified range lacks. Return True if the range lacked another one before, which is progress."""
+        is_new = root != self._missing_in_range
+        self._missing_in_range = root
+        self.fetch_block(root, is_for_range=True)
+        return is_new
 
     def fetch_parent(self, path: list[BlockEntry[Outcome]], missing: bytes) -> None:
         """Request block `missing`, the parent of `path[0]`. Skip a block that is downloaded in bulk during sync."""

@@ -16,8 +16,10 @@ from node.core.chains.build_request import BuildRequest
 from node.core.chains.conflict import Conflict
 from node.core.chains.engine import Engine
 from node.core.chains.instances import Instances, Message
+from node.core.chains.long_branch import BranchWalk, slowed
 from node.core.chains.overtaken import Overtaken
 from node.core.chains.policy import Pacing
+from node.core.chains.room import Needs
 from node.core.chains.tree import BlockEntry, BlockTree, Status
 from node.core.context import Context, KeyUse
 from node.core.effects import Notify, Observe
@@ -32,7 +34,7 @@ from primitives.votes import EMPTY_SIGNATURE, Certificate, Instance, VoteKind
 
 Outcome = TypeVar("Outcome")
 EXECUTIONS_LOST_MAX = 3
-"""Maximum number of executor crashes on one unfinalized block. At the limit, the node treats the block as invalid."""
+"""Maximum number of executor crashes on one proposed block. The node then treats the block as invalid, unless it is notarized."""
 
 
 class Chain(BlockHandler[Outcome]):
@@ -64,6 +66,7 @@ class Chain(BlockHandler[Outcome]):
         self.pending_finalization: Certificate | None = None
         """The newest finalization certificate that cannot be applied yet, because its blocks must first be fetched or executed."""
         self._overtaken = Overtaken(context)
+        self._walk = BranchWalk()
         self.committing: simplex.BlockInfo | None = None
         """The block that the current commit is writing to disk, or the old head during a rollback. Finalization waits until it is None."""
         replay_blocks_max = None if number == context.parameters.beacon else context.replay_blocks_max
@@ -173,7 +176,9 @@ class Chain(BlockHandler[Outcome]):
         return entry is not None and entry.info.height == 0
 
     def pace(self, parent: Root) -> Pace:
-        return self._pacing.pace(self, parent)
+        is_overlong = self.pending_finalization is None and self.tree.is_long(parent)
+        pace = self._pacing.pace(self, parent)
+        return slowed(pace, self.context.parameters) if is_overlong else pace
 
     def extra_wait_ms(self, view: View) -> int:
         return 0
@@ -312,7 +317,7 @@ class Chain(BlockHandler[Outcome]):
         if entry is not None:
             entry.since_ms = self.context.now.monotonic_ms
             entry.info = replace(entry.info, is_boundary=self.ends_instance(entry))
-            if not self.tree.insert(entry):
+            if not self.blocks.room.add(entry):
                 entry = None
         self.post(simplex.BlockBuilt(view, Root(parent_root), None if entry is None else entry.data, None if entry is None else entry.info))
 
@@ -356,8 +361,9 @@ class Chain(BlockHandler[Outcome]):
                 self.conflict.record(certificate, self.tree.head.info.height)
                 self._halt(certificate, f"a finalization conflicts with the final block at height {self.tree.head.info.height}")
             elif is_range:
+                if self.blocks.fetch_for_range(missing):
+                    self.sync.on_unblocked()
                 self.sync.on_blocked(DATA_WAIT_MS, self.context.now.monotonic_ms)
-                self.blocks.fetch_block(missing, is_for_range=True)
             else:
                 self.blocks.fetch_parent(path, missing)
             return False
@@ -366,10 +372,7 @@ class Chain(BlockHandler[Outcome]):
                 self.abandon_ranges(path)
             return True
         for entry in path:
-            if entry.status is Status.INVALID and entry.executions_lost >= EXECUTIONS_LOST_MAX:
-                # abandoned after executor crashes, not proven invalid; it is final, so it must be retried
-                entry.status = Status.UNCHECKED
-                entry.executions_lost = 0
+            entry.retry_if_abandoned()
         if any(entry.status is Status.INVALID for entry in path):
             self._halt(certificate, f"a block at height {path[-1].info.height} is final although it is invalid here")
             return False
@@ -461,9 +464,14 @@ class Chain(BlockHandler[Outcome]):
         at = self.position()
         return is_far(max(at.proven, self.sync.ranges.last), at.final)
 
+    def certified_tips(self) -> Needs:
+        certificate = self.sync.ranges.front(self.tree.head.info.height) or self.pending_finalization
+        return Needs(None if certificate is None else certificate.root, (self.engine.newest_notarization.root,), (), self.engine.view)
+
     def is_left_to_ranges(self, height: int) -> bool:
         if is_far(height, self.tree.head.info.height):
-            return True
+            may_be_final = self.pending_finalization is not None or bool(self.sync.ranges)
+            return not self._walk.is_due(self.position(), self.context.now.monotonic_ms, may_be_final=may_be_final)
         return self.context.has_slow_links and self.sync.is_downloading(self.context.now.monotonic_ms) and height <= self.position().proven
 
     def abandon_ranges(self, path: list[BlockEntry[Outcome]]) -> None:

@@ -95,9 +95,10 @@ def _on_blocks(chain: Chain[Any], sent: PendingRequest, response: Blocks) -> boo
 
 def _queue(chain: Chain[Any], sender: Peer, blocks: list[Fetched], certificate: Certificate) -> None:
     """Store verified blocks, and queue them for execution as one range."""
+    is_next = chain.sync.ranges.front(chain.tree.head.info.height) is None
     for info, data, peer in blocks:
-        if info.height > chain.tree.head.info.height and not chain.tree.insert(BlockEntry(info, data, certified=True, peer=peer)):
-            chain.context.observe("limit_hits", limit="blocks_held_max")
+        entry: BlockEntry[Any] = BlockEntry(info, data, certified=True, peer=peer)
+        if info.height > chain.tree.head.info.height and not chain.blocks.room.add(entry, is_urgent=is_next):
             chain.sync.sources.on_failure(sender, chain.context.now.monotonic_ms)
             chain.sync.ranges.is_closed = True
             return

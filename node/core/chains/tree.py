@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum
 from typing import Generic, TypeVar
@@ -12,9 +12,9 @@ from primitives.types import View
 from primitives.votes import Certificate
 
 BLOCKS_HELD_MAX = 512
-"""Maximum number of unfinalized blocks stored per chain."""
+"""Maximum number of unfinalized blocks per chain whose bodies are in memory. `node.core.chains.room` enforces it."""
 BLOCK_BYTES_HELD_MAX = 96 * 1024 * 1024
-"""Maximum total encoded size, in bytes, of the unfinalized blocks stored per chain."""
+"""Maximum total encoded size, in bytes, of those bodies."""
 
 Outcome = TypeVar("Outcome")
 
@@ -35,7 +35,8 @@ class BlockEntry(Generic[Outcome]):
     """A stored block with its validation status. `outcome` is its execution result once the status is VALID."""
 
     info: BlockInfo
-    data: bytes
+    body: bytes | Callable[[], bytes]
+    """The encoded block, or the function that reads it from disk once it is unloaded."""
     status: Status = Status.UNCHECKED
     outcome: Outcome | None = None
     since_ms: int = 0
@@ -46,10 +47,26 @@ class BlockEntry(Generic[Outcome]):
     """Peer that delivered the body, or None if it was built or loaded locally."""
     executions_lost: int = 0
     """Number of times that the executor process crashed while executing this block."""
+    is_abandoned: bool = False
+    """True if the status is INVALID only because of those crashes."""
     is_notarized: bool = False
     """True if a quorum has voted for this block or a descendant. The node then does not wait for receipts to compare it with."""
     is_body_checked: bool = False
     """True once the body is known to match the header. Until then, an error may come from a forged body rather than an invalid block."""
+    is_on_disk: bool = False
+    """True once the body is written to the node's store. It stays there until the chain is final at its height."""
+
+    @property
+    def data(self) -> bytes:
+        """The encoded block."""
+        return self.body() if callable(self.body) else self.body
+
+    def retry_if_abandoned(self) -> None:
+        """Let a block be executed again, if only crashes of the executor have made it invalid."""
+        if self.is_abandoned:
+            self.is_abandoned = False
+            self.executions_lost = 0
+            self.status = Status.UNCHECKED
 
     @property
     def executed(self) -> Outcome:
@@ -79,13 +96,15 @@ class BlockTree(Generic[Outcome]):
     def __init__(self, head: BlockEntry[Outcome]) -> None:
         self.head = head
         self._blocks: dict[bytes, BlockEntry[Outcome]] = {}
+        self._loaded: dict[bytes, int] = {}
+        """The size of each body that is in memory, in order of arrival."""
         self._bytes = 0
 
     def get(self, root: bytes) -> BlockEntry[Outcome] | None:
         return self.head if root == self.head.info.root else self._blocks.get(root)
 
     def insert(self, entry: BlockEntry[Outcome]) -> bool:
-        """Add a block. Return False if it is not above the head, or if the tree is full and no block can be evicted.
+        """Add a block, even to a full tree. Return False if it is not above the head.
 
         If the block is already stored, the stored entry stays. It becomes certified if `entry` is, which protects it from eviction.
         """
@@ -95,32 +114,37 @@ class BlockTree(Generic[Outcome]):
             return True
         if entry.info.height <= self.head.info.height:
             return False
-        if not self._make_room(len(entry.data)):
-            return False
         self._blocks[root] = entry
-        self._bytes += len(entry.data)
+        self._loaded[root] = len(entry.data)
+        self._bytes += self._loaded[root]
         return True
 
-    def _make_room(self, size: int) -> bool:
-        """Evict invalid blocks, then unexecuted ones, until `size` more bytes fit. Return whether they fit.
+    @property
+    def is_overfull(self) -> bool:
+        """True if the bodies in memory exceed a limit."""
+        return len(self._loaded) > BLOCKS_HELD_MAX or self._bytes > BLOCK_BYTES_HELD_MAX
 
-        Finalization removes only blocks up to the final height. Without eviction, a bogus block with a huge height would stay forever.
-        """
-        for status in (Status.INVALID, Status.UNCHECKED, Status.QUEUED):
-            for root, entry in list(self._blocks.items()):
-                if self._has_room(size):
-                    return True
-                if entry.status is status and not entry.certified:
-                    self.drop(root)
-        return self._has_room(size)
+    @property
+    def has_unloaded(self) -> bool:
+        """True if the body of some block is only on disk."""
+        return len(self._loaded) < len(self._blocks)
 
-    def _has_room(self, size: int) -> bool:
-        return len(self._blocks) < BLOCKS_HELD_MAX and self._bytes + size <= BLOCK_BYTES_HELD_MAX
+    def is_long(self, root: bytes) -> bool:
+        """Return whether the branch that ends at a stored block fills the tree by its length alone."""
+        return root in self._blocks and self._blocks[root].info.height - self.head.info.height >= BLOCKS_HELD_MAX
+
+    def loaded(self) -> list[BlockEntry[Outcome]]:
+        """Return the blocks whose bodies are in memory, in order of arrival."""
+        return [self._blocks[root] for root in self._loaded]
+
+    def unload(self, entry: BlockEntry[Outcome], read: Callable[[], bytes]) -> None:
+        """Replace a block's body by the function that reads it."""
+        entry.body = read
+        self._bytes -= self._loaded.pop(entry.info.root)
 
     def drop(self, root: bytes) -> None:
-        entry = self._blocks.pop(root, None)
-        if entry is not None:
-            self._bytes -= len(entry.data)
+        self._blocks.pop(root, None)
+        self._bytes -= self._loaded.pop(root, 0)
 
     def path(self, root: bytes) -> tuple[list[BlockEntry[Outcome]], bytes | None]:
         """Return the unfinalized blocks that lead to block `root`, oldest first, and the root of a missing block, if any.
@@ -139,10 +163,10 @@ class BlockTree(Generic[Outcome]):
     def advance(self, head: BlockEntry[Outcome]) -> list[BlockEntry[Outcome]]:
         """Make a stored block the final head. Remove and return all blocks at or below its height, whether finalized or orphaned."""
         self.head = head
+        head.body = head.data  # The record of an unloaded body is about to be deleted.
         removed = [entry for entry in self._blocks.values() if entry.info.height <= head.info.height]
         for entry in removed:
-            del self._blocks[entry.info.root]
-            self._bytes -= len(entry.data)
+            self.drop(entry.info.root)
         return removed
 
     def restart(self, head: BlockEntry[Outcome]) -> None:
@@ -150,6 +174,7 @@ class BlockTree(Generic[Outcome]):
         self.head = head
         self._bytes = 0
         self._blocks.clear()
+        self._loaded.clear()
 
     def __iter__(self) -> Iterator[BlockEntry[Outcome]]:
         return iter(list(self._blocks.values()))

@@ -254,7 +254,7 @@ class SyncPlanner:
         for peer, height in claims.items():
             if height <= at.final and at.proven <= reached and not self.search.is_running:
                 self.sources.forgive(peer)
-        self.requests.follow(reached + 1, at.last, now_ms)
+        self.requests.follow(reached + 1, at.last, now_ms, at.proven)
         return reached + 1
 
     def _is_busy(self) -> bool:

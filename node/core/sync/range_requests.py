@@ -7,6 +7,7 @@ A chain that catches up and a backfill both fetch their ranges here. They differ
 
 from __future__ import annotations
 
+import heapq
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -15,7 +16,7 @@ from node.core.sync.fetch import Fetcher, PendingRequest
 from node.core.sync.needs import GapRangeNeed, RangeNeed
 from node.core.sync.patience import TIMEOUT_MS, Patience
 from node.core.sync.ranges import RangeVerifier, verify_response
-from node.core.sync.runs import RUN_BLOCKS_MAX, Fetched, Run, size_bytes
+from node.core.sync.runs import Fetched, Run, size_bytes
 from p2p.messages import BLOCKS_PER_RESPONSE_MAX, Blocks, BlocksByRange, BlocksByRoot
 from primitives.votes import Certificate
 
@@ -23,6 +24,10 @@ RANGE_MS = TIMEOUT_MS // 2
 """Duration that a range aims at on slow links. Peers of release 0.6.0 cut a response off after 10 s."""
 RANGE_BYTES_MIN = 128 * 1024
 """A range of this size does not shrink. If it is late, it has waited behind other data."""
+SCAN_BLOCKS_MAX = 512
+"""A scan looks this far for a finalization, or as far as the chain is known to be final."""
+PROMISING_BLOCKS_MAX = 4_096
+"""A scan that has looked this far no longer delays a skip. Such a run arises from over a day without finality."""
 TURN_REQUESTS_MAX = 24
 """Number of empty responses after which a scan pauses like a failed request. This keeps it below the peer's rate limit."""
 SCAN_FAILURES_MAX = 3
@@ -41,8 +46,8 @@ class _Scan:
     """True if the next request is the ordinary range again, because the peer may have refused it only for a while."""
 
 
-class CompleteRun(NamedTuple):
-    """Verified blocks that leave no gap before them, and the finalization of the last one."""
+class FinalBlocks(NamedTuple):
+    """Verified blocks, and the finalization of the last one. There is a gap before them only if their run is too large for a scan."""
 
     blocks: list[Fetched]
     certificate: Certificate
@@ -54,7 +59,7 @@ class Delivery:
 
     blocks: list[Fetched]
     """The blocks of this response alone, by which its peer is rated."""
-    run: CompleteRun | None
+    run: FinalBlocks | None
     """The blocks to execute, or None while a scan still lacks some."""
     has_grown: bool = False
     """True if a scan now holds more blocks than ever before."""
@@ -72,6 +77,7 @@ class RangeRequests:
         """Number of blocks in the next range."""
         self.run = Run(0)
         self._last = 0
+        self._proven = 0
         self._first_ms = 0
         """Time since which the run's first block is the next one needed."""
         self._was_cut = False
@@ -80,9 +86,13 @@ class RangeRequests:
         self._scanned: set[Peer] = set()
         """The peers whose scan has led nowhere since their last delivery."""
 
-    def follow(self, first: int, last: int | None, now_ms: int) -> None:
-        """Note the height of the next block needed, and that of the committee's last block if it is known."""
-        self._last = min(first + RUN_BLOCKS_MAX - 1, first + RUN_BLOCKS_MAX if last is None else last)
+    def follow(self, first: int, last: int | None, now_ms: int, proven: int = 0) -> None:
+        """Note the heights of the next block needed, of the committee's last block if it is known, and of a block that is final."""
+        self._proven = max(self._proven, proven)
+        # One peer's claim could keep a scan busy for ever.
+        agreed = heapq.nlargest(2, self._fetcher.heights(self._chain).values())[1:]
+        farthest = max(first + SCAN_BLOCKS_MAX - 1, self._proven, *agreed)
+        self._last = farthest if last is None else min(farthest, last)
         if first != self.run.first:
             self.restart(first)
             self._first_ms = now_ms
@@ -145,8 +155,9 @@ class RangeRequests:
 
     @property
     def is_promising(self) -> bool:
-        """True while some peer's first scan is running."""
-        return any(peer not in self._scanned for peer in self._scans)
+        """True while some peer's first scan is running, unless it has searched very far without a result."""
+        first_scans = [scan for peer, scan in self._scans.items() if peer not in self._scanned]
+        return any(self.run.blocks or scan.height < self.run.first + PROMISING_BLOCKS_MAX for scan in first_scans)
 
     def has_turn(self, peer: Peer) -> bool:
         """Return whether a peer's scan goes on before other peers are asked."""
@@ -167,7 +178,7 @@ class RangeRequests:
         blocks = [Fetched(info, data, sent.peer) for info, data in zip(infos, response.blocks, strict=True)]
         self.on_delivery(sent, len(blocks), size_bytes(blocks), now_ms, is_slow=is_slow)
         if not sent.need.is_scan:
-            return Delivery(blocks, CompleteRun(blocks, response.finalization[0]))
+            return Delivery(blocks, FinalBlocks(blocks, response.finalization[0]))
         return self._extend_run(sent, blocks, response.finalization[0] if isinstance(sent.request, BlocksByRange) else None)
 
     def on_delivery(self, sent: PendingRequest, blocks: int, size_bytes: int, now_ms: int, *, is_slow: bool) -> None:
@@ -184,17 +195,20 @@ class RangeRequests:
             scan.failures = 0
 
     def _extend_run(self, sent: PendingRequest, blocks: list[Fetched], certificate: Certificate | None) -> Delivery:
-        """Add the verified blocks that a scan has found, unless they come too late. End the scan if they make the run too large."""
+        """Add the verified blocks that a scan has found, unless they come too late. End the scan if they fill the run."""
         run = self.run
         most_blocks = run.most_blocks
-        if self.is_current(sent) and not run.add(blocks, certificate):
-            self.end_scan(sent.peer)
-            return Delivery(blocks, None, effects=(Observe("limit_hits", {"limit": "run_size_max"}),))
+        if self.is_current(sent):
+            run.add(blocks, certificate)
         has_grown = run.most_blocks > most_blocks
-        if not run.is_complete:
+        if not run.is_complete and not run.is_full:
             return Delivery(blocks, None, has_grown)
+        effects: tuple[Effect, ...] = ()
+        if not run.is_complete:
+            self.end_scan(sent.peer)
+            effects = (Observe("limit_hits", {"limit": "run_size_max"}),)
         assert run.certificate is not None, "a run starts from its finalization"
-        return Delivery(blocks, CompleteRun(run.take(), run.certificate), has_grown)
+        return Delivery(blocks, FinalBlocks(run.take(), run.certificate), has_grown, effects)
 
     def on_empty(self, sent: PendingRequest, now_ms: int) -> bool:
         """Handle a request without a response. Return True if it may only have lacked a finalization, so that its peer is asked again."""

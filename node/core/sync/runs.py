@@ -10,10 +10,10 @@ from consensus.simplex.events import BlockInfo
 from node.core.effects import Peer
 from primitives.votes import Certificate
 
-RUN_BLOCKS_MAX = 512
-"""Maximum number of blocks in a run. A node holds a run in its `BlockTree` until it is final, so no longer one can arise."""
+RUN_BLOCKS_MAX = 65_536
+"""Maximum number of blocks that a scan collects in memory. A chain fetches the rest of a longer run into its tree."""
 RUN_BYTES_MAX = 96 * 1024 * 1024
-"""Maximum size of a run, which is also that of a `BlockTree`."""
+"""Maximum size of those blocks."""
 
 
 class Fetched(NamedTuple):
@@ -36,6 +36,7 @@ class Run:
         self.first = first
         self.blocks: deque[Fetched] = deque()
         self.certificate: Certificate | None = None
+        self._bytes = 0
         self.most_blocks = 0
         """The most blocks held so far. Only a larger number is progress, because a peer can make the run start again."""
 
@@ -47,16 +48,18 @@ class Run:
         """Remove and return the blocks."""
         blocks = list(self.blocks)
         self.blocks.clear()
+        self._bytes = 0
         return blocks
 
-    def add(self, blocks: Sequence[Fetched], certificate: Certificate | None) -> bool:
-        """Add the verified parent of the oldest block, or start again from a nearer `certificate`. Return False if the run is too large."""
+    @property
+    def is_full(self) -> bool:
+        return len(self.blocks) >= RUN_BLOCKS_MAX or self._bytes >= RUN_BYTES_MAX
+
+    def add(self, blocks: Sequence[Fetched], certificate: Certificate | None) -> None:
+        """Add the verified parent of the oldest block, or start again from a nearer `certificate`."""
         if certificate is not None:
-            self.blocks.clear()
+            self.take()
             self.certificate = certificate
         self.blocks.extendleft(reversed(blocks))
-        is_long = max(len(self.blocks), self.blocks[-1].info.height - self.first + 1) > RUN_BLOCKS_MAX
-        if is_long or size_bytes(self.blocks) > RUN_BYTES_MAX:
-            self.blocks.clear()
+        self._bytes += size_bytes(blocks)
         self.most_blocks = max(self.most_blocks, len(self.blocks))
-        return bool(self.blocks)

@@ -86,6 +86,9 @@ def _sizes(chain: Chain[object]) -> list[tuple[str, int, int]]:
     state = chain.engine._state
     members = len(state.committee.members)
     views = limits.VIEWS_AHEAD_MAX + limits.VOTE_VIEWS_BEHIND_MAX + 2
+    bodies = [entry.body for entry in chain.tree if isinstance(entry.body, bytes)]
+    book = state.certificates
+    older = [view for views in (book.notarized, book.nullified) for view in views if view < book.newest and view != book.final]
     return [
         ("votes", len(state.votes), members * (2 * limits.ROOTS_PER_VOTER_MAX + 1) * views),
         ("views with votes", len(state.votes._votes), views),
@@ -94,10 +97,11 @@ def _sizes(chain: Chain[object]) -> list[tuple[str, int, int]]:
         ("wakes", len(state.woken), limits.VIEWS_AHEAD_MAX + 2),
         ("answered peers", len(state._responded), limits.RESPONDED_PEERS_MAX),
         ("requests remembered", len(state._requested), limits.RECENT_REQUESTS_MAX),
-        ("certificates", len(state.certificates.notarized) + len(state.certificates.nullified), limits.CERTIFIED_VIEWS_MAX),
+        ("certificates", len(older), limits.CERTIFIED_VIEWS_MAX),
         ("open checks", len(chain.blocks._checks), blocks.CHECKS_WAITING_MAX),
         ("wanted blocks", len(chain.blocks._required), blocks.REQUIRED_BLOCKS_MAX),
-        ("blocks", len(chain.tree._blocks), tree.BLOCKS_HELD_MAX),
+        ("blocks", len(bodies), tree.BLOCKS_HELD_MAX),
+        ("bytes of blocks", sum(map(len, bodies)), tree.BLOCK_BYTES_HELD_MAX),
         ("early messages", len(chain.instances._early), instances.EARLY_MESSAGES_MAX),
         ("ranges", len(chain.sync.ranges), ranges.RANGES_HELD_MAX),
     ]

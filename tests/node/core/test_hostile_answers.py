@@ -114,8 +114,15 @@ def have_executed(chain, root):
     chain.dispatch()
 
 
+def propose(chain, root):
+    """Let the engine ask for a verdict on a stored block, and dispatch it."""
+    chain.blocks.start_check(simplex.Check(root, b"", 1, chain.engine.newest_notarization, 0, is_reproposal=False, peer=None))
+    chain.drain()
+    chain.dispatch()
+
+
 def lose_executors(core, root, times):
-    have_executed(core.shards[0], root)
+    propose(core.shards[0], root)
     for _ in range(times):
         assert core.shards[0].tree.get(root).status is Status.EXECUTING
         core.handle(BlockExecuted(0, root, None), Now(1_001, 1_000_001))
@@ -165,8 +172,30 @@ def test_block_that_repeatedly_crashes_executors_is_marked_invalid(core):
     assert held.status is Status.INVALID
     assert BlockReason.NOT_EXECUTABLE.fault is Fault.UNKNOWN
     core.context.effects.clear()
-    have_executed(core.shards[0], root)
+    propose(core.shards[0], root)
     assert not [effect for effect in core.context.effects if isinstance(effect, Execute)]
+
+
+def test_notarized_block_is_retried_after_any_number_of_executor_crashes(core):
+    root, data = block_of(core)
+    held = BlockEntry(core.shards[0].decode(data), data)
+    assert core.shards[0].tree.insert(held)
+    lose_executors(core, root, EXECUTIONS_LOST_MAX)
+    have_executed(core.shards[0], root)
+    lose_executors(core, root, 2 * EXECUTIONS_LOST_MAX)
+    assert held.status is Status.EXECUTING
+
+
+def test_child_of_an_abandoned_block_is_not_marked_invalid(core):
+    root, data = block_of(core)
+    chain = core.shards[0]
+    held = BlockEntry(chain.decode(data), data)
+    child = BlockEntry(dataclasses.replace(held.info, root=b"c" * 32, parent=root, height=2), b"")
+    assert chain.tree.insert(held)
+    lose_executors(core, root, EXECUTIONS_LOST_MAX)
+    assert chain.tree.insert(child)
+    chain.blocks.advance(child.info.root)
+    assert (held.status, child.status) == (Status.QUEUED, Status.UNCHECKED)
 
 
 def test_finalized_block_is_retried_after_any_number_of_executor_crashes(core):

@@ -2,9 +2,8 @@
 
 import pytest
 
-from node.core.chains.tree import BLOCK_BYTES_HELD_MAX, BLOCKS_HELD_MAX
 from node.core.records import beacon_block_key, certificate_key
-from node.core.sync.runs import RUN_BLOCKS_MAX, RUN_BYTES_MAX
+from node.core.sync.range_requests import SCAN_BLOCKS_MAX
 from p2p.messages import Blocks, BlocksByRoot
 from primitives.parameters import Parameters
 from shardnet.simulator.world import World
@@ -14,11 +13,7 @@ from tests.simulation.test_recovery import BEACON, SHARD, height, run, started
 pytestmark = pytest.mark.long
 
 
-def test_every_run_that_a_validator_can_hold_can_be_fetched():
-    assert (RUN_BLOCKS_MAX, RUN_BYTES_MAX) == (BLOCKS_HELD_MAX, BLOCK_BYTES_HELD_MAX)
-
-
-@pytest.mark.parametrize("blocks", [70, pytest.param(RUN_BLOCKS_MAX, marks=pytest.mark.release)])
+@pytest.mark.parametrize("blocks", [70, pytest.param(SCAN_BLOCKS_MAX + 100, marks=pytest.mark.release)])
 def test_beacon_run_longer_than_a_range(blocks):
     world, joiner = left_behind(blocks + 30, peers=2)
     forget_finalizations(world, BEACON, range(10, 9 + blocks))
@@ -49,14 +44,14 @@ def test_shard_run_larger_than_a_response(monkeypatch):
     assert replays(world, joiner, SHARD, first + 30, 100)
 
 
-def test_second_scan_finds_the_nearest_finalization_if_the_first_leads_too_far(monkeypatch):
-    world, joiner = left_behind(110, peers=1)
+@pytest.mark.parametrize("peers", [1, pytest.param(2, marks=pytest.mark.release)])
+def test_run_that_exceeds_the_scan_and_the_memory_is_replayed(monkeypatch, peers):
+    world, joiner = left_behind(110, peers=peers)
     forget_finalizations(world, BEACON, range(10, 76))
-    blocks = world.nodes[0].store.scan(beacon_block_key(BEACON, 0)[:-8])
-    monkeypatch.setattr("node.core.sync.runs.RUN_BYTES_MAX", sum(len(blocks[beacon_block_key(BEACON, each)]) for each in range(10, 77)))
-    world.start(joiner)
-    assert run(world, 100, lambda: joiner.core.beacon.sync.must_skip), "the first scan fails"
-    assert run(world, 100, lambda: height(joiner, BEACON) > 100)
+    monkeypatch.setattr("node.core.sync.range_requests.SCAN_BLOCKS_MAX", 8)
+    monkeypatch.setattr("node.core.sync.runs.RUN_BLOCKS_MAX", 8)
+    monkeypatch.setattr("node.core.chains.tree.BLOCKS_HELD_MAX", 8)
+    assert replays(world, joiner, BEACON, 100, 100)
 
 
 def test_peer_that_sends_another_block_than_the_parent_is_penalized(monkeypatch):

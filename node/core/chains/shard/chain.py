@@ -202,7 +202,7 @@ class ShardChain(Chain[ShardOutcome]):
         self.builder.expire(self.instance.epoch, self.engine.view)
         self.proposer.seal_early()
         now_ms = self.context.now.monotonic_ms
-        work = self._scheduler.next(self.builder.pending_block, now_ms, needed, lambda root: self.tree.get(root) is not None)
+        work = self._scheduler.next(self.builder.pending_block, now_ms, needed, self._is_queued)
         if work is None:
             return
         if isinstance(work, Execute):
@@ -211,6 +211,10 @@ class ShardChain(Chain[ShardOutcome]):
             entry.status = Status.EXECUTING
             work = replace(work, senders=self.builder.senders.take())
         self.context.emit(work)
+
+    def _is_queued(self, root: bytes) -> bool:
+        entry = self.tree.get(root)
+        return entry is not None and entry.status is Status.QUEUED
 
     def on_final(self, path: list[BlockEntry[ShardOutcome]]) -> None:
         for entry in path:

@@ -94,7 +94,7 @@ class ShardProposer:
         """Seal a large block once only the time for that is left. It then waits until the engine requests it."""
         lead_ms = self._builder.take_lead_ms()
         pending = self._builder.pending_block
-        if lead_ms is not None and pending is not None and (parent := self._chain.tree.get(pending.parent)) is not None:
+        if lead_ms is not None and pending is not None and (parent := self._executed(pending.parent)) is not None:
             self._seal(parent, pending.context.view, pending.context.proposer, self._context.now.wall_ms + lead_ms).is_early = True
 
     def _build_context(self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int) -> BuildContext:
@@ -143,7 +143,7 @@ class ShardProposer:
         if filled is not None:
             self._builder.drop_rejected(self._pool_fork.review(filled))
         pending = self._builder.pending_for(parent_root, self._chain.instance.epoch, view)
-        parent = self._chain.tree.get(parent_root)
+        parent = self._executed(parent_root)
         if pending is None or parent is None:
             return
         if filled is not None:
@@ -207,6 +207,11 @@ class ShardProposer:
         if self._chain.inbound.is_deliverable(parent.executed.summary, self._chain.newest_reference()):
             return True
         return self._chain.pool.has_executable(base_fee) and self._builder.has_pending(self._above_head(parent), besides)
+
+    def _executed(self, root: bytes) -> BlockEntry[ShardOutcome] | None:
+        """Return an executed block, or None if a full tree has evicted it or its outcome."""
+        entry = self._chain.tree.get(root)
+        return None if entry is None or entry.outcome is None else entry
 
     def _above_head(self, block: BlockEntry[ShardOutcome]) -> list[BlockResult]:
         return [entry.outcome.result for entry in self._chain.tree.path(block.info.root)[0] if entry.outcome is not None]

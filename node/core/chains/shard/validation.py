@@ -131,7 +131,8 @@ class ShardValidation:
             return
         if result is None:
             entry.executions_lost += 1
-            if entry.executions_lost >= EXECUTIONS_LOST_MAX and not entry.certified:
+            if entry.executions_lost >= EXECUTIONS_LOST_MAX and not entry.certified and not entry.is_notarized:
+                entry.is_abandoned = True
                 self._chain.context.observe("limit_hits", limit="executions_lost_max")
                 self._chain.blocks.set_outcome(
                     entry, InvalidBlock(BlockReason.NOT_EXECUTABLE, f"the executor crashed {entry.executions_lost} times on this block")
