@@ -29,6 +29,8 @@ class CertificateBook:
         """Highest view that has a notarization or a finalization."""
         self.final = 0
         """Highest view with a finalization certificate, or 0 if there is none. This node may not have the finalized block yet."""
+        self._evicted = 0
+        """Highest view whose certificates the full store has evicted."""
         self._first_seen_ms: dict[Root, int] = {}
 
     def start(self, now_ms: int) -> None:
@@ -41,6 +43,10 @@ class CertificateBook:
             return view in self.nullified
         held = self.notarized.get(view)
         return held is not None and (kind == VoteKind.NOTARIZE or held.kind in (VoteKind.FINALIZE, VoteKind.BASE))
+
+    def is_evicted(self, view: int, kind: int) -> bool:
+        """Return whether a certificate is too old for the full store. It must not count as new, or nodes would relay it without end."""
+        return kind != VoteKind.FINALIZE and 0 < view <= self._evicted
 
     def add(self, certificate: Certificate, now_ms: int) -> None:
         view = certificate.view
@@ -91,9 +97,16 @@ class CertificateBook:
         self._first_seen_ms = {root: held for root, held in self._first_seen_ms.items() if root in roots}
 
     def overflow(self) -> Iterator[Certificate]:
-        """Evict and yield the oldest certificates while the store is too full. Keep the newest notarization and finalization."""
+        """Evict and yield the oldest certificates while the store is too full.
+
+        Keep the newest finalization, the newest notarization, and the nullifications since. No block can be proposed without those.
+        """
         while len(self.notarized) + len(self.nullified) > CERTIFIED_VIEWS_MAX:
-            oldest = min(v for book in (self.notarized, self.nullified) for v in book if v not in (self.final, self.newest))
+            views = (v for book in (self.notarized, self.nullified) for v in book if v < self.newest and v != self.final)
+            oldest = min(views, default=None)
+            if oldest is None:
+                return
+            self._evicted = max(self._evicted, oldest)
             for book in (self.notarized, self.nullified):
                 if oldest in book:
                     yield book.pop(oldest)

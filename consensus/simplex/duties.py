@@ -43,7 +43,7 @@ def act(state: State, turn: Turn) -> None:
     else:
         moments = [] if schedule is None else _timers(state, turn, schedule, leads, sees_work)
         moments += _resend(state, turn, schedule)
-    state.deadline_ms = min([moment for moment in moments if moment > turn.now_ms], default=None)
+    state.deadline_ms = min([moment for moment in (*moments, state.next_page_ms) if moment > turn.now_ms], default=None)
 
 
 def _plan(state: State, turn: Turn, known: Certificate, block: BlockInfo | None, leads: bool) -> tuple[Schedule | None, bool]:

@@ -107,6 +107,8 @@ def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificat
         return False
     if certificate.kind in _OUTCOMES and certificate.view >= 1 and state.certificates.has(certificate.view, certificate.kind):
         return True
+    if certificate.kind in _OUTCOMES and state.certificates.is_evicted(certificate.view, certificate.kind):
+        return False
     if certificate.kind in _OUTCOMES and certificate.view < state.first_view:
         # This node reverted that view. Peers that followed it still have the certificate, and are not at fault.
         turn.reject(peer, ConsensusReason.STALE_VIEW)

@@ -14,7 +14,7 @@ PARENTS_PER_PROPOSAL_MAX = 4
 PROPOSAL_BYTES_HELD_MAX = 16 * 1024 * 1024
 """Maximum total size in bytes of the blocks in pending proposals. Further proposals are stored without the block, to be fetched later."""
 CERTIFIED_VIEWS_MAX = 65_536
-"""Maximum number of certificates that a consensus engine stores. If they pile up because nothing is finalized, the oldest are evicted."""
+"""Maximum number of certificates that a consensus engine stores. Beyond it, those before the newest notarized block are evicted."""
 RESEND_VIEWS_MAX = 64
 """Maximum number of recent views whose votes a node retransmits."""
 RESPONDED_PEERS_MAX = 1024
@@ -22,6 +22,8 @@ RESPONDED_PEERS_MAX = 1024
 REPORTED_MAX = 4096
 """Maximum number of double votes remembered, as (view, validator), so that each is reported only once."""
 CERTIFICATES_PER_RESPONSE_MAX = 256
+VIEWS_PER_REQUEST_MAX = (CERTIFICATES_PER_RESPONSE_MAX - 1) // 2
+"""Number of views whose certificates always fit a response. A view can have two, and the peer adds its newest finalization."""
 RECENT_REQUESTS_MAX = 1024
 """Maximum number of recent requests for blocks or certificates that are remembered, so that they are not repeated too soon."""
 RECENT_VOTE_VIEWS = 3

@@ -10,7 +10,7 @@ from consensus.signatures import SignatureScheme, VerifiedCache
 from consensus.simplex import pacing
 from consensus.simplex.certificates import CertificateBook
 from consensus.simplex.events import BlockInfo, ChainView, FetchBlock, FetchCertificates, Peer, SendTo
-from consensus.simplex.limits import RECENT_REQUESTS_MAX, RESPONDED_PEERS_MAX, VOTE_VIEWS_BEHIND_MAX
+from consensus.simplex.limits import RECENT_REQUESTS_MAX, RESPONDED_PEERS_MAX, VIEWS_PER_REQUEST_MAX, VOTE_VIEWS_BEHIND_MAX
 from consensus.simplex.proposals import ProposalBook
 from consensus.simplex.turn import Turn
 from consensus.simplex.votebook import VoteBook
@@ -84,6 +84,8 @@ class State:
         self.uncounted: deque[tuple[int, int, Root]] = deque()
         """Queue of (view, vote kind, block root) that received a new vote and must be checked for a quorum."""
         self.deadline_ms: int | None = None
+        self.next_page_ms = 0
+        """Time at which to request more of a long series of certificates. The view's own timers are far apart after so many failures."""
         self._responded: OrderedDict[Peer, int] = OrderedDict()
         self._requested: OrderedDict[object, int] = OrderedDict()
         self._leader: tuple[int, Member] | None = None
@@ -131,7 +133,14 @@ class State:
             turn.add(FetchBlock(Root(root)))
 
     def fetch_certificates(self, turn: Turn, first: int, last: int) -> None:
-        """Request the certificates of views `first` to `last` from peers, unless they were requested recently."""
+        """Request the certificates of views `first` to `last` from peers, unless they were requested recently.
+
+        If they may not fit a response, request the newest missing ones. Every response would otherwise repeat the same oldest ones.
+        """
+        if last - first >= VIEWS_PER_REQUEST_MAX:
+            last = self.certificates.missing_nullification(first - 1, last + 1) or last
+            first = max(first, last - VIEWS_PER_REQUEST_MAX + 1)
+            self.next_page_ms = turn.now_ms + pacing.RESEND_DELTAS * self.parameters.delta_ms
         if first <= last and self._may_request(turn, (first, last)):
             turn.add(FetchCertificates(View(first), View(last)))
 
