@@ -24,6 +24,10 @@ from shardnet.simulator.congestion.script import run_congested
 from shardnet.simulator.drawn import draw, draw_nodes, run_drawn
 from shardnet.simulator.faults import FAULTS
 from shardnet.simulator.links.script import run_slow_links
+from shardnet.simulator.low_limits.script import run_low_limits
+
+KINDS = {"congested": run_congested, "slow-links": run_slow_links, "low-limits": run_low_limits}
+"""The kinds of seeds that draw their whole network, by the name of their option."""
 
 
 def commit() -> str:
@@ -42,16 +46,11 @@ class Result(NamedTuple):
     events: tuple[str, ...] = ()
 
 
-def one(seed: int, nodes: int | None, shards: int, views: int, faults: str, congested: bool = False, slow_links: bool = False) -> Result:
-    """Simulate one seed, and return its result. An exception counts as a violation."""
+def one(seed: int, nodes: int | None, shards: int, views: int, faults: str, kind: str = "") -> Result:
+    """Simulate one seed, ordinary or of one of `KINDS`, and return its result. An exception counts as a violation."""
     started = time.process_time()
     try:
-        if congested:
-            report = run_congested(seed, faults)
-        elif slow_links:
-            report = run_slow_links(seed, faults)
-        else:
-            report = run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults)
+        report = KINDS[kind](seed, faults) if kind else run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults)
     except Exception as error:
         notes = [str(note) for note in getattr(error, "__notes__", ())]
         return Result(seed, "", [f"{type(error).__name__}: {error}", *notes], time.process_time() - started)
@@ -127,6 +126,7 @@ def _results(seeds: list[int], jobs: int, work: partial[Result]) -> Iterator[Res
 @click.option("--pruning", is_flag=True, help="Only the seeds whose networks prune.")
 @click.option("--congested", is_flag=True, help="Send more messages than blocks can hold. Each seed draws its nodes and shards.")
 @click.option("--slow-links", is_flag=True, help="Send large transactions over links from 1 Mbit/s. Each seed draws its nodes and shards.")
+@click.option("--low-limits", is_flag=True, help="Fill tiny stores and queues with long faults. Each seed draws its nodes and shards.")
 def main(
     seeds: int,
     nodes: int | None,
@@ -138,11 +138,13 @@ def main(
     pruning: bool,
     congested: bool,
     slow_links: bool,
+    low_limits: bool,
 ) -> None:
     """Simulate a random network for each seed from 1 to SEEDS, and print one hash of all results."""
-    if congested and slow_links:
-        raise click.UsageError("--congested conflicts with --slow-links: leave one out")
-    kind = "congested" if congested else "slow-links" if slow_links else ""
+    kinds = [name for name, is_given in zip(KINDS, (congested, slow_links, low_limits), strict=True) if is_given]
+    if len(kinds) > 1:
+        raise click.UsageError(f"--{kinds[0]} conflicts with --{kinds[1]}: leave one out")
+    kind = kinds[0] if kinds else ""
     for name in ("nodes", "shards", "views") if kind else ():
         if click.get_current_context().get_parameter_source(name) is not ParameterSource.DEFAULT:
             raise click.UsageError(f"--{name} conflicts with --{kind}, which draws the network from the seed: leave one out")
@@ -157,7 +159,7 @@ def main(
     left = [seed for seed in left if not pruning or draw(seed, nodes or draw_nodes(seed)).prunes]
     click.echo(f"{len(left)} of {seeds} seeds to go", err=True)
     failed = 0
-    work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults, congested=congested, slow_links=slow_links)
+    work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults, kind=kind)
     for seed, digest, violations, seconds, events in _results(left, jobs or os.cpu_count() or 1, work):
         if violations:
             failed += 1

@@ -330,6 +330,13 @@ class World:
         else:
             self.greetings.on_start(node)
 
+    def join(self, shards: Collection[int]) -> SimulatedNode:
+        """Add an observer that hosts `shards`, start it, and return it."""
+        self.machines[len(self.nodes)] = Machine()
+        self.nodes.append(SimulatedNode(self, len(self.nodes), shards, is_validator=False))
+        self.start(self.nodes[-1])
+        return self.nodes[-1]
+
     def _connect(self, node: SimulatedNode) -> None:
         for other in self.nodes:
             if other is not node and other.is_alive and self.network.are_connected(node.index, other.index):

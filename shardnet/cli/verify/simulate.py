@@ -43,6 +43,7 @@ from shardnet.cli.verify.traffic.options import GENERATED, SIMULATED_SHARDS_MAX,
 @click.option("--drawn", is_flag=True, help="Choose personas, committees, epochs and stand-ins by the seed, as make seeds does.")
 @click.option("--congested", is_flag=True, help="Send more messages than blocks can hold, in a network that the seed chooses.")
 @click.option("--slow-links", is_flag=True, help="Send large transactions over links from 1 Mbit/s, in a network that the seed chooses.")
+@click.option("--low-limits", is_flag=True, help="Fill tiny stores and queues with long faults, in a network that the seed chooses.")
 @click.option("--persona", "personas", multiple=True, metavar="NAME@NODE", help="Make a validator break the rules. May be repeated.")
 @traffic_options
 @as_json
@@ -58,6 +59,7 @@ def simulate(
     drawn: bool,
     congested: bool,
     slow_links: bool,
+    low_limits: bool,
     personas: tuple[str, ...],
     as_json: bool,
     **replayed: Any,
@@ -69,6 +71,8 @@ def simulate(
     from shardnet.simulator.drawn import run_drawn
     from shardnet.simulator.links.plan import draw_links
     from shardnet.simulator.links.script import run_slow_links
+    from shardnet.simulator.low_limits.plan import draw_low_limits
+    from shardnet.simulator.low_limits.script import run_low_limits
 
     if replayed["traffic"] is not None:
         return _replay(TrafficOptions(**replayed), seed, nodes, shards, faults, personas, as_json)
@@ -80,6 +84,8 @@ def simulate(
         raise InvalidConfig("--drawn", "--committees conflicts with --drawn, which picks the committees at random: leave one out")
     if congested and slow_links:
         raise InvalidConfig("--slow-links", "--congested conflicts with --slow-links: leave one out")
+    if low_limits and (option := _first_given("congested", "slow_links")):
+        raise InvalidConfig("--low-limits", f"{option} conflicts with --low-limits: leave one out")
     chosen = parse_personas(personas, nodes)
     if congested:
         _reject_network_options("--congested")
@@ -89,6 +95,10 @@ def simulate(
         _reject_network_options("--slow-links")
         shards = draw_links(seed).shards
         report = run_slow_links(seed, faults)
+    elif low_limits:
+        _reject_network_options("--low-limits")
+        shards = draw_low_limits(seed).shards
+        report = run_low_limits(seed, faults)
     elif drawn:
         report = run_drawn(seed, nodes, shards, views, faults)
     else:
@@ -120,7 +130,7 @@ def simulate(
 def _replay(options: TrafficOptions, seed: int, nodes: int, shards: int, faults: str, personas: tuple[str, ...], as_json: bool) -> int:
     from shardnet.cli.verify.traffic.command import replay_traffic
 
-    if option := _first_given("views", "signatures", "executors", "committees", "drawn", "congested", "slow_links"):
+    if option := _first_given("views", "signatures", "executors", "committees", "drawn", "congested", "slow_links", "low_limits"):
         raise InvalidConfig("--traffic", f"{option} does not apply to a replay of traffic: leave it out")
     if options.traffic != GENERATED and (option := _first_given("cross", "skew")):
         raise InvalidConfig(option, f"it shapes generated traffic only: leave it out, or use --traffic {GENERATED}")

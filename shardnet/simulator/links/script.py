@@ -9,7 +9,6 @@ from node.core.history.bounds import beacon_begins
 from shardnet.simulator.congestion.script import LOADS_START_MS, VIEWS, Script
 from shardnet.simulator.congestion.world import CongestedWorld
 from shardnet.simulator.drawn import plan_recovery
-from shardnet.simulator.executors import Machine
 from shardnet.simulator.links.plan import LinksPlan, draw_links
 from shardnet.simulator.links.transport import LimitedTransport
 from shardnet.simulator.links.wires import MBIT, Bandwidth
@@ -68,12 +67,7 @@ class _LinksScript(Script):
         return self._await_history(joiner or self._join())
 
     def _join(self) -> SimulatedNode:
-        world = self._world
-        joiner = SimulatedNode(world, len(world.nodes), range(self._plan.shards), is_validator=False)
-        world.machines[joiner.index] = Machine()
-        world.nodes.append(joiner)
-        world.start(joiner)
-        return joiner
+        return self._world.join(range(self._plan.shards))
 
     def _await_history(self, joiner: SimulatedNode) -> str:
         world = self._world
