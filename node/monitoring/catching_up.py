@@ -52,13 +52,15 @@ async def log_skipped_history(core: Core) -> None:
 
 
 def catching_up_fields(core: Core, pruned_below: Mapping[str, int], replays: list[Replay]) -> dict[str, object]:
-    """Return the `/health` fields `history_begins`, which lists the chains that lack old blocks, and `replaying`."""
+    """Return the `/health` fields `history_begins`, which lists the chains that lack old blocks, `replaying` and `verified_height`."""
 
     def named(chain: int) -> dict[str, object]:
         return {"chain": chain, "name": "beacon" if chain == core.beacon.number else f"shard {chain}"}
 
     oldest = oldest_blocks(core, pruned_below)
+    verified = core.beacon.lineage_height
     return {
         "history_begins": [named(chain) | {"height": height} for chain, height in oldest.items() if height > 1],
         "replaying": [named(replay.chain) | asdict(replay) for replay in replays],
+        "verified_height": verified if verified > core.beacon.tree.head.info.height else None,
     }

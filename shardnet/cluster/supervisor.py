@@ -21,6 +21,7 @@ from primitives.errors import StartupRefused, StorageFailed, UserError
 from primitives.support.disks import describe_full_disk
 from primitives.support.texts import printable
 from shardnet.client.hints import own_command
+from shardnet.cluster.catching_up import CatchUpWatch
 from shardnet.cluster.fleet import LOG_LINES_SHOWN, Fleet, NetworkFailed
 from shardnet.cluster.health import fetch_health
 from shardnet.cluster.layout import Layout, Options, replace_file, require_options
@@ -32,9 +33,9 @@ STARTING_POLL_SECONDS = 0.1
 STATE_POLL_SECONDS = 0.02
 """Interval at which `shardnet up --detach` reads the supervisor's state file."""
 RUNNING_POLL_SECONDS = 1.0
-"""Interval between checks of the node processes once the network is ready."""
+"""Interval between checks of the node processes once the network is ready, or a node is catching up."""
 READY_TIMEOUT_SECONDS = 180.0
-"""Time that `shardnet up --detach` waits for the network to become ready before it fails."""
+"""Time after which `shardnet up --detach` fails if the network is not ready. It restarts whenever a node that catches up advances."""
 EXPLAIN_SECONDS = 45.0
 """If the network is not ready after this time, the nodes' health problems are shown. Earlier in startup, problems are normal."""
 _PRUNE_MARK = "prune "
@@ -162,6 +163,7 @@ class Supervisor:
         self._started = 0.0
         self._is_ready = False
         self._is_explained = False
+        self._has_named_late_nodes = False
 
     def run(self) -> None:
         """Start all nodes and monitor them until SIGINT, SIGTERM or SIGHUP, then stop them.
@@ -199,48 +201,63 @@ class Supervisor:
 
     def _watch(self, poller: StatusPoller) -> None:
         due = 0.0
+        catch_up = CatchUpWatch(self._options, self._note_wait, self._started)
         while not self._is_stopping:
             self._fleet.check_nodes(is_starting=not self._is_ready)
             if not self._is_ready or time.monotonic() >= due:
                 statuses = poller.poll_all()
                 self._observer.polled(statuses)
                 if not self._is_ready:
-                    self._check_readiness(statuses)
+                    self._check_readiness(statuses, catch_up)
                 seconds = self._observer.poll_seconds
                 due = math.inf if seconds is None else time.monotonic() + seconds
-            select.select([self._wake], [], [], RUNNING_POLL_SECONDS if self._is_ready else STARTING_POLL_SECONDS)
+            is_starting = not self._is_ready and catch_up.advanced_at is None
+            select.select([self._wake], [], [], STARTING_POLL_SECONDS if is_starting else RUNNING_POLL_SECONDS)
 
-    def _check_readiness(self, statuses: Statuses) -> None:
-        seconds = time.monotonic() - self._started
+    def _check_readiness(self, statuses: Statuses, catch_up: CatchUpWatch) -> None:
+        now = time.monotonic()
         # If other machines run nodes too, they may start later, so do not wait for finality.
-        if all(status is not None and (status.is_ready or self._options.only is not None) for status in statuses):
+        late = [
+            node
+            for node, status in zip(self._options.here, statuses, strict=True)
+            if status is None or not (status.is_ready or self._options.only is not None)
+        ]
+        if not late:
             self._is_ready = True
             warnings = self._warnings()
             self._write_state("ready", "\n".join(warnings))
-            self._observer.ready(seconds)
+            self._observer.ready(now - self._started)
             for warning in warnings:
                 self._observer.note(warning)
-        elif self._ready_timeout_seconds is not None and seconds > self._ready_timeout_seconds:
-            late = [str(node) for node, status in zip(self._options.here, statuses, strict=True) if status is None or not status.is_ready]
-            logs = own_command("logs", self._layout.folder)
-            raise NetworkFailed(f"the network is not ready after {self._ready_timeout_seconds:g} s (node {', '.join(late)}): see {logs}")
-        elif not self._is_explained and seconds > EXPLAIN_SECONDS:
-            self._explain()
+            return
+        catch_up.update(late, statuses, now)
+        idle_seconds = now - (catch_up.advanced_at or self._started)
+        names = ", ".join(map(str, late))
+        if self._ready_timeout_seconds is not None and idle_seconds > self._ready_timeout_seconds:
+            waited = f"{self._ready_timeout_seconds:g} s{'' if catch_up.advanced_at is None else ' without progress'}"
+            raise NetworkFailed(f"the network is not ready after {waited} (node {names}): see {own_command('logs', self._layout.folder)}")
+        if not self._is_explained and idle_seconds > EXPLAIN_SECONDS:
+            self._explain(names)
 
     def _warnings(self) -> list[str]:
         """Return a line for each distinct warning in the nodes' health reports."""
         healths = [fetch_health(self._options, node) or {} for node in self._options.here]
         return sorted({printable(f"warning: {warning}") for health in healths for warning in health.get("warnings", ())})
 
-    def _explain(self) -> None:
-        """Report the first health problem found on any node, to explain a slow start. Report it only once."""
+    def _explain(self, late: str) -> None:
+        """Report the first health problem found on any node, to explain a slow start. Until there is one, name the `late` nodes once."""
         for node in self._options.here:
             if problems := (fetch_health(self._options, node) or {}).get("problems"):
-                sentence = f"still waiting; node {node} reports: {problems[0]}"
                 self._is_explained = True
-                self._write_state("starting", sentence)
-                self._observer.note(sentence)
+                self._note_wait(f"still waiting; node {node} reports: {problems[0]}")
                 return
+        if not self._has_named_late_nodes:
+            self._has_named_late_nodes = True
+            self._note_wait(f"still waiting for node {late}")
+
+    def _note_wait(self, sentence: str) -> None:
+        self._write_state("starting", sentence)
+        self._observer.note(sentence)
 
     def _write_state(self, state: str, reason: str = "") -> None:
         content = {"pid": os.getpid(), "state": state, "reason": reason, "nodes": self._fleet.children}
@@ -268,8 +285,8 @@ def _signals(handler: Callable[[int, FrameType | None], None]) -> Iterator[None]
 def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
     """Start a background supervisor and wait until the network is ready. Return the seconds waited.
 
-    `note` is called with the reason for a slow startup, and with the nodes' warnings. Ctrl-C during the wait stops the network. If startup
-    fails, stop all nodes and raise `NetworkFailed`.
+    `note` is called with the progress of a slow startup, and with the nodes' warnings. Ctrl-C during the wait stops the network. If
+    startup fails, stop all nodes and raise `NetworkFailed`.
     """
     started = time.monotonic()
     with layout.supervisor_log.open("wb") as log:

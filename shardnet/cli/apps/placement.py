@@ -194,6 +194,8 @@ def apply(
     first = list(islice(steps, 1))  # If the move is rejected, fail before printing any figures. All steps may be pruned.
     _print_load(before, "before", as_json)
     print_steps(chain(first, steps), client.place, as_json)
+    if epochs and not as_json:
+        click.echo(f"the move is complete; waiting {counted(epochs, 'epochs')} for the new figures, which Ctrl-C skips", err=True)
     await_epochs(client, epochs)
     _print_load(client.call("shard_getLoad"), f"after {counted(epochs, 'more epochs')}" if epochs else "after", as_json)
 

@@ -17,6 +17,7 @@ from shardnet.cli.options import as_json, data_dir, print_json, require_network,
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
+from shardnet.cluster.catching_up import describe_replay
 from shardnet.cluster.faults.bundle_faults import describe
 from shardnet.cluster.health import fetch_health, fetch_health_at
 from shardnet.cluster.layout import Layout, Options, how_to_start
@@ -210,7 +211,7 @@ def _print_health(name: str, health: dict[str, Any] | None) -> None:
         oldest = ", ".join(f"{one['name']} below block {one['height']}" for one in known["history_begins"])
         click.echo(printable(f"{name}  lacks the history of {oldest}"))
     for one in known["replaying"]:
-        click.echo(printable(f"{name}  {_replay(one)}"))
+        click.echo(printable(f"{name}  {describe_replay(one)}"))
     for problem in known["problems"]:
         click.echo(printable(f"{name}  unhealthy: {problem}"))
     for warning in known["warnings"]:
@@ -229,19 +230,6 @@ def _print_health(name: str, health: dict[str, Any] | None) -> None:
         click.echo(printable(f"{name}  warning: {limit}: see docs/guide/sizing.md#bandwidth"))
     for one in known["faults"]:
         click.echo(printable(f"{name}  active fault: {describe(one)}"))
-
-
-def _replay(one: Mapping[str, Any]) -> str:
-    seconds = one["seconds_left"]
-    left = "not gaining on its peers" if seconds is None else f"about {_rough_time(seconds)} left"
-    advice = "" if one["advice"] is None else f"; {one['advice']}"
-    return f"is replaying {one['name']}: block {one['height']} of {one['target']}, {left}{advice}"
-
-
-def _rough_time(seconds: int) -> str:
-    if seconds < 120:
-        return f"{seconds} s"
-    return f"{round(seconds / 60)} min" if seconds < 7200 else f"{seconds / 3600:.1f} h"
 
 
 def _print_status(

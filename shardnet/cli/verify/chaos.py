@@ -139,7 +139,7 @@ def run_fault(fault: Fault, seconds: float, as_json: bool) -> None:
         since = finalized_heights(fault.layout, fault.options) or before
         pace = f"an idle chain has one every {fault.options.idle_block_time_ms / 1000:g} s"
         report("ended", f"restored; waiting for a new final block of each chain on every node ({pace})", final=since)
-        for chain, taken in await_progress(fault, since):
+        for chain, taken in await_progress(fault, since, lambda sentence: click.echo(sentence, err=True)):
             report("went_on", f"{chain} recovered after {taken:.1f} s", chain=chain, seconds=round(taken, 2))
 
 

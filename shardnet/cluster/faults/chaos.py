@@ -8,7 +8,7 @@ import signal
 import time
 import uuid
 from abc import ABC, abstractmethod
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 
 import psutil
@@ -16,6 +16,7 @@ import psutil
 from primitives.errors import InvalidConfig, UserError
 from primitives.support.texts import read_text
 from shardnet.client.hints import node_command, own_command
+from shardnet.cluster.catching_up import CatchUpWatch
 from shardnet.cluster.faults.orders import POLL_SECONDS, OrderNotAccepted, order_lock, read_owner, send_order, write_owner
 from shardnet.cluster.fleet import restart_lock
 from shardnet.cluster.layout import Layout, Options
@@ -25,7 +26,7 @@ from shardnet.cluster.status import StatusPoller
 from shardnet.cluster.supervisor import find_supervisor, read_state
 
 RECOVERY_TIMEOUT_SECONDS = 120.0
-"""Time allowed after a fault for every node to finalize a new block on every chain."""
+"""Time allowed after a fault for every node to finalize a new block on every chain. It restarts whenever a node that catches up advances."""
 MARGIN_SECONDS = 5.0
 """Nodes end an injected fault on their own this long after its planned end. This is a safeguard in case the `chaos` command dies."""
 WATCH_SECONDS = 0.5
@@ -321,29 +322,33 @@ def parse_groups(text: str, nodes: int) -> list[list[int]]:
     return groups
 
 
-def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, float]]:
+def await_progress(fault: Fault, since: Sequence[int], note: Callable[[str], None]) -> Iterator[tuple[str, float]]:
     """Wait for the chains to recover from a fault. Yield (chain name, seconds waited) as each one recovers.
 
     A chain has recovered once its finalized height exceeds `since[chain]` on every node that ran before the fault.
-    Raise `UserError` on timeout or shutdown.
+    `note` receives the progress of nodes that catch up. Raise `UserError` on timeout or shutdown.
     """
     started = time.monotonic()
     recovered = set[int]()
+    nodes = [node for node in range(fault.options.nodes) if node not in fault.absent]
+    catch_up = CatchUpWatch(fault.options, note, started)
     with closing(StatusPoller(fault.options)) as poller:
         while len(recovered) < len(since):
-            statuses = [poller.poll(node) for node in range(fault.options.nodes) if node not in fault.absent]
-            seconds = time.monotonic() - started
+            statuses = [poller.poll(node) for node in nodes]
+            now = time.monotonic()
             if not all(statuses):
                 fault.require_network()
-            if seconds > RECOVERY_TIMEOUT_SECONDS:
+            catch_up.update(nodes, statuses, now)
+            if now - (catch_up.advanced_at or started) > RECOVERY_TIMEOUT_SECONDS:
                 logs = own_command("logs", fault.layout.folder)
-                raise UserError(f"not every chain recovered on every node within {RECOVERY_TIMEOUT_SECONDS:g} s: see {logs}")
+                waited = f"{RECOVERY_TIMEOUT_SECONDS:g} s{'' if catch_up.advanced_at is None else ' of the last progress'}"
+                raise UserError(f"not every chain recovered on every node within {waited}: see {logs}")
             for chain, height in enumerate(since):
                 if chain in recovered or not all(status and status.chains[chain].finalized.number > height for status in statuses):
                     continue
                 recovered.add(chain)
                 known = next(status for status in statuses if status is not None)
-                yield known.chains[chain].name, seconds
+                yield known.chains[chain].name, now - started
             time.sleep(POLL_SECONDS)
 
 

@@ -64,7 +64,8 @@ def test_recovery_waits_for_an_unresponsive_node_only_if_it_ran_before_the_fault
     monkeypatch.setattr(chaos, "find_nodes", lambda layout, options: {0: 100, 1: 101} if was_running else {0: 100})
     monkeypatch.setattr(chaos.StatusPoller, "poll", lambda self, node, *_: None if node else SimpleNamespace(chains=[chain]))
     monkeypatch.setattr(chaos, "time", SimpleNamespace(monotonic=itertools.count().__next__, sleep=lambda seconds: None))
-    progress = chaos.await_progress(Pause(layout, OPTIONS, 0), [7])
+    monkeypatch.setattr("shardnet.cluster.catching_up.fetch_health", lambda *_: None)
+    progress = chaos.await_progress(Pause(layout, OPTIONS, 0), [7], print)
     if was_running:
         with pytest.raises(UserError, match="not every chain recovered"):
             list(progress)
