@@ -84,6 +84,8 @@ class StorageSync:
         self._copied: dict[tuple[int, bytes], int] = {}
         """Maps (destination shard, contract address) to the block height at which that contract's storage was last prefetched."""
         self._refused: dict[tuple[int, RequiredStorage], None] = {}
+        self._next_place: dict[int, int] = {}
+        """For each shard, the position in its list of arrived contracts that gets the next free download slot."""
         self._polling: set[int] = set()
         """The remote shards whose peers are being asked for moves. Further polls would pile up behind a slow response."""
         self._nursery: trio.Nursery | None = None
@@ -119,7 +121,7 @@ class StorageSync:
                 wanted = (await self._links[shard].request(work.StorageUnderWay(parent))).arrived
             except (Unavailable, KeyError):
                 wanted = ()  # The executor is restarting, or the shard was dropped.
-            copies = [copy for one in wanted if (copy := self._begin(shard, one)) is not None]
+            copies = self._begin_arrived(shard, wanted)
             if not copies:
                 await trio.sleep(seconds_max)
             for copy in copies:
@@ -130,8 +132,7 @@ class StorageSync:
             found = await self._links[shard].request(work.StorageUnderWay(None))
         except (Unavailable, KeyError):
             return  # The next block triggers another check.
-        for one in found.arrived:
-            self._begin(shard, one)
+        self._begin_arrived(shard, found.arrived)
         self._prefetch(found.leaving, height, is_proven=True)
 
     async def _check_remote_shards(self, height: int) -> None:
@@ -171,7 +172,23 @@ class StorageSync:
         """Return whether a hosted shard has blocks after genesis. Until then, prefetch nothing: state sync may need an empty database."""
         return any(chain.number == shard and chain.tree.head.info.height for chain in self._core.chains)
 
-    def _begin(self, shard: int, wanted: RequiredStorage, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:
+    def _begin_arrived(self, shard: int, arrived: tuple[RequiredStorage, ...]) -> list[trio.Event]:
+        """Start or join the downloads for arrived contracts. Return an event for each running one.
+
+        The contracts take turns at the free slots. Otherwise those whose storage nobody serves would retake all slots after each failure.
+        """
+        first = self._next_place.get(shard, 0)
+        places = list(enumerate(arrived))
+        copies = []
+        for place, one in places[first:] + places[:first]:
+            is_running = (shard, one) in self._under_way
+            if (copy := self._begin(shard, one, COPIES_MAX)) is not None:
+                copies.append(copy)
+                if not is_running:
+                    self._next_place[shard] = place + 1
+        return copies
+
+    def _begin(self, shard: int, wanted: RequiredStorage, copies_max: int, *, is_proven: bool = True) -> trio.Event | None:
         """Start or join the download of a contract's storage. Return an event that is set when the download ends.
 
         Return None if the executor has already rejected this storage, or if the shard has too many downloads running.

@@ -247,6 +247,24 @@ async def test_unavailable_storage_is_requested_again_at_the_next_block(autojump
         assert node.is_here
 
 
+@pytest.mark.parametrize("trigger", ["final blocks", "a waiting block"])
+async def test_storage_that_nobody_serves_does_not_keep_all_slots(autojump_clock, monkeypatch, trigger):
+    monkeypatch.setattr(carrying, "COPIES_MAX", 2)
+    node = Node(["honest"])
+    roots = [bytes([number]) * 32 for number in range(5)]
+    unserved = [RequiredStorage(root[:20], EMPTY_CODE_HASH, root, HOME) for root in roots]
+    async with node.running():
+        node.links[HERE].found = MovingStorage((*unserved, node.wanted), ())
+        for _ in range(10):
+            if trigger == "final blocks":
+                await node.blocks(HERE)
+            else:
+                await node.carrier.bring(HERE, b"parent", 0.5)
+            await trio.sleep(1)
+        assert ("limit_hits", {"limit": "storage_copies_max"}, 1) in node.observed
+        assert node.is_here
+
+
 async def test_block_waits_for_missing_storage_until_a_timeout(autojump_clock):
     node = Node(["honest"])
     async with node.running():
