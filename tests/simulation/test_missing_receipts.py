@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from node.core.receipts.inbound import Inbound
 from p2p.messages import ConsensusBatch
 from primitives.parameters import Committees
@@ -51,6 +53,21 @@ class Network(Cluster):
         assert world.run_until(lambda: self.node(0).executors[1].account(user.address)[0] > nonce, 60_000), world.checks.violations
         return world.now_ms - start_ms
 
+    def lose_finalize_votes(self, is_losing):
+        """Drop shard 1's votes to finalize the views that run while `is_losing()`, also when they are sent again later."""
+        gossip = self.world.gossip
+        lost_views = set()
+
+        def without_finalization(source, event, *rest):
+            if isinstance(event.message, ConsensusBatch) and event.topic.chain == 1:
+                if is_losing():
+                    lost_views.update(vote.view for vote in event.message.votes)
+                votes = tuple(vote for vote in event.message.votes if vote.kind != VoteKind.FINALIZE or vote.view not in lost_views)
+                event = replace(event, message=replace(event.message, votes=votes))
+            gossip(source, event, *rest)
+
+        self.world.gossip = without_finalization
+
     def drain(self):
         self.lacking.clear()
         assert self.world.run_until(lambda: self.delivered == BACKLOG, 30_000), self.world.checks.violations
@@ -81,17 +98,7 @@ def test_shard_continues_from_a_notarized_block_whose_receipts_were_lost_in_a_re
     network = Network(monkeypatch)
     world = network.world
     gossip = world.gossip
-    lost_views = set()
-
-    def without_finalization(source, event, *rest):
-        if isinstance(event.message, ConsensusBatch) and event.topic.chain == 1:
-            if not network.lacking:
-                lost_views.update(vote.view for vote in event.message.votes)
-            votes = tuple(vote for vote in event.message.votes if vote.kind != VoteKind.FINALIZE or vote.view not in lost_views)
-            event = replace(event, message=replace(event.message, votes=votes))
-        gossip(source, event, *rest)
-
-    world.gossip = without_finalization
+    network.lose_finalize_votes(lambda: not network.lacking)
     network.run(seconds=3)
     notarized = network.shard.tree.get(network.shard.engine.newest_notarization.root)
     assert network.delivered < notarized.executed.summary.incoming[0].count < BACKLOG
@@ -101,6 +108,31 @@ def test_shard_continues_from_a_notarized_block_whose_receipts_were_lost_in_a_re
     network.run(seconds=5).mine_locally()
     world.gossip = gossip
     network.drain()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("restarts", [False, pytest.param(True, marks=pytest.mark.release)])
+def test_shard_finalizes_again_after_unfinalized_blocks_have_used_up_the_held_receipts(monkeypatch, restarts):
+    """A quorum needs all three validators. One has no room for the next receipts. The others hold them, and refuse a censoring block."""
+    monkeypatch.setattr("node.core.receipts.inbound.HELD_BYTES_MAX", 0)
+    network = Network(monkeypatch, range(3), nodes=3, epoch_length=1000)
+    world = network.world
+    is_healed = False
+    network.lose_finalize_votes(lambda: not is_healed)
+    network.run(seconds=4).lacking.clear()
+    for index in (0, 1):
+        network.node(index).core.shards[1].inbound._channel_bytes_max = lambda: 1024 * 1024
+    network.run(seconds=40)
+    for index in range(3):
+        shard = network.node(index).core.shards[1]
+        tip = shard.tree.get(shard.engine.newest_notarization.root).executed.summary.incoming[0].count
+        assert (shard.inbound.channels[0].next(tip, BACKLOG) is None) == (index == 2)
+        assert not shard.inbound.is_waiting
+    assert network.delivered == 0
+    if restarts:
+        network.crash(2)
+    is_healed = True
+    assert world.run_until(lambda: network.delivered == BACKLOG, 300_000), world.checks.violations
 
 
 def test_every_honest_leader_delivers_although_two_of_seven_censor(monkeypatch):
