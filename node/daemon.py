@@ -22,8 +22,8 @@ from node.executors.launcher import Launcher
 from node.executors.lifecycle import start_all, stopping_all
 from node.explorer.site import AbiSource
 from node.monitoring.logs import QueuedLines, logging_to
-from primitives.errors import StartupRefused, UserError
-from primitives.support.disks import is_disk_full
+from primitives.errors import StartupRefused, StorageFailed, UserError
+from primitives.support.disks import describe_disk_fault, disk_remedy, is_disk_full
 from primitives.support.log_events import LogEvent
 
 _LOG = logging.getLogger("shardnet.node")
@@ -42,16 +42,20 @@ def run(config: NodeConfig, abis: AbiSource | None = None, launcher: Launcher | 
         except OSError as error:
             if is_disk_full(error):
                 raise
-            raise StartupRefused(f"the log file {config.log_file} cannot be written: {error.strerror}; choose another log_file") from error
+            remedy = disk_remedy(error, "choose another log_file")
+            raise StartupRefused(f"the log file {config.log_file} cannot be written: {error.strerror}; {remedy}") from error
         try:
             trio.run(_main, config, log, abis, launcher)
         except BaseExceptionGroup as group:
             refused, rest = group.split(UserError)
             if refused is not None and rest is None:
                 reason = _first(refused)
-                _LOG.critical(LogEvent("ended", "ended {reason}", reason=reason))
-                raise reason from None
-            raise
+            elif rest is not None and (fault := describe_disk_fault(rest)) is not None:
+                reason = StorageFailed(fault)
+            else:
+                raise
+            _LOG.critical(LogEvent("ended", "ended {reason}", reason=reason))
+            raise reason from None
 
 
 def _first(group: BaseExceptionGroup[UserError]) -> UserError:

@@ -39,6 +39,7 @@ from primitives.genesis import Genesis
 from primitives.parameters import Committees
 from primitives.settings.retention import Retention, kept_blocks, retention_of
 from primitives.settings.trust import TRUST_REMEDY, TrustedBlock, parse_trusted_root
+from primitives.support.disks import disk_remedy
 from primitives.support.json_depth import exceeds_depth
 from primitives.types import ValidatorIndex
 from shard.database import LevelDatabase
@@ -174,7 +175,8 @@ def recover_snapshots(config: NodeConfig, identity: Identity) -> Snapshots:
         snapshots.finish()
         folders.recover(config.data_dir)
     except OSError as error:
-        raise StartupRefused(f"the data folder {config.data_dir} cannot be cleaned up ({error}): check that it is writable") from error
+        remedy = disk_remedy(error, "check that it is writable")
+        raise StartupRefused(f"the data folder {config.data_dir} cannot be cleaned up ({error}): {remedy}") from error
     return snapshots
 
 

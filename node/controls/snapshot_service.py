@@ -19,6 +19,7 @@ from node.executors.executor import Executor
 from node.executors.requests.work import Settle
 from node.hosting.names import STORE
 from primitives.errors import Busy, ControlReason, ExecutorLost, InvalidControl, StorageFailed, Unavailable
+from primitives.support.disks import disk_remedy
 from primitives.support.log_events import LogEvent
 from shard.database import LevelDatabase
 from shard.results import HeadInfo
@@ -108,7 +109,7 @@ class SnapshotService:
             try:
                 id = await trio.to_thread.run_sync(self._snapshots.take)
             except OSError as error:
-                why = f"the snapshot cannot be written ({error.strerror}): make room on the disk"
+                why = f"the snapshot cannot be written ({error.strerror}): {disk_remedy(error, 'make room on the disk')}"
                 raise InvalidControl(ControlReason.SNAPSHOTS_TOO_LARGE, why) from error
             finally:
                 await self._open()
@@ -130,9 +131,8 @@ class SnapshotService:
             try:
                 await trio.to_thread.run_sync(self._snapshots.revert, id, prepare)
             except OSError as error:
-                raise StorageFailed(
-                    f"the snapshot {id} cannot be restored ({error.strerror}): make room on the disk and start the node again"
-                ) from error
+                remedy = disk_remedy(error, "make room on the disk and start the node again")
+                raise StorageFailed(f"the snapshot {id} cannot be restored ({error.strerror}): {remedy}") from error
             self._on_restore(await self._open())
         _LOG.info(LogEvent("reverted", id=id, incarnation=incarnation))
         return True

@@ -7,8 +7,10 @@ or missing MANIFEST does not list. So a folder must pass these checks before Lev
 from __future__ import annotations
 
 import fcntl
+import os
 import re
 import struct
+from contextlib import suppress
 from pathlib import Path
 
 from shard.database.log import entries, valid_length
@@ -40,7 +42,7 @@ def _has_parts(folder: Path) -> bool:
         return True
     if (folder / "CURRENT").exists():
         return _current(folder) != _FIRST_MANIFEST
-    return any(path.name != _FIRST_MANIFEST for path in folder.glob("MANIFEST-*"))
+    return any(name != _FIRST_MANIFEST for name in _manifests(folder))
 
 
 def find_damage(folder: Path) -> str | None:
@@ -52,7 +54,7 @@ def find_damage(folder: Path) -> str | None:
         return None
     name = _current(folder)
     if name is None or not (folder / name).exists():
-        names = [path.name for path in folder.glob("MANIFEST-*")]
+        names = _manifests(folder)
         if len(names) == 1:
             return f"its file CURRENT is missing or wrong, and should hold the line {names[0]}"
         return f"its file {name} is missing" if name else "its file CURRENT is missing or wrong"
@@ -64,11 +66,11 @@ def find_damage(folder: Path) -> str | None:
 
 def is_in_use(folder: Path) -> bool:
     """Return whether another process has the database open. This releases the lock if the calling process holds it."""
-    try:
-        with (folder / "LOCK").open("rb") as lock:
+    with suppress(OSError), (folder / "LOCK").open("rb") as lock:  # LevelDB cannot open a database that it cannot lock
+        try:
             fcntl.lockf(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except OSError as error:
-        return isinstance(error, BlockingIOError)
+        except (BlockingIOError, PermissionError):  # POSIX allows both for a lock that is held
+            return True
     return False
 
 
@@ -83,7 +85,20 @@ def _current(folder: Path) -> str | None:
 
 def numbered_files(folder: Path, suffix: str) -> dict[int, Path]:
     """Return LevelDB's files with a suffix, by number. Other files are ignored, such as the `._*` that macOS adds to a copy."""
-    return {int(path.stem): path for path in folder.glob(f"*.{suffix}") if path.stem.isdecimal()}
+    paths = (folder / name for name in _names(folder) if name.endswith(f".{suffix}"))
+    return {int(path.stem): path for path in paths if path.stem.isdecimal()}
+
+
+def _manifests(folder: Path) -> list[str]:
+    return [name for name in _names(folder) if name.startswith("MANIFEST-")]
+
+
+def _names(folder: Path) -> list[str]:
+    """Return the names in a folder, or none if it is missing. `glob` hides errors, so an unreadable folder would seem to lack files."""
+    try:
+        return os.listdir(folder)
+    except (FileNotFoundError, NotADirectoryError):
+        return []
 
 
 def _damage_of_tables(folder: Path, manifest: Manifest) -> str | None:

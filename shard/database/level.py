@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from primitives.errors import StartupRefused, StorageFailed
+from primitives.support.disks import NO_LOCKS_REMEDY, disk_remedy, is_disk_full
 from shard.database.files import SYNCED, find_damage, holds_database, is_in_use, numbered_files
 from shard.database.fsync import fsync
 from shard.database.interface import Item
@@ -149,10 +150,11 @@ class LevelDatabase:
         except (plyvel.Error, OSError) as error:
             if _is_locked(path, _reason(error)):
                 raise self._in_use() from error
-            if os.strerror(errno.ENOSPC) in str(error):
+            if is_disk_full(_system_error(error)):
                 raise self._failed(error) from error
-            reason = f"{path} cannot be opened as a database ({_reason(error)})"
-            raise StartupRefused(f"{reason}: fix the cause and restart the node") from error
+            is_lock_error = f"lock {path / 'LOCK'}: " in _reason(error)
+            remedy = disk_remedy(_system_error(error), NO_LOCKS_REMEDY if is_lock_error else "fix the cause and restart the node")
+            raise StartupRefused(f"{path} cannot be opened as a database ({_reason(error)}): {remedy}") from error
 
     def _check_files(self) -> bool:
         """Return whether the folder holds a database. Raise CorruptionError if opening it could lose data."""
@@ -327,12 +329,14 @@ class LevelDatabase:
     def _failed(self, error: Exception) -> StorageFailed:
         if isinstance(error, plyvel.CorruptionError):
             return StorageFailed(self._damage(error))
-        return StorageFailed(f"{self._path} cannot be written ({_reason(error)}): make room on the disk and start the node again to resume")
+        remedy = disk_remedy(_system_error(error), "make room on the disk and start the node again to resume")
+        return StorageFailed(f"{self._path} cannot be written ({_reason(error)}): {remedy}")
 
     def _unreadable(self, error: Exception) -> StorageFailed:
         if isinstance(error, plyvel.CorruptionError):
             return StorageFailed(self._damage(error))
-        return StorageFailed(f"{self._path} cannot be read ({_reason(error)}): check the disk and start the node again")
+        remedy = disk_remedy(_system_error(error), "check the disk and start the node again")
+        return StorageFailed(f"{self._path} cannot be read ({_reason(error)}): {remedy}")
 
     def _damage(self, error: Exception) -> str:
         return f"{self._path} is damaged ({_reason(error)}): {self._remedy}"
@@ -360,7 +364,13 @@ def _reason(error: Exception) -> str:
     return detail.decode(errors="replace") if isinstance(detail, bytes) else str(detail)
 
 
+def _system_error(error: Exception) -> Exception:
+    """Return the OSError behind one of LevelDB's errors, which end with its text. Return any other error as it is."""
+    text = _reason(error).rpartition(": ")[2]
+    return next((OSError(number, text) for number in errno.errorcode if os.strerror(number) == text), error)
+
+
 def _is_locked(path: Path, reason: str) -> bool:
     """Return whether LevelDB's error `reason` means that this or another process holds the folder's lock."""
-    lock_errors = (os.strerror(errno.EAGAIN), "already held by process")
+    lock_errors = (os.strerror(errno.EAGAIN), os.strerror(errno.EACCES), "already held by process")
     return any(reason.endswith(f"lock {path / 'LOCK'}: {why}") for why in lock_errors)

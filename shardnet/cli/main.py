@@ -39,7 +39,7 @@ with naming_hidden_packages(_early_exit):
     from node.open_files import raise_open_files_limit
     from primitives.errors import StartupRefused, UserError
     from primitives.settings.phrases import resembles_phrase
-    from primitives.support.disks import describe_full_disk, is_disk_full
+    from primitives.support.disks import describe_disk_fault, describe_full_disk, is_disk_full
     from primitives.support.python_release import check_python_release
     from primitives.support.texts import printable
     from shardnet.client.hints import NAME, own_command
@@ -196,6 +196,8 @@ def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
     except Exception as error:
         if is_disk_full(error):
             return _report_error(arguments, describe_full_disk(getattr(error, "filename", None) or "the output or a file"), 1)
+        if (fault := describe_disk_fault(error)) is not None:
+            return _report_error(arguments, fault, 1)
         if not isinstance(error, OSError) or error.filename is None:
             raise
         return _report_error(arguments, f"{error.filename}: {error.strerror}; choose another path, or make this one accessible", 1)

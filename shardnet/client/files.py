@@ -51,6 +51,7 @@ def sync(path: Path) -> None:
         fsync_path(path)
     except OSError as error:
         if error.errno not in _CANNOT_SYNC:
+            error.filename = str(path)  # a failed sync names no file
             raise
 
 

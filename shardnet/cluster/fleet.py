@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import fcntl
+import os
 import signal
 import subprocess
 from collections.abc import Callable, Iterator, Sequence
@@ -11,7 +12,8 @@ from dataclasses import dataclass
 
 import psutil
 
-from primitives.errors import UserError
+from primitives.errors import StartupRefused, UserError
+from shard.database.locks import take_lock
 from shardnet.client.hints import node_command, own_command
 from shardnet.cluster.layout import Layout, Options, how_to_rebuild
 from shardnet.cluster.processes import find_nodes, is_outdated, last_lines, start_node, stop_nodes, terminate
@@ -49,6 +51,8 @@ class _Node:
         if self.successor is not None:
             return "ended"
         code = self.child.returncode
+        if code == -signal.SIGBUS:  # LevelDB maps its tables into memory.
+            return "was ended by SIGBUS, which usually means an I/O error of its disk"
         if code < 0:
             return f"was ended by {_signal_name(-code)}"
         return f"ended with exit code {code}" if code else "was stopped"
@@ -155,18 +159,16 @@ def _signal_name(number: int) -> str:
 @contextmanager
 def restart_lock(layout: Layout, node: int) -> Iterator[None]:
     """Hold a file lock while a node is down on purpose. The lock tells the supervisor that the caller will restart the node."""
-    with (layout.node(node) / LOCK_FILE).open("a") as lock:
-        fcntl.flock(lock, fcntl.LOCK_SH)
+    with (layout.node(node) / LOCK_FILE).open("a+") as lock:  # NFS grants a shared lock only to a reader
+        take_lock(lock, fcntl.LOCK_SH, layout.node(node))
         yield
 
 
 def is_restart_pending(layout: Layout, node: int) -> bool:
     """Return whether a running `shardnet chaos kill` command is going to restart the node."""
+    path = layout.node(node) / LOCK_FILE
     try:
-        with (layout.node(node) / LOCK_FILE).open() as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except FileNotFoundError:
+        with path.open("r+" if os.access(path, os.W_OK) else "r") as lock:  # NFS grants an exclusive lock only to a writer
+            return not take_lock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB, layout.node(node))
+    except (OSError, StartupRefused):  # A node's failing disk must not end the supervisor of the others.
         return False
-    except BlockingIOError:
-        return True
-    return False

@@ -15,6 +15,7 @@ from primitives.errors import InvalidConfig, StartupRefused
 from primitives.rules import VERSIONS
 from primitives.settings.origins import ANY_ORIGIN
 from primitives.settings.retention import KEEP_ALL
+from primitives.support.disks import disk_remedy
 from primitives.support.fields import declare_fields
 from primitives.support.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
@@ -346,7 +347,8 @@ def read_options(layout: Layout) -> Options | None:
         return None
     except (OSError, ValueError, KeyError, TypeError) as error:
         cause = f"{error} is missing" if isinstance(error, KeyError) else error
-        raise StartupRefused(f"{layout.network} cannot be used ({cause}): move it aside to rebuild it from the other files") from error
+        remedy = disk_remedy(error, "move it aside to rebuild it from the other files")
+        raise StartupRefused(f"{layout.network} cannot be used ({cause}): {remedy}") from error
 
 
 def _genesis_delay_ms(layout: Layout) -> int:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import fcntl
 import json
 import math
@@ -12,7 +13,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from types import FrameType
 from typing import Any, Protocol
@@ -20,6 +21,7 @@ from typing import Any, Protocol
 from primitives.errors import StartupRefused, StorageFailed, UserError
 from primitives.support.disks import describe_full_disk
 from primitives.support.texts import printable
+from shard.database.locks import take_lock
 from shardnet.client.hints import own_command
 from shardnet.cluster.catching_up import CatchUpWatch
 from shardnet.cluster.fleet import LOG_LINES_SHOWN, Fleet, NetworkFailed
@@ -40,6 +42,7 @@ EXPLAIN_SECONDS = 45.0
 """If the network is not ready after this time, the nodes' health problems are shown. Earlier in startup, problems are normal."""
 _PRUNE_MARK = "prune "
 """Prefix of the process id that `shardnet prune` writes to the lock file. It distinguishes that process from a supervisor."""
+_UNWRITABLE = (errno.EROFS, errno.EACCES, errno.EPERM, errno.ENOSPC, errno.EDQUOT, errno.EIO)
 
 Statuses = Sequence[NodeStatus | None]
 FREE_BYTES_MIN = 1024 * 1024
@@ -73,19 +76,42 @@ def lock_folder(layout: Layout, is_prune: bool = False) -> Iterator[None]:
     is_new = not layout.folder.exists()
     layout.folder.mkdir(parents=True, exist_ok=True)
     with open(layout.lock, "a+", opener=_open_lock) as lock, _remove_on_failure(layout, is_new):
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError as error:
-            require_no_prune(layout)
-            raise StartupRefused(
-                f"a network is already running in {layout.folder} (process {layout.lock.read_text()}): "
-                f"stop it with {own_command('down', layout.folder)}, "
-                "or name another --data-dir"
-            ) from error
+        if not take_lock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB, layout.folder):
+            raise _refusal(layout)
         lock.truncate(0)
         lock.write(f"{_PRUNE_MARK if is_prune else ''}{os.getpid()}")
         lock.flush()
         yield
+
+
+@contextmanager
+def lock_for_reading(layout: Layout) -> Iterator[None]:
+    """Lock a folder as `lock_folder` does, but also if it cannot be written. Then take a shared lock, provided that it has a lock file.
+
+    A read-only mount may show a folder that is in use elsewhere, so the lock still matters.
+    """
+    with ExitStack() as stack:
+        try:
+            stack.enter_context(lock_folder(layout))
+        except OSError as error:
+            if error.errno not in _UNWRITABLE:
+                raise
+            with suppress(FileNotFoundError):
+                lock = stack.enter_context(layout.lock.open())
+                if not take_lock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB, layout.folder):
+                    raise _refusal(layout) from None
+        yield
+
+
+def _refusal(layout: Layout) -> StartupRefused:
+    """Return the error for a folder that another process has locked. Raise that of `require_no_prune` if it applies."""
+    require_no_prune(layout)
+    if not (holder := _read_holder(layout)):
+        return StartupRefused(f"{layout.folder} is being read by another command, such as backup: try again when it has ended")
+    down = own_command("down", layout.folder)
+    return StartupRefused(
+        f"a network is already running in {layout.folder} (process {holder}): stop it with {down}, or name another --data-dir"
+    )
 
 
 def _open_lock(path: str, flags: int) -> int:
@@ -117,13 +143,10 @@ def _remove_on_failure(layout: Layout, is_new: bool) -> Iterator[None]:
 def _read_holder(layout: Layout) -> str:
     """Return the contents of the folder's lock file, which identify the lock's holder, or "" if the folder is not locked."""
     try:
-        with layout.lock.open("a+") as lock:
-            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        with layout.lock.open() as lock:
+            return "" if take_lock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB, layout.folder) else lock.read()
     except FileNotFoundError:
         return ""
-    except BlockingIOError:
-        return layout.lock.read_text()
-    return ""
 
 
 def find_supervisor(layout: Layout) -> int | None:

@@ -14,6 +14,7 @@ from typing import Any
 import msgspec
 
 from primitives.errors import StorageFailed
+from primitives.support.disks import disk_remedy
 from shardnet.apps.errors import Refused
 from shardnet.apps.payments.rules import Channel
 from shardnet.apps.payments.terms import Signed, Terms
@@ -95,7 +96,7 @@ class Store:
         try:
             yield
         except (sqlite3.Error, OSError) as error:
-            advice = "check that the disk has room and that no other command holds the file, then try again"
+            advice = disk_remedy(error, "check that the disk has room and that no other command holds the file, then try again")
             raise StorageFailed(f"the payment database {self._path} cannot be read or written ({error}): {advice}") from error
 
     @contextmanager

@@ -13,7 +13,7 @@ from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.settings.restore_ids import restore_timestamp
-from primitives.support.disks import is_disk_full
+from primitives.support.disks import disk_remedy, is_disk_full
 from primitives.support.texts import printable
 from shardnet.cli.options import as_json, data_dir, print_json
 from shardnet.client.format import counted
@@ -96,8 +96,7 @@ def _explained(outcome: str) -> Iterator[None]:
     except OSError as error:
         if is_disk_full(error):
             raise
-        raise UserError(
-            f"{error.filename} cannot be used ({error.strerror}), and {outcome}: correct that, or name another folder"
-        ) from error
+        remedy = disk_remedy(error, "correct that, or name another folder")
+        raise UserError(f"{error.filename or 'a file'} cannot be used ({error.strerror}), and {outcome}: {remedy}") from error
     finally:
         signal.signal(signal.SIGTERM, handler)

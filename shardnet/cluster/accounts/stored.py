@@ -10,6 +10,7 @@ from pathlib import Path
 
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, FAUCET_COINS, TEST_ACCOUNT_COINS, TEST_ACCOUNTS, TEST_MNEMONIC, DevAccount
 from primitives.errors import StartupRefused
+from primitives.support.disks import disk_remedy
 from primitives.support.texts import read_text
 from shardnet.client.files import replace_file
 from shardnet.cluster.layout import Layout
@@ -70,7 +71,8 @@ def read_accounts(path: Path) -> Accounts | None:
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:
-        raise StartupRefused(f"{path} cannot be read ({error.strerror}): run the command as the owner of the network's folder") from error
+        remedy = disk_remedy(error, "run the command as the owner of the network's folder")
+        raise StartupRefused(f"{path} cannot be read ({error.strerror}): {remedy}") from error
     except (ValueError, KeyError, TypeError, AttributeError):
         raise StartupRefused(f"{path} is damaged: restore it, or move it aside and give the network's --mnemonic to up") from None
 

@@ -60,7 +60,7 @@ def back_up(folder: Path, target: Path, warn: copying.Warn) -> int:
         raise StartupRefused(f"{folder} holds no chains: name the --data-dir of nodes that have run on this machine")
     if not copying.is_vacant(target):
         raise StartupRefused(f"{target} exists, and a backup replaces nothing: choose a new name")
-    with folders.kept_stopped(folder):
+    with folders.kept_stopped(folder, only_reads=True):
         folders.require_whole(folder, folder, _PLAIN_COPY)
         with copying.draft_of(folder, target, warn) as draft:
             folders.require_stopped(folder)

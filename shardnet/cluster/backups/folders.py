@@ -12,7 +12,7 @@ from primitives.errors import StartupRefused
 from primitives.support.texts import read_text
 from shard.database.files import find_damage, holds_database, is_in_use
 from shardnet.cluster.layout import Layout
-from shardnet.cluster.supervisor import lock_folder
+from shardnet.cluster.supervisor import lock_folder, lock_for_reading
 
 
 def data_folders(folder: Path) -> list[Path]:
@@ -36,10 +36,11 @@ def require_stopped(folder: Path) -> None:
 
 
 @contextmanager
-def kept_stopped(folder: Path) -> Iterator[None]:
+def kept_stopped(folder: Path, *, only_reads: bool = False) -> Iterator[None]:
     """Keep `up` from starting the folder's network. Raise `StartupRefused` if any of its nodes runs."""
     layout = Layout(folder)
-    with lock_folder(layout) if layout.genesis.exists() else nullcontext():
+    lock = lock_for_reading if only_reads else lock_folder
+    with lock(layout) if layout.genesis.exists() else nullcontext():
         require_stopped(folder)
         yield
 
@@ -54,5 +55,10 @@ def require_whole(folder: Path, home: Path, remedy: str) -> None:
         if data.resolve() != own.resolve():
             raise StartupRefused(f"{config} keeps the node's data in {data}: name that folder instead, and copy this one with cp -a")
     for path in databases(folder):
-        if damage := find_damage(path):
+        try:
+            damage = find_damage(path)
+        except OSError as error:
+            error.filename = error.filename or str(path)  # a failed read names no file
+            raise
+        if damage:
             raise StartupRefused(f"{path} is damaged ({damage}): move it out of {folder} if another node has an intact copy, or {remedy}")

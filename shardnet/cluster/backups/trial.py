@@ -16,6 +16,7 @@ from node.driver.inventory import Inventory, take_inventory
 from node.hosting.names import STORE, store_of
 from primitives.errors import StartupRefused, UserError
 from primitives.genesis import Genesis
+from shard.database import LevelDatabase
 from shardnet.cluster import copies
 from shardnet.cluster.accounts.stored import own_accounts
 from shardnet.cluster.backups import folders
@@ -35,10 +36,20 @@ def require_startable(draft: Path, source: Path, home: Path, remedy: str) -> lis
     except StartupRefused as error:
         raise StartupRefused(str(error).replace(str(scratch), str(source))) from error
     if trial.refusals:
+        _require_usable_disk(draft)
         problems = "; ".join(dict.fromkeys(trial.refusals)).replace(str(scratch), str(source))
         raise StartupRefused(f"{source} could not start, because {problems}: {remedy}")
     shutil.rmtree(scratch)
     return [warning.replace(str(scratch), str(source)) for warning in dict.fromkeys(trial.warnings)]
+
+
+def _require_usable_disk(draft: Path) -> None:
+    """Raise `StartupRefused` if not even a new database opens beside `draft`. The fault is then not in the folder that was copied."""
+    probe = draft.with_name("probe")
+    try:
+        LevelDatabase(probe).close()
+    except StartupRefused as error:
+        raise StartupRefused(str(error).replace(str(probe), f"a copy in {draft.parent.parent}", 1)) from error
 
 
 def _link_tree(source: Path, target: Path) -> None:

@@ -26,7 +26,7 @@ from shardnet.cluster.status import StatusPoller
 from shardnet.cluster.supervisor import find_supervisor, read_state
 
 RECOVERY_TIMEOUT_SECONDS = 120.0
-"""Time allowed after a fault for every node to finalize a new block on every chain. It restarts whenever a node that catches up advances."""
+"""Time allowed after a fault for every node to finalize a new block on every chain. It restarts whenever a lagging node advances."""
 MARGIN_SECONDS = 5.0
 """Nodes end an injected fault on their own this long after its planned end. This is a safeguard in case the `chaos` command dies."""
 WATCH_SECONDS = 0.5

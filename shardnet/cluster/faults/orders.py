@@ -18,6 +18,7 @@ import psutil
 
 from node.faults.order_file import ORDER_FILE
 from primitives.errors import UserError
+from shard.database.locks import take_lock
 from shardnet.client.hints import node_command
 from shardnet.cluster.health import fetch_health
 from shardnet.cluster.layout import Layout, Options, replace_file
@@ -41,18 +42,14 @@ def order_lock(layout: Layout, node: int) -> Iterator[None]:
     """Hold the lock that lets only one thread or process at a time inject a fault into a node. Raise `OrderNotAccepted` on timeout."""
     with (layout.node(node) / LOCK_FILE).open("a+") as lock:
         deadline = time.monotonic() + LOCK_TIMEOUT_SECONDS
-        while True:
-            try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                break
-            except BlockingIOError:
-                if time.monotonic() > deadline:
-                    lock.seek(0)
-                    holder = lock.read() or "unknown"
-                    raise OrderNotAccepted(
-                        f"node {node} has been locked by another command (process {holder}) for more than {LOCK_TIMEOUT_SECONDS:g} s: "
-                        "try again when that command has ended"
-                    ) from None
+        while not take_lock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB, layout.node(node)):
+            if time.monotonic() > deadline:
+                lock.seek(0)
+                holder = lock.read() or "unknown"
+                raise OrderNotAccepted(
+                    f"node {node} has been locked by another command (process {holder}) for more than {LOCK_TIMEOUT_SECONDS:g} s: "
+                    "try again when that command has ended"
+                )
             time.sleep(POLL_SECONDS)
         lock.truncate(0)
         lock.write(str(os.getpid()))

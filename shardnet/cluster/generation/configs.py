@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from primitives.errors import InvalidConfig
+from primitives.support.disks import disk_remedy
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.toml_edits import add_setting, comment_out
 from shardnet.cluster.layout import Layout, Options, flag, replace_file
@@ -25,7 +26,8 @@ def edit_config(path: Path, edit: Callable[[str], str]) -> None:
         mode = stat.S_IMODE(path.stat().st_mode)
         new = edit(old)
     except (OSError, ValueError, KeyError, TypeError) as error:
-        raise InvalidConfig("", f"{path} cannot be used ({error}): correct it, or move it aside and start again") from error
+        remedy = disk_remedy(error, "correct it, or move it aside and start again")
+        raise InvalidConfig("", f"{path} cannot be used ({error}): {remedy}") from error
     if new != old:
         replace_file(path.resolve(), new, mode)
 

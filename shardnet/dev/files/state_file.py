@@ -6,7 +6,7 @@ import fcntl
 import os
 import zlib
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from itertools import combinations
 from pathlib import Path
@@ -19,7 +19,9 @@ from primitives.errors import InvalidEncoding, InvalidGenesis, StartupRefused, S
 from primitives.forks import AMSTERDAM, FORKS, GENESIS_VERSION
 from primitives.genesis import Genesis, parse_genesis
 from primitives.hashing import keccak256
+from primitives.support.disks import disk_remedy
 from shard.database.fsync import fsync
+from shard.database.locks import take_lock
 from shard.executor.store.schema import SKIPPED_TABLE, STATE_TABLE
 from shard.executor.store.skipped import is_valid_record
 from shardnet.dev.fork.pin import Pin
@@ -154,8 +156,12 @@ class StateFile:
             raise StartupRefused(f"{self._name} is not a regular file: name another file with {self._option}")
         file = open(os.open(self._path, os.O_RDONLY | os.O_CREAT, 0o666), "rb")
         self._locked = file
-        with suppress(BlockingIOError):
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        try:
+            is_locked = take_lock(file, fcntl.LOCK_EX | fcntl.LOCK_NB, self._name)
+        except StartupRefused:
+            self._is_placeholder = is_new
+            raise
+        if is_locked:
             # Another network that saves replaces the file, and then unlocks the old one.
             if os.path.samestat(status := os.fstat(file.fileno()), self._path.stat()):
                 self._is_placeholder = is_new and not status.st_size
@@ -178,7 +184,7 @@ class StateFile:
             self._replace(data)
         except OSError as error:
             repair = "create its folder" if isinstance(error, FileNotFoundError) else "make room on the disk"
-            remedy = f"{repair}, or name a file in a writable folder with {self._option}"
+            remedy = disk_remedy(error, f"{repair}, or name a file in a writable folder with {self._option}")
             raise StorageFailed(f"the chains cannot be saved to {self._name} ({error.strerror}): {remedy}") from error
 
     def _replace(self, data: bytes) -> None:

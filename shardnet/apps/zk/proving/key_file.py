@@ -11,7 +11,9 @@ from pathlib import Path
 import msgspec
 
 from primitives.errors import UserError
+from primitives.support.disks import disk_remedy
 from shard.database.fsync import fsync
+from shard.database.locks import take_lock
 from shardnet.apps.zk.proving.groth16 import ProvingKey
 from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION
 
@@ -42,7 +44,7 @@ def write_key(folder: Path, slots: int, key: ProvingKey, version: int = CIRCUIT_
         folder.mkdir(parents=True, exist_ok=True)
         descriptor = os.open(folder, os.O_RDONLY)
         try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX)
+            take_lock(descriptor, fcntl.LOCK_EX, folder)
             if not path.exists():
                 with draft.open("wb") as file:
                     file.writelines((_checksum(slots, version, body), body))
@@ -55,7 +57,8 @@ def write_key(folder: Path, slots: int, key: ProvingKey, version: int = CIRCUIT_
                 draft.unlink()
             os.close(descriptor)
     except OSError as error:
-        raise UnusableKey(f"cannot write the proving key {path} ({error.strerror}): free some space or use another folder") from error
+        remedy = disk_remedy(error, "free some space or use another folder")
+        raise UnusableKey(f"cannot write the proving key {path} ({error.strerror}): {remedy}") from error
 
 
 def read_key(folder: Path, slots: int, version: int = CIRCUIT_VERSION) -> ProvingKey:
@@ -65,7 +68,8 @@ def read_key(folder: Path, slots: int, version: int = CIRCUIT_VERSION) -> Provin
     try:
         data = memoryview(path.read_bytes())
     except OSError as error:
-        raise UnusableKey(f"cannot read the proving key {path} ({error.strerror}): restore it, or start a new rollup") from error
+        remedy = disk_remedy(error, "restore it, or start a new rollup")
+        raise UnusableKey(f"cannot read the proving key {path} ({error.strerror}): {remedy}") from error
     if data[:_CHECKSUM_BYTES] != _checksum(slots, version, data[_CHECKSUM_BYTES:]):
         raise UnusableKey(f"the proving key {path} is damaged: {remedy}")
     return msgspec.msgpack.decode(data[_CHECKSUM_BYTES:], type=ProvingKey)
