@@ -79,7 +79,7 @@ class NodeConfig(BaseModel):
     validator_keys: Path | None = None
     """Path of a JSON list of validator keys. Without it, the node follows the network and does not vote."""
     listen_host: Name = "127.0.0.1"
-    """The address on which all ports listen."""
+    """The IP address or host name on which all ports listen. `0.0.0.0` is every IPv4 address, and `::` every IPv6 and IPv4 address."""
     rpc_port: Port = 8545
     """First JSON-RPC port. Shard s is served on `rpc_port + s`."""
     metrics_port: Port = 9100
@@ -94,7 +94,7 @@ class NodeConfig(BaseModel):
     peers: Annotated[tuple[PeerConfig, ...], Field(max_length=PEERS_MAX)] = ()
     """Permanent peers, each with `host`, `port` and `peer_id`."""
     allowed_hosts: Annotated[tuple[Name, ...], Field(max_length=256)] = ()
-    """Host names accepted in a request's `Host` header, besides `localhost` and IP addresses. `*` accepts any."""
+    """Host names accepted in a request's `Host` header, besides `localhost`, `listen_host` and IP addresses. `*` accepts any."""
     allow_origin: Annotated[str, Field(max_length=512)] = ANY_ORIGIN
     """Origin of web pages that may call JSON-RPC. `*` allows any, and an empty text none. The node's own explorer is always allowed."""
     unlimited_clients: Annotated[tuple[str, ...], Field(max_length=256)] = ()
@@ -197,6 +197,10 @@ class NodeConfig(BaseModel):
         if self.checkpoint_start and self.trusted_root is None:
             raise ValueError(f"checkpoint_start needs trusted_root (--trusted-root): {TRUST_REMEDY}")
         return self
+
+    def host_names(self) -> tuple[str, ...]:
+        """Return the configured names under which clients may reach the node. Only `allowed_hosts` can allow any name."""
+        return self.allowed_hosts if self.listen_host == "*" else (self.listen_host, *self.allowed_hosts)
 
     def pool_limits(self) -> PoolLimits:
         return PoolLimits(

@@ -43,7 +43,7 @@ CONNECTIONS_MAX: Final = 128
 STRANGERS_CONNECTIONS_MIN: Final = 16
 """Number of connection slots that always stay available to unknown peers, even if our configured peers would reserve them all."""
 STRANGERS_PER_ADDRESS_MAX: Final = 16
-"""Maximum number of peers connected from one IP address, not counting the peers in our configuration."""
+"""Maximum number of peers connected from one IPv4 address or IPv6 /64, not counting the peers in our configuration."""
 INBOUND_STREAMS_PER_PEER_MAX: Final = 64
 """Limit of inbound streams that one peer may have open."""
 KEPT_PEERS_MAX: Final = 256

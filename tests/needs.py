@@ -24,6 +24,13 @@ def need_linux(what: str) -> None:
         pytest.skip(f"{what} needs Linux: run this test in a Linux machine or container")
 
 
+def need_ipv6() -> None:
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        pytest.skip("this machine has no IPv6: enable it on the loopback interface")
+
+
 def need_loopback_address(address: str) -> None:
     with socket.socket() as probe:
         try:

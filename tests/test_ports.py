@@ -28,7 +28,7 @@ def test_port_stays_reserved_before_and_between_the_runs_of_a_server() -> None:
     for _ in range(2):
         assert_withheld(port)
         assert is_free(port)
-        with bind_exclusively("127.0.0.1", port):
+        with bind_exclusively(["127.0.0.1"], port)[0]:
             assert not is_free(port)
 
 

@@ -126,7 +126,7 @@ def create_router(base: Base, services: Services, forwarder: Forwarder) -> RpcRo
     return RpcRouter(
         services.backend,
         version=f"shardnet/v{version('shardnet')}",
-        allowed_hosts=config.allowed_hosts,
+        allowed_hosts=config.host_names(),
         origins=OriginGuard(config.allow_origin, config.metrics_port),
         faucet_key=load_faucet_key(config.faucet, config.faucet_key),
         observe=base.metrics,
@@ -172,7 +172,7 @@ async def start_http_servers(
     config = base.config
     genesis = base.identity.genesis
     ports = {shard: config.rpc_port + shard for shard in range(genesis.parameters.shard_count)}
-    site = Site(genesis, ports, version("shardnet"), config.allowed_hosts, abis=abis, compilers=compilers)
+    site = Site(genesis, ports, version("shardnet"), config.host_names(), abis=abis, compilers=compilers)
     router.explorer = functools.partial(explorer_response, site)
     listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]
     await nursery.start(functools.partial(serve_router, unlimited_clients=config.unlimited_clients), router, listeners, base.metrics)

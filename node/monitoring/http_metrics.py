@@ -20,7 +20,9 @@ from node.explorer.site import ABIS_PATH, REFUSED, HttpResponse, Site
 from node.monitoring.metrics import NodeMetrics
 from node.rpc.rate_limits import UNLIMITED_HINT, ConnectionQuota, Rates
 from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
+from p2p.hosts import bind_all
 from p2p.limits import Rate
+from p2p.resolving import addresses_of
 from primitives.errors import StartupRefused
 
 CONNECTIONS_MAX = 32
@@ -82,11 +84,12 @@ async def serve_metrics(
     that has no such setting.
     """
     try:
-        listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG_MAX)
+        sockets = bind_all(await addresses_of(host), port, BACKLOG_MAX)
     except OSError as error:
         in_use = error.errno == errno.EADDRINUSE
         port_problem = "is in use by another program" if in_use else f"cannot be opened ({error.strerror})"
         raise StartupRefused(f"metrics port {port} on {host} {port_problem}: choose another with the metrics_port setting") from error
+    listeners = [trio.SocketListener(trio.socket.from_stdlib_socket(sock)) for sock in sockets]
     respond = functools.partial(_respond, backend, metrics, site, more)
     rates = Rates(CALLS_RATE, CALLS_RATE, REFUSALS_RATE, REFUSALS_RATE, "" if unlimited_clients is None else UNLIMITED_HINT)
     labels = ("metrics_connections_max", "metrics_client_connections_max", "metrics_refusals_rate")

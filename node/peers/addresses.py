@@ -9,12 +9,12 @@ dial private addresses, and only a peer on the same machine can make it dial loo
 
 from __future__ import annotations
 
-import ipaddress
 import itertools
 from collections.abc import Callable, Iterable
 from enum import IntEnum
 from typing import Protocol
 
+from p2p.ip_addresses import IpAddress, ip_or_none, parse_ip
 from p2p.messages import PEERS_PER_RESPONSE_MAX, KnownPeer, KnownPeers
 from p2p.network import PeerAddress, PeerId
 from primitives.errors import EncodingReason, InvalidEncoding
@@ -22,9 +22,6 @@ from primitives.errors import EncodingReason, InvalidEncoding
 PORT_MAX = 65_535
 LEARNED_PEER_TIMEOUT_SECONDS = 120.0
 """Maximum time that a discovered peer may stay unreachable. It is then forgotten, which makes room for another."""
-
-
-_IpAddress = ipaddress.IPv4Address | ipaddress.IPv6Address
 
 
 class Reach(IntEnum):
@@ -62,7 +59,7 @@ class AddressBook:
         """Create the address book. `kept` lists the configured peers. `check_peer_id` validates the peer ids that other nodes send."""
         self._network = network
         self._check_peer_id = check_peer_id
-        self._ports = {address.peer_id: address.port for address in kept}
+        self._kept = {address.peer_id: address for address in kept}
         self._announced: dict[PeerId, int] = {}
         self._learned: dict[PeerId, tuple[PeerAddress, float]] = {}
         """Maps each discovered peer to (address, time last connected). For a peer that never connected, the time is its discovery."""
@@ -78,19 +75,25 @@ class AddressBook:
             self._announced[peer] = port
 
     def known(self, requester: PeerId) -> KnownPeers:
-        """Return the addresses of connected peers that `requester` can reach. The order rotates with each call."""
-        reach = _reach_of(self._network.address_of(requester))
+        """Return the addresses of connected peers that `requester` can reach. The order rotates with each call.
+
+        Addresses of the requester's own IP version come first. It may lack the other one, and dials only a limited number of peers.
+        """
+        origin = self._network.address_of(requester)
+        reach = _reach_of(origin)
         peers = self._network.peers()
         self._turn += 1
         start = self._turn % len(peers) if peers else 0
-        rows = (self._row(peer) for peer in peers[start:] + peers[:start] if peer != requester)
+        ordered = sorted(peers[start:] + peers[:start], key=lambda peer: _versions_differ(self._network.address_of(peer), origin))
+        rows = (self._row(peer) for peer in ordered if peer != requester)
         usable = (row for row in rows if row is not None and _reach_of(row.host.decode()) >= reach)
         return KnownPeers(tuple(itertools.islice(usable, PEERS_PER_RESPONSE_MAX)))
 
     def _row(self, peer: PeerId) -> KnownPeer | None:
         """Return a connected peer's listening address, or None if it is unknown or other nodes would reject it."""
-        port = self._ports.get(peer) or self._announced.get(peer)
         host = self._network.address_of(peer)
+        kept = self._kept.get(peer)
+        port = self._announced.get(peer) if kept is None or _versions_differ(kept.host, host) else kept.port
         if port is None or host is None:
             return None
         try:
@@ -145,7 +148,7 @@ class AddressBook:
         try:
             host = known.host.decode("ascii")
             peer_id = known.peer_id.decode("ascii")
-            address = _ip(host)
+            address = parse_ip(host)
         except ValueError as error:
             raise InvalidEncoding(EncodingReason.MALFORMED, "a peer list entry has a malformed IP address or peer id") from error
         if _is_unusable(address) or "%" in host or not 1 <= known.port <= PORT_MAX:
@@ -157,34 +160,31 @@ def _row_of(address: PeerAddress) -> KnownPeer:
     return KnownPeer(address.host.encode(), address.port, address.peer_id.encode())
 
 
-def _ip(text: str) -> _IpAddress:
-    """Parse an IP address, converting IPv4-mapped IPv6 to IPv4. Raise ValueError if it is invalid."""
-    address = ipaddress.ip_address(text)
-    return getattr(address, "ipv4_mapped", None) or address
-
-
-def _is_unusable(address: _IpAddress) -> bool:
+def _is_unusable(address: IpAddress) -> bool:
     is_reserved = address.is_reserved and not address.is_loopback  # The library counts ::1 as reserved.
     return address.is_unspecified or address.is_multicast or address.is_link_local or is_reserved
 
 
 def _reach_of(host: str | None) -> Reach:
     """Classify a host's IP address as loopback, private or public. An unknown host counts as public."""
-    address = None if host is None else _ip(host)
+    address = None if host is None else parse_ip(host)
     if address is None or address.is_global:
         return Reach.WORLD
     return Reach.MACHINE if address.is_loopback else Reach.SITE
 
 
-def announced_port(listen_host: str, port: int, peer_host: str | None) -> int:
-    """Return the listening port to announce to a peer. Return 0 if the peer is remote and this node listens only on loopback."""
-    is_local = listen_host == "localhost" or (_is_ip(listen_host) and _reach_of(listen_host) is Reach.MACHINE)
-    return 0 if is_local and _reach_of(peer_host) is not Reach.MACHINE else port
+def _versions_differ(host: str | None, other: str | None) -> bool:
+    """Return whether one host is an IPv4 address and the other an IPv6 address."""
+    return {address.version for address in (ip_or_none(host or ""), ip_or_none(other or "")) if address is not None} == {4, 6}
 
 
-def _is_ip(text: str) -> bool:
-    try:
-        ipaddress.ip_address(text)
-    except ValueError:
-        return False
-    return True
+def announced_port(listen_addresses: Iterable[str], port: int, peer_host: str | None) -> int:
+    """Return the listening port to announce to a peer, which combines it with the address that it sees.
+
+    Return 0 if this node does not listen there: it listens only on loopback and the peer is remote, or only on the other IP version.
+    """
+    for address in listen_addresses:
+        is_hidden = _reach_of(address) is Reach.MACHINE and _reach_of(peer_host) is not Reach.MACHINE
+        if address == "::" or not (is_hidden or _versions_differ(address, peer_host)):
+            return port
+    return 0

@@ -65,7 +65,7 @@ class Discovery:
         return chosen
 
     async def _ask(self, peer: PeerId) -> None:
-        port = announced_port(self._network.host, self._network.port, self._network.address_of(peer))
+        port = announced_port(self._network.listen_addresses, self._network.port, self._network.address_of(peer))
         request = Peers(port)
         try:
             payload = await self._network.request(peer, encode_request(request), REQUEST_TIMEOUT_SECONDS)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 from importlib.metadata import PackageNotFoundError, version
 from typing import Any, Final
 
@@ -10,6 +11,7 @@ import trio
 from libp2p.host.basic_host import BasicHost
 from libp2p.io.exceptions import ConnectionClosedError
 from libp2p.io.trio import TrioTCPStream
+from libp2p.network import swarm
 from libp2p.network.auto_connector import AutoConnector
 from libp2p.network.connection import swarm_connection
 from libp2p.network.connection.swarm_connection import SwarmConn
@@ -23,6 +25,7 @@ from libp2p.stream_muxer.yamux.yamux import Yamux, YamuxStream
 from libp2p.transport.tcp.tcp import TCPListener
 from libp2p.transport.upgrader import TransportUpgrader
 
+from p2p.ip_addresses import parse_ip
 from p2p.network import UnsupportedLibp2p
 
 LIBP2P_VERSION: Final = "0.8.1"
@@ -44,7 +47,7 @@ _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
     (SecureSession, ("_drain",)),
     (YamuxStream, ("_auto_tune_and_send_window_update", "send_window_update")),
     (TCPListener, ("close", "get_addrs")),
-    (TrioTCPStream, ("read",)),
+    (TrioTCPStream, ("read", "get_remote_address")),
     (MessageCache, ("put", "get", "window", "shift")),
     (
         Pubsub,
@@ -92,7 +95,8 @@ _ATTRIBUTES: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
     (Yamux, ("stream_backlog_semaphore", "next_stream_id", "streams", "streams_lock", "stream_events")),
     (YamuxStream, ("recv_window", "send_window", "window_lock", "close_lock", "stream_id", "conn", "_owns_backlog_slot")),
     (TCPListener, ("listeners", "handler")),
-    (TrioTCPStream, ("stream", "read_lock")),
+    (TrioTCPStream, ("stream", "read_lock", "_cached_remote_address")),
+    (Swarm, ("has_public_ipv6",)),
     (Pubsub, ("peers", "peer_queues", "peer_topics", "_peer_subscription_count", "seen_messages", "counter", "sign_key")),
     (GossipSub, ("mesh", "fanout", "mcache", "back_off", "peer_protocol", "heartbeat_initial_delay", "heartbeat_interval", "scorer")),
 )
@@ -132,7 +136,19 @@ def install_patches() -> None:
     swarm_connection.logging = logging.getLogger("libp2p.network.connection")  # type: ignore[assignment]
     YamuxStream._auto_tune_and_send_window_update = _send_window_update  # type: ignore[method-assign]
     TrioTCPStream.read = read_buffered  # type: ignore[method-assign]
+    TrioTCPStream.get_remote_address = _remote_address  # type: ignore[method-assign]
     SwarmConn.new_stream = _new_stream  # type: ignore[method-assign]
+    # libp2p guesses from the interfaces whether an IPv6 address can be reached. Only the kernel knows the routes.
+    swarm.has_public_ipv6 = lambda: True  # type: ignore[assignment,attr-defined,unused-ignore]
+
+
+def _remote_address(self: TrioTCPStream) -> tuple[str, int] | None:
+    """Return the other end's normalized IP address and port, or None if it left before the first call. libp2p handles only IPv4 sockets."""
+    if self._cached_remote_address is None:
+        with suppress(OSError):
+            host, port, *_ = self.stream.socket.getpeername()
+            self._cached_remote_address = (str(parse_ip(host)), port)
+    return self._cached_remote_address
 
 
 async def _new_stream(self: SwarmConn) -> NetStream:

@@ -1,4 +1,4 @@
-"""Admission control for peers: rate limits, bans, and shared limits for the peers of one IP address."""
+"""Admission control for peers: rate limits, bans, and shared limits for the peers of one IPv4 address or IPv6 /64."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from libp2p.peer.id import ID
 
 from p2p.adapter.identity import is_node_id, peer_id_from
 from p2p.adapter.refusal_log import RefusalLog
+from p2p.ip_addresses import group_of
 from p2p.limits import (
     ADDRESS_FACTOR,
     AUTHOR_LIMIT,
@@ -67,6 +68,8 @@ class Guard:
         self._limiter = RateLimiter()
         self._sent = RateLimiter()
         self._addresses: dict[ID, str] = {}
+        self._groups: dict[ID, str] = {}
+        """The name under which each connected peer's address is limited."""
         self._leaving: set[ID] = set()
         self._authors: OrderedDict[ID, None] = OrderedDict()
 
@@ -74,7 +77,7 @@ class Guard:
 
     def accepts(self, address: str) -> bool:
         """Return whether to start a handshake on a new connection. Return False if the remote IP address is connecting too often."""
-        if self._limiter.take(address, CONNECTION_LIMIT.name, CONNECTION_LIMIT, 0, trio.current_time()):
+        if self._limiter.take(group_of(address), CONNECTION_LIMIT.name, CONNECTION_LIMIT, 0, trio.current_time()):
             return True
         self._observe("p2p_limit_hits", {"limit": CONNECTION_LIMIT.name}, 1)
         self.refusals.refused(None, address, Refusal.CONNECTION_RATE)
@@ -82,14 +85,14 @@ class Guard:
 
     def admits(self, peer: ID, address: str) -> bool:
         """Record the address of a peer that is not blocked. Return False if that address has too many unconfigured peers."""
+        group = group_of(address)
         if not self._is_configured(peer):
-            neighbours = [
-                other for other, at in self._addresses.items() if at == address and other != peer and not self._is_configured(other)
-            ]
+            neighbours = [other for other, at in self._groups.items() if at == group and other != peer and not self._is_configured(other)]
             if len(neighbours) >= STRANGERS_PER_ADDRESS_MAX:
                 self._observe("p2p_limit_hits", {"limit": "strangers_per_address"}, 1)
                 return False
         self._addresses[peer] = address
+        self._groups[peer] = group
         return True
 
     def address_of(self, peer: ID) -> str | None:
@@ -102,6 +105,7 @@ class Guard:
     def forget(self, peer: ID) -> None:
         """Drop the peer's state after its last connection has closed."""
         self._addresses.pop(peer, None)
+        self._groups.pop(peer, None)
         self._leaving.discard(peer)
 
     def dismiss(self, peer: ID) -> bool:
@@ -177,8 +181,8 @@ class Guard:
         return False
 
     def _address_allows(self, peer: ID, limit: MessageLimit, size_bytes: int, scope: str) -> bool:
-        address = None if self._is_configured(peer) else self._addresses.get(peer)
-        if address is None or self._limiter.take(address, scope, limit, size_bytes, trio.current_time(), ADDRESS_FACTOR):
+        group = None if self._is_configured(peer) else self._groups.get(peer)
+        if group is None or self._limiter.take(group, scope, limit, size_bytes, trio.current_time(), ADDRESS_FACTOR):
             return True
         self._observe("p2p_limit_hits", {"limit": f"{limit.name}_address_rate"}, 1)
         return False
@@ -187,9 +191,9 @@ class Guard:
         """Charge the bytes of our response to the rate limit of the peer that requested it."""
         now = trio.current_time()
         self._limiter.charge(peer.to_base58(), limit.name, limit, size_bytes, now)
-        address = None if self._is_configured(peer) else self._addresses.get(peer)
-        if address is not None:
-            self._limiter.charge(address, limit.name, limit, size_bytes, now, ADDRESS_FACTOR)
+        group = None if self._is_configured(peer) else self._groups.get(peer)
+        if group is not None:
+            self._limiter.charge(group, limit.name, limit, size_bytes, now, ADDRESS_FACTOR)
 
     def may_publish(self, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
         """Return whether we may publish another message now. We pace ourselves, so that a burst does not exceed our peers' rate limits."""

@@ -17,10 +17,12 @@ from p2p.adapter.identity import identity_of, load_key_pair, peer_id_from
 from p2p.adapter.session import Handlers, Session
 from p2p.adapter.targets import DialTargets
 from p2p.adapter.transport import SocketTcp, bind_exclusively
+from p2p.ip_addresses import parse_ip
 from p2p.limits import MessageLimit
 from p2p.network import Decoder, NetworkSettings, Observe, PeerAddress, PeerId, RequestFailed, RequestFailure
 from p2p.node_key import load_or_create_identity
 from p2p.refusals import Refusal
+from p2p.resolving import addresses_of
 
 
 class Network:
@@ -42,6 +44,8 @@ class Network:
         self.peer_id = load_or_create_identity(identity_path)
         self.host = host
         self.port = port
+        self.listen_addresses: list[str] = []
+        """The IP addresses of `host` on which `run` listens."""
         self._key_pair = load_key_pair(identity_path)
         self._observe = observe
         self._settings = settings or NetworkSettings()
@@ -165,11 +169,13 @@ class Network:
 
         Raises:
             PortInUse: another process listens on the port.
+            UnresolvedHost: the host is a name that does not resolve.
         """
         guard = Guard(self._observe, handlers.report, lambda peer: peer_id_from(peer) in self._targets.kept, self._bans)
-        listening = bind_exclusively(self.host, self.port)
+        listening = bind_exclusively(await addresses_of(self.host), self.port)
         transport = SocketTcp(listening, guard.accepts, self._settings)
-        self.port = listening.getsockname()[1]
+        self.port = listening[0].getsockname()[1]
+        self.listen_addresses = [each.getsockname()[0] for each in listening]
         try:
             host = build_host(self._key_pair, transport, self._settings)
             session = Session(host, guard, handlers, self._topics, self._targets.kept, self._queue, self._settings, self._observe)
@@ -183,8 +189,9 @@ class Network:
             transport.close_sockets()
 
     async def _serve(self, session: Session, stop: trio.Event, *, task_status: Any) -> None:
+        first = parse_ip(self.listen_addresses[0])
         try:
-            async with session.running(Multiaddr(f"/{'ip6' if ':' in self.host else 'ip4'}/{self.host}/tcp/{self.port}")):
+            async with session.running(Multiaddr(f"/ip{first.version}/{first}/tcp/{self.port}")):
                 self._session = session
                 for address in self._targets.kept.values():
                     session.dial_configured(address)

@@ -14,6 +14,7 @@ from typing import Any, Final
 import trio
 from libp2p.peer.id import ID
 
+from p2p.ip_addresses import group_of
 from p2p.network import Observe
 from p2p.refusals import Refusal
 from primitives.support.log_events import LogEvent
@@ -59,7 +60,7 @@ class RefusalLog:
     def _may_log(self, peer: ID | None, address: str, reason: Refusal) -> bool:
         now = trio.current_time()
         allowance = (reason, peer is not None and self._is_configured(peer))
-        subject = address if peer is None else peer.to_base58()
+        subject = group_of(address) if peer is None else peer.to_base58()
         recent = {other: at for other, at in self._logged_at.get(allowance, {}).items() if now < at + REFUSAL_INTERVAL_SECONDS}
         if subject in recent:
             return False

@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import logging
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -18,6 +18,8 @@ from libp2p.transport.exceptions import OpenConnectionError
 from libp2p.transport.tcp.tcp import TCP, TCPListener
 from multiaddr import Multiaddr
 
+from p2p.hosts import bind_all
+from p2p.ip_addresses import parse_ip
 from p2p.network import NetworkSettings, PortInUse
 from primitives.support.log_events import LogEvent
 
@@ -30,24 +32,19 @@ _TCP_RTO_MAX_MS: Final = 44
 """Number of the Linux socket option TCP_RTO_MAX_MS, which Python does not define."""
 
 
-def bind_exclusively(host: str, port: int) -> socket.socket:
-    """Return a listening socket that no other process can share. libp2p would let two processes bind one port.
+def bind_exclusively(addresses: Sequence[str], port: int) -> list[socket.socket]:
+    """Return listening sockets for a host's IP addresses, which no other process can share. libp2p would let two processes bind one port.
 
     Raises:
-        PortInUse: the port is taken, or the address is not local.
+        PortInUse: the port is taken, or no address is local.
     """
-    family = socket.AF_INET6 if ":" in host else socket.AF_INET
-    listening = socket.socket(family, socket.SOCK_STREAM)
     try:
-        listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        listening.bind((host, port))
-        listening.listen(_LISTEN_BACKLOG)
+        return bind_all(addresses, port, _LISTEN_BACKLOG)
     except OSError as error:
-        listening.close()
+        host = " or ".join(addresses)
         if error.errno == errno.EADDRINUSE:
             raise PortInUse(f"port {port} on {host} is in use: stop what listens there, or choose another p2p port") from error
         raise PortInUse(f"cannot listen on {host} port {port} ({error.strerror}): choose another p2p address") from error
-    return listening
 
 
 def set_tcp_timeouts(stream: trio.SocketStream, settings: NetworkSettings) -> None:
@@ -72,9 +69,9 @@ def limit_unsent_data(stream: trio.SocketStream) -> None:
 
 
 class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
-    """TCP transport that listens on an already bound socket and tracks the sockets that it dials."""
+    """TCP transport that listens on already bound sockets and tracks the sockets that it dials."""
 
-    def __init__(self, listening: socket.socket, accepts: Callable[[str], bool], settings: NetworkSettings) -> None:
+    def __init__(self, listening: Sequence[socket.socket], accepts: Callable[[str], bool], settings: NetworkSettings) -> None:
         super().__init__()
         self._listening = listening
         self._accepts = accepts
@@ -100,23 +97,24 @@ class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]
         return connection  # type: ignore[no-any-return]
 
     def close_sockets(self) -> None:
-        """Close the listening socket and all dialled sockets. libp2p leaves some open if it is cancelled while closing them."""
+        """Close all listening and dialled sockets. libp2p leaves some open if it is cancelled while closing them."""
         for stream in self._dialled:
             stream.socket.close()
-        self._listening.close()
+        for listening in self._listening:
+            listening.close()
 
     def create_listener(self, handler_function: THandler) -> TCPListener:
         return _SocketListener(handler_function, self._listening, self._accepts, self._settings)
 
 
 class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
-    """Accepts connections on an already bound socket. It replaces libp2p's listener, in which any error would end the process."""
+    """Accepts connections on already bound sockets. It replaces libp2p's listener, in which any error would end the process."""
 
     background_nursery: trio.Nursery
     """The nursery for the accept loop. libp2p sets it before it calls `listen`."""
 
     def __init__(
-        self, handler_function: THandler, listening: socket.socket, accepts: Callable[[str], bool], settings: NetworkSettings
+        self, handler_function: THandler, listening: Sequence[socket.socket], accepts: Callable[[str], bool], settings: NetworkSettings
     ) -> None:
         super().__init__(handler_function)
         self._listening = listening
@@ -124,10 +122,11 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
         self._settings = settings
 
     async def listen(self, maddr: Multiaddr) -> None:
-        """Start accepting connections. `maddr` is ignored, because the socket is already bound."""
-        listener = trio.SocketListener(trio.socket.from_stdlib_socket(self._listening))
-        self.listeners.append(listener)
-        self.background_nursery.start_soon(self._serve, listener)
+        """Start accepting connections. `maddr` is ignored, because the sockets are already bound."""
+        for listening in self._listening:
+            listener = trio.SocketListener(trio.socket.from_stdlib_socket(listening))
+            self.listeners.append(listener)
+            self.background_nursery.start_soon(self._serve, listener)
 
     async def _serve(self, listener: trio.SocketListener) -> None:
         try:
@@ -139,7 +138,7 @@ class _SocketListener(TCPListener):  # type: ignore[misc,unused-ignore]
     async def _handle(self, socket_stream: trio.SocketStream) -> None:
         """Serve one inbound connection until it closes. libp2p's own handler never returns, and so would leak a connection slot."""
         try:
-            address = socket_stream.socket.getpeername()[0]
+            address = str(parse_ip(socket_stream.socket.getpeername()[0]))
         except OSError as error:
             log.debug(LogEvent("inbound_gone", error=repr(error)))
             address = ""

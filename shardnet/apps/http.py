@@ -17,6 +17,8 @@ from typing import Any, TypeVar
 import msgspec
 from eth_abi.exceptions import EncodingError
 
+from p2p.hosts import resolve_host
+from p2p.ip_addresses import with_port
 from primitives.errors import InvalidConfig, StartupRefused, UserError
 from primitives.support.json_depth import measure_json
 from primitives.support.texts import printable
@@ -127,12 +129,13 @@ class Server(ThreadingHTTPServer):
         self._slots = threading.BoundedSemaphore(CONNECTIONS_MAX)
         self.idle: OrderedDict[socket.socket, None] = OrderedDict()
         """The connections that have no complete request, longest idle first."""
-        self.address_family, name = (socket.AF_INET6, f"[{host}]") if ":" in host else (socket.AF_INET, host)
+        is_ipv6 = host != "" and all(":" in address for address in resolve_host(host))  # An empty host is every IPv4 address.
+        self.address_family = socket.AF_INET6 if is_ipv6 else socket.AF_INET
         try:
             super().__init__((host, port), _Connection)
         except OSError as error:
-            raise StartupRefused(f"{name}:{port} cannot be opened ({error.strerror}): choose another --port") from error
-        self.url = f"http://{name}:{self.server_address[1]}"
+            raise StartupRefused(f"{with_port(host, port)} cannot be opened ({error.strerror}): choose another --port") from error
+        self.url = f"http://{with_port(host, self.server_address[1])}"
 
     def process_request(self, request: Any, client_address: Any) -> None:
         """Start a thread for a new connection, or close the connection if there is no room for it."""

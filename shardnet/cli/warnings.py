@@ -49,7 +49,8 @@ def warn_of_open_access(options: Options, has_own_accounts: bool) -> None:
 def warn_if_unreachable(options: Options, hosts: Sequence[str]) -> None:
     """Warn if nodes on several machines listen on a loopback address and so cannot reach each other."""
     if _is_loopback(options.listen_host) and not all(map(_is_loopback, hosts)):
-        click.echo(f"warning: other machines cannot reach nodes that listen on {options.listen_host}: add --listen-host 0.0.0.0", err=True)
+        every = "::" if any(":" in host for host in hosts) else "0.0.0.0"
+        click.echo(f"warning: other machines cannot reach nodes that listen on {options.listen_host}: add --listen-host {every}", err=True)
 
 
 def warn_of_low_gas_limit(options: Options) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import errno
 import os
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -16,6 +15,7 @@ from pathlib import Path
 import psutil
 
 from node.monitoring.logs import aside
+from p2p.hosts import bind_all, resolve_host
 from primitives.errors import OutdatedRelease, StartupRefused
 from shardnet.client.hints import node_command, own_command
 from shardnet.cluster.environment import node_environment
@@ -166,16 +166,12 @@ def terminate(pids: Iterable[int]) -> list[int]:
 
 def require_free_ports(options: Options) -> None:
     """Raise `StartupRefused` if a port of the network cannot be opened. The error names the option that changes the port."""
+    addresses = resolve_host(options.listen_host)
     for node in options.here:
         for port, option in options.ports_of(node):
             try:
-                family, kind, protocol, _, address = socket.getaddrinfo(options.listen_host, port, type=socket.SOCK_STREAM)[0]
-                with socket.socket(family, kind, protocol) as probe:
-                    probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                    probe.bind(address)
-                    probe.listen(1)
-            except UnicodeError as error:
-                raise StartupRefused(f"{options.listen_host!r} is not a host name or address: choose another with --host") from error
+                for probe in bind_all(addresses, port, 1):
+                    probe.close()
             except OSError as error:
                 if error.errno == errno.EADDRINUSE:
                     raise StartupRefused(

@@ -11,9 +11,7 @@ from dataclasses import dataclass
 import trio
 
 from node.rpc.rate_limits import Clients, ConnectionQuota, Rates
-
-_IPV6_SITE_BITS = 64
-"""Length of the IPv6 prefix that identifies a client. Whoever has one address usually controls its whole /64."""
+from p2p.ip_addresses import group_of, ip_or_none
 
 
 class ConnectionCounter:
@@ -93,7 +91,7 @@ class ConnectionLimiter:
                 self._open -= 1
 
     def _is_unlimited(self, stream: trio.SocketStream) -> bool:
-        address = _address_of(stream) if self._unlimited else None
+        address = ip_or_none(_host_of(stream)) if self._unlimited else None
         return address is not None and any(address in network for network in self._unlimited)
 
     def _leave(self, client: str) -> None:
@@ -103,20 +101,10 @@ class ConnectionLimiter:
 
 def client_of(stream: trio.SocketStream) -> str | None:
     """Return the client that a connection belongs to: its IPv4 address or IPv6 /64. Return None for a loopback address."""
-    address = _address_of(stream)
+    address = ip_or_none(_host_of(stream))
     if address is None:
         return ""  # already disconnected, but it may have sent a request: all such count as one non-local client
-    if address.is_loopback:
-        return None
-    return str(ipaddress.ip_network((address, _IPV6_SITE_BITS), strict=False)) if address.version == 6 else str(address)
-
-
-def _address_of(stream: trio.SocketStream) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
-    try:
-        address = ipaddress.ip_address(_host_of(stream).partition("%")[0])
-    except ValueError:
-        return None
-    return getattr(address, "ipv4_mapped", None) or address
+    return None if address.is_loopback else group_of(str(address))
 
 
 def _host_of(stream: trio.SocketStream) -> str:

@@ -28,6 +28,9 @@ from node.rpc.transport.app import RpcRouter
 from node.rpc.transport.connection import ClientConnection
 from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
 from node.rpc.transport.websocket import WebSockets
+from p2p.hosts import bind_all, resolve_host
+from p2p.ip_addresses import with_port
+from p2p.resolving import addresses_of
 from primitives.errors import StartupRefused
 from primitives.support.log_events import LogEvent
 
@@ -72,7 +75,7 @@ class _Server:
         limits = ConnectionLimits(total, per_client, reserved, rates, labels, charges_when_full=True)
         self._limiter = ConnectionLimiter(limits, observe.limit_hit, unlimited_clients or ())
 
-    async def run(self, listeners: Sequence[tuple[trio.SocketListener, str]], task_status: Any) -> None:
+    async def run(self, listeners: Sequence[tuple[trio.SocketListener, str]], ports: Sequence[int], task_status: Any) -> None:
         async with trio.open_nursery() as connections:
             try:
                 async with trio.open_nursery() as accepting:
@@ -82,7 +85,7 @@ class _Server:
                     for listener, default_path in listeners:
                         handle = partial(self._limiter.serve, partial(self._connection, default_path))
                         accepting.start_soon(partial(trio.serve_listeners, handle, [listener], handler_nursery=connections))
-                    task_status.started([listener.socket.getsockname()[1] for listener, _ in listeners])
+                    task_status.started(ports)
             finally:
                 self._stopping.set()
                 for connection in self._open:
@@ -114,28 +117,17 @@ class _Server:
 
 def require_free(host: str, port: int, option: str) -> None:
     """Raise `StartupRefused` if a port cannot be opened, so that startup can fail before it changes anything. `option` is its CLI flag."""
-    _bind(host, port, option).close()
-
-
-def _bind(host: str, port: int, option: str) -> socket.socket:
-    try:
-        family, kind, protocol, _, address = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)[0]
-    except OSError as error:
-        raise StartupRefused(f"JSON-RPC cannot listen on {host}:{port}: {error.strerror or error}") from error
-    sock = socket.socket(family, kind, protocol)
-    try:
-        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        sock.bind(address)
-        sock.listen(ACCEPT_BACKLOG_MAX)
-    except OSError as error:
+    for sock in _bind(host, resolve_host(host), port, option):
         sock.close()
-        if error.errno == errno.EADDRINUSE:
-            raise StartupRefused(
-                f"JSON-RPC cannot listen on {host}:{port}: the port is in use; stop the process using it, or choose another with {option}"
-            ) from error
-        raise StartupRefused(f"JSON-RPC cannot listen on {host}:{port}: {error.strerror}") from error
-    sock.setblocking(False)
-    return sock
+
+
+def _bind(host: str, addresses: Sequence[str], port: int, option: str) -> list[socket.socket]:
+    try:
+        return bind_all(addresses, port, ACCEPT_BACKLOG_MAX)
+    except OSError as error:
+        in_use = f"the port is in use; stop the process using it, or choose another with {option}"
+        cause = in_use if error.errno == errno.EADDRINUSE else error.strerror
+        raise StartupRefused(f"JSON-RPC cannot listen on {with_port(host, port)}: {cause}") from error
 
 
 async def serve(
@@ -171,11 +163,13 @@ async def serve_router(
     `unlimited_clients` is the node's setting, or None for a server that has no such setting.
     """
     bound: list[tuple[trio.SocketListener, str]] = []
+    ports: list[int] = []
     try:
         for host, port, default_path in listeners:
-            sock = trio.socket.from_stdlib_socket(_bind(host, port, port_option))
-            bound.append((trio.SocketListener(sock), default_path))
-        await _Server(app, observe, connection_type, unlimited_clients).run(bound, task_status)
+            sockets = _bind(host, await addresses_of(host), port, port_option)
+            ports.append(sockets[0].getsockname()[1])
+            bound += [(trio.SocketListener(trio.socket.from_stdlib_socket(sock)), default_path) for sock in sockets]
+        await _Server(app, observe, connection_type, unlimited_clients).run(bound, ports, task_status)
     finally:
         for listener, _ in bound:
             listener.socket.close()

@@ -204,19 +204,40 @@ def test_number_of_learned_peers_is_limited() -> None:
 
 
 @pytest.mark.parametrize(
-    ("listen_host", "peer_host", "told"),
+    ("listening", "peer_host", "told"),
     [
         ("127.0.0.1", "127.0.0.1", 9000),
         ("127.0.0.1", "10.0.0.1", 0),
-        ("localhost", "10.0.0.1", 0),
+        ("::1 127.0.0.1", "10.0.0.1", 0),
+        ("::1 127.0.0.1", "127.0.0.1", 9000),
         ("::1", "10.0.0.1", 0),
         ("0.0.0.0", "10.0.0.1", 9000),
-        ("node-0", "10.0.0.1", 9000),
+        ("0.0.0.0", "fd00::1", 0),
+        ("fd00::7", "10.0.0.1", 0),
+        ("fd00::7", "fd00::1", 9000),
+        ("::", "10.0.0.1", 9000),
+        ("::", "fd00::1", 9000),
         ("10.0.0.7", "127.0.0.1", 9000),
         ("127.0.0.1", None, 0),
         ("::ffff:127.0.0.1", "10.0.0.1", 0),
         ("127.0.0.1", "::ffff:127.0.0.1", 9000),
     ],
 )
-def test_loopback_listener_announces_its_port_only_to_local_peers(listen_host: str, peer_host: str | None, told: int) -> None:
-    assert announced_port(listen_host, 9000, peer_host) == told
+def test_port_is_announced_only_to_peers_that_see_a_listening_address(listening: str, peer_host: str | None, told: int) -> None:
+    assert announced_port(listening.split(), 9000, peer_host) == told
+
+
+@pytest.mark.parametrize(("origin", "version"), [("10.0.0.1", b"10.0.1."), ("fd00::1", b"fd00::1:")])
+def test_addresses_of_the_requesters_ip_version_come_first(origin: str, version: bytes) -> None:
+    others = {f"{number}-{kind}": f"{kind}{number}" for number in range(PEERS_PER_RESPONSE_MAX) for kind in ("10.0.1.", "fd00::1:")}
+    ours = book(Network(asker=origin, **others), check=PeerId)
+    for peer in others:
+        ours.announce(PeerId(peer), 9000)
+    assert [row.host.startswith(version) for row in ours.known(PeerId("asker")).peers] == [True] * PEERS_PER_RESPONSE_MAX
+
+
+def test_configured_port_is_not_shared_with_an_address_of_the_other_ip_version() -> None:
+    ours = book(Network(asker="fd00::1", kept="fd00::4"), PeerAddress("10.0.0.4", 9004, PeerId("kept")), check=PeerId)
+    assert hosts(ours.known(PeerId("asker"))) == []
+    ours.announce(PeerId("kept"), 9005)
+    assert hosts(ours.known(PeerId("asker"))) == ["fd00::4:9005:kept"]

@@ -64,12 +64,12 @@ def reserved_port():
 class Node:
     """A network under test, with the metrics and events that it produced."""
 
-    def __init__(self, identity_path, *, settings=FAST, handler=echo, port=0, request_limit=None):
+    def __init__(self, identity_path, *, settings=FAST, handler=echo, host="127.0.0.1", port=0, request_limit=None):
         self.counts = Counter()
         self._changed = trio.Event()
         self.blamed = []
         limit = request_limit or roomy_limit(1 << 20)
-        self.network = Network(identity_path, "127.0.0.1", port, self._observe, settings)
+        self.network = Network(identity_path, host, port, self._observe, settings)
         self.handlers = Handlers(handler, report=self._blame, limit_of=lambda request: limit)
         self.received = []
 
@@ -199,7 +199,7 @@ class Attacker:
 
     def __init__(self, key_pair=None):
         self.key_pair = key_pair or create_new_key_pair()
-        self.transport = SocketTcp(bind_exclusively("127.0.0.1", 0), lambda address: True, PATIENT)
+        self.transport = SocketTcp(bind_exclusively(["127.0.0.1"], 0), lambda address: True, PATIENT)
         self.host = new_host(
             key_pair=self.key_pair,
             sec_opt={NOISE_PROTOCOL: NoiseTransport(self.key_pair, noise_privkey=create_noise_key_pair().private_key)},

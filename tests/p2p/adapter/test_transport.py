@@ -21,10 +21,10 @@ pytestmark = pytest.mark.network
 @contextmanager
 def listening_transport(settings):
     """Yield a transport and the address that it listens on."""
-    listening = bind_exclusively("127.0.0.1", 0)
+    listening = bind_exclusively(["127.0.0.1"], 0)
     tcp = SocketTcp(listening, lambda address: True, settings)
     try:
-        yield tcp, Multiaddr(f"/ip4/127.0.0.1/tcp/{listening.getsockname()[1]}")
+        yield tcp, Multiaddr(f"/ip4/127.0.0.1/tcp/{listening[0].getsockname()[1]}")
     finally:
         tcp.close_sockets()
 

@@ -118,5 +118,7 @@ def test_status_of_an_unreachable_url_exits_1_with_advice(capsys: Captured) -> N
 def test_genesis_warns_when_remote_hosts_would_listen_only_on_loopback(tmp_path: Path, capsys: Captured) -> None:
     assert run("genesis", "--out", tmp_path / "deaf", "--nodes", 1, "--hosts", "a") == 0
     assert "add --listen-host 0.0.0.0" in capsys.readouterr().err
+    assert run("genesis", "--out", tmp_path / "ipv6", "--nodes", 1, "--hosts", "fd00::7") == 0
+    assert "add --listen-host ::" in capsys.readouterr().err
     assert run("genesis", "--out", tmp_path / "near", "--nodes", 1, "--hosts", "127.0.0.1") == 0
     assert "warning" not in capsys.readouterr().err
