@@ -29,7 +29,7 @@ from p2p.adapter.flow.stream import muxed
 from p2p.adapter.frames import FrameReader, MalformedFrameError, StreamEndedError, frame_of
 from p2p.adapter.guard import Guard
 from p2p.adapter.identity import peer_id_from
-from p2p.adapter.router import Router, SeenMessages
+from p2p.adapter.router import SEEN_SECONDS, Router, SeenMessages
 from p2p.network import (
     GOSSIP_BYTES_MAX,
     TOPIC_CHARACTERS_MAX,
@@ -43,6 +43,7 @@ from p2p.network import (
     PeerId,
     Screen,
 )
+from p2p.sequences import SEQUENCE_BYTES, SeenSequences
 from primitives.errors import EncodingReason, PeerReason, Rejection
 from primitives.support.log_events import LogEvent
 
@@ -52,8 +53,9 @@ RPC_BYTES_MAX: Final = limits.FRAME_LIMIT.bytes_max
 """Size limit of a pubsub frame. It fits the largest gossip message together with its signature and other metadata."""
 MESSAGES_BETWEEN_PAUSES_MAX: Final = 16
 """Maximum number of gossip messages to validate in a row before yielding to other tasks. One frame may hold many messages."""
+NEW_STREAM_SECONDS: Final = SEEN_SECONDS / 4
+"""A peer's queue starts empty with its stream. For this long, any duplicate of the peer's own messages on it is a recent one."""
 _SIGNATURE_BYTES_MAX: Final = 128
-_SEQUENCE_BYTES: Final = 8
 _SIGNING_PREFIX: Final = PUBSUB_SIGNING_PREFIX.encode()
 
 
@@ -98,6 +100,8 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self._topics: dict[str, _Topic] = {}
         self._waiting: dict[str, deque[_Waiting]] = {}
         self._inbound: dict[ID, int] = {}
+        self._new_until_seconds: dict[ID, float] = {}
+        """The time until which each peer's inbound stream counts as new."""
         self._opening: set[ID] = set()
         self._publish_timeout_seconds = settings.publish_timeout_seconds
         self._ports = ports
@@ -106,6 +110,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         host.set_stream_handler(BULK_PROTOCOL, self._serve_bulk)
         self.seen_messages.stop()
         self.seen_messages = SeenMessages()
+        self.seen_sequences = SeenSequences(ports.observe)
         # With libp2p's counter, which starts at the time in seconds, a restarted node would repeat numbers and be ignored.
         self.counter = time.time_ns()
 
@@ -222,13 +227,14 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         """Read a peer's frames until its stream ends. A malformed frame disconnects that peer and affects no other."""
         peer = stream.muxed_conn.peer_id
         self._inbound[peer] = self._inbound.get(peer, 0) + 1
+        self._new_until_seconds[peer] = trio.current_time() + NEW_STREAM_SECONDS
         try:
             await self._read_frames(peer, stream)
         finally:
             # Keep our outbound stream open. If each end closed one stream when it lost the other, they would reopen in a loop.
             self._inbound[peer] -= 1
             if not self._inbound[peer]:
-                del self._inbound[peer]
+                del self._inbound[peer], self._new_until_seconds[peer]
                 self._leave_topics(peer)
 
     def _leave_topics(self, peer: ID) -> None:
@@ -316,7 +322,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             self._count(topic, "over_rate")
             return
         message_id = self.get_message_id(msg)
-        if self.seen_messages.has(message_id):
+        if self.seen_messages.has(message_id) or self._is_late_copy(msg_forwarder, msg.from_id, message_id):
             self._count(topic, "duplicate")
             if (queue := self.peer_queues.get(msg_forwarder)) is not None:
                 queue.forget(message_id)
@@ -342,6 +348,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         # Mark the id as seen only after the signature check and the screen. Otherwise a peer could suppress another node's messages.
         is_from_author = msg_forwarder.to_bytes() == msg.from_id
         self.seen_messages.add(message_id, from_author=is_from_author)
+        self.seen_sequences.add(message_id)
         if not is_from_author:
             self.router.on_first(msg_forwarder, msg.from_id)
         if received is None:
@@ -351,6 +358,19 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
         self._ports.deliver(received, guard.is_stranger(msg_forwarder))
         if guard.may_relay(msg_forwarder, subscribed.limit, len(msg.data), topic):
             await self.router.publish(msg_forwarder, msg)
+
+    def _is_late_copy(self, forwarder: ID, author: bytes, message_id: bytes) -> bool:
+        """Return whether a message that is not among the recent ones has arrived earlier.
+
+        An author that sends such an id on a new stream is using its numbers again, as after a virtual machine was reset to a snapshot.
+        Its earlier numbers are forgotten, because it would otherwise be ignored until it has passed them.
+        """
+        if not self.seen_sequences.has(message_id):
+            return False
+        if forwarder.to_bytes() == author and trio.current_time() < self._new_until_seconds.get(forwarder, 0.0):
+            self.seen_sequences.forget(author)
+            return False
+        return True
 
     def _decode(self, forwarder: ID, message: Any, topic: str, decoder: Decoder) -> GossipReceived | None:
         """Decode an authentic message. Return None if it is this node's own, or does not decode."""
@@ -434,7 +454,7 @@ def _author_id(name: bytes) -> PeerId:
 
 def _is_authentic(message: Any) -> bool:
     """Return whether the message has a valid signature of its author. This never raises, whatever the bytes."""
-    if len(message.seqno) != _SEQUENCE_BYTES or len(message.signature) > _SIGNATURE_BYTES_MAX:
+    if len(message.seqno) != SEQUENCE_BYTES or len(message.signature) > _SIGNATURE_BYTES_MAX:
         return False
     key = _author_key(message.from_id)
     if key is None:

@@ -22,9 +22,9 @@ from p2p.topics import is_deferrable
 CACHE_BYTES_MAX: Final = 32 * 1024 * 1024
 """Size of the cache of recent payloads, from which peers can fetch messages that they missed."""
 SEEN_MESSAGES_MAX: Final = 65_536
-"""Number of message ids cached to detect duplicates. The oldest is evicted first."""
+"""Number of recent message ids that are cached. The oldest is evicted first."""
 SEEN_SECONDS: Final = 120.0
-"""Time for which a message id is cached, as the GossipSub specification recommends. Copies and announcements arrive within seconds."""
+"""Time for which a message id is cached, as the GossipSub specification recommends. `p2p.sequences` detects later copies."""
 ANNOUNCED_IDS_MAX: Final = 512
 """Maximum number of message ids in one IHAVE, IWANT or IDONTWANT entry that we process, and in one IHAVE that we send."""
 CONTROL_ENTRIES_MAX: Final = 256
@@ -257,12 +257,12 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
 
     async def handle_ihave(self, ihave_msg: Any, sender_peer_id: ID) -> None:
         """Request the announced messages that this node has not seen."""
-        pubsub = self.pubsub
-        assert pubsub is not None, "the router is attached when pubsub is built"
+        pubsub: Any = self.pubsub
         if not self._check_ihave_rate_limit(sender_peer_id, ihave_msg.topicID):
             self._observe("p2p_limit_hits", {"limit": "announced_rate"}, 1)
             return
         wanted = [message_id for message_id in dict.fromkeys(ihave_msg.messageIDs) if not pubsub.seen_messages.has(message_id)]
+        wanted = [message_id for message_id in wanted if not pubsub.seen_sequences.has(message_id)]
         if self._has_slow_links() and is_deferrable(ihave_msg.topicID):
             # Every announcer would send a copy. Votes are still requested from all, so that one peer cannot withhold them.
             wanted = [message_id for message_id in wanted if self._requested.add(message_id[:_MESSAGE_ID_BYTES_MAX])]
