@@ -12,6 +12,7 @@ from node.backend.values import Replay
 from node.core import effects as fx
 from node.monitoring.catching_up import PROGRESS_INTERVAL_SECONDS, catching_up_fields, log_replays
 from shardnet.cli.operate.status import _print_health
+from shardnet.cluster.catching_up import Progress
 from tests.node.support import make_core
 
 
@@ -45,6 +46,16 @@ def replay(blocks_per_sample, claims, growth_per_sample=0):
 def test_time_left_follows_the_rate_at_which_the_gap_closes(blocks, claims, growth, expected):
     core, found = replay(blocks, claims, growth)
     assert found == ([] if expected is None else [Replay(core.beacon.number, *expected)])
+
+
+def test_waiting_commands_understand_the_report_of_a_node_that_catches_up():
+    core, found = replay(100, [6000])
+    progress = Progress()
+    core.beacon.lineage_height = 1000
+    tasks = progress.advances(3, catching_up_fields(core, {}, found), 6000)
+    assert tasks == ["node 3 is replaying beacon: block 1000 of 6000, about 100 s left"]
+    core.beacon.lineage_height = 3000
+    assert progress.advances(3, catching_up_fields(core, {}, found), 6000) == ["node 3 has verified the committees up to block 3000"]
 
 
 def test_status_shows_the_progress_and_the_missing_history(capsys):
