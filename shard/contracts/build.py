@@ -27,13 +27,13 @@ token_v1.vy and nft_v1.vy are the tokens of earlier releases. Their addresses de
 comment may change. After changing the others, also run `python -m tools.build_tokens`.
 """
 LIBRARY = HERE / "kit"
-LIBRARY_CONTRACTS = (
-    "beacon_light", "bridged", "dao", "deal", "fund", "gateway", "gateway_v1", "holders", "lock", "lockbox", "market", "meter", "nft",
-    "payments", "pool", "rollup", "split", "vault", "zk_rollup",
-)  # fmt: skip
-"""Names of the deployable contracts in shard/contracts/kit. The modules peer.vy, purse.vy, shares.vy and trie.vy are not listed.
+SUPERSEDED = ("dao", "deal", "fund", "lockbox", "market", "meter", "pool", "rollup", "split", "zk_rollup")
+"""Names of the contracts that let a stranger pay coins to an alias. Each has a corrected version, whose name ends with `_v2`."""
+_OTHERS = ("beacon_light", "bridged", "gateway", "gateway_v1", "holders", "lock", "nft", "payments", "vault")
+LIBRARY_CONTRACTS = (*_OTHERS, *SUPERSEDED, *(f"{name}_v2" for name in SUPERSEDED))
+"""Names of the deployable contracts in shard/contracts/kit. The other sources there are modules that these import.
 
-gateway_v1.vy belongs to bridges of earlier releases. Their addresses depend on its text, so not even a comment may change.
+The address of a released contract depends on its text and on that of its modules, so not even a comment may change.
 """
 EXAMPLES = HERE.parents[1] / "docs" / "examples"
 EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders"), ("moving", "shop"))
@@ -41,7 +41,7 @@ EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders")
 TRADERS = HERE.parents[1] / "benchmarks" / "load"
 TRADER_CONTRACTS = ("kit_trader", "uniswap_trader")
 """Names of the helper contracts that perform token swaps in the `shardnet bench load` benchmark."""
-_MODULE = re.compile(r"^import (\w+)$", re.MULTILINE)
+_MODULE = re.compile(r"^import (\w+)", re.MULTILINE)
 
 
 def find_compiler() -> str | None:
