@@ -181,11 +181,11 @@ class Stage:
         return found
 
     def deploy(self, payer: Actor, name: str, *arguments: object) -> Contract:
-        """Deploy a bundled contract, such as "kit/market", at the same address on every shard that the scenario uses."""
+        """Deploy a bundled contract, such as "kit/market_v2", at the same address on every shard that the scenario uses."""
         found = artefact(emulated_artefact(name))
         salt = keccak256(self._salt + b"contract %d" % len(self.contracts))
         creation = found.creation(plain(arguments))
-        contract = Contract(name.rpartition("/")[2], created_address(salt, creation), found, self)
+        contract = Contract(name.rpartition("/")[2].removesuffix("_v2"), created_address(salt, creation), found, self)
         missing = [chain for chain in self.chains if chain.ask("eth_getCode", contract.address, "latest") == "0x"]
         shards = {chain: next(s for s in range(self._count) if self.number(s) == chain.shard) for chain in missing}
         self.together(Order(payer, shards[chain], DEPLOYER, 0, salt + creation, f"deployment of {name}") for chain in missing)

@@ -27,12 +27,12 @@ def greedy_split(monkeypatch, tmp_path):
     compiler = build.find_compiler()
     if compiler is None:
         pytest.skip("no Vyper compiler: make setup-checks installs it")
-    source, paying = (build.LIBRARY / "split.vy").read_text(), "purse._give(token, to, amount)"
+    source, paying = (build.LIBRARY / "split_v2.vy").read_text(), "purse._give(token, to, amount)"
     assert source.count(paying) == 1
     (tmp_path / "split.vy").write_text(source.replace(paying, "purse._give(token, to, amount - 1)"))
     monkeypatch.setattr(build, "_search_path", lambda folder: (build.HERE, build.LIBRARY, folder))
     greedy = json.loads(build.compile_for_users(compiler, tmp_path, "split"))
-    monkeypatch.setattr(artefact("kit/split"), "bytecode", bytes.fromhex(greedy["bytecode"][2:]))
+    monkeypatch.setattr(artefact("kit/split_v2"), "bytecode", bytes.fromhex(greedy["bytecode"][2:]))
 
 
 def test_scenario_command_exits_0_when_its_accounting_adds_up(network, capsys):
