@@ -30,17 +30,20 @@ class Settings(msgspec.Struct, frozen=True):
     """The version of the gateway contract, which determines all addresses. Files without it are older than version 2."""
     confirmations: int | None = None
     """The value of --confirmations, if it was given."""
+    protects_aliases: bool = False
+    """Whether the lockbox is the one that holds coins for aliases. This also determines all addresses."""
 
     @property
     def flags(self) -> str:
         """The options of `bridge up` that open this bridge, without the URL's credentials."""
         name = ["--name", self.name] if self.name else []
-        return shlex.join(["--to", public_url(self.url), "--shard", str(self.shard), "--owner", self.owner, *name])
+        protect = ["--protect-aliases"] if self.protects_aliases else []
+        return shlex.join(["--to", public_url(self.url), "--shard", str(self.shard), "--owner", self.owner, *name, *protect])
 
     def is_same_bridge(self, other: Settings) -> bool:
         """Return whether two settings refer to the same bridge on the same server. Credentials in the URL are ignored."""
         mine, theirs = ((urlsplit(each.url).netloc.rpartition("@")[2], each.shard, each.owner, each.name) for each in (self, other))
-        return mine == theirs
+        return mine == theirs and self.protects_aliases == other.protects_aliases
 
 
 def read_settings(folder: Path) -> Settings | None:

@@ -17,6 +17,8 @@ from shardnet.client.hints import own_command
 
 GATEWAY = "kit/gateway"
 LOCKBOX = "kit/lockbox"
+PROTECTING_LOCKBOX = "kit/lockbox_v2"
+"""The lockbox of `bridge up --protect-aliases`, which holds coins for aliases. Its ABI extends that of the default lockbox."""
 MODEL = "kit/bridged"
 GATEWAYS = {1: "kit/gateway_v1", 2: GATEWAY}
 """The gateway contracts by version. They have the same ABI. Version 1 does not revert a receiver that returns a wrong value."""
@@ -52,18 +54,21 @@ class Side:
         self.chain = chain
         self.peer = peer
         name = keccak256(encode(["uint256[]", "string"], [sorted((chain.id, peer)), settings.name]))
+        if settings.protects_aliases:
+            name = keccak256(name)  # Each lockbox gets a gateway of its own, because a connected gateway ends the deployment.
+        self._lockbox_code = PROTECTING_LOCKBOX if settings.protects_aliases else LOCKBOX
         self._code = GATEWAYS[settings.version]
         self._gateway: tuple[object, ...] = settings.owner, name
         self.gateway = created_address(SALT, artefact(self._code).creation(self._gateway))
         self._model = created_address(SALT, artefact(MODEL).creation(()))
         self._lockbox: tuple[object, ...] = self.gateway, self._model
-        self.lockbox = created_address(SALT, artefact(LOCKBOX).creation(self._lockbox))
+        self.lockbox = created_address(SALT, artefact(self._lockbox_code).creation(self._lockbox))
 
     def create(self, key: str) -> None:
         """Deploy those of the bridge's contracts that are missing on this chain."""
         self.chain.create(key, self._code, self._gateway)
         self.chain.create(key, MODEL, ())
-        self.chain.create(key, LOCKBOX, self._lockbox)
+        self.chain.create(key, self._lockbox_code, self._lockbox)
 
     def require_lockbox(self) -> None:
         """Raise UserError if the owner has left out the lockbox or its token model. Their computed addresses can hold no other code."""

@@ -27,6 +27,8 @@ from shardnet.client.sender import TransactionSender, load_account
 from shardnet.client.tracker import Step
 
 NAME = "kit/rollup"
+PROTECTING_NAME = "kit/rollup_v2"
+"""The contract of `rollup start --protect-aliases`, which holds payouts to aliases. Its ABI extends that of the default contract."""
 SALT = bytes(32)
 RETRY_SECONDS = 6.0
 """How often an urgent transaction, such as a challenge, is resent with a doubled tip."""
@@ -125,9 +127,9 @@ class Settlement(RollupContract):
         self._submitter = None
 
     @classmethod
-    def deploy(cls, client: Client, shard: int, key: str, terms: Terms) -> Iterator[Step]:
+    def deploy(cls, client: Client, shard: int, key: str, terms: Terms, protects_aliases: bool = False) -> Iterator[Step]:
         """Deploy a rollup's contract unless it already exists."""
-        return cls(client, shard, address_of(terms)).create(key, SALT, artefact(NAME).creation(tuple(terms)))
+        return cls(client, shard, address_of(terms, protects_aliases)).create(key, SALT, _creation(terms, protects_aliases))
 
     def _read(self, *names: str) -> list[Any]:
         calls = [{"to": self.address, "data": "0x" + artefact(NAME).call(name, ()).hex()} for name in names]
@@ -147,13 +149,25 @@ class Settlement(RollupContract):
         """The gas limit of the rollup's blocks."""
         return gas_limit_on(self.client, self.shard)
 
+    def protects_aliases(self) -> bool:
+        """Return whether the rollup's chain id is that of `rollup start --protect-aliases`."""
+        return self.terms.chain_id == self._own_chain_id(protects_aliases=True)
+
+    def _own_chain_id(self, protects_aliases: bool) -> int:
+        """Return the chain id that `rollup start` derives from this rollup's terms."""
+        from shardnet.apps.rollup.ledger import chain_id_of  # slow to import, and `rollup status` does not need it
+
+        terms = self.terms
+        shard_id = int(self.rpc.call("eth_chainId"), 16)
+        return chain_id_of(shard_id, terms.sequencer, terms.window_seconds, terms.window_blocks, terms.bond, protects_aliases)
+
     def require_genuine(self, *, allows_any_chain_id: bool = False) -> None:
         """Raise Lookalike unless the `rollup start` of some release created this contract. Call this before paying into it.
 
         The address commits to the creation code and its arguments, so this also excludes forged storage and a false genesis state.
         The chain id must follow from the terms. With the id of a shard, the sequencer could replay its users' transactions there.
         """
-        from shardnet.apps.rollup.ledger import chain_id_of, genesis_output  # slow to import, and `rollup status` does not need it
+        from shardnet.apps.rollup.ledger import genesis_output  # slow to import, and `rollup status` does not need it
 
         try:
             terms = self.terms
@@ -165,9 +179,9 @@ class Settlement(RollupContract):
             genesis = genesis_output(terms.chain_id, self.gas_limit)
         except ValueError as error:  # no rollup can have this chain id
             raise self._lookalike() from error
-        shard_id = int(self.rpc.call("eth_chainId"), 16)
-        has_own_id = terms.chain_id == chain_id_of(shard_id, terms.sequencer, terms.window_seconds, terms.window_blocks, terms.bond)
-        if address_of(terms._replace(genesis=genesis)) != self.address.lower() or not (has_own_id or allows_any_chain_id):
+        by_address = {address_of(terms._replace(genesis=genesis), protects): protects for protects in (False, True)}
+        protects = by_address.get(self.address.lower())
+        if protects is None or not (allows_any_chain_id or terms.chain_id == self._own_chain_id(protects)):
             raise self._lookalike()
 
     def state(self) -> State:
@@ -343,9 +357,13 @@ def read_deposit(nonce: int, event: bytes) -> CrossShardReceipt:
     )
 
 
-def address_of(terms: Terms) -> str:
+def _creation(terms: Terms, protects_aliases: bool) -> bytes:
+    return artefact(PROTECTING_NAME if protects_aliases else NAME).creation(tuple(terms))
+
+
+def address_of(terms: Terms, protects_aliases: bool = False) -> str:
     """Return the address of the rollup contract that has these constructor arguments. It is the same on every shard."""
-    return created_address(SALT, artefact(NAME).creation(tuple(terms)))
+    return created_address(SALT, _creation(terms, protects_aliases))
 
 
 def gas_limit_on(client: Client, shard: int) -> int:

@@ -202,10 +202,12 @@ def _key(table: bytes, number: int) -> bytes:
     return table + number.to_bytes(8, "big")
 
 
-def chain_id_of(shard_chain_id: int, sequencer: bytes, window_seconds: int, window_blocks: int, bond: int) -> int:
+def chain_id_of(
+    shard_chain_id: int, sequencer: bytes, window_seconds: int, window_blocks: int, bond: int, protects_aliases: bool = False
+) -> int:
     """Derive a rollup's chain id from its parameters, so that no other rollup accepts its transactions. The id fits in 32 bits."""
     values = (shard_chain_id, sequencer, window_seconds, window_blocks, bond)
-    digest = keccak256(abi_encode(("uint256", "address", "uint256", "uint256", "uint256"), values))
+    digest = keccak256(abi_encode(("uint256", "address", "uint256", "uint256", "uint256"), values) + (b"v2" if protects_aliases else b""))
     return 2**31 + int.from_bytes(digest, "big") % 2**30
 
 

@@ -1,4 +1,4 @@
-"""Client of a zk rollup's contract, `shard/contracts/kit/zk_rollup.vy`."""
+"""Client of a zk rollup's contract, `shard/contracts/kit/zk_rollup_v2.vy`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,9 @@ from shardnet.apps.zk.rules.poseidon import constants
 from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION, VOIDED_NONCES
 from shardnet.client.rpc import CallRefused
 
-NAME = "kit/zk_rollup"
+NAME = "kit/zk_rollup_v2"
+RELEASED_NAMES = (NAME, "kit/zk_rollup")
+"""All versions of the contract, newest first. The commands use only the ABI that they share. The first version pays coins to aliases."""
 FEE_WEI = 10**15
 """The operator's fee for an operation. The contract has the same constant."""
 ACCOUNT_FEE_WEI = 10**17
@@ -64,9 +66,11 @@ class Request(NamedTuple):
         return operation.sender or operation.receiver
 
 
-def creation_code(operator: str, slots: int, exit_seconds: int, verifying_key: Sequence[bytes], version: int = CIRCUIT_VERSION) -> bytes:
+def creation_code(
+    operator: str, slots: int, exit_seconds: int, verifying_key: Sequence[bytes], version: int = CIRCUIT_VERSION, name: str = NAME
+) -> bytes:
     """Return the creation code of an empty rollup. If the operator ignores a request for `exit_seconds`, users can freeze the rollup."""
-    return artefact(NAME).creation((operator, slots, exit_seconds, Ledger(0, version=version).root, tuple(verifying_key), *constants()))
+    return artefact(name).creation((operator, slots, exit_seconds, Ledger(0, version=version).root, tuple(verifying_key), *constants()))
 
 
 class ZkContract(RollupContract):
@@ -88,7 +92,7 @@ class ZkContract(RollupContract):
             raise self._lookalike()
         operator, slots, exit_seconds, *key = _IMMUTABLES.unpack(code[-_IMMUTABLES.size :])
         settings = "0x" + operator.hex(), int.from_bytes(slots), int.from_bytes(exit_seconds), key
-        released = [creation_code(*settings, version) for version in VOIDED_NONCES]
+        released = (creation_code(*settings, version, name) for name in RELEASED_NAMES for version in VOIDED_NONCES)
         if self.address.lower() not in (created_address(self.shard.to_bytes(32), creation) for creation in released):
             raise self._lookalike()
 

@@ -108,7 +108,7 @@ def bridge() -> None:
     """Send coins and messages to a chain outside this network, such as anvil, and back."""
 
 
-@bridge.command(epilog="Example: shardnet bridge up --to http://127.0.0.1:20100")
+@bridge.command(epilog="Example: shardnet bridge up --to http://127.0.0.1:20100 --protect-aliases")
 @click.option("--to", "url", metavar="URL", required=True, callback=url_or_file, help="JSON-RPC address of the other chain, or @FILE.")
 @click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of this network that the bridge connects to.")
 @click.option("--name", default="", help="Name that distinguishes several bridges between the same chains.")
@@ -121,6 +121,7 @@ def bridge() -> None:
     metavar="BLOCKS",
     help="Blocks that must follow a message before this holder vouches for it.  [default: until it is finalized; 0 on a local anvil]",
 )
+@click.option("--protect-aliases", is_flag=True, help="Use the lockbox that holds returned coins for senders on other shards.")
 @_KEY
 @on_network
 @catch_malformed_responses()
@@ -132,6 +133,7 @@ def up(
     holders: tuple[str, ...],
     needed: int | None,
     confirmations: int | None,
+    protect_aliases: bool,
     key: str,
     data_dir: Path,
     node: int,
@@ -153,7 +155,7 @@ def up(
     named = holders or (me,)
     if len(set(named)) != len(named) or len(named) > HOLDERS_MAX or (needed or 1) > len(named):
         raise InvalidConfig("--holder", f"too many, too few or duplicate holders: name {needed or 1} to {HOLDERS_MAX} different ones")
-    settings = Settings(url, shard, owner or me, name, confirmations=confirmations)
+    settings = Settings(url, shard, owner or me, name, confirmations=confirmations, protects_aliases=protect_aliases)
     stored = read_settings(data_dir)
     if confirmations is None and stored is not None and stored.is_same_bridge(settings):
         settings = replace(stored, url=url)  # a restart without the option must not wait less

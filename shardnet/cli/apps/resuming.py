@@ -75,5 +75,9 @@ def _flags(rollup: StoredRollup) -> str:
     words = ["--from", names.get(rollup.poster, f"<the key of {rollup.poster}>")]
     parameters = {each.name: each for each in click.get_current_context().command.params}
     for name, value in rollup.options.items():
-        words += [parameters[name].opts[0], show_coins(value).replace(",", "") if parameters[name].type is COINS else str(value)]
+        flag = parameters[name].opts[0]
+        if isinstance(value, bool):
+            words += [flag] if value else []
+        else:
+            words += [flag, show_coins(value).replace(",", "") if parameters[name].type is COINS else str(value)]
     return " ".join(words)

@@ -53,7 +53,7 @@ def _terms(client: Client, options: Options) -> Terms:
     disputes = options["window"], options["window_blocks"], options["bond"]
     sequencer = bytes.fromhex(load_account(options["key"]).address.lower()[2:])
     first = int(client.call("shard_getNetwork")["shards"][0]["chainId"], 16)
-    chain_id = chain_id_of(first + shard, sequencer, *disputes)
+    chain_id = chain_id_of(first + shard, sequencer, *disputes, options["protect_aliases"])
     return Terms(chain_id, sequencer, genesis_output(chain_id, gas_limit_on(client, shard)), *disputes)
 
 
@@ -61,7 +61,7 @@ def _locate(client: Client, options: Options) -> str | None:
     """Return the address of the rollup that has these options of `start`, or None if it is not deployed."""
     from shardnet.apps.rollup.contract import address_of
 
-    address = address_of(_terms(client, options))
+    address = address_of(_terms(client, options), options["protect_aliases"])
     return None if ShardClient(client, options["shard"]).call("eth_getCode", address, "latest") == "0x" else address
 
 
@@ -72,6 +72,7 @@ def _read_stored(client: Client, shard: int, address: str) -> StoredRollup:
     settlement = Settlement(client, shard, address)
     terms = settlement.terms
     options = {"shard": shard, "window": terms.window_seconds, "window_blocks": terms.window_blocks, "bond": terms.bond}
+    options["protect_aliases"] = settlement.protects_aliases()
     return StoredRollup(address, "0x" + terms.sequencer.hex(), options, settlement.coins())
 
 
@@ -83,7 +84,7 @@ def rollup() -> None:
     """
 
 
-@rollup.command(epilog="Example: shardnet rollup start --on 0 --from 1")
+@rollup.command(epilog="Example: shardnet rollup start --on 0 --from 1 --protect-aliases")
 @KEY
 @HOST
 @click.option("--port", type=click.IntRange(0, 65_535), default=SEQUENCER_PORT, show_default=True, help="JSON-RPC port; 0: any.")
@@ -91,6 +92,7 @@ def rollup() -> None:
 @click.option("--window", type=click.IntRange(1, 10**8), default=120, show_default=True, help="Seconds in which a batch can be challenged.")
 @click.option("--window-blocks", type=click.IntRange(1, 10**8), default=60, show_default=True, help="Minimum blocks in that window.")
 @click.option("--bond", type=COINS, default="10", show_default=True, help="Coins that the sequencer loses for a false batch.")
+@click.option("--protect-aliases", is_flag=True, help="Use the contract that holds payouts to callers from other shards.")
 @click.option("--lie-at", type=click.IntRange(1), help="Post a false output for the block with this number.")
 @on_shard
 def start(
@@ -101,6 +103,7 @@ def start(
     window: int,
     window_blocks: int,
     bond: int,
+    protect_aliases: bool,
     lie_at: int | None,
     shard: int,
     data_dir: Path,
@@ -110,7 +113,7 @@ def start(
 ) -> None:
     """Run the sequencer of a new or stopped rollup until Ctrl-C.
 
-    The --from account posts the blocks and earns the fees. The account, shard, challenge window and bond identify a rollup.
+    The --from account posts the blocks and earns the fees. The account, shard, window, bond and --protect-aliases identify a rollup.
     Options that you leave out are taken from the data folder's stopped rollup, if it holds coins and fits the others.
     """
     from node.rpc.transport.server import require_free
@@ -122,13 +125,14 @@ def start(
         raise InvalidConfig("--bond", "a bond of 0 would not deter false batches: write a number above 0 like 10")
     require_free(host, port, "--port")
     client = open_client(data_dir, node, rpc)
-    given = {"key": key, "shard": shard, "window": window, "window_blocks": window_blocks, "bond": bond}
+    given = {"key": key, "shard": shard, "window": window, "window_blocks": window_blocks, "bond": bond, "protect_aliases": protect_aliases}
     options = choose_options(client, data_dir, given, partial(_read_stored, client), partial(_locate, client))
     key = options["key"]
     shard = options["shard"]
+    protect_aliases = options["protect_aliases"]
     terms = _terms(client, options)
-    print_steps(Settlement.deploy(client, shard, key, terms), client.place, as_json)
-    settlement = Settlement(client, shard, address_of(terms))
+    print_steps(Settlement.deploy(client, shard, key, terms, protect_aliases), client.place, as_json)
+    settlement = Settlement(client, shard, address_of(terms, protect_aliases))
     names = [name.strip() for listed in allowed_hosts for name in listed.split(",")]
     settings = Settings(
         folder=data_dir / "rollups" / settlement.address,

@@ -1,6 +1,6 @@
 """The versions of the circuit. A rollup keeps the version of its proving key for life, so released versions never change.
 
-All versions use the same contract. A rollup's first root shows its version, because account 0 differs. So replaying a rollup's operations
+The contract fits all versions. A rollup's first root shows its version, because account 0 differs. So replaying a rollup's operations
 leads to its root under one version only, and a program that does not know that version refuses the rollup before it pays anything.
 The root is only the operator's claim: nobody else can tell which circuit a verifying key belongs to.
 """

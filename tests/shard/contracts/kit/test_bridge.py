@@ -18,16 +18,19 @@ FRIEND = b"\x77" * 20
 class Side:
     """A chain with its gateway and lockbox. Sent messages wait in `queue`."""
 
-    def __init__(self, shard):
-        self.world = World(shard=shard)
+    def __init__(self, shard, lockbox="kit/lockbox", **parameters):
+        self.world = World(shard=shard, **parameters)
         self.chain_id = self.world.shard.parameters.chain_id(shard)
         self.gateway = self.world.deploy("kit/gateway", address(0), bytes(32))
         self.holders = self.world.deploy("kit/holders", [address(HOLDER), address(2)], 1)
-        self.lockbox = self.world.deploy("kit/lockbox", self.gateway, self.world.deploy("kit/bridged"))
+        self.lockbox = self.world.deploy(lockbox, self.gateway, self.world.deploy("kit/bridged"))
         self.queue = []
 
     def act(self, i, contract, method, *arguments, value=0):
-        outcome = self.world.must(i, contract, method, *arguments, value=value)
+        return self.note(self.world.must(i, contract, method, *arguments, value=value))
+
+    def note(self, outcome):
+        """Queue the messages that a transaction sent, and return its outcome."""
         for log in outcome.logs:
             if log.topics[0] == SENT:
                 sender, recipient, payload, _, _ = decode(["bytes", "bytes", "bytes", "uint256", "bytes[]"], log.data)
@@ -42,8 +45,8 @@ class Side:
 
 
 class Bridge:
-    def __init__(self):
-        self.sides = Side(0), Side(1)
+    def __init__(self, lockbox="kit/lockbox", **parameters):
+        self.sides = Side(0, lockbox, **parameters), Side(1, lockbox, **parameters)
         for side, other in (self.sides, self.sides[::-1]):
             assert side.lockbox.at == other.lockbox.at
             side.act(0, side.gateway, "connect", other.chain_id, side.holders)
@@ -69,8 +72,12 @@ class Bridge:
             self.deliver(1)
 
 
-def test_coins_are_bridged_out_and_back():
-    bridge = Bridge()
+both_lockboxes = pytest.mark.parametrize("lockbox", ["kit/lockbox", "kit/lockbox_v2"])
+
+
+@both_lockboxes
+def test_coins_are_bridged_out_and_back(lockbox):
+    bridge = Bridge(lockbox)
     home, away = bridge.sides
     home.act(0, home.lockbox, "send", COINS, address(1), 70, value=70)
     bridge.deliver(0)
@@ -83,8 +90,9 @@ def test_coins_are_bridged_out_and_back():
     assert (home.lockbox.ask("locked", COINS), home.world.balance(home.lockbox), token.ask("totalSupply")) == (40, 40, 40)
 
 
-def test_transfer_rejected_by_destination_is_refunded():
-    bridge = Bridge()
+@both_lockboxes
+def test_transfer_rejected_by_destination_is_refunded(lockbox):
+    bridge = Bridge(lockbox)
     home, away = bridge.sides
     home.act(0, home.lockbox, "send", COINS, address(1), 70, value=70)
     bridge.deliver(0)

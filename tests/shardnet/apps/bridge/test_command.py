@@ -112,3 +112,16 @@ def test_relayer_reports_a_persistent_error_once_per_direction(monkeypatch, caps
     with pytest.raises(KeyboardInterrupt):
         command._relay(roads, OWNER, command.reporter(False))
     assert capsys.readouterr().out == "waiting: out\nwaiting: back\n"
+
+
+def test_bridge_that_protects_aliases_has_its_own_contracts_and_the_plain_one_stays_usable(bridge):
+    def lockbox_after(*options):
+        assert "the bridge is open" in bridge.run("up", "--to", "http://x", "--shard", "1", *options)
+        return json.loads(bridge.run("status", "--json"))["lockbox"]
+
+    assert lockbox_after() == bridge.home.lockbox
+    protecting = lockbox_after("--protect-aliases")
+    for side in (bridge.home, bridge.away):
+        assert side.chain.read("kit/lockbox_v2", protecting, "isAlias", FRIEND) is False
+    assert "--protect-aliases\n" in bridge.run("up", "--to", "http://x", "--shard", "1")
+    assert json.loads(bridge.run("status", "--json"))["lockbox"] == bridge.home.lockbox

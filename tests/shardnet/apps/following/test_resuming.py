@@ -6,7 +6,10 @@ import pytest
 from click.testing import CliRunner
 
 from primitives.dev_accounts import COIN
+from shard.contracts.artefacts import artefact
+from shardnet.apps.rollup.contract import Settlement
 from shardnet.apps.zk import operator
+from shardnet.apps.zk.contract import ZkContract
 from shardnet.apps.zk.proving.groth16 import ProvingKey
 from shardnet.apps.zk.proving.key_file import key_path, read_key, write_key
 from shardnet.cli.apps import rollup, zk
@@ -148,3 +151,29 @@ def test_rollup_of_the_first_circuit_is_resumed_from_its_key_alone_and_named_if_
     assert f"{old} of this data folder holds 5 coins: it has the same options, so to resume it, restore its proving key" in folder.errors
     aside.rename(key)
     assert folder.start("zk", "--slots 1") == old
+
+
+def test_rollup_that_protects_aliases_has_its_own_address_and_chain_id_and_is_resumed(folder):
+    plain = folder.start("rollup", "--from 1")
+    protecting = folder.funded("rollup", "--from 1 --protect-aliases")
+    settlements = [Settlement(folder.dev.client, 0, each) for each in (plain, protecting)]
+    assert settlements[0].terms.chain_id != settlements[1].terms.chain_id
+    for each in settlements:
+        each.require_genuine()
+    call = {"to": protecting, "data": "0x" + artefact("kit/rollup_v2").call("isAlias", (plain,)).hex()}
+    assert int(folder.dev("eth_call", call, "latest"), 16) == 0
+    assert folder.start("rollup") == protecting
+    assert folder.errors.endswith("--bond 10 --protect-aliases\n")
+
+
+def test_zk_rollup_of_the_first_contract_keeps_its_address_and_a_new_one_gets_the_second(folder, monkeypatch):
+    with monkeypatch.context() as earlier:
+        earlier.setattr(operator, "RELEASED_NAMES", ["kit/zk_rollup"])
+        old = folder.funded("zk", "--slots 1")
+    assert folder.start("zk") == old
+    ZkContract(folder.dev.client, 0, old).require_genuine()
+    folder.dev("anvil_reset")
+    assert folder.start("zk", "--slots 1") == old
+    new = ZkContract(folder.dev.client, 0, folder.start("zk", "--slots 1 --from 1"))
+    new.require_genuine()
+    assert new.view("isAlias", old) is False

@@ -19,11 +19,13 @@ SEQUENCER, VERIFIER, USER = 0, 1, 2
 class Lab:
     """A rollup whose blocks the test builds, posts and challenges. Each shard block takes one second."""
 
-    def __init__(self, window_seconds=9, window_blocks=9, engine=ReferenceEngine, codes=None, rules_version=2, **parameters):
+    def __init__(
+        self, window_seconds=9, window_blocks=9, engine=ReferenceEngine, codes=None, rules_version=2, name="kit/rollup", **parameters
+    ):
         self.world = World(codes, engine=engine, rules_version=rules_version, replay_gas=GAS, **parameters)
         self.ledger = Ledger(MemoryDatabase(), CHAIN_ID, GAS, has_fee_floor=rules_version > 2)
         genesis = self.ledger.entry(0).id
-        self.contract = self.world.deploy("kit/rollup", CHAIN_ID, address(SEQUENCER), genesis, window_seconds, window_blocks, BOND)
+        self.contract = self.world.deploy(name, CHAIN_ID, address(SEQUENCER), genesis, window_seconds, window_blocks, BOND)
         self.last = self.ledger.entry(0).output
         self.queue, self.nonces, self.batches = [], {}, []
 

@@ -159,8 +159,9 @@ def test_a_call_from_the_shard_runs_as_the_alias_of_its_sender(lab):
     assert outcome.sender != address(USER)
 
 
-def test_receiver_contracts_cannot_block_other_withdrawals():
-    lab = Lab(codes=RECEIVERS)
+@pytest.mark.parametrize("name", ["kit/rollup", "kit/rollup_v2"])
+def test_receiver_contracts_cannot_block_other_withdrawals(name):
+    lab = Lab(codes=RECEIVERS, name=name)
     lab.deposit(USER, 5 * COIN)
     withdrawals = [lab.withdrawal(USER, COIN, to) for to in (ENDLESS, NOTING, address(9))]
     assert lab.post(lab.block(deposits=lab.queue), lab.block(*withdrawals[:2]), lab.block(withdrawals[2])).status == 1

@@ -50,11 +50,11 @@ def withdrawal(amount, sender=ALICE):
 class Lab:
     """`ledger` is the test's own record of what it has posted."""
 
-    def __init__(self, slots=4, codes=None, version=CIRCUIT_VERSION):
-        self.world, self.slots = World(codes), slots
+    def __init__(self, slots=4, codes=None, version=CIRCUIT_VERSION, name=NAME, **parameters):
+        self.world, self.slots = World(codes, **parameters), slots
         self.node = Node(self.world)
         self.deployed = self.world.deploy(
-            NAME, address(OPERATOR), slots, FREEZE_SECONDS, Ledger(0, version=version).root, VERIFYING_KEY, *constants()
+            name, address(OPERATOR), slots, FREEZE_SECONDS, Ledger(0, version=version).root, VERIFYING_KEY, *constants()
         )
         self.contract = ZkContract(self.node, 0, "0x" + self.deployed.at.hex())
         self.ledger = Ledger(self.contract.state().domain, version=version)
