@@ -105,12 +105,16 @@ def _fetch_status(client: Client, index: int, with_views: bool) -> NodeStatus | 
     try:
         network, beacon = client.batch([("shard_getNetwork", ()), ("beacon_getHead", ())], "/beacon")
         shards = network["shards"]
-        heads = [_fetch_extra_data(client, number, entry) if with_views else None for number, entry in enumerate(shards)]
         slashed = _fetch_slashed(client) if with_views else ()
         version = str(client.batch([("web3_clientVersion", ())], "/beacon")[0]).rpartition("shardnet/v")[2] if with_views else None
         versions = _fetch_versions(client) if with_views else None
     except (CallRefused, Unreachable):
         return None
+    heads: list[bytes | None] = [None] * len(shards)
+    # Only these requests need an executor. If one is hung, the node still responds, and its health report says why.
+    with suppress(CallRefused, Unreachable):
+        for number, entry in enumerate(shards if with_views else ()):
+            heads[number] = _fetch_extra_data(client, number, entry)
     chains = [_shard_status(number, entry, head) for number, (entry, head) in enumerate(zip(shards, heads, strict=True))]
     chains.append(_beacon_status(network["beacon"], beacon))
     is_ready = network["ready"] and ("minesOnDemand" in network or all(chain.finalized.number >= 1 for chain in chains))
