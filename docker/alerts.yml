@@ -40,6 +40,14 @@ groups:
           summary: Chain {{ $labels.chain }} has halted on {{ $labels.instance }}.
           description: The node's /health gives the reason. Keep its data folder.
 
+      - alert: ShardnetExecutorHung
+        expr: shardnet_executor_unresponsive > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The executor of shard {{ $labels.shard }} does not respond on {{ $labels.instance }}.
+          description: The node replaces a hung executor process by itself. If the alert lasts or returns, read the node's /health and log.
+
       - alert: ShardnetHistoryConflict
         expr: shardnet_history_conflict > 0
         labels:

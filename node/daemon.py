@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import os
 import signal
 from collections.abc import AsyncIterator
 from contextlib import ExitStack, asynccontextmanager
@@ -18,6 +19,7 @@ from node.core.core import Core
 from node.core.records import CLOCK_KEY
 from node.driver.clock import Clock
 from node.executors.executor import Links
+from node.executors.inline import UNFINISHED
 from node.executors.launcher import Launcher
 from node.executors.lifecycle import start_all, stopping_all
 from node.explorer.site import AbiSource
@@ -56,6 +58,9 @@ def run(config: NodeConfig, abis: AbiSource | None = None, launcher: Launcher | 
                 raise
             _LOG.critical(LogEvent("ended", "ended {reason}", reason=reason))
             raise reason from None
+    if UNFINISHED:
+        # A thread cannot be killed. The database applies a block's changes atomically, so only the work is lost.
+        os._exit(0)
 
 
 def _first(group: BaseExceptionGroup[UserError]) -> UserError:

@@ -160,7 +160,7 @@ def make_link(config: NodeConfig, identity: Identity, shard: int, folder: Path |
     is_compact = config.storage == "compact"
     if config.executor == "inline":
         database = LevelDatabase(folder, remedy, compresses=compresses, grows=compresses)
-        return InlineExecutor(genesis, shard, database, engine=config.engine, is_compact=is_compact)
+        return InlineExecutor(genesis, shard, database, engine=config.engine, is_compact=is_compact, is_watched=True)
     return ExecutorLink(genesis, shard, folder, engine=config.engine, compresses=compresses, remedy=remedy, is_compact=is_compact)
 
 

@@ -278,14 +278,17 @@ class NodeBackend:
             and not any(chain.lacks_final_blocks for shard, chain in core.shards.items() if shard in self._kept)
             and not self._health_monitor.is_isolated(self._now())
             and not self._more_problems()
+            and not self._executor_problems()
         )
+
+    def _executor_problems(self) -> list[str]:
+        return [problem for link in self._links.values() if isinstance(link, Executor) and (problem := link.problem)]
 
     def health(self) -> list[str]:
         problems = self._more_problems() + conflict_problems(self._core)
         problems += [f"chain {chain.number} has halted here: {chain.halted}" for chain in self._core.chains if chain.halted]
+        problems += self._executor_problems()
         for shard, link in self._links.items():
-            if isinstance(link, ExecutorLink) and link.process_id is None:
-                problems.append(f"the executor of shard {shard} is not running")
             if isinstance(link, ExecutorLink) and shard in self._core.shards:
                 problems += [
                     f"message 0x{message.hex()} crashes both engines of shard {shard}, which cannot skip it; report this bug with the log"

@@ -31,4 +31,6 @@ class Base:
 def create_base(config: NodeConfig, identity: Identity, store: NodeStore, links: Links, core: Core, clock: Clock) -> Base:
     """Create the metrics and the inbox of a core, and return them with the arguments."""
     metrics = NodeMetrics(core)
+    for link in links.values():
+        link.on_limit = metrics.limit_hit
     return Base(config, identity, store, links, core, clock, metrics, Inbox(metrics.observe))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable
 from dataclasses import dataclass
+from pathlib import Path
 
 import trio
 
@@ -23,6 +24,7 @@ from node.driver.shard_host import ProcessHost, ShardListener
 from node.driver.shard_rotation import ShardRotation
 from node.driver.state_sync import StateSync
 from node.driver.storage_sync import StorageSync
+from node.executors.executor import Executor
 from node.faults.bundle_gate import BundleGate
 from node.faults.personas.persona import Persona
 from node.hosting.names import store_of
@@ -122,6 +124,12 @@ def create_hosting(
     """Create the shard host and the rotation that directs it. The rotation's tasks run in `nursery`, and new executors in `executors`."""
     config = base.config
     core = base.core
+
+    def make_link(shard: int, folder: Path) -> Executor:
+        link = wiring.make_link(config, base.identity, shard, folder)
+        link.on_limit = base.metrics.limit_hit
+        return link
+
     host = ProcessHost(
         core,
         base.links,
@@ -129,7 +137,7 @@ def create_hosting(
         base.clock,
         listeners,
         executors,
-        make_link=functools.partial(wiring.make_link, config, base.identity),
+        make_link=make_link,
         make_pool=lambda: Pool(config.pool_limits()),
         folder_of=lambda shard: config.data_dir / store_of(shard),
         prunes=base.identity.retention is not None,

@@ -9,5 +9,6 @@ Invariants:
 - Each request type belongs to one lane. A lane is a bounded queue that one thread serves in order.
 - Building and executing blocks has priority: long client calls pause meanwhile, and have a deadline (`gate`).
 - No request touches the database while it is closed for a snapshot (`service.DatabaseGuard`).
-- A child process that exits is restarted. Requests that fail with ExecutorLost may be repeated.
+- A child process that exits is restarted, and so is one that hangs (`probes`, `watchdog`).
+- Requests that fail with ExecutorLost may be repeated.
 """

@@ -14,6 +14,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 from node.executors.requests.base import QUEUE_MAX, Lane, queue_limit
@@ -64,7 +65,9 @@ class CallScheduler:
     """Runs client calls in threads that take turns. A running call must call `check` regularly to let quicker calls run."""
 
     def __init__(self) -> None:
-        self._threads = ThreadPoolExecutor(len(QUEUE_CPU_MS) + 1, "call")
+        self.thread_ids: list[int] = []
+        """Native ids of the threads that have been started for calls."""
+        self._threads = ThreadPoolExecutor(len(QUEUE_CPU_MS) + 1, "call", partial(_add_thread_id, self.thread_ids))
         self._changed = threading.Condition()
         self.turn = threading.Lock()
         """The lock that a call holds while it executes. `check` releases it temporarily for quicker calls."""
@@ -94,6 +97,18 @@ class CallScheduler:
             self._queues[0].append(call)
             self._dispatch()
         return call
+
+    def probe(self, respond: Callable[[], None]) -> None:
+        """Call `respond` as soon as a new call could execute, even if the queues are full."""
+
+        def job() -> None:
+            with self.turn:
+                pass
+            respond()
+
+        with self._changed:
+            self._queues[0].appendleft(ScheduledCall(job, 0))
+            self._dispatch()
 
     def withdraw(self, call: ScheduledCall) -> None:
         """Cancel a call, which then fails with `Interrupted`. A running call stops at its next check for cancellation."""
@@ -178,7 +193,7 @@ class CallScheduler:
         self._changed.notify_all()
 
     def _forget(self, call: ScheduledCall) -> None:
-        self._calls.remove(call)
+        self._calls.discard(call)  # A probe is not listed.
         self._size_bytes -= call.size_bytes
 
     def _run(self, call: ScheduledCall) -> None:
@@ -213,6 +228,10 @@ class CallScheduler:
         call.level += 1
         self._queues[call.level].append(call)
         return None
+
+
+def _add_thread_id(thread_ids: list[int]) -> None:
+    thread_ids.append(threading.get_native_id())
 
 
 def _withdrawn() -> Interrupted:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import signal
 from collections.abc import Callable
 from contextlib import suppress
 from itertools import count
@@ -11,6 +12,7 @@ import msgspec
 import trio
 
 from node.executors import wire
+from node.executors.probes import Probes
 from node.executors.process import Child
 from node.executors.requests.base import Lane, Request, Result, result_decoder
 from primitives.errors import ExecutorLost, InvalidEncoding, ShardnetError
@@ -20,6 +22,8 @@ _LOG = logging.getLogger(__name__)
 CHUNK_BYTES = 256 * 1024
 OUTBOX_FRAMES_MAX = 16
 """Maximum number of frames queued for the executor's pipe. Further requests wait."""
+KILL_TIMEOUT_SECONDS = 5.0
+"""Time to wait for a killed process to exit. One that is stuck in the kernel, as on a failed disk, must not block the node."""
 
 
 class _Pending:
@@ -41,10 +45,13 @@ class Connection:
         self._input = trio.lowlevel.FdStream(child.responses)
         self._buffer = bytearray()
         self._outbox, self._to_send = trio.open_memory_channel[_Pending | None](OUTBOX_FRAMES_MAX)
-        self._withdrawals = bytearray()
-        """Encoded cancellation frames that are waiting to be sent to the executor process. They go out ahead of the next request."""
+        self._urgent = bytearray()
+        """Encoded cancellations and probes that are waiting to be sent to the executor process. They go out ahead of the next request."""
         self._ids = count(wire.OPENING_ID + 1)
         self._pending: dict[int, _Pending] = {}
+        self.probes = Probes(self._send_urgent)
+        self.is_hung = False
+        """True if the node has killed the process because it was hung."""
         self.running = b""
         """Key of the transaction or message that the child is executing (`CrashRecord.running`), if the child reports that."""
         self.on_fallback: Callable[[str], None] = lambda _: None
@@ -131,7 +138,9 @@ class Connection:
         """Kill the child if it still runs, close its pipes and fail the pending requests. Return its exit code."""
         with trio.CancelScope(shield=True):
             self.process.kill()
-            code = await trio.to_thread.run_sync(self.process.wait)
+            code: int = -signal.SIGKILL
+            with trio.move_on_after(KILL_TIMEOUT_SECONDS):
+                code = await trio.to_thread.run_sync(self.process.wait, abandon_on_cancel=True)  # type: ignore[call-arg]
             self._outbox.close()
             self._to_send.close()
             await self._input.aclose()
@@ -144,16 +153,19 @@ class Connection:
         if not pending.is_sent:
             pending.is_withdrawn = True
             return
-        self._withdrawals += wire.withdrawal(number)
-        # None wakes the writer. If the outbox is full, the withdrawal goes out with the next queued frame.
+        self._send_urgent(wire.withdrawal(number))
+
+    def _send_urgent(self, frame: bytes) -> None:
+        self._urgent += frame
+        # None wakes the writer. If the outbox is full, the frame goes out with the next queued frame.
         with suppress(trio.WouldBlock, trio.BrokenResourceError, trio.ClosedResourceError):
             self._outbox.send_nowait(None)
 
     async def _send_frames(self) -> None:
         try:
             async for pending in self._to_send:
-                frames = bytes(self._withdrawals)
-                self._withdrawals.clear()
+                frames = bytes(self._urgent)
+                self._urgent.clear()
                 if pending is not None and not pending.is_withdrawn:
                     pending.is_sent = True
                     frames = frames + pending.frame
@@ -190,6 +202,10 @@ class Connection:
         if pending is not None:
             pending.response = response
             pending.done.set()
+        elif response.id in wire.PROBED:
+            self.probes.on_response(response)
 
     def _lost(self) -> ShardnetError:
+        if self.is_hung:
+            return ExecutorLost(f"{self._name} was hung and is being replaced: try again")
         return ExecutorLost(f"{self._name} ended before it answered")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
 import trio
@@ -21,6 +21,18 @@ class Executor(ABC):
 
     _native_problem: str | None = None
     _cache_problem: str | None = None
+    on_limit: Callable[[str], None] = staticmethod(lambda _: None)
+    """Receives the name of the limit for which a hung executor is replaced."""
+
+    @property
+    def hang(self) -> str | None:
+        """A sentence for the operator while the executor does not respond, or its replacement is starting. Otherwise None."""
+        return None
+
+    @property
+    def problem(self) -> str | None:
+        """A sentence that says why the executor cannot serve requests now, or None."""
+        return self.hang
 
     @property
     def lacks_native_code(self) -> bool:
@@ -41,7 +53,7 @@ class Executor(ABC):
         Raises:
             StartupRefused: the database belongs to another network or shard, or is in use.
             StorageFailed: the disk is full.
-            ExecutorLost: the executor exited, or was not ready in time.
+            ExecutorLost: the executor exited, or hung repeatedly.
         """
 
     @abstractmethod

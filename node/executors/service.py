@@ -144,6 +144,11 @@ class Service:
         """The number of times that a snapshot or revert has closed the database. Safe to read from any thread."""
         return self._guard.times_closed
 
+    @property
+    def is_held(self) -> bool:
+        """True while the database is closed for a snapshot or revert. Safe to read from any thread."""
+        return self._guard.is_closed
+
     def perform(self, request: Request[Result], generation: int) -> Result:
         """Run a request and return its result.
 

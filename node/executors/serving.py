@@ -76,6 +76,7 @@ class _Worker:
 
         The counter rises with every snapshot or revert. A slow client read is aborted if the counter changed while the read was queued.
         """
+        self._probe_id: int | None = None
         self._changed = threading.Condition()
         self._stopping = False
         self._thread = threading.Thread(target=self._work, name=f"{lane} work")
@@ -84,11 +85,22 @@ class _Worker:
     def take(self, frame: wire.RequestFrame) -> None:
         """Queue a request, or respond with Busy if the queue is full."""
         with self._changed:
-            if has_room := len(self._waiting) < QUEUE_MAX[self._lane]:
+            if has_room := len(self._waiting) - (self._probe_id in self._waiting) < QUEUE_MAX[self._lane]:
                 self._waiting[frame.id] = frame, self._service.times_held
                 self._changed.notify()
         if not has_room:
             self._output.send(wire.failure(frame.id, Busy(queue_limit(self._lane))))
+
+    @property
+    def thread_ids(self) -> list[int]:
+        return [self._thread.native_id or 0]
+
+    def probe(self, frame: wire.RequestFrame) -> None:
+        """Put a probe at the front of the queue, even if that is full."""
+        with self._changed:
+            self._probe_id = frame.id
+            self._waiting = {frame.id: (frame, 0)} | self._waiting
+            self._changed.notify()
 
     def withdraw(self, request_id: int) -> None:
         """Cancel a request by removing it from the queue. A running request is not interrupted."""
@@ -140,6 +152,13 @@ class _Calls:
         self._calls[frame.id] = call
         call.future.add_done_callback(partial(self._respond, frame))
 
+    @property
+    def thread_ids(self) -> list[int]:
+        return list(self._service.calls.thread_ids)
+
+    def probe(self, frame: wire.RequestFrame) -> None:
+        self._service.calls.probe(partial(self._output.send, wire.success(frame.id, None)))
+
     def _respond(self, frame: wire.RequestFrame, future: Future[object]) -> None:
         if self._calls.pop(frame.id, None) is not None:
             self._output.send(_response(frame, Lane.CALL, future.result))
@@ -156,6 +175,8 @@ class _Calls:
 
 
 def _perform(service: Service, frame: wire.RequestFrame, asked: int) -> object:
+    if frame.kind == wire.PROBE:
+        return None
     set_priority(REQUESTS[frame.kind].lane)
     return service.perform(request_decoder(REQUESTS[frame.kind]).decode(frame.request), asked)
 
@@ -201,8 +222,13 @@ def _serve(frames: Iterator[bytes], service: Service, output: _Output) -> None:
         if frame.kind == wire.WITHDRAW:
             for worker in workers.values():
                 worker.withdraw(frame.id)
-        else:
+        elif frame.kind != wire.PROBE:
             workers[REQUESTS[frame.kind].lane].take(frame)
+        elif (part := wire.PROBED[frame.id]) != wire.MAIN_THREAD:
+            workers[Lane(part)].probe(frame)
+        else:
+            thread_ids = {lane.value: worker.thread_ids for lane, worker in workers.items()}
+            output.send(wire.success(frame.id, thread_ids | {part: [threading.get_native_id()]}))
     service.end_calls()
     deadline = time.monotonic() + FINISH_TIMEOUT_SECONDS
     for worker in workers.values():

@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from node.executors.requests.base import Request
+from node.executors.requests.base import Lane, Request
 from primitives.errors import (
     BlockReason,
     Busy,
@@ -95,12 +95,16 @@ class ResponseFrame(msgspec.Struct, frozen=True, array_like=True):
 
 
 WITHDRAW = "withdraw"
+PROBE = "probe"
 OPENING_ID = 0
 """Request id reserved for the startup handshake. The executor process uses it to reply to its initial settings."""
 RUNNING_ID = -1
 """Id of the frames that carry the hash of the transaction that the block builder starts, or empty bytes when it has ended."""
 FALLBACK_ID = -2
 """Id of the frame that carries the reason why native code has become unavailable since the handshake."""
+MAIN_THREAD = "main"
+PROBED: dict[int, str] = {FALLBACK_ID - 1 - index: part for index, part in enumerate((MAIN_THREAD, *Lane))}
+"""Maps the id of each probe to the part that must respond (`node.executors.probes`). The main thread returns each part's thread ids."""
 
 encode = msgspec.msgpack.Encoder().encode
 decode_opening = msgspec.msgpack.Decoder(Opening).decode
@@ -132,6 +136,11 @@ def request_frame(id: int, request: Request[Any]) -> bytes:
 def withdrawal(request_id: int) -> bytes:
     """Return the frame that cancels a request. The executor sends no response to this frame."""
     return frame(RequestFrame(request_id, WITHDRAW, _NOTHING))
+
+
+def probe(probe_id: int) -> bytes:
+    """Return the frame that requests a sign of life from the part `PROBED[probe_id]`."""
+    return frame(RequestFrame(probe_id, PROBE, _NOTHING))
 
 
 def frame_length(prefix: bytes) -> int:

@@ -85,7 +85,8 @@ class ExecutorProcess(Protocol):
 class UsageCollector(Collector):
     """Collects CPU time, memory and restarts of each executor process. A stopped process reports only restarts."""
 
-    def __init__(self) -> None:
+    def __init__(self, shard_count: int = 0) -> None:
+        self._shard_count = shard_count
         self.executors: Mapping[int, ExecutorProcess] = {}
         """The executors to measure, by shard. Set once they have started."""
         self.hosted: Mapping[int, Executor] = {}
@@ -114,9 +115,14 @@ class UsageCollector(Collector):
         fallbacks = GaugeMetricFamily(
             "shardnet_native_code_unavailable", "1 if the fast engine cannot run native code, and uses py-evm instead.", labels=("shard",)
         )
+        hangs = GaugeMetricFamily(
+            "shardnet_executor_unresponsive", "1 while an executor is hung, very late, or being replaced after a hang.", labels=("shard",)
+        )
+        for shard in range(self._shard_count):
+            hangs.add_metric((str(shard),), shard in self.hosted and self.hosted[shard].hang is not None)
         for shard, hosted in self.hosted.items():
             fallbacks.add_metric((str(shard),), hosted.lacks_native_code)
-        yield from (cpu, memory, restarts, fallbacks)
+        yield from (cpu, memory, restarts, fallbacks, hangs)
 
 
 def floods(core: Core) -> list[dict[str, int]]:

@@ -241,7 +241,7 @@ class NodeMetrics:
         """By chain, the beginning of the history after the newest round of pruning."""
         self._core = core
         self.pending_receipts = PendingReceipts()
-        self.usage = UsageCollector()
+        self.usage = UsageCollector(core.context.parameters.shard_count)
         self.disk = DiskMonitor()
         self.clock_offsets = ClockOffsets(core, clocks)
         for shard in core.shards:

@@ -210,6 +210,12 @@ def node_alerts() -> Firing:
     one = {"instance": "node-1"}
     unsound = "The supply of coins does not add up on node-1, which has stopped voting."
     return {
+        "an executor hangs": (
+            Network().set("shardnet_executor_unresponsive", lambda _: 1, shard="1", **one),
+            "ShardnetExecutorHung",
+            one | {"shard": "1"},
+            "The executor of shard 1 does not respond on node-1.",
+        ),
         "endless transactions flood a shard": (
             Network().set(SLOW, lambda _: FLOOD_MIN, shard="1", **one),
             "ShardnetSlowTransactionFlood",

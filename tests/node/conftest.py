@@ -13,6 +13,7 @@ STOPPED_CLOCK_PATHS = (
     "tests/node/backend/",
     "tests/node/controls/",
     "tests/node/driver/",
+    "tests/node/executors/test_hangs.py",
     "tests/node/monitoring/",
     "tests/node/peers/",
     "tests/node/rpc/",

@@ -258,6 +258,16 @@ def test_health_reports_a_stopped_executor(tmp_path):
     assert Node(links).backend.health() == ["the executor of shard 1 is not running"]
 
 
+def test_node_with_a_hung_executor_is_neither_ready_nor_healthy(monkeypatch):
+    node = Node({shard: InlineExecutor(make_genesis(), shard, MemoryDatabase()) for shard in range(2)})
+    node.beacon_at(shard_0={"height": 1}, shard_1={"height": 1})
+    for chain in node.core.shards.values():
+        chain.tree.head.info = replace(chain.tree.head.info, height=1)
+    assert node.backend.is_ready()
+    monkeypatch.setattr(InlineExecutor, "hang", "it is hung")
+    assert (node.backend.is_ready(), node.backend.health()) == (False, ["it is hung"] * 2)
+
+
 def test_backend_reports_beacon_head_crosslinks_and_committees():
     node = Node()
     head = node.backend.beacon_head()

@@ -21,6 +21,7 @@ class Own:
     """An executor stub whose process is the test process."""
 
     lacks_native_code = False
+    hang = None
     process_id: int | None = os.getpid()
     restarts = 2
 
@@ -179,7 +180,7 @@ def test_stopped_executor_has_no_cpu_or_memory_samples() -> None:
     found = samples(metrics)
     assert found["executor_cpu_seconds_total shard=2"] > 0
     assert found["executor_resident_memory_bytes shard=2"] > 10**6
-    assert [name for name in found if name.startswith("executor_") and "shard=2" not in name] == [
+    assert [name for name in found if name.startswith(("executor_cpu", "executor_res")) and "shard=2" not in name] == [
         "executor_restarts_total shard=0",
         "executor_restarts_total shard=1",
     ]
