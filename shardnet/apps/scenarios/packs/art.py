@@ -42,9 +42,9 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     buyer = cast["buyer"]
 
     stage.tell("The artists agree on shares of 70 and 30 %, and a market opens on both shards.")
-    artists = stage.deploy(ida, "kit/split_v2", [ida, jon], SHARES, stage.number(HOME), stage.first_chain)
+    artists = stage.deploy(ida, "kit/split", [ida, jon], SHARES, stage.number(HOME), stage.first_chain)
     pictures = stage.deploy(ida, "kit/nft", "Pictures", "PIC", ida, stage.number(HOME), stage.first_chain, artists, ROYALTY_BP)
-    market = stage.deploy(cast["owner"], "kit/market_v2", cast["owner"], MARKET_FEE_BP, False)
+    market = stage.deploy(cast["owner"], "kit/market", cast["owner"], MARKET_FEE_BP, False)
 
     stage.tell("Ida creates a picture and offers it for 10 coins. A collector buys it.")
     ida.calls(pictures, "mint", ida, "ipfs://picture")

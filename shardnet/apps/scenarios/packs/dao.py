@@ -39,7 +39,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
     stage.tell(f"A whale has {WHALE // COIN} votes, and {HOLDERS} holders have {HOLDER // COIN} each. The maker fills a treasury.")
     token = stage.create_token(maker, "Vote", "VOTE", WHALE + HOLDERS * HOLDER + BORROWED, HOME)
-    dao = stage.deploy(maker, "kit/dao_v2", token, FEE, VOTING_SECONDS, DELAY_SECONDS, QUORUM_BP)
+    dao = stage.deploy(maker, "kit/dao", token, FEE, VOTING_SECONDS, DELAY_SECONDS, QUORUM_BP)
     stage.together(maker.plans(token, "transfer", each, WHALE if each is whale else HOLDER) for each in [whale, *holders])
     maker.calls(dao, "fill", value=TREASURY)
     voters = [whale, *holders]

@@ -37,7 +37,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     buyers = [cast["city"], cast["shop"]]
     people = [actor for name, actor in cast.items() if name.startswith("person")]
     readings = {person.address: stage.lot.randint(0, 40) for person in people}
-    meter = stage.deploy(pool, "kit/meter_v2", 1)
+    meter = stage.deploy(pool, "kit/meter", 1)
 
     rows: list[tuple[Cell, ...]] = []
     for month, consenting in enumerate([people, people[1:]], 1):
@@ -45,7 +45,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
         tree = Tree([f"consent of {person.address} in month {month}".encode() for person in consenting])
         stage.together([Order(pool, HOME, pool.address, 0, tree.root, "publication of consents")])
         shares = [PERSON_SHARE] * len(consenting) + [POOL_SHARE * len(consenting)]
-        till = stage.deploy(pool, "kit/split_v2", [*consenting, pool], shares, stage.number(HOME), stage.first_chain)
+        till = stage.deploy(pool, "kit/split", [*consenting, pool], shares, stage.number(HOME), stage.first_chain)
         total = sum(readings[person.address] for person in consenting)
         paid = sum(_buy(buyer, pool, meter, till) for buyer in buyers)
         each = paid * PERSON_SHARE // sum(shares)

@@ -45,7 +45,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     stage.tell("A token, a pool for it, and a vault for holders who stake the token.")
     token = stage.create_token(maker, "Pebble", "PBL", SUPPLY, HOME)
     vault = stage.deploy(maker, "kit/vault", token, COINS, maker, 0, SPREAD_SECONDS)
-    pool = stage.deploy(maker, "kit/pool_v2", COINS, token, vault, LIQUIDITY_BP, HOLDERS_BP)
+    pool = stage.deploy(maker, "kit/pool", COINS, token, vault, LIQUIDITY_BP, HOLDERS_BP)
     gifts = [(filler, FILLED), (hana, STAKED), (ivo, STAKED)]
     stage.together(maker.plans(token, "transfer", to, amount) for to, amount in gifts)
 

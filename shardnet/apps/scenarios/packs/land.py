@@ -62,16 +62,16 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     home = (stage.number(HOME), stage.first_chain)
 
     stage.tell(f"The world sells {PLOTS} plots of land.")
-    world = World(owner, stage.deploy(owner, "kit/market_v2", owner, WORLD_BP, True), stage.deploy(owner, "kit/meter_v2", 1))
+    world = World(owner, stage.deploy(owner, "kit/market", owner, WORLD_BP, True), stage.deploy(owner, "kit/meter", 1))
     land = stage.deploy(owner, "kit/nft", "Land", "LAND", owner, *home, owner, 0)
     sales = _sell(stage, world, owner, land, owners, PLOT_PRICE)
 
     stage.tell(f"An owner lets a plot for {MONTHS} months. The tenant opens a shop there. The world gets a tenth of both.")
     landlord = owners[0]
-    lease = stage.deploy(owner, "kit/split_v2", [landlord, owner], [90, 10], *home)
+    lease = stage.deploy(owner, "kit/split", [landlord, owner], [90, 10], *home)
     rent = world.pay(tenant, lease, RENT * MONTHS)
     landlord.calls(land, "setUser", 1, tenant, stage.time(HOME) + MONTHS * MONTH_SECONDS)
-    till = stage.deploy(tenant, "kit/split_v2", [tenant, owner], [90, 10], *home)
+    till = stage.deploy(tenant, "kit/split", [tenant, owner], [90, 10], *home)
     shop = sum(world.pay(guest, till, PURCHASE) for guest in guests[:SHOPPERS])
 
     stage.tell(f"An organiser sells {TICKETS} tickets. A guest sells one on, for no more than it cost.")
@@ -85,7 +85,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     entry += late.calls(world.market, "buy", tickets, 1, COINS, TICKET_PRICE, late, value=TICKET_PRICE).paid_to(owner)
 
     stage.tell(f"An advertiser pays for {VIEWS} views of a poster. World and landlord share that.")
-    poster = stage.deploy(owner, "kit/split_v2", [owner, landlord], [50, 50], *home)
+    poster = stage.deploy(owner, "kit/split", [owner, landlord], [50, 50], *home)
     views = world.pay(cast["advertiser"], poster, VIEWS * VIEW_PRICE)
 
     rows: list[tuple[Cell, ...]] = [

@@ -40,7 +40,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
     stage.tell("A pool says that a coin is worth 100 dollars, and a vault lends dollars against coins.")
     dollar = stage.create_token(maker, "Dollar", "USD", SUPPLY, HOME)
-    pool = stage.deploy(maker, "kit/pool_v2", COINS, dollar, maker, 25, 5)
+    pool = stage.deploy(maker, "kit/pool", COINS, dollar, maker, 25, 5)
     vault = stage.deploy(maker, "kit/vault", dollar, COINS, maker, RATE_BP, 1)
     parts = {lender: LENT, filler: TOKENS_FILLED, liquidator: HELD, borrower: HELD}
     stage.together(maker.plans(dollar, "transfer", to, amount) for to, amount in parts.items())

@@ -43,7 +43,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
     stage.tell(f"{BACKERS} backers pledge for two projects. One of them misses its goal.")
     place = (COINS, GOAL, OPEN_SECONDS, PATIENCE_SECONDS, PARTS)
-    fund, missed = (stage.deploy(who, "kit/fund_v2", who, *place) for who in (lab, cast["other"]))
+    fund, missed = (stage.deploy(who, "kit/fund", who, *place) for who in (lab, cast["other"]))
     stage.together(backer.plans(fund, "pledge", PLEDGE, value=PLEDGE, shard=HOME) for backer in backers)
     stage.together(backer.plans(missed, "pledge", LOST_PLEDGE, value=LOST_PLEDGE, shard=HOME) for backer in backers)
     stage.wait(OPEN_SECONDS, HOME)
@@ -57,9 +57,9 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
     stage.tell("A firm buys the licence and sells it on, on another shard. Lab, backers and cited works share both times.")
     shares = [50 * BACKERS, *[30] * BACKERS, *[10 * BACKERS] * len(cited)]
-    till = stage.deploy(lab, "kit/split_v2", [lab, *backers, *cited], shares, stage.number(HOME), stage.first_chain)
+    till = stage.deploy(lab, "kit/split", [lab, *backers, *cited], shares, stage.number(HOME), stage.first_chain)
     licences = stage.deploy(lab, "kit/nft", "Licences", "LIC", lab, stage.number(HOME), stage.first_chain, till, ROYALTY_BP)
-    market = stage.deploy(cast["market"], "kit/market_v2", cast["market"], MARKET_FEE_BP, False)
+    market = stage.deploy(cast["market"], "kit/market", cast["market"], MARKET_FEE_BP, False)
     lab.calls(licences, "mint", lab, "ipfs://result")
     lab.calls(licences, "approve", market, 1)
     lab.calls(market, "offer", licences, 1, COINS, LICENCE_PRICE, till)

@@ -39,7 +39,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
     stage.tell("The client signs deals about 1 MiB, for five periods. The providers leave collateral.")
     tree = Tree([stage.lot.randbytes(LEAF_BYTES) for _ in range(LEAVES)])
-    deal = stage.deploy(client, "kit/deal_v2")
+    deal = stage.deploy(client, "kit/deal")
     period_blocks = PERIOD_STEPS * _blocks_of_a_step(stage, client)
     terms = (tree.root, LEAVES, PRICE, COLLATERAL, period_blocks, PERIODS)
     stage.together(client.plans(deal, "offer", provider, *terms, value=PRICE * PERIODS) for provider in providers)

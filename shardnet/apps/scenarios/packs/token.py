@@ -41,9 +41,9 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
     stage.tell("The maker creates 10,000 tokens, locks a fifth of them, and sells others through a pool.")
     token = stage.create_token(maker, "Arcade", "PLAY", SUPPLY, HOME)
-    pool = stage.deploy(maker, "kit/pool_v2", COINS, token, maker, 25, 5)
+    pool = stage.deploy(maker, "kit/pool", COINS, token, maker, 25, 5)
     lock = stage.deploy(maker, "kit/lock", token, maker, 0, LOCK_SECONDS)
-    meter = stage.deploy(maker, "kit/meter_v2", 1)
+    meter = stage.deploy(maker, "kit/meter", 1)
     stage.together(maker.plans(token, "approve", place, SUPPLY) for place in (pool, lock))
     maker.calls(lock, "fill", LOCKED)
     maker.calls(pool, "add", COINS_FILLED, FILLED, 0, maker, value=COINS_FILLED)

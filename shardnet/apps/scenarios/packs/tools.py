@@ -78,7 +78,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Serve the paid calls of three developers, and settle their vouchers once per hour."""
     owner = cast["owner"]
     stage.tell("Three developers deposit coins with the node's owner.")
-    meter = stage.deploy(owner, "kit/meter_v2", NOTICE_SECONDS)
+    meter = stage.deploy(owner, "kit/meter", NOTICE_SECONDS)
     deposits = {"ada": FLAT_PRICE, "ben": 2 * HOURS * CALLS * PRICE, "cleo": CALLS * PRICE}
     stage.together(cast[name].plans(meter, "deposit", cast[name], owner, COINS, wei, value=wei) for name, wei in deposits.items())
 
