@@ -1,7 +1,7 @@
 """A rollup for payments whose batches come with a validity proof (docs/apps/zk.md).
 
 Entry points are `operator.run`, which proves and posts batches, and `wallet.Wallet`, which acts for a user. `rules` has the ledger and the
-circuit, and `proving` generates Groth16 proofs in a child process. `contract` is the client of `shard/contracts/kit/zk_rollup_v2.vy`.
+circuit, and `proving` generates Groth16 proofs in a child process. `contract` is the client of `shard/contracts/kit/zk_rollup.vy`.
 
 Deposits and forced withdrawals wait in the contract's queue. Transfers and withdrawals are signed, and reach the operator through `api`.
 The operator's `pool` checks each one and syncs it to disk before acknowledging it. The operator proves a batch of queued and signed

@@ -1,4 +1,4 @@
-"""Client of a zk rollup's contract, `shard/contracts/kit/zk_rollup_v2.vy`."""
+"""Client of a zk rollup's contract, `shard/contracts/kit/zk_rollup.vy`."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from shardnet.apps.zk.rules.poseidon import constants
 from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION, VOIDED_NONCES
 from shardnet.client.rpc import CallRefused
 
-NAME = "kit/zk_rollup_v2"
-RELEASED_NAMES = (NAME, "kit/zk_rollup")
-"""All versions of the contract, newest first. The commands use only the ABI that they share. The first version pays coins to aliases."""
+NAME = "kit/zk_rollup"
+PROTECTING_NAME = "kit/zk_rollup_v2"
+"""The contract of `zk start --protect-aliases`, which holds payouts to aliases. Its ABI extends that of the default contract."""
 FEE_WEI = 10**15
 """The operator's fee for an operation. The contract has the same constant."""
 ACCOUNT_FEE_WEI = 10**17
@@ -85,16 +85,24 @@ class ZkContract(RollupContract):
         The address commits to the creation code and its arguments. So unlike a comparison of deployed code, this also excludes forged
         storage and hash constants. It says nothing about the setup behind the verifying key.
         """
+        if not self._is_created_from(NAME, PROTECTING_NAME):
+            raise self._lookalike()
+
+    def protects_aliases(self) -> bool:
+        """Return whether `zk start --protect-aliases` created this contract."""
+        return self._is_created_from(PROTECTING_NAME)
+
+    def _is_created_from(self, *names: str) -> bool:
+        """Return whether `zk start` gives this address to one of the named artefacts."""
         code = bytes.fromhex(self.rpc.call("eth_getCode", self.address, "latest")[2:])
         if not code:
             raise self._no_rollup()
         if len(code) < _IMMUTABLES.size:
-            raise self._lookalike()
+            return False
         operator, slots, exit_seconds, *key = _IMMUTABLES.unpack(code[-_IMMUTABLES.size :])
         settings = "0x" + operator.hex(), int.from_bytes(slots), int.from_bytes(exit_seconds), key
-        released = (creation_code(*settings, version, name) for name in RELEASED_NAMES for version in VOIDED_NONCES)
-        if self.address.lower() not in (created_address(self.shard.to_bytes(32), creation) for creation in released):
-            raise self._lookalike()
+        released = (creation_code(*settings, version, name) for name in names for version in VOIDED_NONCES)
+        return self.address.lower() in (created_address(self.shard.to_bytes(32), creation) for creation in released)
 
     def view(self, name: str, *arguments: object) -> Any:
         """Return the decoded result of a view function. Raise NoRollup if the address has another contract, or none."""

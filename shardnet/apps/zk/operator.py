@@ -19,7 +19,7 @@ from shard.database import LevelDatabase
 from shardnet.apps.http import Server
 from shardnet.apps.settling import NoRollup, Progress, without_repeats
 from shardnet.apps.zk.api import AccountQuery, Submission
-from shardnet.apps.zk.contract import RELEASED_NAMES, ZkContract, creation_code
+from shardnet.apps.zk.contract import NAME, PROTECTING_NAME, ZkContract, creation_code
 from shardnet.apps.zk.pool import Pool
 from shardnet.apps.zk.proving.key_file import UnusableKey, key_path, read_key
 from shardnet.apps.zk.proving.prover import Prover, ProverLost
@@ -63,6 +63,7 @@ class Settings:
     host: str
     port: int
     lie_at: int | None = None
+    protects_aliases: bool = False
 
 
 class Deployed(NamedTuple):
@@ -115,43 +116,28 @@ async def run(client: Client, settings: Settings, report: Callable[[str], None],
 def find_deployed(client: Client, settings: Settings) -> Deployed | None:
     """Return the rollup that has these settings and one of the folder's proving keys, or None. Raise UnusableKey for a damaged key.
 
-    Each version of the circuit and of the contract can have such a rollup. Prefer one that is not frozen, then one with coins, then the
-    newest version.
+    Each version of the circuit can have such a rollup. Prefer one that is not frozen, then one with coins, then the newest version.
     """
     found = []
     for version in VOIDED_NONCES:
         if key_path(settings.folder, settings.slots, version).exists():
-            plans = _plans(client, settings, read_key(settings.folder, settings.slots, version).verifying, version)
-            found += [Deployed(contract, version) for contract in plans if _exists(contract)]
-    return min(found, key=lambda each: _rank(each.contract), default=None)
+            contract, _ = _plan(client, settings, read_key(settings.folder, settings.slots, version).verifying, version)
+            if contract.rpc.call("eth_getCode", contract.address, "latest") != "0x":
+                found.append(Deployed(contract, version))
+    return min(found, key=lambda each: (each.contract.state().is_frozen, not each.contract.coins()), default=None)
 
 
-def _exists(contract: ZkContract) -> bool:
-    return bool(contract.rpc.call("eth_getCode", contract.address, "latest") != "0x")
-
-
-def _rank(contract: ZkContract) -> tuple[bool, bool]:
-    """Return the sort key of a deployed rollup. The lowest one is resumed."""
-    return contract.state().is_frozen, not contract.coins()
-
-
-def _plans(client: Client, settings: Settings, verifying_key: list[bytes], version: int) -> dict[ZkContract, bytes]:
-    """Return each contract that these settings and this key can lead to, newest first, with its creation code."""
-    operator = load_account(settings.key).address
-    creations = (creation_code(operator, settings.slots, settings.exit_seconds, verifying_key, version, name) for name in RELEASED_NAMES)
-    return {ZkContract(client, settings.shard, created_address(settings.shard.to_bytes(32), each)): each for each in creations}
+def _plan(client: Client, settings: Settings, verifying_key: list[bytes], version: int) -> tuple[ZkContract, bytes]:
+    """Return the contract that these settings and this key lead to, and its creation code."""
+    name = PROTECTING_NAME if settings.protects_aliases else NAME
+    creation = creation_code(load_account(settings.key).address, settings.slots, settings.exit_seconds, verifying_key, version, name)
+    return ZkContract(client, settings.shard, created_address(settings.shard.to_bytes(32), creation)), creation
 
 
 def _deploy(client: Client, settings: Settings, verifying_key: list[bytes], version: int, report: Callable[[str], None]) -> ZkContract:
-    """Return the zk rollup's contract, deploying it first unless one with the same keys and settings exists.
-
-    A rollup that has run from this folder gets its address again after a reset of the chain. Any other gets the newest contract.
-    """
-    plans = _plans(client, settings, verifying_key, version)
-    if deployed := list(filter(_exists, plans)):
-        return min(deployed, key=_rank)
-    contract = min(plans, key=lambda each: not (settings.folder / each.address).exists())
-    for step in contract.create(settings.key, settings.shard.to_bytes(32), plans[contract]):
+    """Return the zk rollup's contract, deploying it first unless one with the same keys and settings exists."""
+    contract, creation = _plan(client, settings, verifying_key, version)
+    for step in contract.create(settings.key, settings.shard.to_bytes(32), creation):
         report(f"creating the contract: {step.sentence}")
     return contract
 

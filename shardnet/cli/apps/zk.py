@@ -55,6 +55,7 @@ def _read_stored(client: Client, shard: int, address: str) -> StoredRollup:
 
     contract = ZkContract(client, shard, address)
     options = {"shard": shard, "slots": contract.view("SLOTS"), "exit_after": contract.view("EXIT_SECONDS")}
+    options["protect_aliases"] = contract.protects_aliases()
     return StoredRollup(address, contract.view("OPERATOR").lower(), options, contract.coins(), contract.state().is_frozen)
 
 
@@ -66,7 +67,7 @@ def zk() -> None:
     """
 
 
-@zk.command(epilog="Example: shardnet zk start --on 0 --from 1")
+@zk.command(epilog="Example: shardnet zk start --on 0 --from 1 --protect-aliases")
 @KEY
 @HOST
 @click.option("--port", type=click.IntRange(0, 65_535), default=8650, show_default=True, help="Port for users' commands; 0: any.")
@@ -81,6 +82,7 @@ def zk() -> None:
     metavar="SECONDS",
     help="Time that a request must wait before users may freeze the rollup and exit.",
 )
+@click.option("--protect-aliases", is_flag=True, help="Use the contract that holds payouts to callers from other shards.")
 @click.option("--lie-at", type=click.IntRange(1), help="First post a false version of the batch with this number.")
 @on_shard
 def start(
@@ -89,6 +91,7 @@ def start(
     port: int,
     slots: int,
     exit_after: int,
+    protect_aliases: bool,
     lie_at: int | None,
     shard: int,
     data_dir: Path,
@@ -98,8 +101,8 @@ def start(
 ) -> None:
     """Run the operator of a new or stopped rollup until Ctrl-C.
 
-    The --from account posts the batches and earns the fees. The data folder, account, shard, slots and exit time identify a rollup.
-    Options that you leave out are taken from the folder's stopped rollup, if it holds coins and fits the others.
+    The --from account posts the batches and earns the fees. The data folder, account, shard, slots, exit time and --protect-aliases
+    identify a rollup. Options that you leave out are taken from the folder's stopped rollup, if it holds coins and fits the others.
     """
     from node.rpc.transport.server import require_free
     from shardnet.apps.zk.operator import Settings, find_deployed, run
@@ -110,13 +113,14 @@ def start(
 
     def settings_of(options: Options) -> Settings:
         folder = data_dir / "rollups"
-        return Settings(folder, options["key"], options["shard"], options["slots"], options["exit_after"], host, port, lie_at)
+        terms = options["key"], options["shard"], options["slots"], options["exit_after"]
+        return Settings(folder, *terms, host, port, lie_at, options["protect_aliases"])
 
     def locate(options: Options) -> str | None:
         deployed = find_deployed(client, settings_of(options))
         return None if deployed is None else deployed.contract.address
 
-    given = {"key": key, "shard": shard, "slots": slots, "exit_after": exit_after}
+    given = {"key": key, "shard": shard, "slots": slots, "exit_after": exit_after, "protect_aliases": protect_aliases}
     settings = settings_of(choose_options(client, data_dir, given, partial(_read_stored, client), locate))
     running = ExitStack()
 

@@ -5,11 +5,11 @@ from contextlib import ExitStack
 import pytest
 from click.testing import CliRunner
 
-from primitives.dev_accounts import COIN
-from shard.contracts.artefacts import artefact
+from primitives.dev_accounts import COIN, TEST_ACCOUNTS
+from shard.contracts.artefacts import artefact, created_address
 from shardnet.apps.rollup.contract import Settlement
 from shardnet.apps.zk import operator
-from shardnet.apps.zk.contract import ZkContract
+from shardnet.apps.zk.contract import ZkContract, creation_code
 from shardnet.apps.zk.proving.groth16 import ProvingKey
 from shardnet.apps.zk.proving.key_file import key_path, read_key, write_key
 from shardnet.cli.apps import rollup, zk
@@ -166,14 +166,17 @@ def test_rollup_that_protects_aliases_has_its_own_address_and_chain_id_and_is_re
     assert folder.errors.endswith("--bond 10 --protect-aliases\n")
 
 
-def test_zk_rollup_of_the_first_contract_keeps_its_address_and_a_new_one_gets_the_second(folder, monkeypatch):
-    with monkeypatch.context() as earlier:
-        earlier.setattr(operator, "RELEASED_NAMES", ["kit/zk_rollup"])
-        old = folder.funded("zk", "--slots 1")
-    assert folder.start("zk") == old
-    ZkContract(folder.dev.client, 0, old).require_genuine()
-    folder.dev("anvil_reset")
-    assert folder.start("zk", "--slots 1") == old
-    new = ZkContract(folder.dev.client, 0, folder.start("zk", "--slots 1 --from 1"))
-    new.require_genuine()
-    assert new.view("isAlias", old) is False
+def test_zk_rollup_with_a_stored_key_gets_the_released_address_unless_it_protects_aliases(folder):
+    write_key(folder.path / "rollups", 1, ProvingKey([], [], b"", b"", b"", list(VERIFYING_KEY)))
+    plain = folder.funded("zk", "--slots 1 --from 1")
+    protecting = folder.start("zk", "--slots 1 --from 1 --protect-aliases")
+    assert f"{plain} of this data folder holds 5 coins: to resume it, give --from 1 --on 0 --slots 1 --exit-after 3600\n" in folder.errors
+    for address, name in ((plain, "kit/zk_rollup"), (protecting, "kit/zk_rollup_v2")):
+        assert address == created_address(bytes(32), creation_code(TEST_ACCOUNTS[1].address, 1, 3600, VERIFYING_KEY, name=name))
+        ZkContract(folder.dev.client, 0, address).require_genuine()
+
+
+def test_zk_rollup_that_protects_aliases_is_resumed_without_the_option(folder):
+    protecting = folder.funded("zk", "--slots 1 --protect-aliases")
+    assert folder.start("zk") == protecting
+    assert folder.errors.endswith("--exit-after 3600 --protect-aliases\n")

@@ -3,7 +3,7 @@
 from py_arkworks_bls12381 import G1Point, G2Point, Scalar
 
 from primitives.dev_accounts import COIN
-from shardnet.apps.zk.contract import ACCOUNT_FEE_WEI, FEE_WEI, NAME, ZkContract
+from shardnet.apps.zk.contract import ACCOUNT_FEE_WEI, FEE_WEI, PROTECTING_NAME, ZkContract
 from shardnet.apps.zk.proving.groth16 import encode_points
 from shardnet.apps.zk.replica import Replica
 from shardnet.apps.zk.rules.constraints import FIELD
@@ -50,7 +50,7 @@ def withdrawal(amount, sender=ALICE):
 class Lab:
     """`ledger` is the test's own record of what it has posted."""
 
-    def __init__(self, slots=4, codes=None, version=CIRCUIT_VERSION, name=NAME, **parameters):
+    def __init__(self, slots=4, codes=None, version=CIRCUIT_VERSION, name=PROTECTING_NAME, **parameters):
         self.world, self.slots = World(codes, **parameters), slots
         self.node = Node(self.world)
         self.deployed = self.world.deploy(
