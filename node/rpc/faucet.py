@@ -115,8 +115,10 @@ class Faucet:
         try:
             with faucet.open_grants.running(grant):
                 return await faucet.waiter.pay(grant, partial(self.promises.add, faucet.waiter, address))
-        except Exception:
-            if resumed is None and grant.transfer is None:
+        except BaseException as error:
+            if grant.promised is not None:
+                self.promises.follow(faucet.waiter, grant)
+            elif resumed is None and grant.transfer is None and isinstance(error, Exception):
                 self._forget(address)
             raise
 

@@ -49,21 +49,30 @@ class Promises:
 
     def add(self, waiter: GrantWaiter, address: bytes, transfer: Transfer) -> bool:
         """Start following a grant to `address` whose response will name `transfer`. Return False if there is no room."""
+        return self.follow(waiter, Grant(address, transfer, promised=transfer))
+
+    def follow(self, waiter: GrantWaiter, grant: Grant) -> bool:
+        """Start following a promised grant that no request or task has. Return False if there is no room."""
+        assert grant.promised is not None
         if len(self._open) >= FAUCET_PROMISES_MAX:
             self._observe.limit_hit("faucet_promises_max")
             return False
-        promise = _Promise(waiter, Grant(address, transfer), transfer)
+        promise = _Promise(waiter, grant, grant.promised)
         self._open.append(promise)
         self._new.send_nowait(promise)
         return True
 
     async def take_replaced(self, waiter: GrantWaiter, address: bytes) -> Grant | None:
-        """Remove and return a grant to `address` whose client has a hash that can no longer be mined."""
+        """Remove and return a grant to `address` whose client has a hash that can no longer be mined.
+
+        If the caller ends without a result, it must give the grant back with `follow`.
+        """
         for promise in [each for each in self._open if each.is_for(waiter, address)]:
             # The client may have seen the block before the promise's task has.
             if promise.grant.transfer is not promise.named or await waiter.has_lost_nonce(promise.named):
                 promise.scope.cancel()
-                await promise.ended.wait()
+                with trio.CancelScope(shield=True):  # Otherwise nobody would have the grant.
+                    await promise.ended.wait()
                 break
         for expires, promise in self._replaced:
             if promise.is_for(waiter, address) and expires > trio.current_time():

@@ -53,13 +53,13 @@ class OpenGrants:
 
     @contextmanager
     def running(self, grant: Grant) -> Iterator[None]:
-        """Register a request during the block. An error or a cancellation leaves its grant to be resumed."""
+        """Register a request during the block. An error or a cancellation leaves its grant to be resumed, unless it is promised."""
         ended = trio.Event()
         self._running[ended] = trio.current_time(), grant
         try:
             yield
         except BaseException as error:
-            if grant.transfer is not None and not isinstance(error, LostTrackError):
+            if grant.transfer is not None and grant.promised is None and not isinstance(error, LostTrackError):
                 self._abandoned.append((trio.current_time(), grant))
             raise
         finally:

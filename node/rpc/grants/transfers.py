@@ -55,6 +55,8 @@ class Grant:
     address: bytes
     transfer: Transfer | None = None
     """The only transaction that can still pay this grant, if there is one."""
+    promised: Transfer | None = None
+    """The transfer whose hash a client got before its block. The node must complete such a grant, even if no request waits for it."""
 
 
 class Payer:

@@ -4,7 +4,7 @@ import pytest
 import trio
 
 from node.emulation import VARIABLE
-from node.rpc.grants import promises
+from node.rpc.grants import promises, waiting
 from node.rpc.limits import FAUCET_REPLACED_SECONDS
 from primitives.errors import ExecutorLost
 from shard.pool import DropReason
@@ -104,6 +104,23 @@ async def test_other_second_requests_are_new_grants(start, leaders, seconds):
     await network.request(0, ANN)
     await network.mine(0, 1, 0)
     assert network.recipients() == [ANN, ANN, BEN]
+
+
+@pytest.mark.parametrize("seconds", [0.1, 2], ids=["unsigned", "signed again"])
+async def test_promise_outlasts_a_request_that_takes_it_over_and_disconnects(start, monkeypatch, seconds):
+    """Anybody can send that request. The grant then loses a second nonce."""
+    monkeypatch.setattr(waiting.random, "uniform", max)
+    network = await collide(start)
+    network.nursery.start_soon(network.mine, 1)
+    await trio.sleep(seconds)
+    (await network.request(0, ANN)).cancel()
+    await trio.sleep(2)
+    await network.request(1, USERS[2])
+    await network.mine(1, 0, 0)
+    assert network.recipients() == USERS[:3]
+    await network.request(0, ANN)
+    await network.mine(0)
+    assert network.recipients() == USERS[:3]
 
 
 async def test_promise_outlasts_a_crashed_executor(start):
