@@ -108,7 +108,7 @@ class Faucet:
 
     async def _give_and_wait(self, faucet: _ShardFaucet, shard: ShardBackend, address: bytes) -> Transfer:
         await faucet.open_grants.wait_for_overdue(address)
-        resumed = await faucet.open_grants.resume(address, shard) or await self.promises.take_replaced(faucet.waiter, address)
+        resumed = await faucet.open_grants.resume(address, shard) or await self.promises.take_over(faucet.waiter, address)
         if resumed is None:
             self._count(address)
         grant = resumed or Grant(address)

@@ -13,7 +13,9 @@ from dataclasses import dataclass, field
 import trio
 
 from node.backend.interface import RpcObserver
+from node.emulation import Earlier, emulates
 from node.rpc.errors import RpcError
+from node.rpc.grants.retries import IMPATIENCE_SECONDS
 from node.rpc.grants.transfers import Grant, Transfer
 from node.rpc.grants.waiting import GrantWaiter
 from node.rpc.limits import FAUCET_PROMISES_MAX, FAUCET_REPLACED_SECONDS
@@ -28,6 +30,7 @@ class _Promise:
     grant: Grant
     named: Transfer
     """The transfer whose hash the client has."""
+    since: float = field(default_factory=trio.current_time)
     scope: trio.CancelScope = field(default_factory=trio.CancelScope)
     """Cancelled by a request that takes the grant over."""
     ended: trio.Event = field(default_factory=trio.Event)
@@ -35,6 +38,12 @@ class _Promise:
     def is_for(self, waiter: GrantWaiter, address: bytes) -> bool:
         """Return whether this grant pays `address` on the shard of `waiter`."""
         return self.waiter is waiter and self.grant.address == address
+
+    @property
+    def is_overdue(self) -> bool:
+        """True if a stall has outlasted the client's patience. Up to release 0.6.0, a further request was a new grant all the same."""
+        has_waited = trio.current_time() - self.since >= IMPATIENCE_SECONDS
+        return has_waited and not emulates(Earlier.FAUCET_AT_ONCE) and self.waiter.is_stalled
 
 
 class Promises:
@@ -62,14 +71,14 @@ class Promises:
         self._new.send_nowait(promise)
         return True
 
-    async def take_replaced(self, waiter: GrantWaiter, address: bytes) -> Grant | None:
-        """Remove and return a grant to `address` whose client has a hash that can no longer be mined.
+    async def take_over(self, waiter: GrantWaiter, address: bytes) -> Grant | None:
+        """Remove and return a grant to `address` whose client has a hash that can no longer be mined, or is overdue in a stall.
 
         If the caller ends without a result, it must give the grant back with `follow`.
         """
         for promise in [each for each in self._open if each.is_for(waiter, address)]:
             # The client may have seen the block before the promise's task has.
-            if promise.grant.transfer is not promise.named or await waiter.has_lost_nonce(promise.named):
+            if promise.is_overdue or promise.grant.transfer is not promise.named or await waiter.has_lost_nonce(promise.named):
                 promise.scope.cancel()
                 with trio.CancelScope(shield=True):  # Otherwise nobody would have the grant.
                     await promise.ended.wait()

@@ -81,6 +81,12 @@ class GrantWaiter:
                 return await shard.rollbacks.read(partial(self._is_mined, shard, transfer)) is False
         return False
 
+    @property
+    def is_stalled(self) -> bool:
+        """True if a transfer has waited so long for the next block that requests get their hash at once."""
+        shard = self._backend.shard(self._number)
+        return shard is not None and self._seconds_until_stall(shard, self._next_head(self._number)) <= 0
+
     async def _send(self, shard: ShardBackend, grant: Grant) -> None:
         if trio.current_time() < self._paused_until:
             async with idle(self._gate):

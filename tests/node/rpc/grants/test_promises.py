@@ -106,6 +106,18 @@ async def test_other_second_requests_are_new_grants(start, leaders, seconds):
     assert network.recipients() == [ANN, ANN, BEN]
 
 
+@pytest.mark.parametrize(("release", "grants"), [("0.7.0", 1), ("0.6.0", 3)])
+async def test_client_that_times_out_in_a_stall_and_repeats_its_request_is_paid_once(start, monkeypatch, release, grants):
+    monkeypatch.setenv(VARIABLE, release)
+    network = start()
+    for _ in range(3):
+        await network.request(0, ANN)
+        await trio.sleep(60)
+    assert (len(network.responses), len({each["result"]["nonce"] for each in network.responses})) == (3, grants)
+    await network.mine(0)
+    assert network.recipients() == [ANN] * grants
+
+
 @pytest.mark.parametrize("seconds", [0.1, 2], ids=["unsigned", "signed again"])
 async def test_promise_outlasts_a_request_that_takes_it_over_and_disconnects(start, monkeypatch, seconds):
     """Anybody can send that request. The grant then loses a second nonce."""
