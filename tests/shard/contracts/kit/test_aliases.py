@@ -26,7 +26,7 @@ WITHOUT_CLAIMS = {
     "holders": "holds no coins",
     "lock": "pays only tokens, which stay on an alias until it transfers them",
     "nft": "keeps no coins for anybody",
-    "payments": "pays only parties that can sign",
+    "payments": "pays the parties of a channel, in which an alias is useless because it cannot sign",
     "pool": "owes only tokens, and has a test of its own",
     "vault": "pays only a receiver that the owner of the claim names",
 }
