@@ -20,14 +20,9 @@ from primitives.errors import InvalidConfig, UserError
 from primitives.hashing import sha256
 from primitives.support.python_release import check_python_release
 from primitives.support.texts import read_text
-from shardnet.simulator.congestion.script import run_congested
 from shardnet.simulator.drawn import draw, draw_nodes, run_drawn
 from shardnet.simulator.faults import FAULTS
-from shardnet.simulator.links.script import run_slow_links
-from shardnet.simulator.low_limits.script import run_low_limits
-
-KINDS = {"congested": run_congested, "slow-links": run_slow_links, "low-limits": run_low_limits}
-"""The kinds of seeds that draw their whole network, by the name of their option."""
+from shardnet.simulator.kinds import KINDS
 
 
 def commit() -> str:
@@ -50,7 +45,7 @@ def one(seed: int, nodes: int | None, shards: int, views: int, faults: str, kind
     """Simulate one seed, ordinary or of one of `KINDS`, and return its result. An exception counts as a violation."""
     started = time.process_time()
     try:
-        report = KINDS[kind](seed, faults) if kind else run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults)
+        report = KINDS[kind].run(seed, faults) if kind else run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults)
     except Exception as error:
         notes = [str(note) for note in getattr(error, "__notes__", ())]
         return Result(seed, "", [f"{type(error).__name__}: {error}", *notes], time.process_time() - started)

@@ -66,13 +66,8 @@ def simulate(
 ) -> int:
     """Run simulated nodes on simulated time. The same seed always gives the same run, which the printed digest confirms."""
     from shardnet.simulator import run
-    from shardnet.simulator.congestion.plan import draw_congestion
-    from shardnet.simulator.congestion.script import run_congested
     from shardnet.simulator.drawn import run_drawn
-    from shardnet.simulator.links.plan import draw_links
-    from shardnet.simulator.links.script import run_slow_links
-    from shardnet.simulator.low_limits.plan import draw_low_limits
-    from shardnet.simulator.low_limits.script import run_low_limits
+    from shardnet.simulator.kinds import KINDS
 
     if replayed["traffic"] is not None:
         return _replay(TrafficOptions(**replayed), seed, nodes, shards, faults, personas, as_json)
@@ -82,23 +77,14 @@ def simulate(
         raise InvalidConfig("--drawn", "--persona conflicts with --drawn, which picks misbehaving validators at random: leave one out")
     if drawn and committees != "everyone":
         raise InvalidConfig("--drawn", "--committees conflicts with --drawn, which picks the committees at random: leave one out")
-    if congested and slow_links:
-        raise InvalidConfig("--slow-links", "--congested conflicts with --slow-links: leave one out")
-    if low_limits and (option := _first_given("congested", "slow_links")):
-        raise InvalidConfig("--low-limits", f"{option} conflicts with --low-limits: leave one out")
+    kinds = [name for name, is_given in zip(KINDS, (congested, slow_links, low_limits), strict=True) if is_given]
+    if len(kinds) > 1:
+        raise InvalidConfig(f"--{kinds[1]}", f"--{kinds[0]} conflicts with --{kinds[1]}: leave one out")
     chosen = parse_personas(personas, nodes)
-    if congested:
-        _reject_network_options("--congested")
-        shards = draw_congestion(seed).shards
-        report = run_congested(seed, faults)
-    elif slow_links:
-        _reject_network_options("--slow-links")
-        shards = draw_links(seed).shards
-        report = run_slow_links(seed, faults)
-    elif low_limits:
-        _reject_network_options("--low-limits")
-        shards = draw_low_limits(seed).shards
-        report = run_low_limits(seed, faults)
+    if kinds:
+        _reject_network_options(f"--{kinds[0]}")
+        shards = KINDS[kinds[0]].draw(seed).shards
+        report = KINDS[kinds[0]].run(seed, faults)
     elif drawn:
         report = run_drawn(seed, nodes, shards, views, faults)
     else:
