@@ -9,6 +9,7 @@ its numbers now start above or below the earlier ones.
 
 from __future__ import annotations
 
+import heapq
 from collections import OrderedDict
 from dataclasses import dataclass, field
 from typing import Final
@@ -20,6 +21,8 @@ PAGE_NUMBERS: Final = 4096
 """Number of consecutive sequence numbers on one page, which takes about 600 bytes."""
 PAGES_MAX: Final = 64
 """Number of pages per author. The oldest is evicted first."""
+HIGHEST_PAGES_KEPT: Final = 2
+"""Number of pages with the highest numbers that are never evicted. A peer could otherwise push them out by replaying old messages."""
 RANGES_MAX: Final = 16
 """Number of ranges per author. Each run of the author's process needs one. The one that grew least recently is evicted first."""
 GAP_NUMBERS_MAX: Final = 2**24
@@ -36,7 +39,8 @@ class _Author:
 
     def evict_page(self) -> None:
         """Replace the oldest page with the range from its lowest to its highest number, or extend the range just below it."""
-        index = next(iter(self.pages))
+        highest = heapq.nlargest(HIGHEST_PAGES_KEPT, self.pages)
+        index = next(index for index in self.pages if index not in highest)
         bits = self.pages.pop(index)
         start = index * PAGE_NUMBERS + (bits & -bits).bit_length() - 1
         stop = index * PAGE_NUMBERS + bits.bit_length()

@@ -64,6 +64,13 @@ def test_replay_of_old_messages_does_not_silence_their_author(seen):
     assert receive(seen, [START, START + 1]) == [START + 1]
 
 
+@pytest.mark.parametrize("behind", [1, PAGE_NUMBERS])
+def test_replay_of_old_messages_does_not_suppress_one_that_was_overtaken(seen, behind):
+    receive(seen, [START - behind - 1, START])
+    receive(seen, range(START - 4 * WINDOW, START - 2 * WINDOW, PAGE_NUMBERS))
+    assert receive(seen, [START - behind]) == [START - behind]
+
+
 def test_scattered_numbers_take_bounded_memory_and_affect_no_other_author(seen):
     receive(seen, [START])
     random = Random(2)
