@@ -466,12 +466,19 @@ class Chain(BlockHandler[Outcome]):
 
     def certified_tips(self) -> Needs:
         certificate = self.sync.ranges.front(self.tree.head.info.height) or self.pending_finalization
-        return Needs(None if certificate is None else certificate.root, (self.engine.newest_notarization.root,), (), self.engine.view)
+        # A finalization is no longer pending once its commit has begun.
+        committing = () if self.committing is None else (self.committing.root,)
+        notarized = (self.engine.newest_notarization.root, *committing)
+        return Needs(None if certificate is None else certificate.root, notarized, (), self.engine.view)
 
     def is_left_to_ranges(self, height: int) -> bool:
         if is_far(height, self.tree.head.info.height):
-            may_be_final = self.pending_finalization is not None or bool(self.sync.ranges)
-            return not self._walk.is_due(self.position(), self.context.now.monotonic_ms, may_be_final=may_be_final)
+            at = self.position()
+            is_final = self.pending_finalization is not None or at.lacks_proven
+            # A finalization alone is not enough: if every node lacks a part of its branch, none can commit it and serve a range.
+            is_offered = max(self.sync.sources.claims().values(), default=height) > at.final
+            may_be_served = bool(self.sync.ranges) or (is_final and is_offered)
+            return not self._walk.is_due(at.final, self.context.now.monotonic_ms, may_be_served=may_be_served)
         return self.context.has_slow_links and self.sync.is_downloading(self.context.now.monotonic_ms) and height <= self.position().proven
 
     def abandon_ranges(self, path: list[BlockEntry[Outcome]]) -> None:

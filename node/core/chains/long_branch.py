@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from consensus.simplex.pacing import Interval, Pace, Rhythm
-from node.core.sync.planner import Position
 from primitives.parameters import Parameters
 
 LONG_BRANCH_BLOCK_MS = 30_000
@@ -28,9 +27,9 @@ class BranchWalk:
         self._final = -1
         self._since_ms = 0
 
-    def is_due(self, at: Position, now_ms: int, *, may_be_final: bool) -> bool:
-        """Return whether the head has stood still for `WALK_WAIT_MS`, without any sign that a later block is final."""
-        if may_be_final or at.lacks_proven or at.final != self._final:
-            self._final = at.final
+    def is_due(self, final: int, now_ms: int, *, may_be_served: bool) -> bool:
+        """Return whether the head has stood still for `WALK_WAIT_MS`, without any sign that a range can bring later blocks."""
+        if may_be_served or final != self._final:
+            self._final = final
             self._since_ms = now_ms
         return now_ms - self._since_ms >= WALK_WAIT_MS
