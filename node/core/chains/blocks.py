@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Generic, TypeVar
 
 from consensus.simplex import events as simplex
-from node.core.chains.room import Needs, Room
+from node.core.chains.room import NeededBlocks, Room
 from node.core.chains.tree import BlockEntry, BlockTree, PendingCheck, Status
 from node.core.context import Context
 from node.core.effects import Peer
@@ -40,7 +40,7 @@ class BlockHandler(ABC, Generic[Outcome]):
         """True if a certificate or a crosslink proves that the node is far behind. A peer's claim does not count."""
 
     @abstractmethod
-    def certified_tips(self) -> Needs:
+    def certified_tips(self) -> NeededBlocks:
         """Return the block to commit next, the newest notarized block, and the current view."""
 
     @abstractmethod
@@ -109,7 +109,7 @@ class BlockStore(Generic[Outcome]):
         """True while a proposal awaits validation or a certified block awaits execution."""
         return bool(self._checks or self._required)
 
-    def _needs(self) -> Needs:
+    def _needs(self) -> NeededBlocks:
         tips = self._handler.certified_tips()
         checks = {root: check for root, check in self._checks.items() if check.view >= tips.view}
         parents = [check.parent.root for check in checks.values()]

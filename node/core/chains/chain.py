@@ -19,7 +19,7 @@ from node.core.chains.instances import Instances, Message
 from node.core.chains.long_branch import BranchWalk, slowed
 from node.core.chains.overtaken import Overtaken
 from node.core.chains.policy import Pacing
-from node.core.chains.room import Needs
+from node.core.chains.room import NeededBlocks
 from node.core.chains.tree import BlockEntry, BlockTree, Status
 from node.core.context import Context, KeyUse
 from node.core.effects import Notify, Observe
@@ -66,11 +66,11 @@ class Chain(BlockHandler[Outcome]):
         self.pending_finalization: Certificate | None = None
         """The newest finalization certificate that cannot be applied yet, because its blocks must first be fetched or executed."""
         self._overtaken = Overtaken(context)
-        self._walk = BranchWalk()
         self.committing: simplex.BlockInfo | None = None
         """The block that the current commit is writing to disk, or the old head during a rollback. Finalization waits until it is None."""
         replay_blocks_max = None if number == context.parameters.beacon else context.replay_blocks_max
         self.sync = SyncPlanner(context.fetcher, number, context.parameters, replay_blocks_max, self._has_finalization)
+        self._walk = BranchWalk(self.sync)
         self._build = BuildRequest(self, pacing)
         self._inbox: deque[simplex.Event] = deque()
         self._entered: tuple[int, View] | None = None
@@ -464,21 +464,17 @@ class Chain(BlockHandler[Outcome]):
         at = self.position()
         return is_far(max(at.proven, self.sync.ranges.last), at.final)
 
-    def certified_tips(self) -> Needs:
+    def certified_tips(self) -> NeededBlocks:
         certificate = self.sync.ranges.front(self.tree.head.info.height) or self.pending_finalization
         # A finalization is no longer pending once its commit has begun.
         committing = () if self.committing is None else (self.committing.root,)
         notarized = (self.engine.newest_notarization.root, *committing)
-        return Needs(None if certificate is None else certificate.root, notarized, (), self.engine.view)
+        return NeededBlocks(None if certificate is None else certificate.root, notarized, (), self.engine.view)
 
     def is_left_to_ranges(self, height: int) -> bool:
         if is_far(height, self.tree.head.info.height):
-            at = self.position()
-            is_final = self.pending_finalization is not None or at.lacks_proven
-            # A finalization alone is not enough: if every node lacks a part of its branch, none can commit it and serve a range.
-            is_offered = max(self.sync.sources.claims().values(), default=height) > at.final
-            may_be_served = bool(self.sync.ranges) or (is_final and is_offered)
-            return not self._walk.is_due(at.final, self.context.now.monotonic_ms, may_be_served=may_be_served)
+            is_finalized = self.pending_finalization is not None
+            return not self._walk.is_due(self.position(), self.context.now.monotonic_ms, is_finalized=is_finalized)
         return self.context.has_slow_links and self.sync.is_downloading(self.context.now.monotonic_ms) and height <= self.position().proven
 
     def abandon_ranges(self, path: list[BlockEntry[Outcome]]) -> None:

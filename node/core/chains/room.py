@@ -19,7 +19,7 @@ Outcome = TypeVar("Outcome")
 
 
 @dataclass(frozen=True, slots=True)
-class Needs:
+class NeededBlocks:
     """The blocks that consensus needs, by their roots."""
 
     finalized: bytes | None
@@ -66,7 +66,12 @@ class Room(Generic[Outcome]):
     """
 
     def __init__(
-        self, context: Context, number: int, tree: BlockTree[Outcome], needs: Callable[[], Needs], is_left_to_ranges: Callable[[int], bool]
+        self,
+        context: Context,
+        number: int,
+        tree: BlockTree[Outcome],
+        needs: Callable[[], NeededBlocks],
+        is_left_to_ranges: Callable[[int], bool],
     ) -> None:
         self._context = context
         self._number = number
@@ -78,7 +83,7 @@ class Room(Generic[Outcome]):
     def add(self, entry: BlockEntry[Outcome], *, is_urgent: bool = False) -> bool:
         """Store a block. Return False if it is not above the head, or if the tree is full and the block can wait.
 
-        A block is urgent if the next commit needs it. Set `is_urgent` if `Needs` does not show that yet.
+        A block is urgent if the next commit needs it. Set `is_urgent` if `NeededBlocks` does not show that yet.
         """
         tree = self._tree
         if not tree.insert(entry):
@@ -88,7 +93,7 @@ class Room(Generic[Outcome]):
         self._context.observe("limit_hits", limit="blocks_held_max")
         needs = self._needs()
         final = self._branches([] if needs.finalized is None else [needs.finalized])
-        current = {each.info.root for each in tree.loaded() if each.status is Status.VALID and each.info.view >= needs.view}
+        current = {each.info.root for each in tree.loaded() if each.status is Status.VALID and each.info.view == needs.view}
         needed = final | current | self._branches(needs.notarized) | set(needs.proposed)
         for spare in self._spare(needed | {entry.info.root}):
             self._evict(spare)

@@ -10,7 +10,7 @@ from consensus.simplex.events import BlockInfo
 from node.core.effects import Peer
 from primitives.votes import Certificate
 
-RUN_BLOCKS_MAX = 65_536
+RUN_BLOCKS_MAX = 4_096
 """Maximum number of blocks that a scan collects in memory. A chain fetches the rest of a longer run into its tree."""
 RUN_BYTES_MAX = 96 * 1024 * 1024
 """Maximum size of those blocks."""

@@ -12,6 +12,7 @@ from node.core.chains.shard.outcome import BODY_REASONS, ShardOutcome, decode_bl
 from node.core.chains.tree import BlockEntry, Status
 from node.core.effects import Execute
 from node.core.receipts.inbound import Inbound
+from node.core.records import body_key
 from node.core.sync.planner import DATA_WAIT_MS, REFERENCE_WAIT_MS
 from primitives.blocks import ExtraData, ShardBlock
 from primitives.errors import BlockReason, InvalidBlock
@@ -119,6 +120,8 @@ class ShardValidation:
         entry = self._chain.tree.get(root)
         if entry is not None:
             self._chain.context.penalize(entry.peer, error.reason)
+            if entry.is_on_disk:
+                self._chain.context.persist(body_key(self._chain.number, root), None, durable=False)
         self._chain.tree.drop(root)
         self._chain.context.observe("blocks_rejected", chain=str(self._chain.number), reason=error.reason.code, message=error.message)
         self._chain.mark_dirty()

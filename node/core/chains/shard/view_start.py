@@ -34,7 +34,7 @@ def excused_sources(parent: BlockEntry[ShardOutcome], epoch: int, view: int) -> 
 def unexcused_omissions(header: ShardHeader, parent: BlockEntry[ShardOutcome] | None) -> Iterable[int]:
     """Return the sources that a block marks as missing, except the excused ones."""
     extra = header.extra()
-    excused = () if not extra.missing or parent is None else excused_sources(parent, extra.epoch, extra.view)
+    excused = () if not extra.missing or parent is None or parent.outcome is None else excused_sources(parent, extra.epoch, extra.view)
     return tuple([source for source in sources_of(extra.missing) if source not in excused])
 
 

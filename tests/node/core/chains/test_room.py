@@ -7,7 +7,7 @@ import pytest
 
 from consensus.simplex.events import BlockInfo
 from node.core.chains import tree as tree_module
-from node.core.chains.room import Needs, Room
+from node.core.chains.room import NeededBlocks, Room
 from node.core.chains.tree import BlockEntry, BlockTree, Status
 from node.core.records import body_key
 
@@ -31,7 +31,7 @@ class Store:
     def __init__(self):
         self.disk = {}
         self.writes = {}
-        self.needs = Needs(None, (), (), VIEW)
+        self.needs = NeededBlocks(None, (), (), VIEW)
         self.tree = BlockTree(block(0, status=Status.VALID))
         context = SimpleNamespace(read=self.disk.get, persist=self._persist, observe=lambda *_, **__: None)
         self.room = Room(context, 0, self.tree, lambda: self.needs, lambda height: height > 16)
@@ -124,9 +124,17 @@ def test_proposal_gets_room_but_the_ancestors_that_it_claims_do_not(store):
     assert not store.room.add(block(51, parent=52, height=5))
 
 
+def test_valid_block_of_a_future_view_is_evicted(store):
+    invented = block(50, 0, height=1, status=Status.VALID)
+    invented.info = replace(invented.info, view=VIEW + 1)
+    assert store.room.add(invented)
+    store.grow(HELD)
+    assert (len(store.tree), store.writes) == (HELD, {})
+
+
 def test_later_blocks_wait_while_a_commit_is_under_way(store):
     store.grow(HELD)
-    store.needs = Needs(root(HELD), [root(5)], [root(5)], VIEW)
+    store.needs = NeededBlocks(root(HELD), [root(5)], [root(5)], VIEW)
     assert not store.room.add(block(5, 4))
     store.needs = replace(store.needs, finalized=root(5))
     assert store.room.add(block(5, 4))
