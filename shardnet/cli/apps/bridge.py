@@ -12,6 +12,7 @@ import click
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.support.texts import printable
+from shardnet.cli.apps.rollup_options import note_unprotected
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, reporter, url_or_file
 from shardnet.cli.steps import print_steps
@@ -174,9 +175,12 @@ def up(
         counts(side, other)
         journal = data_dir / "bridge" / f"{side.chain.id}-{side.gateway[:10]}-{me[:10]}.json"
         side.chain.keep_journal(key, journal, report)
+    is_new = home.witness is None or away.witness is None
     for side, other in ((home, away), (away, home)):
         _connect(side, other, key, me == settings.owner, named, needed or len(named))
     write_settings(data_dir, settings)
+    if is_new and not protect_aliases:
+        note_unprotected("bridge")
     roads = _roads(home, away)
     for road in roads:
         report(_trust(road))

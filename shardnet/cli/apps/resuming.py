@@ -23,8 +23,8 @@ Options = Mapping[str, Any]
 
 def choose_options(
     client: Client, data_dir: Path, options: Options, read: Callable[[int, str], StoredRollup], locate: Callable[[Options], str | None]
-) -> Options:
-    """Return the options for the current `start` command, and warn about the folder's rollups with coins that it leaves behind.
+) -> tuple[Options, bool]:
+    """Return the options for the current `start` command, and whether they create a rollup. Warn about rollups with coins left behind.
 
     If `options` would create a rollup, and exactly one stopped rollup with coins fits those that the user gave, return its options.
     `read(shard, address)` describes a rollup. `locate(options)` returns the address of the rollup that they resume, or None.
@@ -48,7 +48,7 @@ def choose_options(
     if address is None and missing:
         problem = f"the node cannot tell whether {', '.join(missing)} of this data folder holds coins"
         click.echo(f"warning: {action}, and {problem}: to resume it, wait for the node, or name another with --rpc or --node", err=True)
-    return options
+    return options, address is None
 
 
 def _complete(options: Options, rollup: StoredRollup) -> Options | None:

@@ -18,6 +18,7 @@ from shardnet.cli.apps.rollup_options import (
     amount_option,
     announce,
     find_service,
+    note_unprotected,
     on_shard,
     run_service,
     warn_unless_genuine,
@@ -126,12 +127,14 @@ def start(
     require_free(host, port, "--port")
     client = open_client(data_dir, node, rpc)
     given = {"key": key, "shard": shard, "window": window, "window_blocks": window_blocks, "bond": bond, "protect_aliases": protect_aliases}
-    options = choose_options(client, data_dir, given, partial(_read_stored, client), partial(_locate, client))
+    options, is_new = choose_options(client, data_dir, given, partial(_read_stored, client), partial(_locate, client))
     key = options["key"]
     shard = options["shard"]
     protect_aliases = options["protect_aliases"]
     terms = _terms(client, options)
     print_steps(Settlement.deploy(client, shard, key, terms, protect_aliases), client.place, as_json)
+    if is_new and not protect_aliases:
+        note_unprotected("rollup")
     settlement = Settlement(client, shard, address_of(terms, protect_aliases))
     names = [name.strip() for listed in allowed_hosts for name in listed.split(",")]
     settings = Settings(

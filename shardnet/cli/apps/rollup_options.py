@@ -25,6 +25,12 @@ def amount_option(*, is_required: bool = True) -> Callable[[Command], Command]:
     return click.option("--amount", "--value", type=AMOUNT, required=is_required, help="Coins, like 1.5.")
 
 
+def note_unprotected(kind: str) -> None:
+    """Tell the operator that the rollup or bridge which it has just deployed lacks --protect-aliases."""
+    risk = f"a stranger can take the coins that this new {kind} pays to contracts on other shards"
+    click.echo(f"note: {risk}, so if any will use it, create another with --protect-aliases", err=True)
+
+
 def warn_unless_genuine(require_genuine: Callable[[], None]) -> None:
     """Warn if a contract fails its check. A command that pays nothing in goes on, because the user may have coins there."""
     from shardnet.apps.settling import Lookalike

@@ -17,6 +17,7 @@ from shardnet.cli.apps.rollup_options import (
     amount_option,
     announce,
     find_service,
+    note_unprotected,
     on_shard,
     run_service,
     warn_unless_genuine,
@@ -121,11 +122,14 @@ def start(
         return None if deployed is None else deployed.contract.address
 
     given = {"key": key, "shard": shard, "slots": slots, "exit_after": exit_after, "protect_aliases": protect_aliases}
-    settings = settings_of(choose_options(client, data_dir, given, partial(_read_stored, client), locate))
+    options, is_new = choose_options(client, data_dir, given, partial(_read_stored, client), locate)
+    settings = settings_of(options)
     running = ExitStack()
 
     def started(url: str, contract: str) -> None:
         running.enter_context(announce(url, data_dir, contract))
+        if is_new and not options["protect_aliases"]:
+            note_unprotected("rollup")
         print_json({"url": url, "contract": contract}) if as_json else click.echo(f"rollup {contract}: its operator listens on {url}")
 
     with running:

@@ -106,6 +106,13 @@ def test_up_names_the_bridge_that_it_replaces(bridge):
     assert "sesame" not in output
 
 
+def test_only_a_new_bridge_that_does_not_protect_aliases_gets_a_note(bridge):
+    up = ("up", "--to", "http://x", "--name", "new")
+    assert "create another with --protect-aliases" in bridge.run(*up)
+    assert "note:" not in bridge.run(*up)
+    assert "note:" not in bridge.run(*up, "--protect-aliases")
+
+
 def test_relayer_reports_a_persistent_error_once_per_direction(monkeypatch, capsys):
     roads = [Mock(**{"step.side_effect": UserError(why)}) for why in ("out", "back")]
     monkeypatch.setattr(command, "time", Mock(**{"sleep.side_effect": [None, KeyboardInterrupt]}))

@@ -29,14 +29,15 @@ class Folder:
     def __init__(self, dev, path):
         self.dev, self.path = dev, path
         self.new_version, self.keys_made = 2, 0
-        self.address = self.version = self.errors = self.shard = None
+        self.address = self.version = self.errors = self.note = self.output = self.shard = None
 
     def start(self, kind, options=""):
         words = ["start", *options.split(), "--port", "0", "--rpc", self.dev.url, "--data-dir", str(self.path)]
         done = CliRunner().invoke({"zk": zk.zk, "rollup": rollup.rollup}[kind], words, catch_exceptions=False)
         assert done.exit_code == 0, done.output
         (self.path / "rollups" / self.address).mkdir(parents=True, exist_ok=True)
-        self.errors = done.stderr
+        self.errors, _, self.note = done.stderr.partition("note: ")
+        self.output = done.stdout
         return self.address
 
     def funded(self, kind, options):
@@ -49,7 +50,7 @@ class Folder:
     def run_sequencer(self, _, settlement, *__):
         self.address, self.shard = settlement.address, settlement.shard
 
-    def run_operator(self, _, client, settings, *__):
+    def run_operator(self, _, client, settings, __, started):
         deployed = operator.find_deployed(client, settings)
         self.version = deployed.version if deployed else self.new_version
         self.keys_made += 1
@@ -58,6 +59,7 @@ class Folder:
         verifying = read_key(settings.folder, settings.slots, self.version).verifying
         self.address = operator._deploy(client, settings, verifying, self.version, print).address
         self.shard = settings.shard
+        started("http://127.0.0.1:1", self.address)
 
 
 @pytest.fixture
@@ -151,6 +153,16 @@ def test_rollup_of_the_first_circuit_is_resumed_from_its_key_alone_and_named_if_
     assert f"{old} of this data folder holds 5 coins: it has the same options, so to resume it, restore its proving key" in folder.errors
     aside.rename(key)
     assert folder.start("zk", "--slots 1") == old
+
+
+@both_kinds
+def test_only_a_new_rollup_that_does_not_protect_aliases_gets_a_note(folder, kind):
+    folder.start(kind, OWN_OPTIONS[kind])
+    assert folder.note.endswith("create another with --protect-aliases\n")
+    assert "--protect-aliases" not in folder.output
+    for options in (OWN_OPTIONS[kind], f"{OWN_OPTIONS[kind]} --protect-aliases"):
+        folder.start(kind, options)
+        assert folder.note == ""
 
 
 def test_rollup_that_protects_aliases_has_its_own_address_and_chain_id_and_is_resumed(folder):
