@@ -37,5 +37,5 @@ def test_status_shows_fault_tolerance_falling_as_nodes_stop(tmp_path: Path) -> N
         cluster.kill(2)
         wait_for("stall", lambda: sum("from validator 4, 5, 6, 7" in problem for problem in health(1)["problems"]) == 2)
         assert json.loads(run_command("status", "--rpc", url, "--json").stdout)["quorum"] == [
-            {"name": name, "failures_tolerated": 0, "missing": [4, 5, 6, 7]} for name in ("shard 0", "beacon")
+            {"name": name, "failures_tolerated": 0, "missing": [4, 5, 6, 7], "cannot_validate": []} for name in ("shard 0", "beacon")
         ]

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from pathlib import Path
-from typing import Any
 
 import click
 
@@ -16,7 +15,7 @@ from shardnet.client.endpoints import public_url
 from shardnet.cluster.health import fetch_health_at
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.ownership import require_same_network
-from shardnet.cluster.quorum import TOO_FEW_VOTES, StopCheck, parse_report
+from shardnet.cluster.quorum import CANNOT_VALIDATE, TOO_FEW_VOTES, StopCheck, find_impaired, parse_report
 from shardnet.cluster.status import fetch_status_at
 
 POLL_SECONDS = 0.5
@@ -34,7 +33,7 @@ def can_stop(data_dir: Path, node: int | None, rpc: str | None, timeout: float, 
         raise click.UsageError("--node and --rpc are both given or both missing: name the node with either --node or --rpc")
     if rpc is not None:
         name = public_url(rpc)
-        _wait(name, 0, {0: rpc}, (), timeout)
+        _wait(name, 0, {0: rpc}, {0: ()}, timeout)
     else:
         layout = Layout(data_dir)
         name = f"node {node}"
@@ -45,37 +44,41 @@ def can_stop(data_dir: Path, node: int | None, rpc: str | None, timeout: float, 
         for url in urls.values():
             if (status := fetch_status_at(url, "--rpc")) is not None:
                 require_same_network(layout, url, status.genesis_root)
-        _wait(name, node, urls, options.validators_of(node), timeout)
+        _wait(name, node, urls, {index: options.validators_of(index) for index in urls}, timeout)
     if as_json:
         print_json({"can_stop": True})
     else:
         click.echo(f"{name} can be stopped")
 
 
-def _wait(name: str, node: int, urls: dict[int, str], validators: Collection[int], timeout_seconds: float) -> None:
-    """Wait until `node` can stop without breaking a quorum, or raise UserError on timeout. `validators` are its genesis validators."""
+def _wait(name: str, node: int, urls: dict[int, str], at_genesis: Mapping[int, Collection[int]], timeout_seconds: float) -> None:
+    """Wait until `node` can stop without breaking a quorum, or raise UserError on timeout. `at_genesis` has each node's validators."""
     check = StopCheck()
     deadline = time.monotonic() + timeout_seconds
-    at_genesis = set(validators)
+    validators = at_genesis[node]
     while True:
-        healths: dict[int, dict[str, Any] | None] = {node: fetch_health_at(urls[node])}
+        healths = {node: fetch_health_at(urls[node])}
         if (own := parse_report(healths[node])) is not None and not (validators := own.validators):
             return
+        others = {index: fetch_health_at(url) for index, url in urls.items() if index != node}
+        impaired = find_impaired((health, at_genesis[index]) for index, health in (healths | others).items())
         # An unhealthy node may not hear the votes. The others can judge for it, unless it runs validators that joined later.
-        if own is None or ((healths[node] or {}).get("problems") and set(validators) == at_genesis):
-            healths |= {index: fetch_health_at(url) for index, url in urls.items() if index != node}
+        if own is None or ((healths[node] or {}).get("problems") and set(validators) == set(at_genesis[node])):
+            healths |= others
         reports = {index: report for index, health in healths.items() if (report := parse_report(health)) is not None}
         if not reports and all(healths.values()):
             raise UserError(
                 "cannot check the votes of nodes older than 0.3.0: name a --data-dir that also has a newer node. "
                 "To upgrade the first node, skip `can-stop` and check that `status` shows all nodes as healthy"
             )
-        obstacle = check.obstacle(validators, reports) if reports else "no node that reports votes responds"
+        obstacle = check.obstacle(validators, reports, impaired) if reports else "no node that reports votes responds"
         if obstacle is None:
             return
         if time.monotonic() >= deadline:
             remedy = "see status, and start missing nodes first"
             if obstacle.endswith(TOO_FEW_VOTES):
                 remedy = "raise --timeout, or check with status that the chain grows"
+            elif obstacle.endswith(CANNOT_VALIDATE):
+                remedy = "see status for that node's problem, and solve it first"
             raise UserError(f"{name} still cannot be stopped safely after {timeout_seconds:g} s: {obstacle}; {remedy}")
         time.sleep(POLL_SECONDS)

@@ -23,7 +23,7 @@ from shardnet.cluster.health import fetch_health, fetch_health_at
 from shardnet.cluster.layout import Layout, Options, how_to_start
 from shardnet.cluster.ownership import require_same_network
 from shardnet.cluster.processes import explain_unresponsive, find_nodes
-from shardnet.cluster.quorum import chain_name, combine, parse_report
+from shardnet.cluster.quorum import CANNOT_VALIDATE, Impaired, chain_name, combine, discount_impaired, find_impaired, parse_report
 from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller, fetch_status_at
 from shardnet.cluster.supervisor import find_supervisor, read_state
 from shardnet.cluster.upgrading.versions import Version, Versions
@@ -63,7 +63,9 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
     other_healths = [None if node is None else fetch_health_at(url) for url, node in zip(observers, others, strict=True)]
     down = [options.validators_of(index) for index, node in zip(options.here, statuses, strict=True) if node is None]
     _explain_old_nodes([*statuses, *others], [*healths, *other_healths])
-    quorum = _quorum_fields([*healths, *other_healths], down)
+    at_genesis = [*map(options.validators_of, options.here), *(range(0) for _ in others)]
+    impaired = find_impaired(zip([*healths, *other_healths], at_genesis, strict=True))
+    quorum = _quorum_fields([*healths, *other_healths], impaired, down)
     pids = find_nodes(layout, options)
     supervisor = find_supervisor(layout)
     if as_json:
@@ -94,17 +96,18 @@ def _show_one(url: str, as_json: bool) -> int:
     node = fetch_status_at(url, "--rpc")
     health = None if node is None else fetch_health_at(url)
     _explain_old_nodes([node], [health])
+    quorum = _quorum_fields([health], find_impaired([(health, ())]))
     url = public_url(url)
     error = f"{url} does not respond as a shardnet node: start the node, or correct the address"
     if as_json:
         entry = {"rpc": url, "answers": node is not None} | _status_fields(node) | _health_fields(health)
-        print_json({"nodes": [entry]} | _quorum_fields([health]) | ({} if node is not None else {"error": error}))
+        print_json({"nodes": [entry]} | quorum | ({} if node is not None else {"error": error}))
     elif node is not None:
         _print_table([""], [node])
         click.echo(f"{url}  {_views(node)}")
         _print_release(url, node)
         _print_health(url, health)
-        _print_quorum(_quorum_fields([health]), {})
+        _print_quorum(quorum, {})
         _print_slashed([node])
     else:
         click.echo(f"error: {error}", err=True)
@@ -165,13 +168,14 @@ def _version_fields(versions: Versions | None) -> dict[str, Any]:
     return {"active_version": None if versions is None else versions.active.as_json(), "accepted_version": accepted}
 
 
-def _quorum_fields(healths: Sequence[dict[str, Any] | None], down: Sequence[range] = ()) -> dict[str, Any]:
+def _quorum_fields(healths: Sequence[dict[str, Any] | None], impaired: Impaired, down: Sequence[range] = ()) -> dict[str, Any]:
     """Summarize `/health` reports as JSON: each chain's tolerated node failures and missing voters, and validators without a seat."""
     reports = [report for report in map(parse_report, healths) if report is not None and report.chains]
-    chains = [
-        {"name": chain_name(chain.chain, reports[0]), "failures_tolerated": chain.failures_tolerated, "missing": chain.missing}
-        for chain in combine(reports, down)
-    ]
+    chains = []
+    for chain in combine(reports, down):
+        tolerated, unable = discount_impaired(chain, impaired)
+        name = chain_name(chain.chain, reports[0])
+        chains.append({"name": name, "failures_tolerated": tolerated, "missing": chain.missing, "cannot_validate": unable})
     newest = max(reports, key=lambda report: (report.chains[-1].epoch, report.chains[-1].view), default=None)
     return {"quorum": chains, "unseated": [] if newest is None else msgspec.to_builtins(newest.unseated)}
 
@@ -185,7 +189,8 @@ def _print_quorum(fields: Mapping[str, Any], nodes: Mapping[int, int]) -> None:
     for chain in fields["quorum"]:
         count = "unknown" if chain["failures_tolerated"] is None else chain["failures_tolerated"]
         missing = f"; no vote from validator {', '.join(map(named, chain['missing']))}" if chain["missing"] else ""
-        click.echo(f"{chain['name']}  further node failures tolerated: {count}{missing}")
+        unable = f"; validator {', '.join(map(named, chain['cannot_validate']))} {CANNOT_VALIDATE}" if chain["cannot_validate"] else ""
+        click.echo(f"{chain['name']}  further node failures tolerated: {count}{missing}{unable}")
     for seat in fields["unseated"]:
         wait = f"{seat['blocks']} beacon blocks from now ({seat['idle_seconds']} s if the network is idle)"
         click.echo(

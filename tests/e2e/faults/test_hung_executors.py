@@ -91,3 +91,18 @@ def test_hung_inline_executor_is_named_and_does_not_block_the_shutdown(tmp_path:
         finally:
             node.kill()
             cluster.stop()
+
+
+def test_node_with_hung_executors_does_not_count_towards_the_margin(cluster: NodeCluster) -> None:
+    wait_for("the margin", lambda: "shard 0  further node failures tolerated: 1" in cluster.command("status").stdout)
+    hung = executors(cluster, VICTIM)
+    for process in hung:
+        process.suspend()
+    try:
+        wait_for("the report", lambda: is_named(cluster))
+        assert "shard 0  further node failures tolerated: 0" in cluster.command("status").stdout
+        refused = cluster.command("can-stop", "--node", "2", "--timeout", "5")
+        assert "stall without it" in refused.stderr
+    finally:
+        for process in hung:
+            process.kill()
