@@ -112,8 +112,8 @@ def _fetch_status(client: Client, index: int, with_views: bool) -> NodeStatus | 
         return None
     heads: list[bytes | None] = [None] * len(shards)
     # Only these requests need an executor. If one is hung, the node still responds, and its health report says why.
-    with suppress(CallRefused, Unreachable):
-        for number, entry in enumerate(shards if with_views else ()):
+    for number, entry in enumerate(shards if with_views else ()):
+        with suppress(CallRefused, Unreachable):
             heads[number] = _fetch_extra_data(client, number, entry)
     chains = [_shard_status(number, entry, head) for number, (entry, head) in enumerate(zip(shards, heads, strict=True))]
     chains.append(_beacon_status(network["beacon"], beacon))
