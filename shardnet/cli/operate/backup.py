@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 import signal
 from collections.abc import Iterator
@@ -42,7 +43,13 @@ def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
         print_json({"backup": str(target.resolve()), "nodes": nodes, "bytes": size})
         return
     click.echo(printable(f"backed up {counted(nodes, 'nodes')} to {target} ({size / 10**6:,.1f} MB, with secret keys)"))
-    click.echo(printable(f"restore it with {own_command(f'restore {shlex.quote(str(target))}{given_id}', data_dir)}"))
+    words = f"restore {shlex.quote(str(target))}{given_id}"
+    # A restore locks the folder, and renames it within its parent.
+    if all(os.access(folder, os.W_OK) for folder in (data_dir, data_dir.resolve().parent)):
+        click.echo(printable(f"restore it with {own_command(words, data_dir)}"))
+    else:
+        elsewhere = own_command(words, Path("NEW_FOLDER"))
+        click.echo(printable(f"{data_dir} or its parent is read-only, so restore the backup to a writable place with {elsewhere}"))
 
 
 @click.command(epilog="Example: shardnet restore backup-1   (after shardnet down)")

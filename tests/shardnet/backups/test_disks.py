@@ -58,6 +58,13 @@ def test_backup_copies_a_folder_that_it_cannot_write(number, has_lock_file, netw
     assert files(network).items() <= files(tmp_path / "saved").items()
 
 
+@pytest.mark.parametrize(("read_only", "ending"), [("other", ""), (".shardnet", " --data-dir NEW_FOLDER"), (".", " --data-dir NEW_FOLDER")])
+def test_backup_advises_a_restore_in_place_only_if_the_folder_can_be_replaced(read_only, ending, network, monkeypatch):
+    denied = (Path(read_only).resolve(), os.W_OK)
+    monkeypatch.setattr(os, "access", lambda path, mode: (Path(path).resolve(), mode) != denied)
+    assert run("backup", "saved").endswith(f" restore saved{ending}\n")
+
+
 def test_read_only_view_of_a_running_network_is_refused(network, monkeypatch):
     with lock_folder(Layout(network)):
         monkeypatch.setattr(supervisor, "_open_lock", failing(errno.EROFS))
