@@ -456,4 +456,7 @@ class TransactionTracker:
         return poll(fetch, self._deadline, lambda: self._timeout_error(problem, explain()))
 
     def _timeout_error(self, problem: str, reason: str | None) -> NotCompleted:
-        return NotCompleted(f"the transaction is {problem} after {self._timeout:g} s: {reason or self._client.place.growth}")
+        advice = reason or self._client.place.growth
+        if self._request.key is None:
+            advice = f"the coins will probably still arrive, so check the balance before you request more; {advice}"
+        return NotCompleted(f"the transaction is {problem} after {self._timeout:g} s: {advice}")

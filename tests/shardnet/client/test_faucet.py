@@ -64,3 +64,11 @@ def test_command_repeats_its_request_only_after_the_transfer_has_lost_its_nonce(
     )
     steps = list(tracker.TransactionTracker(fake, wanted(key=None, wait="included"), HANG_TIMEOUT_SECONDS).steps())
     assert [step.details.get("hash", step.name) for step in steps] == [*sent, "included"]
+
+
+@pytest.mark.parametrize("grant", [None, ("0xaa", 7)])
+def test_timeout_says_that_the_coins_may_still_arrive(monkeypatch, grant):
+    monkeypatch.setattr(tracker, "request_grant", lambda *arguments: grant)
+    fake = client(eth_getTransactionReceipt=lambda hash: None)
+    with pytest.raises(tracker.NotCompleted, match="after 0 s: the coins will probably still arrive, so check the balance"):
+        list(tracker.TransactionTracker(fake, wanted(key=None), 0.0).steps())
