@@ -42,7 +42,7 @@ BACKOFF_SECONDS_MAX = 10.0
 _LOG = logging.getLogger(__name__)
 _EXITED = "the executor of shard {shard} ended (exit code {exit_code}): starting it anew in {delay_seconds:g} s"
 _START_FAILED = "the executor of shard {shard} does not start ({error}): trying again in {delay_seconds:g} s"
-_HUNG = "the executor of shard {shard} (process {process}) is hung, because {cause}: replacing it; no response from: {parts}"
+_HUNG = "executor_hung: the executor of shard {shard} (process {process}) is hung, because {cause}: replacing it; no response from: {parts}"
 
 
 class _StartHung(ExecutorLost):

@@ -20,6 +20,7 @@ from node.executors.service import Service
 from node.executors.threads import State, read_threads
 from primitives.errors import ExecutorLost, Interrupted
 from shard.database import MemoryDatabase
+from shardnet.cluster.quorum import find_impaired
 from tests.node.executors.support import GENESIS, add_block, build, execute, make, request, started
 from tests.node.executors.test_crashes import CANDIDATES, SABOTAGE, assert_only_the_culprit_is_rejected
 from tests.shard.executor.support import address, context
@@ -92,11 +93,12 @@ async def test_suspended_executor_with_a_full_pipe_is_reported_and_replaced_and_
         os.kill(link.process_id, signal.SIGSTOP)
         async with failing(link, execute(bytes(2**22), 1), Interrupted), failing(link, work.Settle()):
             await check_until(lambda: "suspended" in (link.problem or ""))
+            assert find_impaired([({"problems": [link.problem]}, [1])]) == {0: {frozenset([1])}}
             assert link.restarts == 0
             await await_replacement(link)
         assert (await link.request(work.Head())).result.hash == final.hash
     assert limits == ["executor_idle_seconds_max"]
-    assert "the executor of shard 0 (process" in caplog.text
+    assert "executor_hung: the executor of shard 0 (process" in caplog.text
 
 
 @pytest.mark.long
