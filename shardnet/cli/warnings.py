@@ -24,6 +24,18 @@ from shardnet.cluster.upgrading.consequences import LARGEST_GAS, describe_low_ga
 FAUCET_OFF_OPTION = "--no-faucet"
 
 
+def is_exposed_here(host: str) -> bool:
+    """Return whether a server that listens on `host` on this machine gets an address other than loopback. This may resolve a name."""
+    if _is_loopback(host):
+        return False
+    from p2p.hosts import UnresolvedHost, resolve_host
+
+    try:
+        return not all(map(_is_loopback, resolve_host(host)))
+    except UnresolvedHost:
+        return False  # The server reports this, and does not start.
+
+
 def warn_if_exposed(host: str) -> None:
     """Warn if other machines can reach the network, because the keys of the test accounts are public."""
     if not _is_loopback(host):

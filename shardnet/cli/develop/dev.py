@@ -17,7 +17,7 @@ from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, Decorator
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, alloc_file, as_json, compilers, delivery_nonces, print_json, stacked
-from shardnet.cli.warnings import check_abis, warn_if_exposed
+from shardnet.cli.warnings import check_abis, is_exposed_here, warn_if_exposed
 from shardnet.client.adapters.placements import adapter_text, parse_placement
 from shardnet.cluster.fork_options import fork_title
 from shardnet.cluster.layout import SHARDS_MAX
@@ -99,7 +99,8 @@ def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no
     if values["fork_headers"] and not values["forks"]:
         raise click.UsageError("--fork-header is sent only to the server of a --fork-url: add that option")
     settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), **values)
-    warn_if_exposed(settings.host)
+    if is_exposed_here(settings.host):
+        warn_if_exposed(settings.host)
     check_abis(settings.abi_paths)
     return settings
 

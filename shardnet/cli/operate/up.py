@@ -31,7 +31,14 @@ from shardnet.cli.options import (
     print_json,
     require_node,
 )
-from shardnet.cli.warnings import check_abis, warn_of_ignored_variables, warn_of_low_gas_limit, warn_of_open_access, with_usable_storage
+from shardnet.cli.warnings import (
+    check_abis,
+    is_exposed_here,
+    warn_of_ignored_variables,
+    warn_of_low_gas_limit,
+    warn_of_open_access,
+    with_usable_storage,
+)
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
 from shardnet.cluster.accounts.choosing import require_same_alloc, resume_accounts
@@ -241,7 +248,8 @@ def _warn_of_access(layout: Layout, options: Options, accounts: Accounts | None)
     if is_lost:
         problem = f"the genesis does not fund the public accounts, and {layout.accounts} is missing"
         click.echo(f"warning: {problem}: if the network has its own mnemonic, give --mnemonic once", err=True)
-    warn_of_open_access(options, accounts is not None or is_lost)
+    if is_exposed_here(options.listen_host):
+        warn_of_open_access(options, accounts is not None or is_lost)
     if is_development_chain(layout) and allows_any_origin(layout, 0, os.environ):
         click.echo("warning: any web page that you open can reset these chains: prevent that with --no-cors or --allow-origin", err=True)
 
