@@ -179,7 +179,7 @@ def up(
     for side, other in ((home, away), (away, home)):
         _connect(side, other, key, me == settings.owner, named, needed or len(named))
     write_settings(data_dir, settings)
-    if is_new and not protect_aliases:
+    if is_new and not protect_aliases and not as_json:
         note_unprotected("bridge")
     roads = _roads(home, away)
     for road in roads:

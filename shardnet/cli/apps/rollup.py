@@ -133,7 +133,7 @@ def start(
     protect_aliases = options["protect_aliases"]
     terms = _terms(client, options)
     print_steps(Settlement.deploy(client, shard, key, terms, protect_aliases), client.place, as_json)
-    if is_new and not protect_aliases:
+    if is_new and not protect_aliases and not as_json:
         note_unprotected("rollup")
     settlement = Settlement(client, shard, address_of(terms, protect_aliases))
     names = [name.strip() for listed in allowed_hosts for name in listed.split(",")]

@@ -26,7 +26,10 @@ def amount_option(*, is_required: bool = True) -> Callable[[Command], Command]:
 
 
 def note_unprotected(kind: str) -> None:
-    """Tell the operator that the rollup or bridge which it has just deployed lacks --protect-aliases."""
+    """Tell the operator that the rollup or bridge which it has just deployed lacks --protect-aliases.
+
+    Do not call this with --json: programs of earlier releases may parse both output streams together.
+    """
     risk = f"a stranger can take the coins that this new {kind} pays to contracts on other shards"
     click.echo(f"note: {risk}, so if any will use it, create another with --protect-aliases", err=True)
 

@@ -128,7 +128,7 @@ def start(
 
     def started(url: str, contract: str) -> None:
         running.enter_context(announce(url, data_dir, contract))
-        if is_new and not options["protect_aliases"]:
+        if is_new and not options["protect_aliases"] and not as_json:
             note_unprotected("rollup")
         print_json({"url": url, "contract": contract}) if as_json else click.echo(f"rollup {contract}: its operator listens on {url}")
 
