@@ -13,7 +13,7 @@ WALK_WAIT_MS = 30_000
 
 
 def slowed(pace: Pace, parameters: Parameters) -> Pace:
-    """Return the pace above a branch that fills the tree. A pace that a developer has set stays."""
+    """Return the pace above a branch that fills the tree. Any other pace than the block time stays."""
     return Interval(max(LONG_BRANCH_BLOCK_MS, parameters.block_time_ms)) if pace is Rhythm.BLOCK_TIME else pace
 
 

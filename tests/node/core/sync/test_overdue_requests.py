@@ -117,5 +117,5 @@ def test_only_a_certified_child_keeps_the_download_of_a_failed_views_block(propo
 
 def test_block_that_a_range_lacks_stays_wanted(proposal):
     core, request = proposal
-    core.shards[0].blocks.fetch_block(request.request.roots[0], is_for_range=True)
+    core.shards[0].blocks.fetch_for_range(request.request.roots[0])
     assert not cancelled(leave_view(core))

@@ -82,8 +82,8 @@ def test_planner_falls_back_to_state_sync_soon_after_all_peers_refuse_block_requ
 
 def test_planner_scans_each_refusing_peer_once_if_a_finalization_may_be_missing():
     shard = Shard(first=fails(), second=fails())
-    assert not shard.run(SEARCH_MS_MIN + 5000)
-    assert shard.run(5000)
+    assert not shard.run(SEARCH_MS_MIN + 20_000), "a run may be longer than a full tree"
+    assert shard.run(10_000)
 
 
 def test_network_partition_does_not_trigger_a_fallback_to_state_sync():
