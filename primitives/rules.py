@@ -110,7 +110,9 @@ _VERSION_3 = _VERSION_2._replace(draft=1, has_osaka=True, shows_executed_calls=T
 VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3}
 BLOCK_RULES = {1: BlockRules(), 2: BlockRules(), 3: BlockRules(has_unique_delivery_nonces=True, has_message_context=True)}
 NEWEST = max(VERSIONS)
-"""The rules version that new networks use."""
-DRAFT = VERSIONS[NEWEST].draft
-"""Revision number of the newest protocol rules. New genesis files store it as `rules_draft`."""
+"""The highest rules version that this release knows."""
+DEFAULT = 3
+"""The rules version of a new network, unless its creator names one. Released programs rely on its gas and fees."""
+DRAFT = VERSIONS[DEFAULT].draft
+"""Revision number of the default rules. New genesis files store it as `rules_draft`."""
 RECEIPT_TYPES = frozenset(rules.receipt_type for rules in VERSIONS.values())

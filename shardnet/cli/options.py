@@ -15,7 +15,7 @@ from click.core import ParameterSource
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS, DevAccount
 from primitives.errors import StartupRefused
 from primitives.forks import FORKS, OSAKA
-from primitives.rules import NEWEST
+from primitives.rules import DEFAULT
 from primitives.support.texts import printable
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, current_accounts
 from shardnet.cli.named_accounts import running_dev as running_dev
@@ -126,7 +126,7 @@ network_options = stacked(
         help="Validators of a shard: everyone, or sampled for each epoch. wide samples so many that under a third of the eligible "
         "validators cannot forge a crosslink. auto samples if there are 4 nodes for each of 2 or more shards. The choice is permanent.",
     ),
-    click.option("--rules", type=int, metavar="VERSION", show_default=str(NEWEST), help="Version of the protocol rules. 2 has no Osaka."),
+    click.option("--rules", type=int, metavar="VERSION", show_default=str(DEFAULT), help="Version of the protocol rules. 2 has no Osaka."),
     click.option("--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help=HARDFORK_HELP),
     click.option("--osaka-after", type=int, metavar="SECONDS", help="Start on Prague, and change to Osaka this long after genesis."),
     *(

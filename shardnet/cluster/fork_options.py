@@ -9,7 +9,7 @@ from typing import Any
 
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.forks import FORKS, FORKS_BY_NAME, LATER_FORKS, OSAKA, PRAGUE, Fork, Upgrade
-from primitives.rules import NEWEST, VERSIONS
+from primitives.rules import DEFAULT, NEWEST, VERSIONS
 
 DELAY_OPTIONS = {fork: f"{fork.name}_after" for fork in LATER_FORKS}
 """For each fork, the field of `Options` with its delay after genesis, such as `osaka_after`."""
@@ -64,14 +64,14 @@ def check_fork_options(options: Mapping[str, Any]) -> None:
     if rules is not None and not RULES_MIN <= rules <= NEWEST:
         raise InvalidConfig("--rules", f"must be {RULES_MIN} to {NEWEST}, not {rules}")
     _check_delays(hardfork, delays)
-    if not VERSIONS[rules or NEWEST].has_osaka:
+    if not VERSIONS[rules or DEFAULT].has_osaka:
         newest = [PRAGUE, *(fork for fork in LATER_FORKS if fork.name == hardfork or fork in delays)][-1]
         if newest is OSAKA:
-            raise InvalidConfig("--rules", f"protocol version {rules} has no Osaka hard fork: use --rules {NEWEST}, or --hardfork prague")
+            raise InvalidConfig("--rules", f"protocol version {rules} has no Osaka hard fork: use --rules {DEFAULT}, or --hardfork prague")
         if newest is not PRAGUE:
-            raise InvalidConfig("--rules", f"protocol version {rules} cannot schedule {newest.title} at genesis: use --rules {NEWEST}")
+            raise InvalidConfig("--rules", f"protocol version {rules} cannot schedule {newest.title} at genesis: use --rules {DEFAULT}")
         if options["transaction_gas_cap"]:
-            raise InvalidConfig("--rules", f"protocol version {rules} does not support --transaction-gas-cap: use --rules {NEWEST}")
+            raise InvalidConfig("--rules", f"protocol version {rules} does not support --transaction-gas-cap: use --rules {DEFAULT}")
     if options["transaction_gas_cap"] and hardfork == PRAGUE.name:
         raise InvalidConfig("--hardfork", "Prague does not support --transaction-gas-cap (EIP-7825): omit it, or use --hardfork osaka")
 
@@ -93,7 +93,7 @@ def _check_delays(hardfork: str | None, delays: Mapping[Fork, int]) -> None:
 
 def fork_parameters(options: Mapping[str, Any], genesis_time: int) -> dict[str, Any]:
     """Convert the `FORK_OPTIONS` into keyword arguments for `Parameters`. `genesis_time` is Unix time."""
-    version = options["rules"] or NEWEST
+    version = options["rules"] or DEFAULT
     values: dict[str, Any] = {"rules_version": version, "rules_draft": VERSIONS[version].draft}
     if VERSIONS[version].has_osaka:
         schedule = schedule_of(options)

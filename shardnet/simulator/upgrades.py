@@ -23,6 +23,8 @@ WALLETS = 2
 """Number of accounts that `Upgrading` needs in `World.wallets`."""
 SECOND_SHARE = 0.6
 """Probability that a second upgrade follows the first, if there is a later version."""
+DRAWN_RULES_MAX = 3
+"""The newest rules that `draw_upgrades` chooses. More choices would change the plan of every seed."""
 REAL_ENGINES_SHARE = 0.06
 OUTDATED_SHARE = 0.25
 """Probability that a node runs a release that does not know the new version."""
@@ -90,8 +92,9 @@ def draw_upgrades(rng: Random, *, has_staking: bool) -> UpgradePlan:
     rules_version, schedule = rng.choice(starts) if has_staking else (1, {})
     genesis = UpgradePlan(rules_version, schedule, ()).apply_to(Parameters())
     versions = [GENESIS_VERSION]
+    choices = [version for version, upgrade in UPGRADES.items() if upgrade.rules_version <= DRAWN_RULES_MAX]
     for share in (1.0, SECOND_SHARE):
-        later = [version for version in UPGRADES if not upgrade_error(genesis, versions[-1], version, GENESIS_TIME + soon)]
+        later = [version for version in choices if not upgrade_error(genesis, versions[-1], version, GENESIS_TIME + soon)]
         if later and rng.random() < share:
             versions.append(rng.choice(later))
     return UpgradePlan(rules_version, schedule, tuple(versions[1:]), rng.random() < REAL_ENGINES_SHARE)
