@@ -10,7 +10,7 @@ import psutil
 
 from benchmarks.cluster import BenchmarkNetwork
 from primitives.parameters import Parameters
-from shard.inbound import CREDIT_GAS
+from shard.prices import DELIVERY_GAS
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +47,7 @@ def uses(blocks: Sequence[BlockContents], costs: Costs, parameters: Parameters, 
     """Return how much of each throughput limit (gas, receipts, build time, CPU) was used, as a fraction. The busiest shard counts."""
     found = {
         "gas limit": max((b.gas_used for b in blocks), default=0) / parameters.gas_limit,
-        "inbound share": max((b.credited for b in blocks), default=0) * CREDIT_GAS / parameters.inbound_gas_max,
+        "inbound share": max((b.credited for b in blocks), default=0) * DELIVERY_GAS / parameters.inbound_gas_max,
         "receipts cap": max((b.sent for b in blocks), default=0) / parameters.receipts_per_block_max,
         "builder time": costs.executing / costs.executions * 1000 / parameters.build_budget_ms if costs.executions else 0.0,
     }

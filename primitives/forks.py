@@ -10,7 +10,7 @@ from primitives.evm.instructions import PRAGUE_INSTRUCTIONS, Instruction
 from primitives.evm.opcodes import Op
 from primitives.evm.precompiles import PRAGUE_PRECOMPILES, PrecompileSpec
 from primitives.prices import AMSTERDAM_DELIVERY_PRICES, AMSTERDAM_PRICES, OSAKA_PRICES, PRAGUE_PRICES, Prices
-from primitives.rules import VERSIONS
+from primitives.rules import BLOCK_RULES, VERSIONS, BlockRules
 
 TRANSACTION_GAS_CAP = 2**24
 """Highest gas limit of a transaction under EIP-7825. Under Amsterdam it limits only the execution gas."""
@@ -134,6 +134,11 @@ UPGRADES: Mapping[int, Upgrade] = {
 """The block versions that this release knows, besides `GENESIS_VERSION`. Each is 10 x the rules version + the fork's number."""
 
 
+def rules_version_of(version: int, at_genesis: int) -> int:
+    """Return the rules version of a block with a known block version, in a network that began with the rules `at_genesis`."""
+    return at_genesis if version == GENESIS_VERSION else UPGRADES[version].rules_version
+
+
 @dataclass(frozen=True, slots=True)
 class ChainConfig:
     """The chain id and the genesis file's fork schedule of one chain."""
@@ -145,6 +150,12 @@ class ChainConfig:
     """True if the per-transaction gas cap of EIP-7825 is enforced once the Osaka fork is active."""
     slot_offset: int = 0
     """The slot number minus the block number. It is 0, except on a shard of `dev` that continues another chain."""
+    rules_version: int = 1
+    """The rules version of the genesis file."""
+
+    def block_rules(self, version: int) -> BlockRules:
+        """Return the features that an upgrade can change, for a block with a known block version."""
+        return BLOCK_RULES[rules_version_of(version, self.rules_version)]
 
     def slot_number(self, block_number: int) -> int:
         """Return the result of SLOTNUM (EIP-7843) in a block. A shard has no slots, so this counts blocks."""

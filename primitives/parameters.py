@@ -13,7 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field, SerializerFunctionWrapHandler
 from primitives.blocks import SHARDS_MAX
 from primitives.callbacks import OUTCOME_HEAD_BYTES
 from primitives.economy import ORDER_BYTES_MAX, EconomyRules
-from primitives.forks import GENESIS_VERSION, LATER_FORKS, OSAKA, UPGRADES, ChainConfig, Fork, genesis_times
+from primitives.forks import LATER_FORKS, OSAKA, ChainConfig, Fork, genesis_times, rules_version_of
 from primitives.receipts import RECEIPT_DATA_BYTES_MAX, RECEIPT_FIXED_BYTES, ReceiptForm
 from primitives.rules import BLOCK_RULES, VERSIONS, BlockRules, Rules
 from primitives.support.fields import declare_fields
@@ -165,7 +165,7 @@ class Parameters(BaseModel):
 
     def rules_version_of(self, version: int) -> int:
         """Return the rules version of a block with a known block version."""
-        return self.rules_version if version == GENESIS_VERSION else UPGRADES[version].rules_version
+        return rules_version_of(version, self.rules_version)
 
     def block_rules(self, version: int) -> BlockRules:
         """Return the features that an upgrade can change, for a block with a known block version."""
@@ -194,7 +194,8 @@ class Parameters(BaseModel):
 
     def chain_config(self, chain: int) -> ChainConfig:
         """Return the EVM chain id and the hard fork schedule of one of the network's chains."""
-        return ChainConfig(self.chain_id(chain), self._fork_times() if self.rules.has_osaka else {}, self.transaction_gas_cap)
+        schedule = self._fork_times() if self.rules.has_osaka else {}
+        return ChainConfig(self.chain_id(chain), schedule, self.transaction_gas_cap, rules_version=self.rules_version)
 
     def _fork_times(self) -> dict[Fork, int]:
         return {fork: time for fork, field in _TIME_FIELDS.items() if (time := getattr(self, field)) is not None}

@@ -86,6 +86,8 @@ class BlockRules(NamedTuple):
     """True if JSON-RPC gives delivered cross-shard messages a `nonce` above all real nonces. If False, it shows their sequence number."""
     has_message_context: bool = False
     """True if a contract can ask the Inbox system contract for the current shard, and for the origin of the current cross-shard call."""
+    credit_gas: int = 21_000
+    """Gas that the delivery of coins adds to a block."""
 
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())

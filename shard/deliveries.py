@@ -8,8 +8,8 @@ from primitives.callbacks import Outcome, call_data_of
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.callbacks import callback_data
-from shard.inbound import CREDIT_GAS
-from shard.transactions.model import intrinsic_gas_of
+from shard.prices import CALLBACK_INTRINSIC_GAS
+from shard.transactions.model import TRANSACTION_GAS, intrinsic_gas_of
 
 NONCE_BASE = 2**52
 """Lowest synthetic `nonce` for showing a cross-shard delivery as a transaction. It is so high that no real account reaches it."""
@@ -34,14 +34,14 @@ def delivered_call(receipt: CrossShardReceipt, parameters: Parameters) -> Delive
     A `RESULT` receipt is shown as the `onCrossShardResult` callback that it triggers, if the rules have `shows_executed_calls`.
     """
     if receipt.kind == ReceiptKind.CREDIT:
-        return DeliveredCall(receipt.amount + receipt.fee, receipt.data, CREDIT_GAS)
+        return DeliveredCall(receipt.amount + receipt.fee, receipt.data, TRANSACTION_GAS)
     if receipt.kind != ReceiptKind.RESULT or not parameters.rules.shows_executed_calls:
         return DeliveredCall(receipt.amount, call_data_of(receipt), receipt.gas_limit)
     outcome = Outcome.decode(receipt.data, parameters.callback_data_max)
     data = b"" if outcome is None else callback_data(outcome)
     # A callback pays nothing for its call data, but a transaction does. Adding that cost leaves the code the same gas in a replay.
     intrinsic, floor = intrinsic_gas_of(data, False, (), 0)
-    return DeliveredCall(0, data, max(receipt.gas_limit - CREDIT_GAS + intrinsic, intrinsic, floor))
+    return DeliveredCall(0, data, max(receipt.gas_limit - CALLBACK_INTRINSIC_GAS + intrinsic, intrinsic, floor))
 
 
 def unique_nonce(receipt: CrossShardReceipt) -> int:

@@ -14,13 +14,7 @@ from primitives.blocks import INBOUND_PER_BLOCK_MAX
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.parameters import Parameters
 from primitives.receipts import CALL_KINDS, RECEIPT_FIXED_BYTES, ChannelTotals, CrossShardReceipt, ReceiptForm, ReceiptKind
-
-CREDIT_GAS = 21_000
-"""Gas charged to a block for delivering a cross-shard receipt that runs no code, such as a coin transfer or a skipped call."""
-MOVE_GAS = 100_000
-"""Gas charged to a block for each contract that moves in from another shard, at most `receipt_gas_max`. The work takes up to 10 ms."""
-PRICE_FLOOR_QUOTIENT = 8
-"""A cross-shard call or callback does not run if its gas price is below the base fee divided by this number."""
+from shard.prices import DELIVERY_GAS, MOVE_GAS
 
 
 def is_call(receipt: CrossShardReceipt) -> bool:
@@ -31,8 +25,8 @@ def is_call(receipt: CrossShardReceipt) -> bool:
 def counted_gas(receipt: CrossShardReceipt, receipt_gas_max: int) -> int:
     """Return the gas that a block must reserve to deliver a cross-shard receipt."""
     if not is_call(receipt):
-        return CREDIT_GAS
-    return min(max(receipt.gas_limit, CREDIT_GAS), receipt_gas_max)
+        return DELIVERY_GAS
+    return min(max(receipt.gas_limit, DELIVERY_GAS), receipt_gas_max)
 
 
 def is_covered(taken: ChannelTotals, receipt: CrossShardReceipt, recorded: ChannelTotals) -> bool:
@@ -74,7 +68,7 @@ class InboundBudget:
     @property
     def fits_none(self) -> bool:
         """True if the remaining budget is too small for any receipt."""
-        return self.gas < CREDIT_GAS or self.size < RECEIPT_FIXED_BYTES
+        return self.gas < DELIVERY_GAS or self.size < RECEIPT_FIXED_BYTES
 
     def take(self, receipt: CrossShardReceipt) -> bool:
         """Deduct a cross-shard receipt's gas and size from the budget. If it does not fit, deduct nothing and return False."""
@@ -140,7 +134,7 @@ def choose_more(
 
 def deliveries_max(parameters: Parameters) -> int:
     """Return the largest number of receipts that one block can deliver."""
-    return min(INBOUND_PER_BLOCK_MAX, parameters.inbound_gas_max // CREDIT_GAS, parameters.inbound_bytes_max // RECEIPT_FIXED_BYTES)
+    return min(INBOUND_PER_BLOCK_MAX, parameters.inbound_gas_max // DELIVERY_GAS, parameters.inbound_bytes_max // RECEIPT_FIXED_BYTES)
 
 
 def one_block_of(

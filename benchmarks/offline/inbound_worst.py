@@ -22,7 +22,7 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.engine.interface import BlockContext
 from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.code import opcode_marks
-from shard.inbound import CREDIT_GAS
+from shard.prices import DELIVERY_GAS
 from shard.rollup.replay import replay
 
 SHOWN = 8
@@ -190,15 +190,15 @@ def measure_inbound_worst() -> list[Figure]:
             figures.append(Figure("inbound-worst", f"{family}: {program.name}{words}", seconds, "s a million gas"))
         worst = measured[0][1]
         calls = [call_of(worst, nonce) for nonce in range(rules.inbound_call_gas_max // worst.gas)]
-        credits = filling((rules.inbound_gas_max - rules.inbound_call_gas_max) // CREDIT_GAS, ReceiptKind.CREDIT, len(calls))
+        credits = filling((rules.inbound_gas_max - rules.inbound_call_gas_max) // DELIVERY_GAS, ReceiptKind.CREDIT, len(calls))
         name = f"{len(calls)} calls ({worst.name}), {len(credits)} credits"
         blocks.append((name, [*calls, *credits], {TARGET: worst.code, **worst.others}, worst.parameters))
-    small = filling(rules.inbound_call_gas_max // CREDIT_GAS, ReceiptKind.CALL)
+    small = filling(rules.inbound_call_gas_max // DELIVERY_GAS, ReceiptKind.CALL)
     large = filling(rules.inbound_bytes_max // (RECEIPT_FIXED_BYTES + RECEIPT_DATA_BYTES_MAX), UNKNOWN_KIND, size=RECEIPT_DATA_BYTES_MAX)
     blocks += [(f"{len(small)} calls that do not run", small, {}, rules), (f"{len(large)} unknown kinds with 4 KiB", large, {}, rules)]
     for name, receipts, contracts, parameters in blocks:
         figures.append(Figure("inbound-worst", f"a block: {name}", deliver(receipts, contracts, parameters)[1], "s", BLOCK_SECONDS_MAX))
-    requests, results = with_callback(rules.inbound_call_gas_max // CREDIT_GAS, rules)
+    requests, results = with_callback(rules.inbound_call_gas_max // DELIVERY_GAS, rules)
     for name, receipts, before in (
         (f"{len(results)} results with 1 KiB", results, requests),
         (f"{len(results)} calls with a callback that do not run", filling(len(results), ReceiptKind.CALL_WITH_CALLBACK), ()),

@@ -16,7 +16,8 @@ from shard.engine.reference.messages import DeliveryResult
 from shard.engine.reference.results import deliver_result
 from shard.engine.reference.state import ShardState
 from shard.engine.state.supply_guard import SupplyGuard
-from shard.inbound import CREDIT_GAS, MOVE_GAS, PRICE_FLOOR_QUOTIENT, counted_gas
+from shard.inbound import counted_gas
+from shard.prices import DELIVERY_GAS, MOVE_GAS, PRICE_FLOOR_QUOTIENT
 from shard.transactions.model import intrinsic_gas_of
 from shard.views import Log
 
@@ -35,7 +36,7 @@ def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
     """
     if receipt.kind == ReceiptKind.CREDIT:
         messages.mint(state, receipt.to, receipt.amount + receipt.fee)
-        delivered = DeliveryResult(True, CREDIT_GAS, 0, ())
+        delivered = DeliveryResult(True, state.rules.credit_gas, 0, ())
     elif receipt.kind == ReceiptKind.RESULT:
         delivered = deliver_result(state, receipt, parameters, guard)
     elif receipt.source == parameters.beacon and parameters.rules.has_staking:
@@ -46,7 +47,7 @@ def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
         delivered = _call(state, receipt, parameters, shard, guard)
     else:
         logs = _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard)
-        delivered = DeliveryResult(False, CREDIT_GAS, 0, logs, error=refusal)
+        delivered = DeliveryResult(False, DELIVERY_GAS, 0, logs, error=refusal)
     return delivered
 
 

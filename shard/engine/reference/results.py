@@ -16,7 +16,8 @@ from shard.engine.reference import messages
 from shard.engine.reference.messages import DeliveryResult
 from shard.engine.reference.state import ShardState
 from shard.engine.state.supply_guard import SupplyGuard
-from shard.inbound import CREDIT_GAS, PRICE_FLOOR_QUOTIENT, counted_gas
+from shard.inbound import counted_gas
+from shard.prices import CALLBACK_INTRINSIC_GAS, DELIVERY_GAS, PRICE_FLOOR_QUOTIENT
 
 
 def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
@@ -31,7 +32,7 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
     awaited = callbacks.read_pending_callback(accounts.get_storage, outcome.call_id) if outcome is not None else None
     if outcome is None or awaited is None or awaited.destination != receipt.source:
         messages.mint(state, receipt.refund_to, value)
-        return DeliveryResult(False, CREDIT_GAS, 0, (), error="not run: no call awaits this result")
+        return DeliveryResult(False, DELIVERY_GAS, 0, (), error="not run: no call awaits this result")
     # Clear the record before any code runs, so that the callback runs at most once.
     _write(state, callbacks.closed_words(outcome.call_id))
     if parameters.rules.has_call_with_callback:
@@ -46,7 +47,7 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
         delivered = _call(state, awaited, outcome, guard, value)
     else:
         error = messages.FEE_TOO_LOW if is_covered else messages.OVER_SUPPLY
-        delivered = DeliveryResult(False, CREDIT_GAS, 0, (), error=error if is_counted else "not run: the result reserves too little gas")
+        delivered = DeliveryResult(False, DELIVERY_GAS, 0, (), error=error if is_counted else "not run: the result reserves too little gas")
     messages.mint(state, awaited.refund_to, awaited.escrow - delivered.price * delivered.gas_used)
     if delivered.success:
         return delivered
@@ -64,7 +65,7 @@ def _call(state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: 
     code, delegated = messages.code_to_run(state, awaited.sender)
     # The callback pays nothing for its call data. Otherwise the callee could starve it of gas by returning a lot.
     message = Message(
-        gas=awaited.gas - CREDIT_GAS,
+        gas=awaited.gas - CALLBACK_INTRINSIC_GAS,
         to=Address(awaited.sender),
         sender=Address(INBOX),
         value=0,
@@ -74,7 +75,7 @@ def _call(state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: 
         should_transfer_value=False,
     )
     computation = messages.execute(state, message, INBOX, price)
-    gas_used = messages.gas_used_by(computation, awaited.gas, CREDIT_GAS)
+    gas_used = messages.gas_used_by(computation, awaited.gas, CALLBACK_INTRINSIC_GAS)
     is_good = not computation.is_error
     if is_good:
         messages.delete_accounts(state, computation)

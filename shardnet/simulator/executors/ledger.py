@@ -24,6 +24,7 @@ from primitives.receipts import CALL_KINDS, CrossShardReceipt, ReceiptKind, Summ
 from shard.callbacks import PendingCallback
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT, STAKING_CONTRACT
 from shard.inbound import counted_gas
+from shard.prices import DELIVERY_GAS, FEE_FACTOR, PRICE_FLOOR_QUOTIENT
 from shard.transactions import Transaction
 from shard.transactions.checks import check_for_fork
 from shardnet.simulator.contracts import FORWARDER, REFUSER
@@ -32,9 +33,6 @@ from shardnet.simulator.executors.machine import code_gas_of
 TRANSFER_GAS = 21_000
 OUTBOX_GAS = 80_000
 CALL_GAS = 50_000
-CREDIT_GAS = 21_000
-CALL_PRICE_SHARE = 8
-"""Divisor for the minimum gas price of a cross-shard call. With 8, a call must offer 1/8 of the destination's base fee to run."""
 NOBODY = b"\0" * 20
 
 
@@ -102,7 +100,7 @@ class Ledger:
             self.settle(receipt)
             return
         if receipt.kind == ReceiptKind.CREDIT:
-            self.gas_used += CREDIT_GAS
+            self.gas_used += DELIVERY_GAS
             self.pay(receipt.to, receipt.amount + receipt.fee)
             return
         is_of_beacon = receipt.source == self.parameters.beacon
@@ -111,8 +109,8 @@ class Ledger:
             self.pay(STAKING, receipt.amount)
             return
         offered = receipt.fee // receipt.gas_limit if receipt.gas_limit else 0
-        if is_of_beacon or receipt.kind not in CALL_KINDS or CALL_PRICE_SHARE * offered < self.base_fee or receipt.gas_limit < CALL_GAS:
-            self.gas_used += CREDIT_GAS
+        if is_of_beacon or receipt.kind not in CALL_KINDS or PRICE_FLOOR_QUOTIENT * offered < self.base_fee or receipt.gas_limit < CALL_GAS:
+            self.gas_used += DELIVERY_GAS
             self.refund(receipt, receipt.amount + receipt.fee)
             return
         self.gas_used += CALL_GAS
@@ -129,15 +127,17 @@ class Ledger:
 
     def settle(self, receipt: CrossShardReceipt) -> None:
         """Handle the reply to one of this shard's cross-shard calls: charge for the callback's gas, and refund the remaining wei."""
-        self.gas_used += CREDIT_GAS
+        self.gas_used += DELIVERY_GAS
         outcome = Outcome.decode(receipt.data, self.parameters.callback_data_max)
         awaited = self.before.awaited.get(outcome.call_id) if outcome is not None else None
         if outcome is None or awaited is None or awaited.destination != receipt.source or outcome.call_id in self.closed:
             self.pay(receipt.refund_to, receipt.amount + receipt.fee)
             return
         self.closed.add(outcome.call_id)
-        runs = CALL_PRICE_SHARE * awaited.price >= self.base_fee and awaited.gas <= counted_gas(receipt, self.parameters.receipt_gas_max)
-        cost = min(self.base_fee, awaited.price) * CREDIT_GAS if runs else 0
+        runs = PRICE_FLOOR_QUOTIENT * awaited.price >= self.base_fee and awaited.gas <= counted_gas(
+            receipt, self.parameters.receipt_gas_max
+        )
+        cost = min(self.base_fee, awaited.price) * DELIVERY_GAS if runs else 0
         self.burned += cost
         self.pay(OUTBOX, -awaited.escrow)
         self.pay(awaited.refund_to, receipt.amount + receipt.fee + awaited.escrow - cost)
@@ -261,7 +261,7 @@ class Ledger:
         refund_to = bytes.fromhex(values[4][2:])
         data = values[5]
         fee = transaction.value - amount
-        if fee < gas_limit * 2 * self.reference.terms[destination].base_fee:
+        if fee < gas_limit * FEE_FACTOR * self.reference.terms[destination].base_fee:
             return False
         self._send(
             destination=destination,
@@ -281,8 +281,8 @@ class Ledger:
         callback_gas = values[1]
         refund_to = bytes.fromhex(values[2][2:])
         data = values[3]
-        fee = gas_limit * 2 * self.reference.terms[destination].base_fee
-        awaited = PendingCallback(sender, destination, callback_gas, 2 * self.base_fee, refund_to)
+        fee = gas_limit * FEE_FACTOR * self.reference.terms[destination].base_fee
+        awaited = PendingCallback(sender, destination, callback_gas, FEE_FACTOR * self.base_fee, refund_to)
         amount = attached - fee - awaited.escrow
         if amount < 0:
             return False

@@ -7,8 +7,7 @@ from enum import StrEnum
 from itertools import pairwise
 
 from primitives.parameters import Parameters
-from primitives.receipts import RECEIPT_FIXED_BYTES
-from shard.inbound import CREDIT_GAS
+from shard.inbound import deliveries_max
 from shardnet.simulator.traffic.ledger import Block
 from shardnet.simulator.traffic.plan import CROSSING_GAS_LIMIT, Plan
 from shardnet.simulator.traffic.results import Outcome, Result, Status
@@ -71,10 +70,9 @@ def _lost_in_blocks(plan: Plan, result: Result, last: Outcome) -> Counter[Limit]
             lost_ms[limit] += min(gap_ms, plan.block_time_ms)
         elif last.sent_ms <= block.confirmed_ms <= last.sent_ms + last.held_ms and len(block.transactions) > block.pooled:
             lost_ms[Limit.POOL] += min(gap_ms, plan.block_time_ms)
-    deliveries_max = min(parameters.inbound_gas_max // CREDIT_GAS, parameters.inbound_bytes_max // RECEIPT_FIXED_BYTES)
     for block in result.chains[last.destination]:
         has_left_out = block.confirmed_ms > (last.finalized_ms or 0) and block.number < (last.credit_block or 0)
-        if has_left_out and len(block.deliveries) >= deliveries_max:
+        if has_left_out and len(block.deliveries) >= deliveries_max(parameters):
             lost_ms[Limit.DELIVERIES] += plan.block_time_ms
     return lost_ms
 

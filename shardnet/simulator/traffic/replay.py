@@ -6,7 +6,8 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable
 
-from shard.inbound import CREDIT_GAS
+from primitives.forks import GENESIS_VERSION
+from shard.prices import CrossingGas
 from shard.transactions.model import TRANSACTION_GAS
 from shardnet.simulator.links.transport import LimitedTransport
 from shardnet.simulator.traffic.audit import audit
@@ -19,8 +20,6 @@ LOOK_MS = 100
 """Simulated time between two looks at the progress."""
 STALL_BLOCKS = 60
 """A replay ends if rows wait and none advances for this many idle block times, which is five minutes by default."""
-SENDING_GAS = 50_000
-"""About the gas that a transfer to another shard uses on its source."""
 SPAN_BLOCKS_MIN = 3
 """Shortest time over which faults are spread, in block times."""
 
@@ -83,6 +82,7 @@ def _run_until(world: TrafficWorld, is_done: Callable[[], bool], limit_ms: int, 
 
 def _least_duration_ms(plan: Plan) -> int:
     """Estimate the time that the busiest shard needs without faults, so that the faults can fall within the run."""
+    crossing = CrossingGas.of(plan.parameters().block_rules(GENESIS_VERSION))
     gas: Counter[int] = Counter()
     messages: Counter[int] = Counter()
     for sender, receiver in plan.traffic.transfers:
@@ -91,8 +91,8 @@ def _least_duration_ms(plan: Plan) -> int:
         if source == destination:
             gas[source] += TRANSACTION_GAS
         else:
-            gas[source] += SENDING_GAS
-            gas[destination] += CREDIT_GAS
+            gas[source] += crossing.sending
+            gas[destination] += crossing.credit
             messages[source] += 1
     by_gas = max(gas.values()) // plan.gas_limit
     by_outbox = max(messages.values(), default=0) // plan.parameters().receipts_per_block_max

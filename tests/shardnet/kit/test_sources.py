@@ -9,7 +9,7 @@ from node.hosting.predeployed import DETERMINISTIC_DEPLOYER
 from primitives.blocks import SHARDS_MAX
 from primitives.parameters import Parameters
 from shard.contracts import INBOX_CONTRACT, OUTBOX_CONTRACT
-from shard.inbound import PRICE_FLOOR_QUOTIENT
+from shard.prices import PRICE_FLOOR_QUOTIENT
 from shardnet.client.adapters.jobs import RUNNER
 from shardnet.client.adapters.placements import JOB_GAS_MAX, POOL_COINS
 from tools import build_pinned_kit

@@ -21,13 +21,12 @@ from primitives.prices import OSAKA_PRICES
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, CrossShardReceipt
 from primitives.rules import RECEIPT_TYPES
 from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT, RETURN_CLOSED
+from shard.prices import FEE_FACTOR
 from shard.system import call_with_callback
 from shard.transactions import read_transaction
 from shard.transactions.model import TRANSACTION_GAS
 from shard.views import big
 
-FEE_FACTOR = 2
-"""The Outbox contract prices a cross-shard message's gas at this factor times the destination shard's last known base fee."""
 FEE_MARGIN_PERCENT = 25
 """Safety margin added to a cross-shard message's fee, in case the base fee rises before the message is sent. Any excess is refunded."""
 _DATA_BYTE_GAS = OSAKA_PRICES.floor_nonzero_byte
