@@ -14,6 +14,7 @@ from primitives.blocks import SHARDS_MAX
 from primitives.callbacks import OUTCOME_HEAD_BYTES
 from primitives.economy import ORDER_BYTES_MAX, EconomyRules
 from primitives.forks import LATER_FORKS, OSAKA, ChainConfig, Fork, genesis_times, rules_version_of
+from primitives.limits import BlockLimits
 from primitives.receipts import RECEIPT_DATA_BYTES_MAX, RECEIPT_FIXED_BYTES, ReceiptForm
 from primitives.rules import BLOCK_RULES, VERSIONS, BlockRules, Rules
 from primitives.support.fields import declare_fields
@@ -170,6 +171,10 @@ class Parameters(BaseModel):
     def block_rules(self, version: int) -> BlockRules:
         """Return the features that an upgrade can change, for a block with a known block version."""
         return BLOCK_RULES[self.rules_version_of(version)]
+
+    def limits(self, version: int) -> BlockLimits:
+        """Return the limits on messages for a block with a known block version. Read them here, and not from the fields."""
+        return BlockLimits(self.receipts_per_block_max, self.outbox_bytes_per_block_max, self.channel_backlog_max)
 
     @property
     def has_edits(self) -> bool:

@@ -120,6 +120,7 @@ def choose_more(
     available: Mapping[int, Sequence[CrossShardReceipt]],
     chosen: Sequence[CrossShardReceipt],
     parameters: Parameters,
+    version: int,
 ) -> Iterator[CrossShardReceipt]:
     """Yield the optional cross-shard receipts that a block may deliver after the mandatory ones, `chosen`.
 
@@ -127,12 +128,12 @@ def choose_more(
     """
     if not parameters.rules.has_optional_inbound:
         return iter(())
-    progress, budget = _beyond(taken, chosen, parameters)
+    progress, budget = _beyond(taken, chosen, parameters, version)
     most = INBOUND_PER_BLOCK_MAX - len(chosen)
     return _in_order(height, progress, recorded, lambda source, nonce, _budget: _lookup(available, source, nonce), budget, most)
 
 
-def deliveries_max(parameters: Parameters) -> int:
+def deliveries_max(parameters: Parameters, version: int) -> int:
     """Return the largest number of receipts that one block can deliver."""
     return min(INBOUND_PER_BLOCK_MAX, parameters.inbound_gas_max // DELIVERY_GAS, parameters.inbound_bytes_max // RECEIPT_FIXED_BYTES)
 
@@ -143,13 +144,14 @@ def one_block_of(
     recorded: Sequence[ChannelTotals],
     available: Mapping[int, Sequence[CrossShardReceipt]],
     parameters: Parameters,
+    version: int,
 ) -> dict[int, tuple[CrossShardReceipt, ...]]:
     """Return the part of `available` from which `choose_inbound` and `choose_more` choose the same as from all of it.
 
     Each source keeps one receipt more than fits. Without that, it would be marked as missing.
     """
     required, _ = choose_inbound(height, taken, recorded, available, parameters)
-    more = choose_more(height, taken, recorded, available, required, parameters)
+    more = choose_more(height, taken, recorded, available, required, parameters, version)
     counts = Counter(receipt.source for receipt in (*required, *more))
     return {source: tuple(receipts[: counts[source] + 1]) for source, receipts in available.items() if receipts}
 
@@ -163,6 +165,7 @@ def check_inbound(
     parameters: Parameters,
     *,
     shard: int,
+    version: int,
     available: Mapping[int, Sequence[CrossShardReceipt]],
 ) -> dict[int, int]:
     """Check that a block's inbound cross-shard receipts are genuine and in the required order. Finalized blocks need no such check.
@@ -202,7 +205,7 @@ def check_inbound(
     more = receipts[len(required) :]
     if required != tuple(receipts[: len(required)]) or (more and not parameters.rules.has_optional_inbound):
         raise _bad("the inbound receipts are in the wrong order")
-    _check_more(more, required, taken, recorded, parameters)
+    _check_more(more, required, taken, recorded, parameters, version)
     if marked != missing:
         raise _bad("the block's missing-receipts bit mask includes a chain from which no further receipt was due")
     for source, queue in queues.items():
@@ -266,7 +269,7 @@ def _in_order(
 
 
 def _beyond(
-    taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters
+    taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters, version: int
 ) -> tuple[_Progress, InboundBudget]:
     """Return the delivery progress per source chain and the budget left, once a block has delivered `required`."""
     progress = _Progress.of(taken)
@@ -285,11 +288,12 @@ def _check_more(
     taken: Sequence[ChannelTotals],
     recorded: Sequence[ChannelTotals],
     parameters: Parameters,
+    version: int,
 ) -> None:
     """Raise `InvalidBlock` if a block's extra receipts, beyond those it must deliver, exceed any inbound limit."""
     if len(required) + len(more) > INBOUND_PER_BLOCK_MAX:
         raise _bad(f"the block has more than {INBOUND_PER_BLOCK_MAX} receipts")
-    progress, budget = _beyond(taken, required, parameters)
+    progress, budget = _beyond(taken, required, parameters, version)
     for receipt in more:
         if not progress.take(receipt, recorded[receipt.source], budget):
             raise _bad(f"receipt {receipt.nonce} from chain {receipt.source} exceeds the block's inbound budget or what that chain sent")

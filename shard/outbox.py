@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from primitives.hashing import keccak256
-from primitives.parameters import Parameters
+from primitives.limits import BlockLimits
 from primitives.receipts import RECEIPT_FIXED_BYTES
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 
@@ -30,9 +30,9 @@ class Space(msgspec.Struct, frozen=True, gc=False, array_like=True):
     size_bytes: int = 0
 
     @classmethod
-    def of_block(cls, parameters: Parameters) -> Space:
+    def of_block(cls, limits: BlockLimits) -> Space:
         """Return the capacity of one block."""
-        return cls(parameters.receipts_per_block_max, parameters.outbox_bytes_per_block_max)
+        return cls(limits.receipts_per_block_max, limits.outbox_bytes_per_block_max)
 
     def __bool__(self) -> bool:
         return self.messages > 0

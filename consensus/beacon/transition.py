@@ -82,7 +82,7 @@ def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) 
             )
     state = record_crosslink_flows(before, state)
     state = force_handovers(state, parameters.handover_blocks)
-    state = update_channels(state, parameters.channel_backlog_max)
+    state = update_channels(state, parameters.limits(block.version).channel_backlog_max)
     proofs = [(block.parent_certificate, committee_of(before, beacon))] if block.parent_certificate.kind != VoteKind.BASE else []
     proofs += [(crosslink.finalization, committee_of(before, crosslink.shard)) for crosslink in block.crosslinks]
     state = award_proposer_points(state, _count_participation(state, proofs), block.proposer)

@@ -79,7 +79,8 @@ class OperatorMethods:
             )
             found = list(islice(matching, POOL_LISTED_MAX + 1))
             is_complete &= len(found) <= POOL_LISTED_MAX
-            deferred = pool.waiting_for_outbox(Space.of_block(self._core.context.parameters)) if found else set()
+            limits = self._core.context.parameters.limits(self._core.beacon.upgrades.active)
+            deferred = pool.waiting_for_outbox(Space.of_block(limits)) if found else set()
             listed += [_render(shard, each, each.hash in pool.slow.entries, each.hash in deferred) for each in found[:POOL_LISTED_MAX]]
             await trio.lowlevel.checkpoint()
         return {"transactions": listed, "complete": is_complete}

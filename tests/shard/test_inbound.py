@@ -7,6 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from primitives.errors import BlockReason, InvalidBlock
+from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
 from primitives.rules import DEFAULT, DRAFT
@@ -46,7 +47,9 @@ class Channels:
 
     def check(self, receipts, missing, height, available=None):
         held = self.available if available is None else available
-        return check_inbound(height, self.taken, self.recorded, receipts, missing, PARAMETERS, shard=SHARD, available=held)
+        return check_inbound(
+            height, self.taken, self.recorded, receipts, missing, PARAMETERS, shard=SHARD, version=GENESIS_VERSION, available=held
+        )
 
 
 def names(receipts):
@@ -72,7 +75,10 @@ def test_plain_transfers_are_still_included_after_the_gas_for_inbound_calls_is_e
     roomy = PARAMETERS.model_copy(update={"gas_limit": 6_000_000})
     chosen, _ = choose_inbound(1, channels.taken, channels.recorded, channels.available, roomy)
     assert names(chosen) == [(1, 0), (2, 0), (3, 0), (1, 1), (2, 1), (1, 2), (2, 2)], "the call of source 3 waits, credits do not"
-    assert check_inbound(1, channels.taken, channels.recorded, chosen, 0, roomy, shard=SHARD, available=channels.sent) == {}
+    assert (
+        check_inbound(1, channels.taken, channels.recorded, chosen, 0, roomy, shard=SHARD, version=GENESIS_VERSION, available=channels.sent)
+        == {}
+    )
 
 
 def test_inbound_receipts_are_limited_by_bytes():
@@ -272,11 +278,13 @@ def test_proposer_may_add_calls_beyond_the_inbound_call_budget_within_the_inboun
     state = (channels.taken, channels.recorded, channels.available)
     required, missing = choose_inbound(1, *state, parameters)
     assert (names(required), missing) == ([(1, 0), (3, 0)], 0)
-    more = list(choose_more(1, *state, required, parameters))
+    more = list(choose_more(1, *state, required, parameters, GENESIS_VERSION))
     assert names(more) == [(1, 1), (2, 0), (1, 2)]
 
     def check(receipts, rules=parameters):
-        return check_inbound(1, channels.taken, channels.recorded, receipts, 0, rules, shard=SHARD, available=channels.available)
+        return check_inbound(
+            1, channels.taken, channels.recorded, receipts, 0, rules, shard=SHARD, version=GENESIS_VERSION, available=channels.available
+        )
 
     for count in range(len(more) + 1):
         assert check([*required, *more[:count]]) == {}, "the proposer stops where its time ends"
@@ -284,7 +292,7 @@ def test_proposer_may_add_calls_beyond_the_inbound_call_budget_within_the_inboun
         with pytest.raises(InvalidBlock, match="bad_inbound"):
             check(wrong)
     released = PARAMETERS.model_copy(update={"inbound_call_gas_max": 100_000})
-    assert list(choose_more(1, *state, required, released)) == []
+    assert list(choose_more(1, *state, required, released, GENESIS_VERSION)) == []
     with pytest.raises(InvalidBlock, match="wrong order"):
         check([*required, *more], released)
 
@@ -293,7 +301,17 @@ def test_receipts_beyond_the_required_minimum_still_respect_the_block_limits():
     parameters = NEWEST_RULES.model_copy(update={"inbound_call_gas_max": 100_000, "receipt_gas_max": 100_000})
     channels = Channels({1: [100_000] * 4})
     required, _ = choose_inbound(1, channels.taken, channels.recorded, channels.available, parameters)
-    more = list(choose_more(1, channels.taken, channels.recorded, channels.available, required, parameters))
+    more = list(choose_more(1, channels.taken, channels.recorded, channels.available, required, parameters, GENESIS_VERSION))
     assert (len(required), len(more)) == (1, 2)
     with pytest.raises(InvalidBlock, match="receipt 3 from chain 1 exceeds the block's"):
-        check_inbound(1, channels.taken, channels.recorded, channels.sent[1], 0, parameters, shard=SHARD, available=channels.available)
+        check_inbound(
+            1,
+            channels.taken,
+            channels.recorded,
+            channels.sent[1],
+            0,
+            parameters,
+            shard=SHARD,
+            version=GENESIS_VERSION,
+            available=channels.available,
+        )

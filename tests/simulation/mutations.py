@@ -285,7 +285,7 @@ MUTATIONS: dict[str, Mutation] = {
             replaced(standin, "choose_inbound", choose_again),
             replaced(shard_validation, "check_inbound", lambda *_, **__: {}),
             replaced(channels.InboundChannel, "available", available_again),
-            replaced(inbound, "one_block_of", lambda height, taken, recorded, found, _: {s: each for s, each in found.items() if each}),
+            replaced(inbound, "one_block_of", lambda height, taken, recorded, found, *_: {s: each for s, each in found.items() if each}),
             replaced(channels.InboundChannel, "advance_base", lambda self, base: None),
         ),
         CROSSING,

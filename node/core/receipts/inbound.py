@@ -185,6 +185,7 @@ class Inbound:
         height: int,
         summary: Summary,
         reference: ShardReference,
+        version: int,
         omitted: Container[int] = (),
         *,
         bytes_max: int | None = None,
@@ -200,10 +201,12 @@ class Inbound:
             first = summary.incoming[source].count
             end = self._release.released(source, reference.inbound[source].count)
             if first < end and source not in omitted:
-                found[source] = channel.available(first, min(end, first + deliveries_max(parameters) + 1))
+                found[source] = channel.available(first, min(end, first + deliveries_max(parameters, version) + 1))
         if bytes_max is not None:
-            found = portion_of(height, summary.incoming, reference.inbound, found, parameters, bytes_max=bytes_max, excused=excused)
-        return one_block_of(height, summary.incoming, reference.inbound, found, parameters) if found else {}
+            found = portion_of(
+                height, summary.incoming, reference.inbound, found, parameters, version, bytes_max=bytes_max, excused=excused
+            )
+        return one_block_of(height, summary.incoming, reference.inbound, found, parameters, version) if found else {}
 
     def for_checking(
         self, summary: Summary, reference: ShardReference, proposed: Sequence[CrossShardReceipt]

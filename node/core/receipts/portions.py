@@ -20,6 +20,7 @@ def portion_of(
     recorded: Sequence[ChannelTotals],
     available: Mapping[int, tuple[CrossShardReceipt, ...]],
     parameters: Parameters,
+    version: int,
     *,
     bytes_max: int,
     excused: Container[int],
@@ -31,7 +32,7 @@ def portion_of(
     required, _ = choose_inbound(height, taken, recorded, available, parameters)
     counts = Counter[int]()
     size_bytes = 0
-    for receipt in (*required, *choose_more(height, taken, recorded, available, required, parameters)):
+    for receipt in (*required, *choose_more(height, taken, recorded, available, required, parameters, version)):
         if size_bytes >= bytes_max:
             break
         size_bytes += len(receipt.encode())

@@ -91,6 +91,7 @@ class BlockImporter:
                 available=available,
                 parameters=self._parameters,
                 shard=self._runner.shard,
+                version=extra.version,
             )
         transactions = decode_body(raws, self._runner.decode, self._senders)
         execution = self._runner.begin(

@@ -65,10 +65,11 @@ def check_inbound_proven(
     available: Mapping[int, tuple[CrossShardReceipt, ...]],
     parameters: Parameters,
     shard: int,
+    version: int,
 ) -> None:
     """Raise `InvalidBlock` unless the block's cross-shard receipts are in the required order and provably came from their source chains."""
     undecided = check_inbound(
-        height, before.incoming, reference.inbound, block.inbound, missing, parameters, shard=shard, available=available
+        height, before.incoming, reference.inbound, block.inbound, missing, parameters, shard=shard, version=version, available=available
     )
     if undecided:
         source, nonce = min(undecided.items())

@@ -185,7 +185,7 @@ class BlockBuilder:
             self._runner.crashes.deliver(execution, self._parameters.receipt_form, receipt)
         worked = self._cpu_time()
         required = len(chosen)
-        more = choose_more(parent_header.number + 1, before.incoming, reference.inbound, available, chosen, self._parameters)
+        more = choose_more(parent_header.number + 1, before.incoming, reference.inbound, available, chosen, self._parameters, extra.version)
         code_gas = CodeGas(context.code_gas_max)
         outbox = OutboxRoom(execution, self._outbox_needs)
         outbox.reserve(context.outbox_share, context.outbox_turn)

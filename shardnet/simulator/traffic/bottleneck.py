@@ -6,6 +6,7 @@ from collections import Counter
 from enum import StrEnum
 from itertools import pairwise
 
+from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Parameters
 from shard.inbound import deliveries_max
 from shardnet.simulator.traffic.ledger import Block
@@ -72,7 +73,7 @@ def _lost_in_blocks(plan: Plan, result: Result, last: Outcome) -> Counter[Limit]
             lost_ms[Limit.POOL] += min(gap_ms, plan.block_time_ms)
     for block in result.chains[last.destination]:
         has_left_out = block.confirmed_ms > (last.finalized_ms or 0) and block.number < (last.credit_block or 0)
-        if has_left_out and len(block.deliveries) >= deliveries_max(parameters):
+        if has_left_out and len(block.deliveries) >= deliveries_max(parameters, GENESIS_VERSION):
             lost_ms[Limit.DELIVERIES] += plan.block_time_ms
     return lost_ms
 

@@ -3,6 +3,7 @@
 import pytest
 
 from node.core.production.developer.limits import RuleLimits
+from primitives.forks import GENESIS_VERSION
 from shard.executor.building import ordinary_pass, outbox_room
 from shard.outbox import Space
 from shard.pool import deferred, draw, slow
@@ -100,7 +101,7 @@ def test_call_over_the_limit_takes_no_reserved_room_and_waits_once_it_can_fit(mo
     chain = Proposer()
     chain.is_long = True
     reserving = chain.send(0, PASSES, repeated(6))
-    chain.pool.defer(reserving, Space(6, 6 * 384), Space.of_block(chain.genesis.parameters))
+    chain.pool.defer(reserving, Space(6, 6 * 384), Space.of_block(chain.genesis.parameters.limits(GENESIS_VERSION)))
     chain.pool.postpone(reserving, 0)
     chain.send(1, SHRINKS, repeated(0))
     chain.send(2, LOGGER, b"", gas=90_000)

@@ -131,7 +131,10 @@ class ShardProposer:
         if bytes_max is not None and chain.pool.has_executable(small(parent.executed.result.next_base_fee)):
             bytes_max //= 2
         excused = () if bytes_max is None else excused_sources(parent, epoch, view)
-        return chain.inbound.for_building(parent.info.height + 1, summary, reference, omitted, bytes_max=bytes_max, excused=excused)
+        version = chain.beacon.upgrades.active
+        return chain.inbound.for_building(
+            parent.info.height + 1, summary, reference, version, omitted, bytes_max=bytes_max, excused=excused
+        )
 
     def _start_block(self, parent: BlockEntry[ShardOutcome], context: BuildContext) -> PendingBlock:
         only = self._policy.only_sender(parent.info.height)

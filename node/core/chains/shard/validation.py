@@ -81,6 +81,7 @@ class ShardValidation:
                     extra.missing,
                     chain.context.parameters,
                     shard=chain.number,
+                    version=extra.version,
                     available=inbound.for_checking(parent.executed.summary, reference, block.inbound),
                 )
             except InvalidBlock as error:

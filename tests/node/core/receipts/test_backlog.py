@@ -12,6 +12,7 @@ from node.core.receipts.held import counted_bytes
 from node.core.sync.fetch import IN_FLIGHT_MAX
 from p2p.messages import GOSSIP_BYTES_MAX, BundleByNonce
 from p2p.topics import Topic, TopicKind
+from primitives.forks import GENESIS_VERSION
 from primitives.receipts import EMPTY_CHANNEL, Bundle, CrossShardReceipt
 from shard.inbound import choose_inbound, choose_more
 from tests.node.support import make_core, make_genesis
@@ -204,7 +205,7 @@ def test_builder_gets_one_block_of_receipts_and_chooses_as_from_the_whole_backlo
     def block_of(available):
         required, missing = choose_inbound(1, node.totals(0), reference.inbound, available, GENESIS.parameters)
         assert not missing
-        return (*required, *choose_more(1, node.totals(0), reference.inbound, available, required, GENESIS.parameters))
+        return (*required, *choose_more(1, node.totals(0), reference.inbound, available, required, GENESIS.parameters, GENESIS_VERSION))
 
     block = block_of(given)
     assert block == block_of({source: receipts for source, (receipts, _) in node.sent.items()})
