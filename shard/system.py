@@ -52,33 +52,40 @@ _SENT_TOPICS_START = (OUTBOX_CONTRACT.topics["Sent"],)
 
 def genesis_contracts(parameters: Parameters, shard: int) -> tuple[GenesisAccount, ...]:
     """Return a shard's system contracts for genesis. Each has nonce 1, so it is never empty and cannot be overwritten by CREATE."""
-    network = parameters.shard_count + 1 | shard << 32 | parameters.chain_id_base << 64
-    limits = (
-        parameters.receipts_per_block_max
-        | parameters.outbox_bytes_per_block_max << 64
-        | parameters.data_max << 128
-        | parameters.receipt_gas_max << 192
-    )
-    storage = {OUTBOX_CONTRACT.slots["network"]: network, OUTBOX_CONTRACT.slots["limits"]: limits}
-    terms = OUTBOX_CONTRACT.slots["terms"]
-    for destination in range(parameters.shard_count):
-        if destination != shard:
-            storage[terms + destination] = parameters.base_fee_initial
-    # Only Staking sends to the beacon chain, and it ignores these terms.
-    storage[terms + parameters.beacon] = CLOSED
     return (
         *_staking(parameters),
         *_mover(parameters, shard),
         *_replay(parameters),
         GenesisAccount(address=BEACON_ROOTS, nonce=1, code=BEACON_ROOTS_CODE),
         GenesisAccount(address=BLOCK_HASHES, nonce=1, code=BLOCK_HASHES_CODE),
-        GenesisAccount(address=OUTBOX, nonce=1, code=OUTBOX_CODES[parameters.rules_version], storage=storage),
-        inbox_account(parameters.block_rules(GENESIS_VERSION), shard),
+        *versioned_contracts(parameters, shard, GENESIS_VERSION),
     )
 
 
-def inbox_account(rules: BlockRules, shard: int) -> GenesisAccount:
-    """Return the code and initial storage of a shard's Inbox contract under `rules`."""
+def versioned_contracts(parameters: Parameters, shard: int, version: int) -> tuple[GenesisAccount, ...]:
+    """Return the system contracts that an upgrade can change, as a genesis of this block version would have them.
+
+    Released clients read Outbox's words `limits` and `terms` directly, so a new version may only append to its storage.
+    """
+    return _outbox(parameters, shard, version), _inbox(parameters.block_rules(version), shard)
+
+
+def _outbox(parameters: Parameters, shard: int, version: int) -> GenesisAccount:
+    limits = parameters.limits(version)
+    network = parameters.shard_count + 1 | shard << 32 | parameters.chain_id_base << 64
+    of_block = limits.receipts_per_block_max | limits.outbox_bytes_per_block_max << 64
+    of_message = parameters.data_max << 128 | parameters.receipt_gas_max << 192
+    storage = {OUTBOX_CONTRACT.slots["network"]: network, OUTBOX_CONTRACT.slots["limits"]: of_block | of_message}
+    terms = OUTBOX_CONTRACT.slots["terms"]
+    for destination in range(parameters.shard_count):
+        if destination != shard:
+            storage[terms + destination] = parameters.base_fee_initial
+    # Only Staking sends to the beacon chain, and it ignores these terms.
+    storage[terms + parameters.beacon] = CLOSED
+    return GenesisAccount(address=OUTBOX, nonce=1, code=OUTBOX_CODES[parameters.rules_version_of(version)], storage=storage)
+
+
+def _inbox(rules: BlockRules, shard: int) -> GenesisAccount:
     if not rules.has_message_context:
         return GenesisAccount(address=INBOX, nonce=1, code=INBOX_V2_CODE)
     return GenesisAccount(address=INBOX, nonce=1, code=INBOX_CONTRACT.code, storage={INBOX_CONTRACT.slots["here"]: shard})

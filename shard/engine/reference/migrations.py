@@ -6,12 +6,14 @@ Each step looks at the state to see whether it is due. So it needs no parent blo
 from __future__ import annotations
 
 from primitives.forks import AMSTERDAM, GENESIS_VERSION
+from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH
 from primitives.parameters import Parameters
 from shard import system
 from shard.contracts import DEPLOYER_ADDRESS, DEPLOYER_CODE
 from shard.engine.reference.state import ShardState
+from shard.engine.state.accounts import Accounts
 
 
 def migrate(state: ShardState, parameters: Parameters, shard: int) -> None:
@@ -20,14 +22,27 @@ def migrate(state: ShardState, parameters: Parameters, shard: int) -> None:
     if version == GENESIS_VERSION:
         return
     accounts = state.accounts
-    if parameters.block_rules(version) != parameters.block_rules(GENESIS_VERSION):
-        inbox = system.inbox_account(parameters.block_rules(version), shard)
-        if accounts.get_code_hash(inbox.address) != keccak256(inbox.code):
-            accounts.set_code(inbox.address, inbox.code)
-            for slot, word in inbox.storage.items():
-                accounts.set_storage(inbox.address, slot, word)
+    if state.rules != parameters.block_rules(GENESIS_VERSION):
+        originals = system.versioned_contracts(parameters, shard, GENESIS_VERSION)
+        for original, wanted in zip(originals, system.versioned_contracts(parameters, shard, version), strict=True):
+            _update(accounts, original, wanted)
     # EIP-7997. Where developers edit accounts, the deployer can only be missing on purpose.
     if state.fork.number >= AMSTERDAM.number and not parameters.has_edits and accounts.get_code_hash(DEPLOYER_ADDRESS) == EMPTY_CODE_HASH:
         accounts.set_code(DEPLOYER_ADDRESS, DEPLOYER_CODE)
         accounts.set_nonce(DEPLOYER_ADDRESS, max(1, accounts.get_nonce(DEPLOYER_ADDRESS)))
     accounts.end_transaction()
+
+
+def _update(accounts: Accounts, original: GenesisAccount, wanted: GenesisAccount) -> None:
+    """Give a system contract the code and the words in which `wanted` differs from genesis. Its other storage stays."""
+    address = wanted.address
+    changed = {slot: word for slot, word in wanted.storage.items() if word != original.storage.get(slot)}
+    if wanted.code == original.code:
+        # Any other word is already the new one, or a developer's edit.
+        changed = {slot: word for slot, word in changed.items() if accounts.get_storage(address, slot) == original.storage.get(slot, 0)}
+    elif accounts.get_code_hash(address) == keccak256(wanted.code):
+        return
+    else:
+        accounts.set_code(address, wanted.code)
+    for slot, word in changed.items():
+        accounts.set_storage(address, slot, word)

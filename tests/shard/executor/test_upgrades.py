@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import replace
+from itertools import combinations
 
 import msgspec
 import pytest
@@ -12,9 +13,10 @@ from primitives.errors import InvalidBlock
 from primitives.forks import GENESIS_VERSION
 from primitives.genesis import GenesisAccount
 from primitives.headers import ShardHeader
-from primitives.parameters import Parameters
-from primitives.receipts import EMPTY_CHANNEL, ReceiptKind
-from shard.contracts import DEPLOYER_ADDRESS, DEPLOYER_CODE, INBOX, INBOX_CONTRACT
+from primitives.receipts import EMPTY_CHANNEL, ReceiptKind, Summary
+from primitives.rules import NEWEST
+from primitives.upgrades import version_of
+from shard.contracts import DEPLOYER_ADDRESS, DEPLOYER_CODE, INBOX, INBOX_CONTRACT, OUTBOX, OUTBOX_CONTRACT
 from shard.deliveries import NONCE_BASE
 from shard.executor.queries.block_simulation import BlockSimulator
 from shard.executor.queries.call_simulation import CallSimulator
@@ -32,6 +34,8 @@ COUNTER = b"\x61" * 20
 COUNTER_CODE = bytes.fromhex("60011e5f5260205ff3")
 """Returns CLZ(1), which needs Osaka."""
 THIS_SHARD = INBOX_CONTRACT.encode_call("thisShard")
+RULES_PATHS = [path for count in range(2, NEWEST) for path in combinations(range(2, NEWEST + 1), count)]
+"""Each sequence of rules versions that a network can pass through."""
 
 
 class Chain:
@@ -51,7 +55,7 @@ class Chain:
         new = tuple(replace(receipt, source=0, destination=SHARD) for receipt in new)
         self.received += new
         inbound = (EMPTY_CHANNEL.add(self.received, self.genesis.parameters.receipt_form), EMPTY_CHANNEL, EMPTY_CHANNEL)
-        signed = [transfer(self.genesis, 0, self.nonce + i, to, 0, 100_000, data, shard=SHARD) for i, (to, data) in enumerate(sent)]
+        signed = [transfer(self.genesis, 0, self.nonce + i, to, 0, 200_000, data, shard=SHARD) for i, (to, data) in enumerate(sent)]
         self.nonce += len(sent)
         latest = self.executor.latest.result
         given = msgspec.structs.replace(context(latest.number + 1, available={0: new}, inbound=inbound), version=version)
@@ -91,15 +95,19 @@ def test_first_block_of_a_version_runs_under_it_and_old_blocks_keep_their_rules(
     assert results[-1].hash == chain.executor.latest.result.hash
 
 
-def test_upgrade_to_rules_3_leaves_the_system_contracts_of_a_new_network():
-    chain = Chain()
-    chain.mine(30)
+@pytest.mark.parametrize("path", RULES_PATHS, ids=str)
+def test_every_upgrade_leaves_the_system_contracts_of_a_new_network(path):
+    chain = Chain(path[0])
+    chain.mine(GENESIS_VERSION, (OUTBOX, OUTBOX_CONTRACT.encode_call("transfer", 0, COUNTER)), delivered=(COUNTER, b""))
+    summary = Summary.decode(chain.executor.latest.result.summary)
     engine = chain.executor.engine
-    older = {each.address: each for each in genesis_contracts(chain.genesis.parameters, SHARD)}
-    for wanted in genesis_contracts(Parameters(rules_version=3, shard_count=2), SHARD):
-        assert engine.code(chain.state_root, wanted.address) == wanted.code
-        changed = wanted.storage.items() - older[wanted.address].storage.items()
-        assert all(engine.storage(chain.state_root, wanted.address, slot) == word for slot, word in changed)
+    for rules_version in path[1:]:
+        chain.mine(version_of(rules_version, "osaka"))
+        for wanted in genesis_contracts(make_genesis(rules_version=rules_version).parameters, SHARD):
+            assert engine.code(chain.state_root, wanted.address) == wanted.code
+            assert {slot: engine.storage(chain.state_root, wanted.address, slot) for slot in wanted.storage} == wanted.storage
+        assert Summary.decode(chain.executor.latest.result.summary) == summary
+    assert (summary.outgoing[0].count, summary.incoming[0].count) == (2, 1), "the transfer and the call's refund have left"
 
 
 def test_delivery_gets_the_message_context_and_the_nonce_of_its_own_block():
