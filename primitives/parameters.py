@@ -13,8 +13,8 @@ from pydantic import BaseModel, ConfigDict, Field, SerializerFunctionWrapHandler
 from primitives.blocks import SHARDS_MAX
 from primitives.callbacks import OUTCOME_HEAD_BYTES
 from primitives.economy import ORDER_BYTES_MAX, EconomyRules
-from primitives.forks import LATER_FORKS, OSAKA, ChainConfig, Fork, genesis_times, rules_version_of
-from primitives.limits import BlockLimits
+from primitives.forks import GENESIS_VERSION, LATER_FORKS, OSAKA, ChainConfig, Fork, genesis_times, rules_version_of
+from primitives.limits import INBOUND_BYTES, MESSAGES_PER_BLOCK, WIDE_LIMITS, BlockLimits
 from primitives.receipts import RECEIPT_DATA_BYTES_MAX, RECEIPT_FIXED_BYTES, ReceiptForm
 from primitives.rules import BLOCK_RULES, VERSIONS, BlockRules, Rules
 from primitives.support.fields import declare_fields
@@ -97,11 +97,11 @@ class Parameters(BaseModel):
 
     See docs/decisions/0009-call-receipts-priced-by-time.md.
     """
-    inbound_bytes_max: Annotated[int, Field(ge=RECEIPT_FIXED_BYTES + RECEIPT_DATA_BYTES_MAX, le=BLOCK_BYTES_MAX)] = 524_288
-    """Total size limit of the cross-shard receipts that one block delivers. Each receipt counts as 384 bytes plus its data."""
+    inbound_bytes_max: Annotated[int, Field(ge=RECEIPT_FIXED_BYTES + RECEIPT_DATA_BYTES_MAX, le=BLOCK_BYTES_MAX)] = INBOUND_BYTES
+    """Size limit of the receipts that one block must deliver, and before rules 4 of all. Each counts as 384 bytes plus its data."""
     receipt_gas_max: Gas = 1_000_000
     """Highest gas limit of one cross-shard call."""
-    receipts_per_block_max: Annotated[int, Field(ge=1, le=10_000)] = 500
+    receipts_per_block_max: Annotated[int, Field(ge=1, le=10_000)] = MESSAGES_PER_BLOCK
     outbox_bytes_per_block_max: Annotated[int, Field(ge=1024, le=BLOCK_BYTES_MAX)] = 200_000
     data_max: Annotated[int, Field(ge=0, le=RECEIPT_DATA_BYTES_MAX)] = RECEIPT_DATA_BYTES_MAX
     """Size limit of a cross-shard call's data, in bytes."""
@@ -174,7 +174,9 @@ class Parameters(BaseModel):
 
     def limits(self, version: int) -> BlockLimits:
         """Return the limits on messages for a block with a known block version. Read them here, and not from the fields."""
-        return BlockLimits(self.receipts_per_block_max, self.outbox_bytes_per_block_max, self.channel_backlog_max)
+        limits = BlockLimits(self.receipts_per_block_max, self.outbox_bytes_per_block_max, self.channel_backlog_max)
+        is_widened = self.block_rules(version).has_wide_channels and not self.block_rules(GENESIS_VERSION).has_wide_channels
+        return limits.at_least(WIDE_LIMITS) if is_widened else limits
 
     @property
     def has_edits(self) -> bool:

@@ -24,7 +24,7 @@ class Rules(NamedTuple):
     """The features and constants that differ between versions of the protocol rules. An upgrade keeps their genesis values."""
 
     draft: int
-    """Revision number of these rules. It is final, as are the rules of versions 1 to 3. A genesis file's `rules_draft` must match it."""
+    """Revision number of these rules. It is final, as are the rules of versions 1 to 4. A genesis file's `rules_draft` must match it."""
     receipt_type: int
     """EIP-2718 type of the transactions that deliver cross-shard receipts. Changing it changes all receipt ids."""
     presigned: frozenset[bytes]
@@ -88,6 +88,12 @@ class BlockRules(NamedTuple):
     """True if a contract can ask the Inbox system contract for the current shard, and for the origin of the current cross-shard call."""
     credit_gas: int = 21_000
     """Gas that the delivery of coins adds to a block."""
+    has_sending_rebate: bool = False
+    """True if a transaction that sends a message pays warm prices for the words of Outbox that all of a block's messages share."""
+    counts_actual_usage: bool = False
+    """True if optional receipts count the gas and the bytes that they take. If False, they count what a required receipt reserves."""
+    has_wide_channels: bool = False
+    """True if a block may send `primitives.limits.WIDE_LIMITS` by default, and after an upgrade."""
 
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())
@@ -109,8 +115,10 @@ _VERSION_2 = Rules(
     checks_block_supply=True,
 )
 _VERSION_3 = _VERSION_2._replace(draft=1, has_osaka=True, shows_executed_calls=True, has_free_edits=True, has_rollup_fee_floor=True)
-VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3}
-BLOCK_RULES = {1: BlockRules(), 2: BlockRules(), 3: BlockRules(has_unique_delivery_nonces=True, has_message_context=True)}
+VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3, 4: _VERSION_3}
+_BLOCKS_3 = BlockRules(has_unique_delivery_nonces=True, has_message_context=True)
+_BLOCKS_4 = _BLOCKS_3._replace(credit_gas=10_500, has_sending_rebate=True, counts_actual_usage=True, has_wide_channels=True)
+BLOCK_RULES = {1: BlockRules(), 2: BlockRules(), 3: _BLOCKS_3, 4: _BLOCKS_4}
 NEWEST = max(VERSIONS)
 """The highest rules version that this release knows."""
 DEFAULT = 3

@@ -8,25 +8,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 
 from primitives.blocks import INBOUND_PER_BLOCK_MAX
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.parameters import Parameters
-from primitives.receipts import CALL_KINDS, RECEIPT_FIXED_BYTES, ChannelTotals, CrossShardReceipt, ReceiptForm, ReceiptKind
-from shard.prices import DELIVERY_GAS, MOVE_GAS
-
-
-def is_call(receipt: CrossShardReceipt) -> bool:
-    """Return whether delivering a cross-shard receipt may run code. This is true for calls and for their callbacks."""
-    return receipt.kind in CALL_KINDS or receipt.kind == ReceiptKind.RESULT
-
-
-def counted_gas(receipt: CrossShardReceipt, receipt_gas_max: int) -> int:
-    """Return the gas that a block must reserve to deliver a cross-shard receipt."""
-    if not is_call(receipt):
-        return DELIVERY_GAS
-    return min(max(receipt.gas_limit, DELIVERY_GAS), receipt_gas_max)
+from primitives.receipts import ChannelTotals, CrossShardReceipt, ReceiptForm
+from shard.inbound_budget import InboundBudget
 
 
 def is_covered(taken: ChannelTotals, receipt: CrossShardReceipt, recorded: ChannelTotals) -> bool:
@@ -39,51 +26,6 @@ def is_covered(taken: ChannelTotals, receipt: CrossShardReceipt, recorded: Chann
 
 def _covers(recorded: ChannelTotals, count: int, value: int) -> bool:
     return value == recorded.value if count == recorded.count else value <= recorded.value
-
-
-@dataclass(slots=True)
-class InboundBudget:
-    """The gas and bytes that a block still has available for inbound receipts."""
-
-    receipt_gas_max: int
-    gas: int
-    call_gas: int
-    """Gas still available to inbound cross-shard calls. It is a sub-limit: a call counts against both this field and `gas`."""
-    size: int
-    """Bytes still available in the block for inbound receipts."""
-    has_moves: bool = False
-    """True if the network's rules let contracts move between shards."""
-
-    @classmethod
-    def of(cls, parameters: Parameters) -> InboundBudget:
-        """Return the full inbound budget of an empty block."""
-        return cls(
-            parameters.receipt_gas_max,
-            parameters.inbound_gas_max,
-            parameters.inbound_call_gas_max,
-            parameters.inbound_bytes_max,
-            parameters.rules.has_contract_moves,
-        )
-
-    @property
-    def fits_none(self) -> bool:
-        """True if the remaining budget is too small for any receipt."""
-        return self.gas < DELIVERY_GAS or self.size < RECEIPT_FIXED_BYTES
-
-    def take(self, receipt: CrossShardReceipt) -> bool:
-        """Deduct a cross-shard receipt's gas and size from the budget. If it does not fit, deduct nothing and return False."""
-        gas = counted_gas(receipt, self.receipt_gas_max)
-        size = RECEIPT_FIXED_BYTES + len(receipt.data)
-        call_gas = gas if is_call(receipt) else 0
-        if receipt.kind == ReceiptKind.MOVE and self.has_moves:
-            gas = min(MOVE_GAS, self.receipt_gas_max)
-            call_gas = gas
-        if gas > self.gas or call_gas > self.call_gas or size > self.size:
-            return False
-        self.gas -= gas
-        self.call_gas -= call_gas
-        self.size -= size
-        return True
 
 
 def choose_inbound(
@@ -124,18 +66,14 @@ def choose_more(
 ) -> Iterator[CrossShardReceipt]:
     """Yield the optional cross-shard receipts that a block may deliver after the mandatory ones, `chosen`.
 
-    The proposer may stop taking them at any point. See `choose_inbound` for the other arguments.
+    The proposer may stop taking them at any point, and must skip a source once `GasRoom` has no room for its next receipt.
+    See `choose_inbound` for the other arguments.
     """
     if not parameters.rules.has_optional_inbound:
         return iter(())
     progress, budget = _beyond(taken, chosen, parameters, version)
     most = INBOUND_PER_BLOCK_MAX - len(chosen)
     return _in_order(height, progress, recorded, lambda source, nonce, _budget: _lookup(available, source, nonce), budget, most)
-
-
-def deliveries_max(parameters: Parameters, version: int) -> int:
-    """Return the largest number of receipts that one block can deliver."""
-    return min(INBOUND_PER_BLOCK_MAX, parameters.inbound_gas_max // DELIVERY_GAS, parameters.inbound_bytes_max // RECEIPT_FIXED_BYTES)
 
 
 def one_block_of(
@@ -273,12 +211,11 @@ def _beyond(
 ) -> tuple[_Progress, InboundBudget]:
     """Return the delivery progress per source chain and the budget left, once a block has delivered `required`."""
     progress = _Progress.of(taken)
-    budget = InboundBudget.of(parameters)
+    budget = InboundBudget.with_optional(parameters, version)
     for receipt in required:
-        budget.take(receipt)
+        budget.take(receipt, is_required=True)
         progress.nonces[receipt.source] += 1
         progress.values[receipt.source] += receipt.amount + receipt.fee
-    budget.call_gas = budget.gas
     return progress, budget
 
 

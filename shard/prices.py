@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from primitives.prices import OSAKA_PRICES, Prices
 from primitives.rules import BlockRules
 
 DELIVERY_GAS = 21_000
@@ -17,6 +18,18 @@ FEE_FACTOR = 2
 PRICE_FLOOR_QUOTIENT = 8
 """A cross-shard call or callback does not run if its gas price is below the base fee divided by this number."""
 _SENDING_GAS = 50_000
+_WORDS_READ = 6
+_WORDS_WRITTEN = 3
+
+
+def sending_rebate(rules: BlockRules, prices: Prices) -> int:
+    """Return the gas that a transaction does not count if it has sent messages. Under rules 4 it is 20,400, and 42,000 with Amsterdam.
+
+    That is what its first message has paid above the warm price, for the words of Outbox that every message reads and writes.
+    """
+    if not rules.has_sending_rebate:
+        return 0
+    return _WORDS_READ * (prices.cold_slot - prices.warm_access) + _WORDS_WRITTEN * (prices.store_again - prices.warm_access)
 
 
 class CrossingGas(NamedTuple):
@@ -29,4 +42,4 @@ class CrossingGas(NamedTuple):
 
     @classmethod
     def of(cls, rules: BlockRules) -> CrossingGas:
-        return cls(_SENDING_GAS, rules.credit_gas)
+        return cls(_SENDING_GAS - sending_rebate(rules, OSAKA_PRICES), rules.credit_gas)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from struct import Struct
 
 from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ChannelTerms
@@ -46,6 +46,8 @@ _COUNT_BITS = 64
 _MASK64 = 2**64 - 1
 _SENT_HEAD = Struct(">31xB 12x20s 12x20s 32s 24xQ 32s 12x20s 24xQ 24xQ")
 """Binary layout of the fixed-size start of Outbox's Sent event data. The variable-length message payload follows it."""
+_SENDER = slice(44, 64)
+"""The place of `sender` in the data of a Sent event."""
 _END_SELECTOR = OUTBOX_CONTRACT.encode_call("end", 0, 0)[:4]
 _SENT_TOPICS_START = (OUTBOX_CONTRACT.topics["Sent"],)
 
@@ -269,6 +271,11 @@ def sent_log(receipt: CrossShardReceipt, form: ReceiptForm) -> Log:
         receipt.nonce.to_bytes(32, "big"),
     )
     return Log(OUTBOX, topics, head + receipt.data + bytes(-size % 32))
+
+
+def has_user_message(logs: Iterable[Log]) -> bool:
+    """Return whether these logs show a message that neither Staking nor Mover has sent. Those two need not pass Outbox's limits."""
+    return any(log.address == OUTBOX and log.topics[:1] == _SENT_TOPICS_START and log.data[_SENDER] not in (STAKING, MOVER) for log in logs)
 
 
 def receipt_of_log(log: Log, shard: int) -> CrossShardReceipt | None:

@@ -8,7 +8,7 @@ import msgspec
 
 from primitives.receipts import CALL_KINDS, CrossShardReceipt
 from shard.engine.interface import TransactionOutcome
-from shard.inbound import counted_gas, is_call
+from shard.inbound_budget import counted_gas, is_call
 from shard.placement.names import is_system_address
 
 STEPS_MAX = 4_096

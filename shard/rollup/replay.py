@@ -22,7 +22,7 @@ from shard.engine.reference.rollup import RollupEngine
 from shard.engine.trie import MissingNodeError
 from shard.executor.blocks.rules import child_header
 from shard.executor.blocks.terms import HeaderTerms
-from shard.inbound import InboundBudget
+from shard.inbound_budget import InboundBudget
 from shard.rollup.rules import CONTRACT, EXTRA, ROLLUP, Output, PostedBlock, parameters_of, reference_of
 from shard.transactions import check_stateless, decode_transaction, recover_sender
 from shard.transactions.rlp import items, outer_list, text

@@ -9,6 +9,7 @@ from typing import Any
 
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.forks import FORKS, FORKS_BY_NAME, LATER_FORKS, OSAKA, PRAGUE, Fork, Upgrade
+from primitives.limits import limit_parameters
 from primitives.rules import DEFAULT, NEWEST, VERSIONS
 
 DELAY_OPTIONS = {fork: f"{fork.name}_after" for fork in LATER_FORKS}
@@ -94,7 +95,7 @@ def _check_delays(hardfork: str | None, delays: Mapping[Fork, int]) -> None:
 def fork_parameters(options: Mapping[str, Any], genesis_time: int) -> dict[str, Any]:
     """Convert the `FORK_OPTIONS` into keyword arguments for `Parameters`. `genesis_time` is Unix time."""
     version = options["rules"] or DEFAULT
-    values: dict[str, Any] = {"rules_version": version, "rules_draft": VERSIONS[version].draft}
+    values: dict[str, Any] = {"rules_version": version, "rules_draft": VERSIONS[version].draft, **limit_parameters(version)}
     if VERSIONS[version].has_osaka:
         schedule = schedule_of(options)
         for fork in LATER_FORKS:

@@ -11,7 +11,8 @@ from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
 from primitives.rules import DEFAULT, DRAFT
-from shard.inbound import InboundBudget, check_inbound, choose_inbound, choose_more, counted_gas
+from shard.inbound import check_inbound, choose_inbound, choose_more
+from shard.inbound_budget import InboundBudget, counted_gas
 
 SHARD, SHARDS = 0, 3
 PARAMETERS = Parameters(

@@ -17,7 +17,8 @@ from p2p.messages import BundleByNonce
 from primitives.blocks import ShardReference
 from primitives.errors import Fault, InvalidReceipts, ReceiptsReason
 from primitives.receipts import Bundle, ChannelTotals, CrossShardReceipt, Summary
-from shard.inbound import deliveries_max, is_covered, one_block_of
+from shard.inbound import is_covered, one_block_of
+from shard.inbound_budget import deliveries_max
 
 
 @dataclass(frozen=True, slots=True)

@@ -119,7 +119,8 @@ class FastBlock(DirectSystemCalls):
         code_gas, state_gas, words, log = plan
         if charge is not None:
             charge(code_gas)
-        execution_gas = transaction.intrinsic_gas_at(self._prices, sender)[0] + code_gas
+        # Even with the rebate, this is above the floor for the call data.
+        execution_gas = transaction.intrinsic_gas_at(self._prices, sender)[0] + code_gas - self._fast_state.sending_rebate
         gas_used = execution_gas + state_gas
         accounts.charge(sender, payer, value + gas_used * price)
         # This also marks Outbox as changed, so that its new storage root is written even if the value is zero.
@@ -174,10 +175,10 @@ class FastBlock(DirectSystemCalls):
                 state.is_native_skipped = False
         if OUTBOX in accounts.warm_addresses:
             self._guard.refresh_sent()
-        spent = gas_limit - result.gas_left - state.reservoir
+        counted = gas_limit - result.gas_left - state.reservoir - messages.rebate_of(state, result.logs)
         state_gas = max(result.spilled_gas - state.reservoir, 0)
-        gas_used = max(spent - min(result.refund, spent // REFUND_QUOTIENT), floor)
-        execution_gas = max(spent - state_gas, floor) if self._prices.has_state_gas else gas_used
+        gas_used = max(counted - min(result.refund, counted // REFUND_QUOTIENT), floor)
+        execution_gas = max(counted - state_gas, floor) if self._prices.has_state_gas else gas_used
         if gas_used < gas_limit:
             accounts.credit(sender, (gas_limit - gas_used) * price)
         is_success = result.error is None

@@ -16,7 +16,7 @@ from shard.engine.reference.messages import DeliveryResult
 from shard.engine.reference.results import deliver_result
 from shard.engine.reference.state import ShardState
 from shard.engine.state.supply_guard import SupplyGuard
-from shard.inbound import counted_gas
+from shard.inbound_budget import counted_gas
 from shard.prices import DELIVERY_GAS, MOVE_GAS, PRICE_FLOOR_QUOTIENT
 from shard.transactions.model import intrinsic_gas_of
 from shard.views import Log

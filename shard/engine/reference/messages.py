@@ -143,6 +143,11 @@ def logs_of(computation: ComputationAPI) -> tuple[Log, ...]:
     return tuple([log for _, log in sorted(effects_of(computation).logs, key=itemgetter(0))])
 
 
+def rebate_of(state: ShardState, logs: Iterable[Log]) -> int:
+    """Return the gas that a user's transaction with these logs does not count. It is the same for one message as for many."""
+    return state.sending_rebate if state.sending_rebate and system.has_user_message(logs) else 0
+
+
 def gas_used_by(computation: ComputationAPI, gas_limit: int, floor: int) -> int:
     """Return the gas used by a finished message, minus the capped refund (EIP-3529). The result is at least `floor` (EIP-7623)."""
     used = gas_limit - computation.get_gas_remaining()

@@ -16,7 +16,7 @@ from shard.engine.reference import messages
 from shard.engine.reference.messages import DeliveryResult
 from shard.engine.reference.state import ShardState
 from shard.engine.state.supply_guard import SupplyGuard
-from shard.inbound import counted_gas
+from shard.inbound_budget import counted_gas
 from shard.prices import CALLBACK_INTRINSIC_GAS, DELIVERY_GAS, PRICE_FLOOR_QUOTIENT
 
 

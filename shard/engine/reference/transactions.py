@@ -46,7 +46,9 @@ def run_transaction(state: ShardState, transaction: Transaction, sender: bytes, 
     run = _run_with_state_gas if state.prices.has_state_gas else _run
     frame, gas_left, state_gas, spare_gas = run(state, transaction, sender, price, gas_limit - intrinsic)
     spent = gas_limit - gas_left
-    gas_used = max(spent - min(frame.get_gas_refund(), spent // messages.REFUND_QUOTIENT), floor)
+    logs = messages.logs_of(frame)
+    counted = spent - messages.rebate_of(state, logs)
+    gas_used = max(counted - min(frame.get_gas_refund(), counted // messages.REFUND_QUOTIENT), floor)
     messages.mint(state, sender, (gas_limit - gas_used) * price)
     if tip:
         coinbase = state.context.coinbase
@@ -55,14 +57,14 @@ def run_transaction(state: ShardState, transaction: Transaction, sender: bytes, 
     return MessageResult(
         success=frame.is_success,
         gas_used=gas_used,
-        logs=messages.logs_of(frame),
+        logs=logs,
         output=bytes(frame.output),
         error="" if frame.is_success else type(frame.error).__name__,
         contract_address=frame.msg.storage_address if frame.msg.is_create else None,
         gas_before_refunds=max(spent, floor),
         spare_gas=min(spare_gas, gas_limit - floor),
         code_gas=spent - intrinsic - state_gas,
-        execution_gas=max(spent - state_gas, floor) if state.prices.has_state_gas else None,
+        execution_gas=max(counted - state_gas, floor) if state.prices.has_state_gas else None,
         state_gas=state_gas,
     )
 

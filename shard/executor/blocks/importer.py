@@ -104,7 +104,7 @@ class BlockImporter:
             version=extra.version,
             may_open=self._claim,
         )
-        execute_body(execution, decoded.inbound, transactions, self._parameters, meter, self._runner.crashes)
+        execute_body(execution, decoded.inbound, transactions, self._parameters, meter, self._runner.crashes, extra.version)
         executed = finish_and_check(execution, header)
         if edits:
             self._edits.accept(header.parent_hash, root)

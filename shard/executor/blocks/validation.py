@@ -18,6 +18,7 @@ from shard.executor.blocks.rules import check_results
 from shard.executor.blocks.senders import SenderCache
 from shard.executor.store.store import BlockStore
 from shard.inbound import check_inbound
+from shard.inbound_budget import GasRoom, required_count
 from shard.results import BlockResult
 from shard.transactions import Transaction
 
@@ -51,7 +52,7 @@ def split_body(header: ShardHeader, block: ShardBlock, parameters: Parameters) -
 def check_body_and_size(header: ShardHeader, block: ShardBlock, size: int, parameters: Parameters) -> None:
     """Raise `InvalidBlock` if the body does not match the header (BAD_BODY), or if the block exceeds the size limit (BAD_TRANSACTION)."""
     check_body(header, block, parameters.receipt_form, has_edits=parameters.has_edits)
-    # The proposer does not choose the inbound receipts, but `inbound_bytes_max` keeps them well below this limit.
+    # The proposer does not choose the required receipts, but `inbound_bytes_max` keeps them well below this limit.
     if size > parameters.block_bytes_max:
         raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"the block has {size} bytes, but the limit is {parameters.block_bytes_max}")
 
@@ -92,11 +93,16 @@ def execute_body(
     parameters: Parameters,
     meter: Meter | None,
     crashes: CrashRecord,
+    version: int,
 ) -> None:
     """Deliver the inbound receipts, then apply the (transaction, sender) pairs. Raise `InvalidBlock` at the first invalid transaction."""
     gas_max = parameters.gas_limit_max
+    room = GasRoom(parameters, version)
+    required = required_count(inbound, parameters) if parameters.block_rules(version).counts_actual_usage else len(inbound)
     # The meter is also called before each item, because credits and plain transfers have no step that calls it.
-    for receipt in inbound:
+    for index, receipt in enumerate(inbound):
+        if index >= required and not room.fits(receipt, execution.inbound_gas):
+            raise InvalidBlock(BlockReason.BAD_INBOUND, f"receipt {receipt.nonce} from chain {receipt.source} exceeds the inbound gas")
         if meter is not None:
             meter()
         crashes.deliver(execution, parameters.receipt_form, receipt, meter)

@@ -20,6 +20,7 @@ from shard.executor.building.delivery import deliver_more
 from shard.executor.building.open_block import OpenBlock
 from shard.executor.building.outbox_room import Needs, OutboxRoom
 from shard.inbound import choose_inbound, choose_more
+from shard.inbound_budget import GasRoom
 from shard.moving.openings import OpeningThrottle
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
 from shard.time_limits import transaction_timeout_ms
@@ -189,9 +190,10 @@ class BlockBuilder:
         code_gas = CodeGas(context.code_gas_max)
         outbox = OutboxRoom(execution, self._outbox_needs)
         outbox.reserve(context.outbox_share, context.outbox_turn)
-        chosen = (
-            *chosen,
-            *deliver_more(execution, more, context.work_ms_max, code_gas, self._parameters, self._runner.crashes, self._monotonic, outbox),
+        room = GasRoom(self._parameters, extra.version)
+        crashes = self._runner.crashes
+        chosen += tuple(
+            deliver_more(execution, more, context.work_ms_max, code_gas, self._parameters, crashes, self._monotonic, outbox, room)
         )
         used_bytes = len(ShardBlock(bytes(HEADER_BYTES_MAX), tuple(chosen), edits).encode())
         block = OpenBlock(
@@ -203,7 +205,7 @@ class BlockBuilder:
             decode=self._runner.decode,
             clocks=self._clocks,
             slow_work=context.slow_work,
-            crashes=self._runner.crashes,
+            crashes=crashes,
             code_gas=code_gas,
             worked_ms=1000 * (self._cpu_time() - worked),
             outbox=outbox,

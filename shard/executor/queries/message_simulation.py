@@ -20,7 +20,7 @@ from shard.executor.executor import ShardExecutor
 from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.gas_search import search_gas_limit
 from shard.executor.queries.pending import CallEnvironment
-from shard.inbound import is_call
+from shard.inbound_budget import is_call
 from shard.simulations import Overlay, SimulatedStep
 from shard.system import receipt_of_log
 from shard.transactions.model import TRANSACTION_GAS

@@ -23,7 +23,7 @@ from primitives.parameters import Parameters
 from primitives.receipts import CALL_KINDS, CrossShardReceipt, ReceiptKind, Summary
 from shard.callbacks import PendingCallback
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT, STAKING_CONTRACT
-from shard.inbound import counted_gas
+from shard.inbound_budget import counted_gas
 from shard.prices import DELIVERY_GAS, FEE_FACTOR, PRICE_FLOOR_QUOTIENT
 from shard.transactions import Transaction
 from shard.transactions.checks import check_for_fork

@@ -8,7 +8,7 @@ from itertools import pairwise
 
 from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Parameters
-from shard.inbound import deliveries_max
+from shard.inbound_budget import deliveries_max
 from shardnet.simulator.traffic.ledger import Block
 from shardnet.simulator.traffic.plan import CROSSING_GAS_LIMIT, Plan
 from shardnet.simulator.traffic.results import Outcome, Result, Status

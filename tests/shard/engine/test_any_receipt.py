@@ -9,7 +9,7 @@ from primitives.callbacks import Outcome
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard import system
 from shard.contracts import INBOX, OUTBOX, OUTBOX_CONTRACT, SYSTEM_ADDRESS
-from shard.inbound import counted_gas
+from shard.inbound_budget import counted_gas
 from tests.shard.engine.callers import ENDLESS, RECORDING, caller, onward
 from tests.shard.engine.support import GWEI, Shard, address
 from tests.shard.engine.test_delivery import BOMB, CODES, CREATOR, PAYER, RECORDER, REVERTER

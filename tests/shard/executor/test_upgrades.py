@@ -13,6 +13,7 @@ from primitives.errors import InvalidBlock
 from primitives.forks import GENESIS_VERSION
 from primitives.genesis import GenesisAccount
 from primitives.headers import ShardHeader
+from primitives.limits import limit_parameters
 from primitives.receipts import EMPTY_CHANNEL, ReceiptKind, Summary
 from primitives.rules import NEWEST
 from primitives.upgrades import version_of
@@ -103,7 +104,7 @@ def test_every_upgrade_leaves_the_system_contracts_of_a_new_network(path):
     engine = chain.executor.engine
     for rules_version in path[1:]:
         chain.mine(version_of(rules_version, "osaka"))
-        for wanted in genesis_contracts(make_genesis(rules_version=rules_version).parameters, SHARD):
+        for wanted in genesis_contracts(make_genesis(rules_version=rules_version, **limit_parameters(rules_version)).parameters, SHARD):
             assert engine.code(chain.state_root, wanted.address) == wanted.code
             assert {slot: engine.storage(chain.state_root, wanted.address, slot) for slot in wanted.storage} == wanted.storage
         assert Summary.decode(chain.executor.latest.result.summary) == summary
