@@ -13,6 +13,7 @@ from shardnet.cluster.layout import Options
 NODES = Options().nodes
 SHARDS = Options().shards
 DEFAULT_NAMES = ("idle", "lone", "single", "cross", "callback", "saturation")
+FLOOD = "flood"
 LATENCY = "latency"
 LATENCY_BLOCK_TIMES_MS = (1000, 250)
 LATENCY_SAMPLES = 200
@@ -79,10 +80,11 @@ def make_loads(names: Collection[str], scale: float, gap_seconds: float) -> list
         Load("single", (Stream(Kind.LOCAL, _evenly(scaled(400), 50), senders=100),)),
     ]
     heavy = [
-        # Outbox takes 500 transfers per block, and slightly fewer calls.
+        # By default, Outbox takes 500 transfers per block, and slightly fewer calls.
         Load("cross", at_once(Kind.CROSS, 3000, 25), pending_max=500),
         Load("callback", at_once(Kind.CALLBACK, 400, 25), pending_max=100),
         Load("saturation", at_once(Kind.LOCAL, 20_000, 100)),
+        Load(FLOOD, at_once(Kind.CROSS, 20_000, 100)),
     ]
     latency = _latency_loads(scaled(LATENCY_SAMPLES), gap_seconds) if LATENCY in names else []
     return [*(load for load in light if load.name in names), *latency, *(load for load in heavy if load.name in names)]
