@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 from typing import Any, Protocol
 
 from node.core.effects import (
@@ -41,6 +41,8 @@ BringStorage = Callable[[int, bytes, float], Awaitable[None]]
 """A function (shard, parent block hash, timeout in seconds) that downloads the storage of contracts that moved to that shard."""
 STORAGE_TIMEOUT_SECONDS = 0.5
 """How long a block waits for the storage of a contract that has just moved to its shard. After a timeout, the block is retried later."""
+SEPARATE_READS_MAX = 8
+"""Up to this many pages of outgoing receipts are read beside the block work, so that they never wait. A default block fills as many."""
 UNDONE_BYTES_MAX = 128 * 1024 * 1024
 """Size limit of the transactions that one rollback returns to the pool: twice a default pool. The newest are dropped."""
 
@@ -219,11 +221,32 @@ class BlockWork:
         return tuple(raws)
 
     async def _read_outgoing(self, effect: ReadOutgoing) -> Event:
-        count = effect.end_nonce - effect.first_nonce
         try:
-            data = await self._request(effect.source, work.OutgoingBundle(effect.destination, effect.first_nonce, count))
+            data = await self._request(effect.source, _request_of(effect))
         except Unavailable:
             data = None
-        bundle = None if data is None else Bundle.decode(data)
-        is_whole = bundle is not None and len(bundle.receipts) == count
-        return OutgoingRead(effect.source, effect.destination, bundle if is_whole else None, effect.is_missing)
+        return _page_read(effect, data)
+
+    async def read_pages(self, source: int, effects: Sequence[ReadOutgoing], report: Callable[[Event], Awaitable[None]]) -> None:
+        """Read many pages from one shard, in batches that take turns with its block work. Pass each page's event to `report`.
+
+        Separate requests would queue in the pipe ahead of the one that seals the next block, and then compete with it for the processor.
+        """
+        for start in range(0, len(effects), work.BUNDLES_PER_READ):
+            batch = effects[start : start + work.BUNDLES_PER_READ]
+            try:
+                pages = await self._request(source, work.OutgoingBundles(tuple(map(_request_of, batch))))
+            except Unavailable:
+                pages = (None,) * len(batch)
+            for effect, data in zip(batch, pages, strict=True):
+                await report(_page_read(effect, data))
+
+
+def _request_of(effect: ReadOutgoing) -> work.OutgoingBundle:
+    return work.OutgoingBundle(effect.destination, effect.first_nonce, effect.end_nonce - effect.first_nonce)
+
+
+def _page_read(effect: ReadOutgoing, data: bytes | None) -> OutgoingRead:
+    bundle = None if data is None else Bundle.decode(data)
+    is_whole = bundle is not None and len(bundle.receipts) == effect.end_nonce - effect.first_nonce
+    return OutgoingRead(effect.source, effect.destination, bundle if is_whole else None, effect.is_missing)

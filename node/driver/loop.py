@@ -40,7 +40,7 @@ from node.core.effects import (
     Truncate,
     Withdraw,
 )
-from node.driver.block_work import BlockWork, BringStorage, Work
+from node.driver.block_work import SEPARATE_READS_MAX, BlockWork, BringStorage, Work
 from node.driver.core_requests import CoreRequests
 from node.driver.inbox import Inbox
 from node.driver.penalties import Penalties
@@ -271,6 +271,7 @@ class CoreLoop:
         performed: Sequence[Action] = effects
         if self._persona is not None:
             performed = [altered for effect in effects for altered in self._persona.alter(effect)]
+        reads: dict[int, list[ReadOutgoing]] = {}
         for effect in performed:
             late_ms = 0
             if isinstance(effect, Send):
@@ -306,8 +307,11 @@ class CoreLoop:
                         self._nursery.start_soon(self._withdraw, shard, executing[1])
                 case MarkCrosslinked():
                     self._nursery.start_soon(self._block_work.mark_crosslinked, effect)
-                case Build() | BuildBoth() | Finalize() | Truncate() | ReadOutgoing():
+                case Build() | BuildBoth() | Finalize() | Truncate():
                     self._nursery.start_soon(self._work_on, effect)
+                case ReadOutgoing():
+                    reads.setdefault(effect.source, []).append(effect)
+        self._start_reads(reads)
 
     def _publish(self, name: str, payload: bytes, late_seconds: float = 0.0) -> None:
         if trio.current_time() < self._delay_until:
@@ -356,7 +360,19 @@ class CoreLoop:
             self._telling.discard(key)
 
     async def _work_on(self, effect: Work, number: int | None = None) -> None:
-        event = await self._block_work.event_of(effect, number)
+        await self._report(await self._block_work.event_of(effect, number))
+
+    def _start_reads(self, reads: Mapping[int, Sequence[ReadOutgoing]]) -> None:
+        """Start to read pages of outgoing receipts, given by source shard."""
+        assert self._nursery is not None
+        for source, effects in reads.items():
+            if len(effects) > SEPARATE_READS_MAX:
+                self._nursery.start_soon(self._block_work.read_pages, source, effects, self._report)
+                continue
+            for effect in effects:
+                self._nursery.start_soon(self._work_on, effect)
+
+    async def _report(self, event: Event) -> None:
         if isinstance(event, OutgoingRead) and event.bundle is not None and self._gate is not None:
             for page in self._gate.own(event.bundle) or (None,):
                 await self._inbox.tell(OutgoingRead(event.source, event.destination, page, event.is_missing))

@@ -93,6 +93,9 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
         bundle = executor.outgoing(destination, first_nonce, count)
         return None if bundle is None else bundle.encode()
 
+    def outgoing_bundles(pages: tuple[work.OutgoingBundle, ...]) -> tuple[bytes | None, ...]:
+        return tuple([outgoing_bundle(page.destination, page.first_nonce, page.count) for page in pages])
+
     def state_parts(wanted: tuple[tuple[int, bytes], ...], bytes_max: int) -> bytes:
         return join(read_parts(executor.nodes_for_peer(wanted), wanted, bytes_max, gate.pause))
 
@@ -122,6 +125,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     on(work.Blocks)(executor.blocks)
     on(work.UserTransactions)(executor.user_transactions)
     on(work.OutgoingBundle)(outgoing_bundle)
+    on(work.OutgoingBundles)(outgoing_bundles)
     on(work.Ancestry)(executor.ancestry)
     on(work.StateParts)(state_parts)
     on(calls.RebuildState)(executor.rebuild_for_peers)

@@ -22,6 +22,8 @@ from shard.transactions.handover import CheckedTransaction
 Receipts = dict[int, tuple[bytes, ...]]
 """SSZ-encoded inbound cross-shard receipts, by source chain."""
 
+BUNDLES_PER_READ = 16
+
 
 class Fill(BlockWork[FillProgress], frozen=True):
     """Request to add transactions to the block being built, without sealing it. May fail with InvalidBlock (WRONG_PARENT)."""
@@ -171,6 +173,12 @@ class OutgoingBundle(OwnRead[bytes | None], frozen=True):
     destination: int
     first_nonce: int
     count: int
+
+
+class OutgoingBundles(BlockWork[tuple[bytes | None, ...]], frozen=True):
+    """Request for up to `BUNDLES_PER_READ` pages, each as `OutgoingBundle` returns it. As block work, it never runs beside a seal."""
+
+    pages: tuple[OutgoingBundle, ...]
 
 
 class Ancestry(OwnRead[tuple[tuple[bytes, ...], bytes]], frozen=True):

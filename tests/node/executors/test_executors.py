@@ -65,6 +65,7 @@ def read_requests(root, logged, outgoing):
         work.Blocks(1, 9),
         work.UserTransactions(root),
         work.OutgoingBundle(1, 0, 9),
+        work.OutgoingBundles((work.OutgoingBundle(1, 0, 9), work.OutgoingBundle(1, 99, 1))),
         reads.Header("latest"),
         reads.Block(root),
         reads.Block(77),

@@ -136,6 +136,7 @@ BOUNDS = {
     work.Blocks: ({}, BLOCKS_PAGE_BYTES_MAX + BLOCKS_PAGE_MAX * PREFIX),
     work.UserTransactions: ({}, signed(TRANSACTIONS_PER_BLOCK_MAX, BLOCK_BYTES_MAX)),
     work.OutgoingBundle: ({}, ssz(Bundle)),
+    work.OutgoingBundles: ({"pages": work.BUNDLES_PER_READ * 32}, work.BUNDLES_PER_READ * (PREFIX + ssz(Bundle))),
     work.KeepOutgoing: ({"page": ssz(Bundle)}, 0),
     work.Ancestry: ({}, HEADERS + ssz(Summary)),
     work.StateParts: ({"wanted": PARTS}, NODES),
