@@ -31,6 +31,11 @@ class BlockLimits(NamedTuple):
         """Return the limits with which a block may send `count` messages. A count below the default lowers no other limit."""
         return cls(count, _OUTBOX_BYTES_PER_MESSAGE * max(count, MESSAGES_PER_BLOCK), max(_BACKLOG_BLOCKS * count, _BACKLOG_MIN))
 
+    @property
+    def width(self) -> int:
+        """How many times the default number of messages a block may send, rounded up."""
+        return -(-self.receipts_per_block_max // MESSAGES_PER_BLOCK)
+
     def at_least(self, other: BlockLimits) -> BlockLimits:
         return BlockLimits(*map(max, self, other))
 

@@ -124,3 +124,9 @@ def required_count(receipts: Sequence[CrossShardReceipt], parameters: Parameters
 def deliveries_max(parameters: Parameters, version: int) -> int:
     """Return the largest number of receipts that one block can deliver."""
     return max(InboundBudget.of(parameters).credits_max, InboundBudget.with_optional(parameters, version).credits_max)
+
+
+def delivered_bytes_max(parameters: Parameters, version: int) -> int:
+    """Return the largest size of one block's receipts, if each counts `RECEIPT_FIXED_BYTES` plus its data."""
+    budget = InboundBudget.with_optional(parameters, version)
+    return max(parameters.inbound_bytes_max, budget.size + budget.credits_max * (RECEIPT_FIXED_BYTES - budget.fixed_bytes))

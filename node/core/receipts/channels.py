@@ -25,7 +25,7 @@ CHECKPOINTS_MAX = 512
 HELD_BYTES_MAX = 16 * 1024 * 1024
 """Size limit that one shard's channels share for verified receipts. Above it, the newest are evicted and fetched later."""
 HELD_BLOCKS_MIN = 5
-"""A channel's share is at least this many times `inbound_bytes_max`. Half of it must cover a proposal and its unfinalized parent."""
+"""A channel's share is at least this many times what a block can deliver. Half must cover a proposal and its unfinalized parent."""
 
 
 @dataclass(slots=True)
@@ -49,6 +49,8 @@ class InboundChannel:
     """Names of the limits that made the channel drop something. `Inbound` reads and clears this set."""
     bytes_max: int = HELD_BYTES_MAX
     """Size limit of `held`."""
+    pending_factor: int = 1
+    """Multiplies the limits of the unverified pages, in a network whose blocks may send more than the default."""
     held: HeldReceipts = field(default_factory=HeldReceipts)
     _checkpoints: dict[int, bytes] = field(default_factory=dict)
     _pending: list[Bundle] = field(default_factory=list)
@@ -121,8 +123,9 @@ class InboundChannel:
             return
         bisect.insort(self._pending, bundle, key=lambda other: other.end_nonce)
         size = sum([counted_bytes(other.receipts) for other in self._pending])
-        while size > PENDING_BYTES_MAX or len(self._pending) > PENDING_BUNDLES_MAX:
-            self.limits_hit.add("pending_bundle_bytes_max" if size > PENDING_BYTES_MAX else "pending_bundles_max")
+        bytes_max = self.pending_factor * PENDING_BYTES_MAX
+        while size > bytes_max or len(self._pending) > self.pending_factor * PENDING_BUNDLES_MAX:
+            self.limits_hit.add("pending_bundle_bytes_max" if size > bytes_max else "pending_bundles_max")
             size -= counted_bytes(self._pending.pop().receipts)
 
     def limit_to(self, bytes_max: int) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import dataclass
 
 from node.core.context import Context
@@ -16,9 +16,10 @@ from node.core.sync.fetch import PendingRequest
 from p2p.messages import BundleByNonce
 from primitives.blocks import ShardReference
 from primitives.errors import Fault, InvalidReceipts, ReceiptsReason
+from primitives.forks import GENESIS_VERSION
 from primitives.receipts import Bundle, ChannelTotals, CrossShardReceipt, Summary
 from shard.inbound import is_covered, one_block_of
-from shard.inbound_budget import deliveries_max
+from shard.inbound_budget import delivered_bytes_max, deliveries_max
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,8 +38,17 @@ class Inbound:
     """Tracks the cross-shard receipts that other chains send to one chain, and fetches the missing ones."""
 
     def __init__(
-        self, context: Context, shard: int, hosted: Container[int], summary: Summary, release: Release, from_beacon: Outgoing | None = None
+        self,
+        context: Context,
+        shard: int,
+        hosted: Container[int],
+        summary: Summary,
+        release: Release,
+        from_beacon: Outgoing | None = None,
+        version: Callable[[], int] = lambda: GENESIS_VERSION,
     ) -> None:
+        self._version = version
+        """Returns the version of new blocks, whose limits decide how much this node keeps in memory."""
         self._release = release
         self._context = context
         self._from_beacon = from_beacon
@@ -72,7 +82,11 @@ class Inbound:
 
     def _share_memory(self) -> None:
         bytes_max = self._channel_bytes_max()
+        parameters = self._context.parameters
+        # Each source divides its messages among the other shards.
+        pending_factor = -(-parameters.limits(self._version()).width // max(1, parameters.shard_count - 1))
         for channel in self.channels.values():
+            channel.pending_factor = pending_factor
             channel.limit_to(bytes_max)
             channel.update_wait(self._context.now.monotonic_ms)
             self._report(channel)
@@ -80,7 +94,7 @@ class Inbound:
     def _channel_bytes_max(self) -> int:
         """Return each channel's size limit. The channels that have a backlog get equal shares."""
         backlogs = sum([channel.target.count > channel.base.count for channel in self.channels.values()])
-        return max(HELD_BYTES_MAX // max(1, backlogs), HELD_BLOCKS_MIN * self._context.parameters.inbound_bytes_max)
+        return max(HELD_BYTES_MAX // max(1, backlogs), HELD_BLOCKS_MIN * delivered_bytes_max(self._context.parameters, self._version()))
 
     def fetch(self) -> bool:
         """Request missing receipts, from a local source if possible and otherwise from peers. Return whether any were verified at once."""

@@ -72,7 +72,7 @@ class Progress:
         for shard in node.core.shards.values():
             for channel in shard.inbound.channels.values():
                 found += [
-                    ("pages kept for later", len(channel._pending), channels.PENDING_BUNDLES_MAX),
+                    ("pages kept for later", len(channel._pending), channel.pending_factor * channels.PENDING_BUNDLES_MAX),
                     ("bytes of receipts", channel.held.size_bytes, channel.bytes_max),
                     ("ends of channels", len(channel._checkpoints), channels.CHECKPOINTS_MAX),
                 ]

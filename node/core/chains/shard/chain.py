@@ -88,7 +88,7 @@ class ShardChain(Chain[ShardOutcome]):
         self._supply.check_block(head.result, outcome.summary)
         certificate = HeadRecord.decode(stored).certificate if stored else None
         context.timings.reset_shard(shard, outcome.summary, header.number)
-        self.inbound = Inbound(context, shard, self._hosted, outcome.summary, policy.release, beacon_chain.outgoing)
+        self.inbound = Inbound(context, shard, self._hosted, outcome.summary, policy.release, beacon_chain.outgoing, self._version)
         super().__init__(
             context,
             shard,
@@ -173,6 +173,9 @@ class ShardChain(Chain[ShardOutcome]):
     def commit(self, path: list[BlockEntry[ShardOutcome]], certificate: Certificate) -> None:
         self._commit = (path, certificate)
         self.context.emit(Finalize(self.number, path[-1].info.root))
+
+    def _version(self) -> int:
+        return self.beacon.upgrades.active
 
     def finalized(self, root: bytes, blocks: tuple[FinalizedBlock, ...] | None) -> None:
         """Handle the result of writing final blocks to disk. If the executor crashed, `blocks` is None and the write is retried."""
@@ -356,7 +359,9 @@ class ShardChain(Chain[ShardOutcome]):
         outcome = self.outcome_of(event.result, header)
         self.forks.on_rolled_back(BlockEntry(stored_block_info(header, self._first_height), b"", Status.VALID, outcome))
         context.timings.reset_shard(self.number, outcome.summary, header.number)
-        self.inbound = Inbound(context, self.number, self._hosted, outcome.summary, self.policy.release, self.beacon.outgoing)
+        self.inbound = Inbound(
+            context, self.number, self._hosted, outcome.summary, self.policy.release, self.beacon.outgoing, self._version
+        )
         self.inbound.follow(self.newest_reference().inbound)
         self.pool.on_block({Address(sender): account for sender, account in event.accounts.items()}, context.now.monotonic_ms)
         context.emit(Admit(self.number, None, event.transactions))
