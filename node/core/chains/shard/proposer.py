@@ -85,7 +85,14 @@ class ShardProposer:
         """Finish the prepared block, or a new one if that is missing or outdated."""
         fresh = self._build_context(parent, view, leader, wall_ms)
         pending = self._builder.pending_for(parent.info.root, self._chain.instance.epoch, view)
-        if pending is None or self._policy.is_outdated(pending.context, fresh, parent.info.height) or pending.lacks_receipts(fresh):
+        has_time = self._builder.has_time_for(fresh)
+        if pending is None and not has_time:
+            fresh = self._build_context(parent, view, leader, wall_ms, has_optional=False)
+        if (
+            pending is None
+            or self._policy.is_outdated(pending.context, fresh, parent.info.height)
+            or (has_time and pending.lacks_receipts(fresh))
+        ):
             self._start_block(parent, fresh)
             return self._builder.seal(is_prepared=False)
         return self._builder.seal(is_prepared=True)
@@ -97,9 +104,11 @@ class ShardProposer:
         if lead_ms is not None and pending is not None and (parent := self._executed(pending.parent)) is not None:
             self._seal(parent, pending.context.view, pending.context.proposer, self._context.now.wall_ms + lead_ms).is_early = True
 
-    def _build_context(self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int) -> BuildContext:
+    def _build_context(
+        self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int, *, has_optional: bool = True
+    ) -> BuildContext:
         reference = self._chain.newest_reference()
-        available = self._deliveries(parent, view, reference)
+        available = self._deliveries(parent, view, reference, has_optional=has_optional)
         block = NextBlock(
             parent_height=parent.info.height,
             parent_timestamp=parent.executed.result.timestamp,
@@ -120,7 +129,7 @@ class ShardProposer:
         )
 
     def _deliveries(
-        self, parent: BlockEntry[ShardOutcome], view: int, reference: ShardReference
+        self, parent: BlockEntry[ShardOutcome], view: int, reference: ShardReference, *, has_optional: bool
     ) -> dict[int, tuple[CrossShardReceipt, ...]]:
         """Return the receipts for a new block, by source. If links limit its size, waiting transactions get half of that."""
         chain = self._chain
@@ -131,6 +140,8 @@ class ShardProposer:
         if bytes_max is not None and chain.pool.has_executable(small(parent.executed.result.next_base_fee)):
             bytes_max //= 2
         excused = () if bytes_max is None else excused_sources(parent, epoch, view)
+        if not has_optional and bytes_max is None:
+            bytes_max = 0
         version = chain.beacon.upgrades.active
         return chain.inbound.for_building(
             parent.info.height + 1, summary, reference, version, omitted, bytes_max=bytes_max, excused=excused
