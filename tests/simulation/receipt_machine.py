@@ -1,6 +1,7 @@
 """Random sequences of sends, congestion, crashes and reverted blocks on `receipt_world`: `make receipts STEPS=10000`."""
 
 import argparse
+import itertools
 import sys
 import time
 from collections import Counter
@@ -13,7 +14,7 @@ from hypothesis.stateful import RuleBasedStateMachine, rule, run_state_machine_a
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from tests.shard.executor.support import GWEI
 from tests.simulation.receipt_moves import TRAVELLERS, TWIN, RoamingWorld
-from tests.simulation.receipt_world import CALLERS, DESTINATIONS, PLAIN, SHARDS, USERS
+from tests.simulation.receipt_world import CALLERS, DESTINATIONS, NETWORKS, PLAIN, SHARDS, USERS
 
 STEPS_PER_PROGRAM = 50
 SHARD = st.integers(0, SHARDS - 1)
@@ -37,10 +38,11 @@ class ReceiptMachine(RuleBasedStateMachine):
 
     counts: ClassVar[Counter[str]] = Counter()
     """Over all programs: steps, and what they came across."""
+    network = "default"
 
     def __init__(self):
         super().__init__()
-        self.world = RoamingWorld()
+        self.world = RoamingWorld(self.network)
 
     def step(self):
         type(self).counts["steps"] += 1
@@ -175,15 +177,16 @@ class ReceiptMachine(RuleBasedStateMachine):
             type(self).counts["programs"] += 1
 
 
-def run_steps(steps, number, program=STEPS_PER_PROGRAM, shrink=False):
-    """Run the seed's programs for `steps` steps, and return counts of the cases covered.
+def run_steps(steps, number, program=STEPS_PER_PROGRAM, shrink=False, networks=("default",)):
+    """Run the seed's programs for `steps` steps, and return counts of the cases covered. The `networks` take turns.
 
     A program's first exception propagates, and Hypothesis prints that program.
     """
     counts: ClassVar[Counter[str]] = Counter()
     phases = (Phase.generate, Phase.shrink) if shrink else (Phase.generate,)
+    turns = itertools.cycle(networks)
     while counts["steps"] < steps:
-        machine = seed(f"{number}/{counts['programs']}")(type("Program", (ReceiptMachine,), {"counts": counts}))
+        machine = seed(f"{number}/{counts['programs']}")(type("Program", (ReceiptMachine,), {"counts": counts, "network": next(turns)}))
         wanted = settings(
             max_examples=max(1, min(20, (steps - counts["steps"]) // program)),
             stateful_step_count=program,
@@ -205,7 +208,7 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     wanted = parser.parse_args()
     started = time.monotonic()
-    counts = run_steps(wanted.steps, wanted.seed, shrink=True)
+    counts = run_steps(wanted.steps, wanted.seed, shrink=True, networks=NETWORKS)
     seconds = time.monotonic() - started
     print(f"{counts.pop('steps')} steps in {counts.pop('programs')} programs, seed {wanted.seed}, {seconds:.0f} s: all hold")
     print(", ".join(f"{count} {name.replace('_', ' ')}" for name, count in sorted(counts.items())))

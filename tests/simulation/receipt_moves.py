@@ -59,9 +59,9 @@ def _copy(executor, read, one):
 class RoamingWorld(ReceiptWorld):
     """A `ReceiptWorld` that also checks the roamers after every change."""
 
-    def __init__(self):
+    def __init__(self, network="default"):
         with mock.patch.object(system, "blocks_of_moves", return_value=(0, 0)):
-            super().__init__(tuple(roamers()))
+            super().__init__(tuple(roamers()), network=network)
 
     def crash(self, shard, kept=0):
         """See `ReceiptWorld`."""

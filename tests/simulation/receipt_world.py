@@ -10,11 +10,13 @@ from consensus.beacon.supply import imbalance
 from primitives.blocks import ShardBlock
 from primitives.callbacks import Outcome
 from primitives.errors import BlockReason, InvalidBlock
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, EMPTY_CHANNEL, ChannelTotals, ReceiptKind, Summary
 from primitives.rules import DEFAULT, DRAFT
+from primitives.upgrades import version_of
 from shard import callbacks
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.results import BuildContext
@@ -48,18 +50,27 @@ PARAMETERS = Parameters(
     receipt_gas_max=600_000,
 )
 COINBASE = b"\xc0" * 20
+NETWORKS = {
+    "default": (PARAMETERS, GENESIS_VERSION),
+    # The small inbound share makes the gas that calls use decide what a block delivers.
+    "rules 4": (PARAMETERS.model_copy(update={"rules_version": 4, "inbound_gas_share_percent": 4}), GENESIS_VERSION),
+    "upgrade to rules 4": (PARAMETERS.model_copy(update={"inbound_gas_share_percent": 4}), version_of(4, "osaka")),
+}
+"""The parameters of each kind of network, and the version of its beacon blocks from `UPGRADE_HEIGHT` on."""
+UPGRADE_HEIGHT = 6
 
 
 class ReceiptWorld(Network):
     """Shards and a beacon chain, with a record of all sent and delivered receipts. The invariants are checked after every block."""
 
-    def __init__(self, more=(), engine="reference"):
+    def __init__(self, more=(), engine="reference", network="default"):
         """`more` lists additional genesis accounts."""
+        parameters, self._upgrade = NETWORKS[network]
         accounts = [GenesisAccount(address=address(i), balance=RICH) for i in range(USERS)]
         accounts += [GenesisAccount(address=a, nonce=1, code=code) for a, code in CODES.items()]
         accounts += more
         self.genesis = Genesis(
-            parameters=PARAMETERS,
+            parameters=parameters,
             timestamp=GENESIS_TIME,
             seed=b"\7" * 32,
             accounts=accounts,
@@ -67,7 +78,7 @@ class ReceiptWorld(Network):
                 GenesisValidator(public_key=key_of(i), proof_of_possession=b"\0" * 96, stake=STAKE, fee_address=COINBASE) for i in range(4)
             ),
         )
-        self.parameters, self.scheme, self.form = PARAMETERS, HashScheme(), PARAMETERS.receipt_form
+        self.parameters, self.scheme, self.form = parameters, HashScheme(), parameters.receipt_form
         self.disks = [ReferenceDisk(self.genesis, s, engine) for s in range(SHARDS)]
         self.executors = [disk.open() for disk in self.disks]
         heads = [executor.head() for executor in self.executors]
@@ -103,7 +114,7 @@ class ReceiptWorld(Network):
         taken = Summary.decode(executor.latest.result.summary).incoming
         available = {source: self._available(source, shard, taken, reference) for source in range(SHARDS) if source != shard}
         number = executor.latest.result.number + 1
-        context = BuildContext.of(reference, COINBASE, 0, number, 0, GENESIS_TIME, available)
+        context = BuildContext.of(reference, COINBASE, 0, number, 0, GENESIS_TIME, available, self._version_at(index))
         built = executor.build(executor.latest.result.hash, context, transactions, ROOM_MS)
         assert not built.rejected, built.rejected
         if crash is not None:
@@ -112,8 +123,12 @@ class ReceiptWorld(Network):
             assert executor.execute(built.block, reference, COINBASE, available).hash == built.result.hash
         (made,) = executor.finalize(built.result.hash)
         self.referenced[shard].append(index)
+        self.seen[f"blocks of rules {self.parameters.rules_version_of(context.version)}"] += 1
         self._note(shard, ShardBlock.decode(built.block), made)
         self.check(shard)
+
+    def _version_at(self, height):
+        return self._upgrade if height >= UPGRADE_HEIGHT else GENESIS_VERSION
 
     def crash(self, shard, kept=0):
         """Crash and restart the shard's executor. Finalized blocks must survive."""
@@ -131,7 +146,7 @@ class ReceiptWorld(Network):
         link = build_crosslink(self.state, result.header, Summary.decode(result.summary), self.finalization(header, shard))
         if link is None:
             return
-        self.extend(link)
+        self.accept(self.next_block([link], version=self._version_at(self.state.height + 1)))
         executor.set_finalized(header.number)
         assert executor.total_wei(self.state.shards[shard].hash) == self.state.shards[shard].supply, "accounts and the recorded supply"
         for source in range(SHARDS):

@@ -26,6 +26,13 @@ def test_random_programs_lose_no_receipt_and_no_wei() -> None:
 
 
 @pytest.mark.release
+@pytest.mark.parametrize("network", ["rules 4", "upgrade to rules 4"])
+def test_random_programs_lose_nothing_under_rules_4(network: str) -> None:
+    counts = run_steps(200, 1, networks=[network])
+    assert all(counts[kind] for kind in ("blocks of rules 4", "credit", "call", "result")), counts
+
+
+@pytest.mark.release
 @pytest.mark.parametrize("name", BROKEN)
 def test_receipt_state_machine_detects_each_injected_fault(name: str) -> None:
     assert caught(name) is not None

@@ -10,6 +10,7 @@ from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ChannelTerm
 from primitives.errors import BlockReason, Fault, InvalidBlock
 from primitives.hashing import keccak256
 from primitives.receipts import EMPTY_CHANNEL, ChannelTotals
+from primitives.upgrades import version_of
 from primitives.votes import Instance, VoteKind
 from tests.consensus.beacon.network import SUPPLY, Network, make_header
 
@@ -231,6 +232,14 @@ def test_channel_closes_above_its_backlog_limit_and_reopens_below_half_the_limit
     assert network.extend(network.crosslink(1)).shards[0].closed == (0, 1, 0, 1)
     network.shards[1].take(network.shards[0], 4)
     assert network.extend(network.crosslink(1)).shards[0].closed == (0, 0, 0, 1)
+
+
+def test_channel_follows_the_backlog_limit_of_the_blocks_version(network):
+    for _ in range(3):
+        network.shards[0].send(1, 1)
+    assert network.extend(network.crosslink(0)).shards[0].closed == (0, 1, 0, 1)
+    assert network.accept(network.next_block(version=version_of(3, "osaka"))).shards[0].closed == (0, 1, 0, 1)
+    assert network.accept(network.next_block(version=version_of(4, "osaka"))).shards[0].closed == (0, 0, 0, 1)
 
 
 def test_beacon_reference_contains_the_base_fee_status_and_inbound_totals_of_each_channel(network):

@@ -19,6 +19,7 @@ from primitives.rules import NEWEST
 from primitives.upgrades import version_of
 from shard.contracts import DEPLOYER_ADDRESS, DEPLOYER_CODE, INBOX, INBOX_CONTRACT, OUTBOX, OUTBOX_CONTRACT
 from shard.deliveries import NONCE_BASE
+from shard.engine.reference.migrations import migrate
 from shard.executor.queries.block_simulation import BlockSimulator
 from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.reads import ShardReader
@@ -27,6 +28,7 @@ from shard.executor.store.schema import STORE_VERSION, UPGRADED_STORE_VERSION
 from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.system import genesis_contracts
 from shard.views import CallRequest, NextBlock, TraceConfig, big
+from tests.shard.engine.support import Shard
 from tests.shard.engine.tracing.support import message, no_meter
 from tests.shard.executor.support import COINBASE, ROOM_MS, address, context, make_executor, make_genesis, reference, transfer
 
@@ -109,6 +111,16 @@ def test_every_upgrade_leaves_the_system_contracts_of_a_new_network(path):
             assert {slot: engine.storage(chain.state_root, wanted.address, slot) for slot in wanted.storage} == wanted.storage
         assert Summary.decode(chain.executor.latest.result.summary) == summary
     assert (summary.outgoing[0].count, summary.incoming[0].count) == (2, 1), "the transfer and the call's refund have left"
+
+
+def test_upgrade_to_rules_4_keeps_a_developers_edits_of_the_system_contracts():
+    limits = OUTBOX_CONTRACT.slots["limits"]
+    chain = Chain(3)
+    state = chain.executor.engine.begin(chain.state_root, replace(Shard().context(), version=version_of(4, "osaka")))._state
+    state.accounts.set_code(INBOX, COUNTER_CODE)
+    state.accounts.set_storage(OUTBOX, limits, 7)
+    migrate(state, chain.genesis.parameters, SHARD)
+    assert (state.accounts.get_code(INBOX), state.accounts.get_storage(OUTBOX, limits)) == (COUNTER_CODE, 7)
 
 
 def test_delivery_gets_the_message_context_and_the_nonce_of_its_own_block():

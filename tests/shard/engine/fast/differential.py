@@ -44,6 +44,8 @@ RULES = (
     *((fork, {"rules_version": 3, **genesis_times(fork)}) for fork in _AFTER_OSAKA),
     (OSAKA, {"rules_version": 3, "osaka_time": 1002}),
     *((fork, {"rules_version": 3, **genesis_times(fork), fork.time_field: 1001}) for fork in _AFTER_OSAKA),
+    *((fork, {"rules_version": 4, **genesis_times(fork)}) for fork in FORKS[OSAKA.number :]),
+    *((fork, {"rules_version": version, "upgrade": 40 + fork.number}) for fork in FORKS[OSAKA.number :] for version in (2, 3)),
 )
 """The networks to choose from, each with the fork that its contracts are written for. Several change their fork in an early block."""
 RECEIPT_GASES = (40_000, 100_000, 300_000, 600_000)
@@ -88,6 +90,7 @@ class Pair:
             receipt = self.receipt()
             ours, theirs = (block.deliver(receipt) for block in blocks)
             assert ours == theirs, (receipt, ours, theirs)
+            assert blocks[0].inbound_gas == blocks[1].inbound_gas, receipt
         for _ in range(self.chance.randrange(1, 6)):
             self.transact(blocks)
         for _ in range(self.chance.randrange(12)):

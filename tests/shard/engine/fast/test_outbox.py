@@ -7,14 +7,15 @@ import pytest
 
 from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ChannelTerms
 from primitives.errors import InvalidTransaction
-from primitives.forks import AMSTERDAM, GENESIS_VERSION
+from primitives.forks import AMSTERDAM, GENESIS_VERSION, OSAKA
 from primitives.hashing import keccak256
 from primitives.receipts import CrossShardReceipt, ReceiptKind
-from primitives.rules import VERSIONS
+from primitives.rules import BLOCK_RULES, VERSIONS
 from shard.contracts import OUTBOX, OUTBOX_CODES, OUTBOX_CONTRACT
 from shard.engine.fast import FastEngine, block
 from shard.engine.fast.outbox import DELIVERY_TYPES, plan_transfer
 from shard.engine.reference import ReferenceEngine
+from shard.prices import sending_rebate
 from tests.shard.engine.support import COINBASE, GWEI, Shard, address
 
 SLOTS = OUTBOX_CONTRACT.slots
@@ -72,12 +73,13 @@ def test_native_outbox_transfer_recognizes_the_outbox_code_of_every_version():
 @pytest.mark.parametrize("is_amsterdam", [False, True])
 def test_native_outbox_transfer_succeeds_with_exact_gas_and_fails_with_one_less(version, is_amsterdam, monkeypatch):
     probe, twins = (Twins(monkeypatch, is_amsterdam, rules_version=version) for _ in range(2))
+    rebate = sending_rebate(BLOCK_RULES[version], (AMSTERDAM if is_amsterdam else OSAKA).prices)
     # Three slots are new at first, then none, then two.
     for shards in ((0, 0, 2), (2,)):
         probe.begin()
         twins.begin()
         for shard in shards:
-            gas, before = probe.send(transfer(shard)).gas_used, twins.shortcuts
+            gas, before = probe.send(transfer(shard)).gas_used + rebate, twins.shortcuts
             assert twins.send(transfer(shard), gas=gas - 1).status == 0
             assert twins.send(transfer(shard), gas=gas).status == 1
             assert twins.shortcuts == before + 1
