@@ -75,6 +75,7 @@ def test_block_over_the_inbound_gas_is_invalid(monkeypatch, is_checked):
 def test_optional_receipts_fill_half_of_the_blocks_bytes():
     sent = calls(60, data=bytes(840))
     assert delivered(sent, block_bytes_max=100_000, inbound_bytes_max=5000) == (1, 50)
+    assert delivered(calls(60, data=bytes(841)), block_bytes_max=100_000, inbound_bytes_max=5000) == (1, 49)
     assert delivered(sent, 3, block_bytes_max=100_000, inbound_bytes_max=5000) == (1, 4)
 
 
@@ -117,3 +118,17 @@ def test_amsterdam_counts_the_state_gas_of_each_new_account_once():
 
 def test_amsterdam_counts_an_account_that_a_refund_creates():
     assert delivered(to_new_accounts(calls(60), "refund_to"), 4, "amsterdam", **SMALL) == (1, 6)
+
+
+def test_amsterdam_counts_no_account_that_stays_absent():
+    assert delivered(to_new_accounts(receipts(210, amount=0)), 4, "amsterdam", **SMALL) == (100, 200)
+
+
+def test_first_optional_receipt_after_too_many_new_accounts_is_invalid(monkeypatch):
+    chain = Chain(4, "amsterdam", **SMALL)
+    chain.inbound[1] = to_new_accounts(receipts(101))
+    with monkeypatch.context() as patch:
+        patch.setattr(GasRoom, "fits", lambda *_: True)
+        _, arguments = chain.build()
+    with pytest.raises(InvalidBlock, match="receipt 100 from chain 1 exceeds the inbound gas"):
+        chain.validator.execute(*arguments)
