@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from primitives.blocks import INBOUND_PER_BLOCK_MAX
 from primitives.parameters import Parameters
 from primitives.receipts import CALL_KINDS, RECEIPT_FIXED_BYTES, CrossShardReceipt, ReceiptKind
 from shard.prices import DELIVERY_GAS, MOVE_GAS
+
+if TYPE_CHECKING:
+    from shard.engine.interface import BlockExecution
 
 ENCODED_FIXED_BYTES = 160
 """The bytes that a receipt takes in a block besides its data, rounded up."""
@@ -104,15 +108,20 @@ class InboundBudget:
 class GasRoom:
     """Decides during execution whether a block has the gas for its next optional receipt. Only rules that count actual usage need it."""
 
-    def __init__(self, parameters: Parameters, version: int) -> None:
+    def __init__(self, parameters: Parameters, version: int, execution: BlockExecution) -> None:
+        """Start with a block that has delivered exactly its required receipts."""
         rules = parameters.block_rules(version)
+        self._execution = execution
         self._is_checked = rules.counts_actual_usage
         self._whole = InboundBudget.of(parameters)
         self._whole.credit_gas = rules.credit_gas
+        self._exempt_gas = execution.new_account_gas
+        """The required receipts' new accounts do not count. Otherwise one source could use up the gas before the others had a turn."""
 
-    def fits(self, receipt: CrossShardReceipt, inbound_gas: int) -> bool:
-        """Return whether a receipt may use all its gas, after deliveries that have counted `inbound_gas`."""
-        return not self._is_checked or inbound_gas + self._whole.gas_of(receipt) <= self._whole.gas
+    def fits(self, receipt: CrossShardReceipt) -> bool:
+        """Return whether the next receipt may use all its gas."""
+        counted = self._execution.gas_used + self._execution.new_account_gas - self._exempt_gas
+        return not self._is_checked or counted + self._whole.gas_of(receipt) <= self._whole.gas
 
 
 def required_count(receipts: Sequence[CrossShardReceipt], parameters: Parameters) -> int:

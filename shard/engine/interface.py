@@ -239,8 +239,8 @@ class BlockExecution(Protocol):
         """Gas used by the block so far. Under Amsterdam it is the larger of the execution gas and the state gas."""
 
     @property
-    def inbound_gas(self) -> int:
-        """Gas that the deliveries so far count against the inbound share: what they used, and the state gas of their new accounts."""
+    def new_account_gas(self) -> int:
+        """The state gas of the accounts that deliveries have created, if the rules count it. Nobody pays it, and `gas_used` omits it."""
 
     def gas_used_at_most(self, gas_limit: int) -> int:
         """Return the highest `gas_used` that the block can have after one more transaction with this gas limit."""

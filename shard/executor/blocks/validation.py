@@ -97,15 +97,21 @@ def execute_body(
 ) -> None:
     """Deliver the inbound receipts, then apply the (transaction, sender) pairs. Raise `InvalidBlock` at the first invalid transaction."""
     gas_max = parameters.gas_limit_max
-    room = GasRoom(parameters, version)
     required = required_count(inbound, parameters) if parameters.block_rules(version).counts_actual_usage else len(inbound)
+
     # The meter is also called before each item, because credits and plain transfers have no step that calls it.
-    for index, receipt in enumerate(inbound):
-        if index >= required and not room.fits(receipt, execution.inbound_gas):
-            raise InvalidBlock(BlockReason.BAD_INBOUND, f"receipt {receipt.nonce} from chain {receipt.source} exceeds the inbound gas")
+    def deliver(receipt: CrossShardReceipt) -> None:
         if meter is not None:
             meter()
         crashes.deliver(execution, parameters.receipt_form, receipt, meter)
+
+    for receipt in inbound[:required]:
+        deliver(receipt)
+    room = GasRoom(parameters, version, execution)
+    for receipt in inbound[required:]:
+        if not room.fits(receipt):
+            raise InvalidBlock(BlockReason.BAD_INBOUND, f"receipt {receipt.nonce} from chain {receipt.source} exceeds the inbound gas")
+        deliver(receipt)
     for index, (transaction, sender) in enumerate(transactions):
         if execution.gas_used_at_most(transaction.gas_limit) > gas_max:
             raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"transaction {index}: its gas limit exceeds the gas left in the block")

@@ -105,30 +105,41 @@ def test_most_deliveries_at_the_default_gas_limit(rules, count):
     assert (InboundBudget.of(parameters).credits_max, deliveries_max(parameters, 1)) == (1365, count)
 
 
-def test_amsterdam_delivers_no_more_new_accounts_than_rules_3():
+def test_amsterdam_counts_the_state_gas_of_optional_credits_to_new_accounts():
     sent = to_new_accounts(receipts(210))
-    assert delivered(sent, 4, "amsterdam", **SMALL) == delivered(sent, 3, "amsterdam", **SMALL) == (100, 100)
+    assert delivered(sent, 4, "amsterdam", **SMALL) == (100, 106)
     assert delivered(sent, 4, "osaka", **SMALL) == (100, 200)
 
 
-def test_amsterdam_counts_the_state_gas_of_each_new_account_once():
-    sent = (*to_new_accounts(receipts(2)), *receipts(200, first=2))
-    assert delivered(sent, 4, "amsterdam", **SMALL) == (100, (2_100_000 - 3 * 183_600) // 10_500)
+def test_amsterdam_counts_each_new_account_once():
+    sent = (*receipts(100), *(replace(each, to=(1000 + each.nonce % 2).to_bytes(20)) for each in receipts(100, first=100)))
+    assert delivered(sent, 4, "amsterdam", **SMALL) == (100, (2_100_000 - 2 * 183_600) // 10_500)
 
 
 def test_amsterdam_counts_an_account_that_a_refund_creates():
-    assert delivered(to_new_accounts(calls(60), "refund_to"), 4, "amsterdam", **SMALL) == (1, 6)
+    assert delivered(to_new_accounts(calls(60), "refund_to"), 4, "amsterdam", **SMALL) == (1, 7)
+
+
+def test_required_credits_to_new_accounts_do_not_hold_up_another_sources_calls():
+    chain = Chain(4, "amsterdam", **SMALL)
+    chain.inbound = {1: calls(20), 2: to_new_accounts(receipts(20, source=2))}
+    assert len(chain.mine()) == 40
 
 
 def test_amsterdam_counts_no_account_that_stays_absent():
     assert delivered(to_new_accounts(receipts(210, amount=0)), 4, "amsterdam", **SMALL) == (100, 200)
 
 
-def test_first_optional_receipt_after_too_many_new_accounts_is_invalid(monkeypatch):
-    chain = Chain(4, "amsterdam", **SMALL)
-    chain.inbound[1] = to_new_accounts(receipts(101))
+@pytest.mark.parametrize(
+    ("sent", "parameters", "nonce"),
+    [(to_new_accounts(receipts(107)), SMALL, 106), (calls(2, BURNER), {"gas_limit": 3_000_000}, 1)],
+    ids=["too many new accounts", "the first optional receipt"],
+)
+def test_validator_checks_every_optional_receipt(monkeypatch, sent, parameters, nonce):
+    chain = Chain(4, "amsterdam", **parameters)
+    chain.inbound[1] = sent
     with monkeypatch.context() as patch:
         patch.setattr(GasRoom, "fits", lambda *_: True)
         _, arguments = chain.build()
-    with pytest.raises(InvalidBlock, match="receipt 100 from chain 1 exceeds the inbound gas"):
+    with pytest.raises(InvalidBlock, match=f"receipt {nonce} from chain 1 exceeds the inbound gas"):
         chain.validator.execute(*arguments)

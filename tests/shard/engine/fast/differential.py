@@ -90,7 +90,7 @@ class Pair:
             receipt = self.receipt()
             ours, theirs = (block.deliver(receipt) for block in blocks)
             assert ours == theirs, (receipt, ours, theirs)
-            assert blocks[0].inbound_gas == blocks[1].inbound_gas, receipt
+            assert blocks[0].new_account_gas == blocks[1].new_account_gas, receipt
         for _ in range(self.chance.randrange(1, 6)):
             self.transact(blocks)
         for _ in range(self.chance.randrange(12)):
