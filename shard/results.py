@@ -190,6 +190,8 @@ class BuiltBlock(msgspec.Struct, frozen=True):
     """Number of cached Outbox needs that this block has evicted."""
     refusal_timeouts: int = 0
     """Number of timeouts that the runs refused by Outbox have counted as."""
+    delivered: int = 0
+    """Number of cross-shard receipts in the block."""
 
 
 class EditStatus(StrEnum):

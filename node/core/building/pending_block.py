@@ -65,6 +65,10 @@ class PendingBlock:
         more = sum(map(len, fresh.available.values())) > sum(map(len, self.context.available.values()))
         return more and self._worked_ms <= RESTART_WORKED_MS_MAX
 
+    def has_all_of(self, other: BuildContext) -> bool:
+        """Return whether this block was offered at least the receipts of `other`, from each source."""
+        return all(len(receipts) <= len(self.context.available.get(source, ())) for source, receipts in other.available.items())
+
     def filled(self, filled: FillProgress) -> None:
         """Record the executor's progress in filling the block with transactions."""
         self._waiting = filled.waiting

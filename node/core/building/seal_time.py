@@ -7,6 +7,8 @@ from primitives.parameters import Parameters
 
 FIRST_MS_PER_TRANSACTION = 0.3
 """The estimate until this node has sealed a large block. It suits a busy machine, because a late block costs more than an early one."""
+MS_PER_TRANSACTION_MIN = 0.001
+"""A divisor for a clock that has measured no time at all."""
 
 
 class SealTime:
@@ -21,6 +23,10 @@ class SealTime:
         if transactions < BUSY_TRANSACTIONS:
             return 0
         return min(self._lead_ms_max, round(transactions * self._ms_per_transaction))
+
+    def count_within(self, time_ms: int) -> int:
+        """Return how many transactions can be sealed in this time."""
+        return max(BUSY_TRANSACTIONS, int(time_ms / max(self._ms_per_transaction, MS_PER_TRANSACTION_MIN)))
 
     def record(self, transactions: int, took_ms: int) -> None:
         """Note how long a block took to seal. A slow transaction's seconds count only as far as a lead could cover them."""

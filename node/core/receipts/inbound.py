@@ -204,11 +204,12 @@ class Inbound:
         omitted: Container[int] = (),
         *,
         bytes_max: int | None = None,
+        count_max: int | None = None,
         excused: Container[int] = (),
     ) -> dict[int, tuple[CrossShardReceipt, ...]]:
         """Return the receipts that an executor needs to build block `height`, by source chain. Leave out the sources in `omitted`.
 
-        `portion_of` explains `bytes_max` and `excused`.
+        `portion_of` explains `bytes_max`, `count_max` and `excused`.
         """
         parameters = self._context.parameters
         found = {}
@@ -217,9 +218,17 @@ class Inbound:
             end = self._release.released(source, reference.inbound[source].count)
             if first < end and source not in omitted:
                 found[source] = channel.available(first, min(end, first + deliveries_max(parameters, version) + 1))
-        if bytes_max is not None:
+        if bytes_max is not None or count_max is not None:
             found = portion_of(
-                height, summary.incoming, reference.inbound, found, parameters, version, bytes_max=bytes_max, excused=excused
+                height,
+                summary.incoming,
+                reference.inbound,
+                found,
+                parameters,
+                version,
+                bytes_max=bytes_max,
+                count_max=count_max,
+                excused=excused,
             )
         return one_block_of(height, summary.incoming, reference.inbound, found, parameters, version) if found else {}
 

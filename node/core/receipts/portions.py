@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Container, Mapping, Sequence
+from itertools import chain
 
 from primitives.parameters import Parameters
 from primitives.receipts import ChannelTotals, CrossShardReceipt
@@ -22,18 +23,19 @@ def portion_of(
     parameters: Parameters,
     version: int,
     *,
-    bytes_max: int,
+    bytes_max: int | None,
+    count_max: int | None = None,
     excused: Container[int],
 ) -> dict[int, tuple[CrossShardReceipt, ...]]:
-    """Return the receipts that come first in a block, until they reach `bytes_max`. Sources not in `excused` keep all required ones.
+    """Return the receipts that come first in a block, until they reach `bytes_max` or `count_max`.
 
-    See `shard.inbound.choose_inbound` for the other arguments.
+    Sources not in `excused` keep all required ones. See `shard.inbound.choose_inbound` for the other arguments.
     """
     required, _ = choose_inbound(height, taken, recorded, available, parameters)
     counts = Counter[int]()
     size_bytes = 0
-    for receipt in (*required, *choose_more(height, taken, recorded, available, required, parameters, version)):
-        if size_bytes >= bytes_max:
+    for index, receipt in enumerate(chain(required, choose_more(height, taken, recorded, available, required, parameters, version))):
+        if index == count_max or (bytes_max is not None and size_bytes >= bytes_max):
             break
         size_bytes += len(receipt.encode())
         counts[receipt.source] += 1

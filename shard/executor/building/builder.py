@@ -141,7 +141,7 @@ class BlockBuilder:
         )
         result = self._runner.store(done, self._monotonic() - (started - draft.spent_seconds))
         self._openings.seal(result)
-        return block.built(body, result, received_more=len(draft.inbound) - draft.required)
+        return block.built(body, result, received_more=len(draft.inbound) - draft.required, delivered=len(draft.inbound))
 
     def work_ahead(self) -> bool:
         """Spend up to `AHEAD_MS` executing queued transactions for the block being built. Return False if there was no work."""

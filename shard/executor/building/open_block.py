@@ -127,8 +127,8 @@ class OpenBlock:
         deferred = self._left_out.take_deferred()
         return FillProgress(self._ordinary.waiting, self._capacity.is_full, self._capacity.worked_ms, *self.take_rejected(), deferred, left)
 
-    def built(self, body: bytes, result: BlockResult, received_more: int = 0) -> BuiltBlock:
-        """Return the report on the sealed block. `received_more` is its number of optional cross-shard receipts."""
+    def built(self, body: bytes, result: BlockResult, received_more: int = 0, delivered: int = 0) -> BuiltBlock:
+        """Return the report on the sealed block. It has `delivered` cross-shard receipts, of which `received_more` are optional."""
         deferred = self._left_out.take_deferred()
         return BuiltBlock(
             body,
@@ -141,4 +141,5 @@ class OpenBlock:
             user_room=self._user_room,
             evicted_needs=0 if self._outbox is None else self._outbox.evicted_needs,
             refusal_timeouts=self._ordinary.refusal_timeouts,
+            delivered=delivered,
         )

@@ -84,16 +84,15 @@ class ShardProposer:
     def _seal(self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int) -> PendingBlock:
         """Finish the prepared block, or a new one if that is missing or outdated."""
         fresh = self._build_context(parent, view, leader, wall_ms)
+        count_max = self._builder.deliveries_in_time(fresh)
+        hurried = fresh if count_max is None else self._build_context(parent, view, leader, wall_ms, count_max)
         pending = self._builder.pending_for(parent.info.root, self._chain.instance.epoch, view)
-        has_time = self._builder.has_time_for(fresh)
-        if pending is None and not has_time:
-            fresh = self._build_context(parent, view, leader, wall_ms, has_optional=False)
         if (
             pending is None
             or self._policy.is_outdated(pending.context, fresh, parent.info.height)
-            or (has_time and pending.lacks_receipts(fresh))
+            or (pending.lacks_receipts(fresh) and not pending.has_all_of(hurried))
         ):
-            self._start_block(parent, fresh)
+            self._start_block(parent, hurried)
             return self._builder.seal(is_prepared=False)
         return self._builder.seal(is_prepared=True)
 
@@ -105,10 +104,10 @@ class ShardProposer:
             self._seal(parent, pending.context.view, pending.context.proposer, self._context.now.wall_ms + lead_ms).is_early = True
 
     def _build_context(
-        self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int, *, has_optional: bool = True
+        self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int, count_max: int | None = None
     ) -> BuildContext:
         reference = self._chain.newest_reference()
-        available = self._deliveries(parent, view, reference, has_optional=has_optional)
+        available = self._deliveries(parent, view, reference, count_max)
         block = NextBlock(
             parent_height=parent.info.height,
             parent_timestamp=parent.executed.result.timestamp,
@@ -129,7 +128,7 @@ class ShardProposer:
         )
 
     def _deliveries(
-        self, parent: BlockEntry[ShardOutcome], view: int, reference: ShardReference, *, has_optional: bool
+        self, parent: BlockEntry[ShardOutcome], view: int, reference: ShardReference, count_max: int | None
     ) -> dict[int, tuple[CrossShardReceipt, ...]]:
         """Return the receipts for a new block, by source. If links limit its size, waiting transactions get half of that."""
         chain = self._chain
@@ -140,11 +139,9 @@ class ShardProposer:
         if bytes_max is not None and chain.pool.has_executable(small(parent.executed.result.next_base_fee)):
             bytes_max //= 2
         excused = () if bytes_max is None else excused_sources(parent, epoch, view)
-        if not has_optional and bytes_max is None:
-            bytes_max = 0
         version = chain.beacon.upgrades.active
         return chain.inbound.for_building(
-            parent.info.height + 1, summary, reference, version, omitted, bytes_max=bytes_max, excused=excused
+            parent.info.height + 1, summary, reference, version, omitted, bytes_max=bytes_max, count_max=count_max, excused=excused
         )
 
     def _start_block(self, parent: BlockEntry[ShardOutcome], context: BuildContext) -> PendingBlock:
