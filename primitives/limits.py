@@ -20,7 +20,7 @@ _BACKLOG_BLOCKS = 10
 
 
 class BlockLimits(NamedTuple):
-    """What a block may send, and what may wait in a channel. Each field overrides the genesis parameter of the same name."""
+    """The limits of a block's messages and of a channel's backlog. Each field overrides the genesis parameter of the same name."""
 
     receipts_per_block_max: int
     outbox_bytes_per_block_max: int

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from primitives.blocks import INBOUND_PER_BLOCK_MAX
 from primitives.parameters import Parameters
 from primitives.receipts import CALL_KINDS, RECEIPT_FIXED_BYTES, CrossShardReceipt, ReceiptKind
 from shard.prices import DELIVERY_GAS, MOVE_GAS
-
-if TYPE_CHECKING:
-    from shard.engine.interface import BlockExecution
 
 ENCODED_FIXED_BYTES = 160
 """The bytes that a receipt takes in a block besides its data, rounded up."""
@@ -105,10 +102,20 @@ class InboundBudget:
         return receipt.kind == ReceiptKind.MOVE and self.has_moves
 
 
+class GasCounts(Protocol):
+    """The gas of a block that is being executed: see `shard.engine.interface.BlockExecution`."""
+
+    @property
+    def gas_used(self) -> int: ...
+
+    @property
+    def new_account_gas(self) -> int: ...
+
+
 class GasRoom:
     """Decides during execution whether a block has the gas for its next optional receipt. Only rules that count actual usage need it."""
 
-    def __init__(self, parameters: Parameters, version: int, execution: BlockExecution) -> None:
+    def __init__(self, parameters: Parameters, version: int, execution: GasCounts) -> None:
         """Start with a block that has delivered exactly its required receipts."""
         rules = parameters.block_rules(version)
         self._execution = execution
