@@ -393,6 +393,8 @@ class OutgoingPath(msgspec.Struct, frozen=True):
     """Running hash of all earlier receipts from this shard to the same destination."""
     following: tuple[bytes, ...]
     """Ids of the later receipts from this shard to the same destination as `receipt`, in the order of sending."""
+    summary: bytes
+    """The SSZ-encoded Summary of the block that sent the receipt."""
 
 
 class OutgoingReceipt(msgspec.Struct, frozen=True):

@@ -2,6 +2,9 @@
 
 The proof has three steps. The receipt is part of the running hash ("accumulator") of sent receipts in a crosslink. That crosslink is in a
 finalized beacon block. The committee that finalized the block descends from the genesis committee.
+
+The first step lists every later receipt of the crosslink. If those are too many, a `LongProof` stops at the end of the receipt's own
+block, and covers the rest of the way with shard headers.
 """
 
 from __future__ import annotations
@@ -15,21 +18,25 @@ from consensus.beacon.lineage import BeaconHeader, Handover, check_certificate, 
 from consensus.beacon.verifier import Verifier
 from consensus.committee import Committee
 from consensus.signatures import BlsScheme, SignatureScheme
-from primitives.blocks import SHARDS_MAX, BeaconBlock, Crosslink
+from primitives.blocks import HEADER_BYTES_MAX, SHARDS_MAX, BeaconBlock, Crosslink
 from primitives.errors import InvalidEncoding, InvalidProof, ProofReason
 from primitives.genesis import Genesis
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.merkle import element_branch, root_from_branch
-from primitives.receipts import CrossShardReceipt
-from primitives.ssz import Bytes32, Container, Repeated, Uint8
+from primitives.receipts import ChannelTotals, CrossShardReceipt, Summary
+from primitives.ssz import ByteList, Bytes32, Container, Repeated, Uint8
 from primitives.types import Root
 from primitives.votes import Certificate, Instance
 
 PROOF_BYTES_MAX = 3 * 1024 * 1024
 """Maximum size of an encoded receipt proof, in bytes. It is small enough that a hex-encoded proof fits in one response to a peer."""
-PROOF_IDS_MAX = 32_768  # 65 full blocks with default parameters
-"""Maximum number of receipt ids in a proof, which must list every receipt sent between the proven one and the next crosslink."""
+PROOF_IDS_MAX = 32_768
+"""Maximum number of receipt ids in a proof. Released verifiers fix it. It exceeds what one block can send."""
+PROOF_SHARD_HEADERS_MAX = 8192
+"""Maximum number of shard headers in a long proof. `PROOF_BYTES_MAX` allows fewer, so this only bounds the work of building one."""
+LONG_FORM = 2
+"""The first byte of a long proof. That of a `ReceiptProof` is always 61, the offset of its first field."""
 PROOF_HEADERS_MAX = 256
 """Maximum length of the chain of beacon headers in a receipt proof."""
 PROOF_HANDOVERS_MAX = 128
@@ -60,6 +67,22 @@ class ReceiptProof(Container):
     finalization: Certificate
     handovers: Annotated[tuple[Handover, ...], Repeated(PROOF_HANDOVERS_MAX)]
     """Committee changes that lead from genesis to the committee that signed `finalization`."""
+
+
+@dataclass(frozen=True, slots=True)
+class LongProof(Container):
+    """The form of a proof for a receipt whose `ReceiptProof` would be too large. Releases up to 0.7.0 reject it as malformed."""
+
+    encoded_bytes_max: ClassVar[int] = PROOF_BYTES_MAX
+
+    form: Uint8
+    """Always `LONG_FORM`."""
+    base: ReceiptProof
+    """The parts that both forms have. Its ids end with the receipt's own block, so it is not valid alone."""
+    summary: Summary
+    """The shard's totals after the receipt's block."""
+    shard_headers: Annotated[tuple[Annotated[bytes, ByteList(HEADER_BYTES_MAX)], ...], Repeated(PROOF_SHARD_HEADERS_MAX)]
+    """RLP of the headers from the receipt's block to the parent of the crosslinked block. There is at least one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,13 +134,24 @@ def build_receipt_proof(
         finalization=finalization,
         handovers=tuple(handovers),
     )
-    if len(proof.encode()) > PROOF_BYTES_MAX:
-        raise InvalidProof(ProofReason.TOO_LARGE, f"the proof has more than {PROOF_BYTES_MAX} bytes")
+    _check_size(proof)
     return proof
 
 
+def build_long_proof(base: ReceiptProof, summary: Summary, shard_headers: Sequence[bytes]) -> LongProof:
+    """Build a long proof from the fields of `LongProof`. Raise `InvalidProof` if it would be too large."""
+    proof = LongProof(LONG_FORM, base, summary, tuple(shard_headers))
+    _check_size(proof)
+    return proof
+
+
+def _check_size(proof: ReceiptProof | LongProof) -> None:
+    if len(proof.encode()) > PROOF_BYTES_MAX:
+        raise InvalidProof(ProofReason.TOO_LARGE, f"the proof has more than {PROOF_BYTES_MAX} bytes")
+
+
 def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureScheme | None = None) -> SentReceipt:
-    """Verify an encoded receipt proof against a genesis file, and return what it proves.
+    """Verify an encoded receipt proof of either form against a genesis file, and return what it proves.
 
     This does not protect against long-range attacks, in which a third of a past committee's stake signs conflicting blocks.
 
@@ -125,11 +159,18 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
         InvalidProof: see `ProofReason`. MALFORMED covers undecodable bytes and non-canonical encodings.
     """
     try:
-        proof = ReceiptProof.decode(encoded)
+        long = LongProof.decode(encoded) if encoded[:1] == bytes([LONG_FORM]) else None
+        proof = ReceiptProof.decode(encoded) if long is None else long.base
     except InvalidEncoding as error:
         raise InvalidProof(ProofReason.MALFORMED, str(error)) from error
-    identity = _check_channel(proof, genesis)
+    recorded = _recorded_totals(proof)
+    if long is None:
+        identity = _check_channel(proof, recorded, "crosslink", genesis)
+    else:
+        identity = _check_channel(proof, _block_totals(long, recorded), "shard block", genesis)
     shard_block = _check_crosslink(proof)
+    if long is not None:
+        _check_shard_headers(long, shard_block)
     _check_headers(proof.headers)
     verifier = Verifier(scheme or BlsScheme({}), genesis.root, genesis.parameters.fork_version)
     committees = committees_since_genesis(genesis, proof.handovers, verifier)
@@ -151,23 +192,39 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
     )
 
 
-def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
-    """Check that the proof's crosslink records the receipt as sent. Return the receipt's id, or raise InvalidProof."""
+def _recorded_totals(proof: ReceiptProof) -> ChannelTotals:
+    """Return the totals of the receipt's channel in the proof's crosslink, or raise InvalidProof."""
     receipt = proof.receipt
     crosslink = proof.crosslink
-    identity = receipt.identity(genesis.parameters.receipt_form)
     totals = next((change.totals for change in crosslink.outgoing if change.chain == receipt.destination), None)
     if crosslink.shard != receipt.source or totals is None:
         source_to_destination = f"shard {receipt.source} to chain {receipt.destination}"
         raise InvalidProof(ProofReason.NOT_RECORDED, f"the crosslink records no receipts from {source_to_destination}")
-    proof_count = receipt.nonce + 1 + len(proof.following)
+    return totals
+
+
+def _block_totals(proof: LongProof, recorded: ChannelTotals) -> ChannelTotals:
+    """Return the totals of the receipt's channel in the proof's summary. Raise InvalidProof if they exceed the `recorded` ones."""
+    destination = proof.base.receipt.destination
+    if destination >= len(proof.summary.outgoing):
+        raise InvalidProof(ProofReason.NOT_RECORDED, f"the shard block records no receipts to chain {destination}")
+    totals = proof.summary.outgoing[destination]
+    if totals.count > recorded.count or totals.value > recorded.value:
+        raise InvalidProof(ProofReason.NOT_RECORDED, "the shard block has sent more than the crosslink records")
+    return totals
+
+
+def _check_channel(proof: ReceiptProof, totals: ChannelTotals, holder: str, genesis: Genesis) -> Root:
+    """Check that the receipt and the ids after it lead to `totals`, which are from `holder`. Return the receipt's id."""
+    identity = proof.receipt.identity(genesis.parameters.receipt_form)
+    proof_count = proof.receipt.nonce + 1 + len(proof.following)
     if totals.count != proof_count:
-        raise InvalidProof(ProofReason.NOT_RECORDED, f"the crosslink records {totals.count} receipts, but the proof implies {proof_count}")
+        raise InvalidProof(ProofReason.NOT_RECORDED, f"the {holder} records {totals.count} receipts, but the proof implies {proof_count}")
     accumulator = proof.accumulator_before
     for one in (identity, *proof.following):
         accumulator = keccak256(accumulator + one)
     if accumulator != totals.accumulator:
-        raise InvalidProof(ProofReason.DOES_NOT_FOLD, "the running hash of the proof's receipt ids differs from the crosslink's hash")
+        raise InvalidProof(ProofReason.DOES_NOT_FOLD, f"the running hash of the proof's receipt ids differs from the {holder}'s hash")
     return identity
 
 
@@ -179,8 +236,25 @@ def _check_crosslink(proof: ReceiptProof) -> ShardHeader:
         raise InvalidProof(ProofReason.BAD_BRANCH, f"the crosslink is not in beacon block {proof.headers[0].height}")
     if keccak256(proof.crosslink.header) != proof.crosslink.finalization.root:
         raise InvalidProof(ProofReason.BAD_CERTIFICATE, "the crosslink's certificate and header name different blocks")
+    return _decode_header(proof.crosslink.header)
+
+
+def _check_shard_headers(proof: LongProof, crosslinked: ShardHeader) -> None:
+    """Check that the proof's summary is that of an ancestor of the crosslinked block."""
+    if not proof.shard_headers:
+        raise InvalidProof(ProofReason.MALFORMED, "a long proof needs at least one shard header")
+    child = crosslinked
+    for encoded in reversed(proof.shard_headers):
+        if keccak256(encoded) != child.parent_hash:
+            raise InvalidProof(ProofReason.BROKEN_CHAIN, f"the header before shard block {child.number} is not its parent")
+        child = _decode_header(encoded)
+    if proof.summary.requests_hash() != child.requests_hash:
+        raise InvalidProof(ProofReason.NOT_RECORDED, f"the proof's totals are not those of shard block {child.number}")
+
+
+def _decode_header(encoded: bytes) -> ShardHeader:
     try:
-        return ShardHeader.decode(proof.crosslink.header)
+        return ShardHeader.decode(encoded)
     except InvalidEncoding as error:
         raise InvalidProof(ProofReason.MALFORMED, str(error)) from error
 

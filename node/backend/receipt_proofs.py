@@ -3,24 +3,37 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 
 import trio
 
 from consensus.beacon.lineage import Handover, SetProof, genesis_committee, header_of, needed_changes
-from consensus.beacon.receipt_proof import PROOF_HEADERS_MAX, PROOF_IDS_MAX, ReceiptProof, build_receipt_proof
+from consensus.beacon.receipt_proof import (
+    PROOF_BYTES_MAX,
+    PROOF_HEADERS_MAX,
+    PROOF_IDS_MAX,
+    PROOF_SHARD_HEADERS_MAX,
+    LongProof,
+    ReceiptProof,
+    build_long_proof,
+    build_receipt_proof,
+)
 from node.backend.beacon_reads import find_crosslink, pruned_error, skipped_committees_error
 from node.core.core import Core
 from node.core.history.bounds import beacon_begins, lineage_begins
 from node.core.records import beacon_block_key, certificate_key, set_proof_key
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
-from node.executors.requests.calls import ReceiptPath
+from node.executors.requests.calls import EncodedHeaders, ReceiptPath
 from primitives.blocks import BeaconBlock
 from primitives.errors import ExecutorLost, InvalidProof, ProofReason
-from primitives.receipts import CrossShardReceipt
+from primitives.headers import ShardHeader
+from primitives.receipts import CrossShardReceipt, Summary
 from primitives.votes import Certificate
-from shard.views import OutgoingReceipt
+from shard.views import OutgoingPath, OutgoingReceipt
 
+HEADERS_PER_READ = 256
+"""Number of shard headers per request to the executor. The record of a full block is large, and each request has a deadline."""
 _CHAIN_PREFIX_BYTES = 5
 """Length of a database key's prefix, which holds the record type and the chain number."""
 
@@ -34,8 +47,10 @@ class ReceiptProofs:
         self._store = store
         self._beacon = core.beacon.number
 
-    async def prove(self, receipt: OutgoingReceipt) -> ReceiptProof | None:
+    async def prove(self, receipt: OutgoingReceipt) -> ReceiptProof | LongProof | None:
         """Return a proof that a cross-shard receipt is final, or None if its block has not been crosslinked yet.
+
+        It is a `ReceiptProof` whenever that fits, because released verifiers know no other form.
 
         Raises:
             InvalidProof: the proof would be too large (TOO_LARGE).
@@ -49,19 +64,43 @@ class ReceiptProofs:
         blocks, finalization = await self._up_to_a_finalization(found[0])
         crosslink = next(link for link in blocks[0].crosslinks if link.shard == receipt.source)
         count = next(change.totals.count for change in crosslink.outgoing if change.chain == receipt.destination)
-        followed = count - receipt.nonce - 1
-        if followed > PROOF_IDS_MAX:
-            raise InvalidProof(
-                ProofReason.TOO_LARGE, f"the proof would need the ids of {followed} later receipts, but the limit is {PROOF_IDS_MAX}"
-            )
-        if receipt.source not in self._links:
-            raise ExecutorLost(f"this node has just stopped hosting shard {receipt.source}, try again")
-        path = await self._links[receipt.source].request(ReceiptPath(receipt.id, count))
+        end = ShardHeader.decode(crosslink.header).number
+        handovers = await self._handovers(finalization.instance.epoch)
+
+        def build(path: OutgoingPath) -> ReceiptProof:
+            sent = CrossShardReceipt.decode(path.receipt)
+            return build_receipt_proof(sent, path.accumulator_before, path.following, blocks, finalization, handovers)
+
+        if count - receipt.nonce - 1 <= PROOF_IDS_MAX:
+            with suppress(InvalidProof):  # With fewer ids, it may still fit.
+                path = await self._link(receipt.source).request(ReceiptPath(receipt.id, count))
+                return None if path is None else build(path)
+        path = await self._link(receipt.source).request(ReceiptPath(receipt.id, None))
         if path is None:
             return None
-        sent = CrossShardReceipt.decode(path.receipt)
-        handovers = await self._handovers(finalization.instance.epoch)
-        return build_receipt_proof(sent, path.accumulator_before, path.following, blocks, finalization, handovers)
+        base = build(path)
+        if receipt.block_number == end:
+            return base
+        return build_long_proof(base, Summary.decode(path.summary), await self._shard_headers(receipt.source, receipt.block_number, end))
+
+    def _link(self, shard: int) -> Executor:
+        if shard not in self._links:
+            raise ExecutorLost(f"this node has just stopped hosting shard {shard}, try again")
+        return self._links[shard]
+
+    async def _shard_headers(self, shard: int, first: int, end: int) -> list[bytes]:
+        """Return a shard's encoded headers at the heights [first, end). Raise `InvalidProof` if no proof could hold them."""
+        too_large = InvalidProof(
+            ProofReason.TOO_LARGE, f"the proof would need {end - first} shard headers, which take more than {PROOF_BYTES_MAX} bytes"
+        )
+        if end - first > PROOF_SHARD_HEADERS_MAX:
+            raise too_large
+        headers: list[bytes] = []
+        for start in range(first, end, HEADERS_PER_READ):
+            headers += await self._link(shard).request(EncodedHeaders(start, min(start + HEADERS_PER_READ, end)))
+            if sum(map(len, headers)) > PROOF_BYTES_MAX:
+                raise too_large
+        return headers
 
     async def _up_to_a_finalization(self, height: int) -> tuple[list[BeaconBlock], Certificate]:
         """Return (blocks, certificate): the beacon blocks from `height` through the first one with a finalization certificate."""

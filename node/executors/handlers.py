@@ -188,6 +188,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     on(calls.Proof)(lambda selector, address, slots: reader.proof(selector, address, [small(slot) for slot in slots], meter()))
     on(calls.Logs)(lambda wanted: reader.logs(wanted, meter()))
     on(calls.ReceiptPath)(lambda receipt_id, count: reader.outgoing_path(receipt_id, count, meter()))
+    on(calls.EncodedHeaders)(lambda first, end: reader.encoded_headers(first, end, meter()))
     on(calls.SimulateTransaction)(lambda next_block, request: steps.transaction(next_block, request, meter()))
     on(calls.SimulateDelivery)(
         lambda next_block, overlay, receipt, is_funded: steps.delivery(next_block, overlay, receipt, is_funded, meter())

@@ -57,8 +57,15 @@ class ReceiptPath(ClientCall[OutgoingPath | None], frozen=True):
     """Request for the data needed to prove that this shard sent a cross-shard receipt."""
 
     receipt_id: bytes
-    count: int
-    """Exclusive upper bound on the nonces of the receipts to list. It is the channel's receipt count in the crosslink being proven."""
+    count: int | None
+    """The channel's receipt count in the crosslink being proven, up to which ids are listed. None stops after the receipt's block."""
+
+
+class EncodedHeaders(ClientCall[tuple[bytes, ...]], frozen=True):
+    """Request for the RLP of the canonical headers at the heights [first, end)."""
+
+    first: int
+    end: int
 
 
 class Call(ClientCall[CallOutcome], frozen=True):

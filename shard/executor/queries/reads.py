@@ -238,19 +238,20 @@ class ShardReader:
         block = self._whole(block_hash)
         return () if block is None else tuple(_outgoing_view(sent) for sent in self._store.block_outgoing(block.result.hash))
 
-    def outgoing_path(self, receipt_id: bytes, count: int, meter: Meter) -> OutgoingPath | None:
-        """Return a proof that a cross-shard receipt is among the first `count` receipts of its channel.
+    def outgoing_path(self, receipt_id: bytes, count: int | None, meter: Meter) -> OutgoingPath | None:
+        """Return a proof that a cross-shard receipt is among the first `count` receipts of its channel, or else in its own block.
 
         The proof holds the receipt, the channel's running hash before it, and the ids of the receipts after it.
         Return None if the receipt is unknown, or if the channel has fewer than `count` receipts. `meter` may raise to abort the search.
         """
         sent = self._locate_outgoing(receipt_id)
-        if sent is None:
+        own = None if sent is None else self._whole(sent.block_number)
+        if sent is None or own is None:
             return None
         receipt = sent.decoded()
         following: list[bytes] = []
         heights = self._store.skipped.other_heights(sent.block_number, 2**64)
-        missing = count - receipt.nonce - 1
+        missing = (own.sent[receipt.destination][1] if count is None else count) - receipt.nonce - 1
         while len(following) < missing:
             meter()
             block = self.resolve(next(heights))
@@ -258,10 +259,18 @@ class ShardReader:
                 return None
             if receipt.destination in block.sent:
                 for one in self._store.block_outgoing(block.result.hash):
-                    other = one.decoded()
-                    if other.destination == receipt.destination and other.nonce > receipt.nonce:
+                    destination, nonce = one.place()
+                    if destination == receipt.destination and nonce > receipt.nonce:
                         following.append(one.id)
-        return OutgoingPath(sent.receipt, sent.accumulator_before, tuple(following[: max(missing, 0)]))
+        return OutgoingPath(sent.receipt, sent.accumulator_before, tuple(following[: max(missing, 0)]), own.result.summary)
+
+    def encoded_headers(self, first: int, end: int, meter: Meter) -> tuple[bytes, ...]:
+        """Return the RLP of the canonical headers at the heights [first, end). Raise `InvalidQuery` if one is not stored."""
+        found = []
+        for height in range(first, end):
+            meter()
+            found.append(require_block(self.resolve(height)).result.header)
+        return tuple(found)
 
     def _locate_outgoing(self, receipt_id: bytes) -> StoredOutgoing | None:
         sent = self._store.locate_outgoing(receipt_id)

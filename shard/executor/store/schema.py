@@ -142,6 +142,10 @@ class StoredOutgoing(msgspec.Struct, frozen=True, array_like=True):
     def decoded(self) -> CrossShardReceipt:
         return CrossShardReceipt.decode(self.receipt)
 
+    def place(self) -> tuple[int, int]:
+        """Return the receipt's destination and nonce. This is much faster than decoding it."""
+        return int.from_bytes(self.receipt[4:8], "little"), int.from_bytes(self.receipt[8:16], "little")
+
 
 def height_key(height: int) -> bytes:
     """Return the database key of the canonical block at `height`."""

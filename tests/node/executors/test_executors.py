@@ -83,6 +83,8 @@ def read_requests(root, logged, outgoing):
         calls.Proof(1, LOGGER, (big(2**255),)),
         calls.ReceiptPath(outgoing.id, 1),
         calls.ReceiptPath(outgoing.id, 9),
+        calls.ReceiptPath(outgoing.id, None),
+        calls.EncodedHeaders(0, 2),
         calls.Logs(LogFilter(0, "latest", addresses=(LOGGER,), topics=(None,))),
         calls.Call("latest", request(LOGGER)),
         calls.CreateAccessList("latest", request(LOGGER)),

@@ -63,7 +63,8 @@ async def _prove(context: Context, receipt: OutgoingReceipt) -> Json | None:
         proof = await context.backend.receipt_proof(receipt)
     except InvalidProof as error:
         context.observe.limit_hit("receipt_proof_max")
-        raise RpcError(SERVER, f"this receipt cannot be proved: {error.message}") from error
+        advice = "check it with shard_getCrossShardTransaction on a node of your own"
+        raise RpcError(SERVER, f"this receipt cannot be proved: {error.message}; {advice}") from error
     if proof is None:
         return None
     return {

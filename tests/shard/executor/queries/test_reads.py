@@ -198,6 +198,9 @@ def test_outgoing_receipt_proof_lists_the_later_receipts_in_its_channel():
             for one in (identity, *path.following):
                 accumulator = keccak256(accumulator + one)
             assert count < 5 or accumulator == totals.outgoing[1].accumulator
+    in_own_block = [reader.outgoing_path(identity, None, no_meter) for identity in ids]
+    assert [path.following for path in in_own_block] == [(ids[1],), (), (ids[3], ids[4]), (ids[4],), ()]
+    assert [Summary.decode(path.summary).outgoing[1].count for path in in_own_block] == [2, 2, 5, 5, 5]
     assert reader.outgoing_path(ids[0], 6, no_meter) is None, "there are only five"
     assert reader.outgoing_path(bytes(32), 1, no_meter) is None
     with pytest.raises(Interrupted):
