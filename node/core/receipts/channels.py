@@ -51,9 +51,14 @@ class InboundChannel:
     """Size limit of `held`."""
     pending_factor: int = 1
     """Multiplies the limits of the unverified pages, in a network whose blocks may send more than the default."""
+    checkpoint_factor: int = 1
+    """Multiplies the limit of the checkpoints in such a network. Each time they run out, the rest of a backlog is downloaded again."""
     held: HeldReceipts = field(default_factory=HeldReceipts)
     _checkpoints: dict[int, bytes] = field(default_factory=dict)
     _pending: list[Bundle] = field(default_factory=list)
+    _pending_firsts: set[int] = field(default_factory=set)
+    """The first nonce of each page in `_pending`."""
+    _pending_bytes: int = 0
 
     def advance_target(self, target: ChannelTotals, now_ms: int) -> None:
         """Record how many receipts the source has sent, as of its latest crosslink. Then retry the pages that were unverifiable."""
@@ -69,7 +74,8 @@ class InboundChannel:
         self.base = base
         self.held.drop_below(base.count)
         self._checkpoints = {count: known for count, known in self._checkpoints.items() if count > base.count}
-        self._pending = [bundle for bundle in self._pending if bundle.end_nonce > base.count]
+        while self._pending and self._pending[0].end_nonce <= base.count:
+            self._pop_pending(0)
         # blocks finalized by other nodes carry their receipts, which may close a gap
         if not self.is_waiting:
             self.missing_since_ms = None
@@ -111,7 +117,7 @@ class InboundChannel:
         for place in reversed(range(len(self._pending))):
             if self.hash_at(self._pending[place].end_nonce) is not None:
                 try:
-                    self._add(self._pending.pop(place), now_ms)
+                    self._add(self._pop_pending(place), now_ms)
                 except InvalidReceipts:
                     # buffered before it could be checked; the gap that it leaves is fetched
                     self.forged += 1
@@ -119,14 +125,21 @@ class InboundChannel:
 
     def _defer(self, bundle: Bundle) -> None:
         """Buffer a page that cannot be verified yet. If the buffer is full, drop the pages with the highest nonces."""
-        if any(other.first_nonce == bundle.first_nonce for other in self._pending):
+        if bundle.first_nonce in self._pending_firsts:
             return
         bisect.insort(self._pending, bundle, key=lambda other: other.end_nonce)
-        size = sum([counted_bytes(other.receipts) for other in self._pending])
+        self._pending_firsts.add(bundle.first_nonce)
+        self._pending_bytes += counted_bytes(bundle.receipts)
         bytes_max = self.pending_factor * PENDING_BYTES_MAX
-        while size > bytes_max or len(self._pending) > self.pending_factor * PENDING_BUNDLES_MAX:
-            self.limits_hit.add("pending_bundle_bytes_max" if size > bytes_max else "pending_bundles_max")
-            size -= counted_bytes(self._pending.pop().receipts)
+        while self._pending_bytes > bytes_max or len(self._pending) > self.pending_factor * PENDING_BUNDLES_MAX:
+            self.limits_hit.add("pending_bundle_bytes_max" if self._pending_bytes > bytes_max else "pending_bundles_max")
+            self._pop_pending(-1)
+
+    def _pop_pending(self, place: int) -> Bundle:
+        bundle = self._pending.pop(place)
+        self._pending_firsts.remove(bundle.first_nonce)
+        self._pending_bytes -= counted_bytes(bundle.receipts)
+        return bundle
 
     def limit_to(self, bytes_max: int) -> None:
         """Set the size limit, and evict the newest receipts that exceed it. One hash per page stays, to verify them when they return."""
@@ -142,7 +155,7 @@ class InboundChannel:
 
     def _add_checkpoint(self, count: int, accumulator: bytes) -> None:
         self._checkpoints[count] = accumulator
-        if len(self._checkpoints) > CHECKPOINTS_MAX:
+        if len(self._checkpoints) > self.checkpoint_factor * CHECKPOINTS_MAX:
             self.limits_hit.add("channel_checkpoints_max")
             del self._checkpoints[max(self._checkpoints)]
 

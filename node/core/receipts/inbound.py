@@ -83,10 +83,12 @@ class Inbound:
     def _share_memory(self) -> None:
         bytes_max = self._channel_bytes_max()
         parameters = self._context.parameters
+        width = parameters.limits(self._version()).width
         # Each source divides its messages among the other shards.
-        pending_factor = -(-parameters.limits(self._version()).width // max(1, parameters.shard_count - 1))
+        pending_factor = -(-width // max(1, parameters.shard_count - 1))
         for channel in self.channels.values():
             channel.pending_factor = pending_factor
+            channel.checkpoint_factor = width
             channel.limit_to(bytes_max)
             channel.update_wait(self._context.now.monotonic_ms)
             self._report(channel)

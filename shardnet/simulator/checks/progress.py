@@ -74,7 +74,7 @@ class Progress:
                 found += [
                     ("pages kept for later", len(channel._pending), channel.pending_factor * channels.PENDING_BUNDLES_MAX),
                     ("bytes of receipts", channel.held.size_bytes, channel.bytes_max),
-                    ("ends of channels", len(channel._checkpoints), channels.CHECKPOINTS_MAX),
+                    ("ends of channels", len(channel._checkpoints), channel.checkpoint_factor * channels.CHECKPOINTS_MAX),
                 ]
         for name, size, limit in found:
             if size > limit:

@@ -4,6 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from node.core.receipts import channels
 from node.core.receipts.channels import PENDING_BUNDLES_MAX, InboundChannel
 from primitives.errors import Fault, InvalidReceipts, ReceiptsReason
 from primitives.receipts import EMPTY_CHANNEL, Bundle, ChannelTotals, CrossShardReceipt, ReceiptForm
@@ -39,6 +40,22 @@ def test_receipt_page_becomes_available_only_when_it_is_fully_crosslinked() -> N
     assert inbound.gap() is None
     assert inbound.proven_at_ms(2) == 5
     assert inbound.proven_at_ms(3) is None
+
+
+def test_buffer_counts_each_page_once_and_frees_its_room(monkeypatch: pytest.MonkeyPatch) -> None:
+    counted = []
+    monkeypatch.setattr(channels, "counted_bytes", lambda receipts: counted.append(1) or len(receipts))
+    monkeypatch.setattr(channels, "PENDING_BYTES_MAX", 40)
+    inbound = channel()
+    for first in range(0, 40, 2):
+        inbound.offer(page(first, first + 2), 0)
+    assert len(counted) == 20
+    inbound.advance_base(totals(20))
+    inbound.advance_target(totals(40), 0)
+    for first in range(40, 80, 2):
+        inbound.offer(page(first, first + 2), 0)
+    inbound.advance_target(totals(80), 0)
+    assert (inbound.available(20, 80), inbound.limits_hit) == (RECEIPTS[20:80], set())
 
 
 def test_receipt_range_counts_as_proven_only_after_a_crosslink_covers_it() -> None:
