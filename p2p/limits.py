@@ -91,6 +91,8 @@ class MessageLimit:
     """Whether exceeding the rate costs the peer penalty points. False for traffic that it only forwards, such as JSON-RPC calls."""
     is_paced: bool = False
     """Whether we throttle our own messages of this kind, to `OWN_FACTOR` of the rate limit. Needed where users can cause bursts."""
+    busy_topics_max: int | None = None
+    """If set, we send on all topics of this kind together at most this many times the bytes that we may send on one."""
 
 
 GOSSIP_LIMITS: Mapping[TopicKind, MessageLimit] = {
@@ -120,8 +122,9 @@ GOSSIP_LIMITS: Mapping[TopicKind, MessageLimit] = {
         depth_max=3,
         messages=Rate(128, 1024),
         bytes=Rate(MIB, 4 * MIB),
-        reason="one page per source, block and destination: 8 sources x 2 blocks/s = 16/s; 533 receipts/s of 250 bytes: 0.13 MiB/s",
+        reason="a block of 4,096 receipts has 64 pages and 0.6 MiB; senders drop what exceeds the rate, and destinations fetch it",
         is_paced=True,
+        busy_topics_max=6,  # half of `FRAME_LIMIT`, which 32 topics at their own limits would exceed
     ),
     TopicKind.HEADS: MessageLimit(
         name="heads",
@@ -186,7 +189,7 @@ REQUEST_LIMITS: Mapping[type[Request], MessageLimit] = {
         depth_max=1,
         messages=Rate(64, 256),
         bytes=Rate(8 * MIB, 32 * MIB),
-        reason="one page at a time per channel: 8 channels x 4/s",
+        reason="senders keep to half: 32 pages of 64 receipts a second from each host, so two hosts serve a block of 4,096",
     ),
     Peers: MessageLimit(
         name="peers",
@@ -364,6 +367,10 @@ class RateLimiter:
         bucket.messages -= 1
         bucket.bytes -= size_bytes
         return True
+
+    def has_bytes(self, owner: str, scope: str, limit: MessageLimit, now_seconds: float, factor: float = 1) -> bool:
+        """Return whether a token bucket has bytes left, without counting anything. Arguments are as in `take`."""
+        return self._refilled(owner, scope, limit, now_seconds, factor).bytes > 0
 
     def charge(self, owner: str, scope: str, limit: MessageLimit, size_bytes: int, now_seconds: float, factor: float = 1) -> None:
         """Deduct a response's size from the requester's (`owner`) token bucket, which may go negative. Arguments are as in `take`."""

@@ -175,7 +175,7 @@ class Guard:
         Messages from configured peers have their own budget, so that messages from other peers cannot crowd them out.
         """
         share, factor = ("kept", RELAY_FACTOR) if self._is_configured(deliverer) else ("strangers", STRANGERS_RELAY_FACTOR)
-        if self._limiter.take(f"relay/{share}", topic, limit, size_bytes, trio.current_time(), factor):
+        if _may_send(self._limiter, f"relay/{share}", topic, limit, size_bytes, factor):
             return True
         self._observe("p2p_limit_hits", {"limit": f"{limit.name}_relay_rate"}, 1)
         return False
@@ -197,7 +197,7 @@ class Guard:
 
     def may_publish(self, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
         """Return whether we may publish another message now. We pace ourselves, so that a burst does not exceed our peers' rate limits."""
-        return not limit.is_paced or self._sent.take("", topic, limit, size_bytes, trio.current_time(), OWN_FACTOR)
+        return not limit.is_paced or _may_send(self._sent, "", topic, limit, size_bytes, OWN_FACTOR)
 
     def may_request(self, peer: ID, limit: MessageLimit, size_bytes: int) -> bool:
         """Return whether we can send a peer another request without being penalized for exceeding its rate limit."""
@@ -214,3 +214,15 @@ class Guard:
     def blame(self, peer: ID, reason: Reason) -> None:
         """Report a peer's violation for scoring."""
         self._report(peer_id_from(peer), reason)
+
+
+def _may_send(limiter: RateLimiter, owner: str, topic: str, limit: MessageLimit, size_bytes: int, factor: float) -> bool:
+    """Count outgoing gossip against its topic's budget, and that of all topics of its kind. Return False if either is used up."""
+    now = trio.current_time()
+    if limit.busy_topics_max is None:
+        return limiter.take(owner, topic, limit, size_bytes, now, factor)
+    together = factor * limit.busy_topics_max
+    if not limiter.has_bytes(owner, limit.name, limit, now, together) or not limiter.take(owner, topic, limit, size_bytes, now, factor):
+        return False
+    limiter.charge(owner, limit.name, limit, size_bytes, now, together)
+    return True
