@@ -278,7 +278,12 @@ LIVE_READ_PAUSE_SECONDS = 0.25
 REMOTE_FILTER_HASHES_MAX = 256
 """Maximum number of block hashes returned per filter poll if the shard is not hosted here. Each hash may cost a request to a peer."""
 RECEIPTS_REMEMBERED_MAX = 4096
-"""Maximum number of cross-shard messages per shard whose progress is tracked for subscribers. The oldest are evicted."""
+"""Maximum number of cross-shard messages per shard whose progress is tracked for subscribers. The oldest are evicted.
+
+If blocks may send more messages than by default, it grows in proportion.
+"""
+SEPARATE_STATUSES_MAX = 64
+"""Number of a block's deliveries whose status is read singly for subscribers. For more, all its transaction receipts are read at once."""
 POOLED_PER_TURN = 16
 """Number of pending transactions that are announced to subscribers before yielding to the event loop."""
 

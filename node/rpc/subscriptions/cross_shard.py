@@ -12,7 +12,8 @@ import msgspec
 from consensus.economy.messages import Outcome
 from node.backend.interface import NetworkBackend, RpcObserver
 from node.backend.values import BlockRef
-from node.rpc.limits import ITEMS_PER_TURN, RECEIPTS_REMEMBERED_MAX, SUBSCRIBERS_PER_TURN
+from node.executors.requests.reads import BlockReceipts
+from node.rpc.limits import ITEMS_PER_TURN, RECEIPTS_REMEMBERED_MAX, SEPARATE_STATUSES_MAX, SUBSCRIBERS_PER_TURN
 from node.rpc.params.forms import data, moment, quantity
 from node.rpc.render import Json
 from node.rpc.subscriptions.pacing import NotificationPacer
@@ -60,6 +61,28 @@ class ReceiptTopic(Topic[ReceiptFilter]):
         return [subscription for choice in choices for subscription in self._by_criteria.get(ReceiptFilter(*choice), {}).values()]
 
 
+class _Statuses:
+    """Reads the statuses of one block's deliveries. Thousands of separate reads would take longer than a block."""
+
+    def __init__(self, shard: ShardSource, block_hash: bytes) -> None:
+        self._shard = shard
+        self._block_hash = block_hash
+        self._reads = 0
+        self._known: dict[bytes, int] = {}
+
+    async def of(self, transaction_hash: bytes) -> int | None:
+        """Return a delivery's status, or None if its block has been undone."""
+        self._reads += 1
+        # The receipts of a full block do not fit into a peer's response.
+        if self._reads == SEPARATE_STATUSES_MAX + 1 and self._shard.is_here:
+            views = await self._shard.request(BlockReceipts(self._block_hash))
+            self._known = {view.transaction.hash: view.status for view in views or ()}
+        if transaction_hash in self._known:
+            return self._known[transaction_hash]
+        view = await self._shard.receipt(transaction_hash)
+        return None if view is None else view.status
+
+
 class CrossShardEvents:
     """Sends the shard_subscribe notifications: finalized shard blocks, and each step in the progress of a cross-shard message."""
 
@@ -71,6 +94,7 @@ class CrossShardEvents:
         self.receipts = ReceiptTopic()
         shards = range(backend.genesis.parameters.shard_count)
         self._beacon = backend.genesis.parameters.beacon
+        self._remembered_max = RECEIPTS_REMEMBERED_MAX
         self._sent: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
         self._awaited: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
         """Crosslinked receipts that still await their "received" notification, by destination shard."""
@@ -112,6 +136,8 @@ class CrossShardEvents:
     ) -> None:
         """Handle a new final shard block: notify subscribers of its outgoing and its delivered cross-shard messages."""
         number = shard.number
+        width = self._backend.genesis.parameters.limits(header.version).width
+        self._remembered_max = max(self._remembered_max, width * RECEIPTS_REMEMBERED_MAX)
         place: Json = {"block": _place(BlockRef(header.number, view.hash)), "timestamp": hex(header.timestamp)}
         for receipt in sent:
             queued = moment(self._backend.queued_at(receipt.transaction_hash))
@@ -122,14 +148,15 @@ class CrossShardEvents:
             await self._notify_crosslinked(sent[0].source, pacer)
             await self._notify_processed(pacer)
         await self._notify_received(number, pacer)
+        statuses = _Statuses(shard, view.hash)
         for transaction in view.transactions:
             if transaction.raw[0] not in RECEIPT_TYPES:
                 break  # deliveries come first
             delivered = CrossShardReceipt.from_transaction_bytes(transaction.raw, self._backend.genesis.parameters.receipt_form)
             await pacer.spend(count=_ITEM_COUNT)
             if self.receipts.matching(delivered, transaction.hash):
-                result = await shard.receipt(transaction.hash)
-                status = None if result is None else hex(result.status)
+                found = await statuses.of(transaction.hash)
+                status = None if found is None else hex(found)
                 details = place | {"transactionHash": data(transaction.hash), "status": status} | self._final(number, header.number)
                 await self._notify("delivered", delivered, transaction.hash, details, pacer)
 
@@ -137,7 +164,7 @@ class CrossShardEvents:
         return {"final": moment(self._backend.final_at(chain, height))}
 
     def _remember(self, remembered: deque[OutgoingReceipt], receipt: OutgoingReceipt) -> None:
-        if len(remembered) >= RECEIPTS_REMEMBERED_MAX:
+        if len(remembered) >= self._remembered_max:
             self._observe.limit_hit("receipts_remembered_max")
             remembered.popleft()
         remembered.append(receipt)
@@ -173,7 +200,12 @@ class CrossShardEvents:
         """Send a "received" notification for each awaited receipt to `destination` that this node now has. Stop awaiting delivered ones."""
         waiting = self._awaited[destination]
         self._awaited[destination] = deque()
-        for receipt in waiting:
+        while waiting:
+            if len(self._awaited[destination]) >= RECEIPTS_REMEMBERED_MAX:
+                # Behind so many missing receipts, the others wait for a later pass. Each check searches the channel's pages.
+                self._awaited[destination] += waiting
+                return
+            receipt = waiting.popleft()
             at = moment(self._backend.arrived_at(receipt.source, destination, receipt.nonce))
             if at is not None:
                 await self._notify("received", receipt, receipt.id, at, pacer)
