@@ -24,6 +24,8 @@ RETRY_SECONDS_MAX = 8.0
 """The delay between two attempts doubles up to this limit."""
 PAGES_AHEAD_MAX = 12
 """Number of earlier pages that are requested at once from a peer that has served a page."""
+RATE_PAUSES_MAX = 4
+"""Number of pauses in which a request waits for this node's rate limit. A backlog can have more pages than that allows at once."""
 
 _LOG = logging.getLogger("shardnet.node")
 
@@ -157,7 +159,7 @@ class OutgoingSync:
         return await self._peers.first(request.source, [peer], functools.partial(self._page_from, request), has_nonces)
 
     async def _page_from(self, request: BundleByNonce, peer: str) -> Bundle | None:
-        response = await self._peers.exchange(peer, request)
+        response = await self._peers.exchange(peer, request, RATE_PAUSES_MAX)
         return response if isinstance(response, Bundle) else None
 
     def _is_served(self, peer: str, page: Bundle, request: BundleByNonce, end: ChannelTotals) -> bool:

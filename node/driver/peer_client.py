@@ -138,14 +138,20 @@ class PeerClient:
             self._penalize(peer, EncodingReason.MALFORMED)  # A peer that has nothing must send an empty response instead.
         return peer, nodes
 
-    async def exchange(self, peer: str, request: Request) -> Response | None:
-        """Send a request to one peer. Return its response, or None if it failed or the peer lacks the data."""
+    async def exchange(self, peer: str, request: Request, pauses_max: int = 0) -> Response | None:
+        """Send a request to one peer. Return its response, or None if it failed or the peer lacks the data.
+
+        While this node's own rate limit holds the request back, wait for up to `pauses_max` times `PAUSE_SECONDS`.
+        """
         try:
             payload = await self._request(net.PeerId(peer), encode_request(request), REQUEST_TIMEOUT_SECONDS)
             response = decode_response(request, payload)
         except net.RequestFailed as error:
             if error.reason is not net.RequestFailure.OVER_RATE:
                 self._observe("requests_failed", {"reason": error.reason.value}, 1)
+            elif pauses_max:
+                await self.runtime.sleep(PAUSE_SECONDS)
+                return await self.exchange(peer, request, pauses_max - 1)
             return None
         except InvalidEncoding as error:
             self._penalize(peer, error.reason)
