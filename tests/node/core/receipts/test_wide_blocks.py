@@ -20,7 +20,8 @@ BLOCK = WIDE_LIMITS.receipts_per_block_max
 
 
 def parameters_of(rules, messages=None):
-    return Parameters(shard_count=2, rules_version=rules, rules_draft=VERSIONS[rules].draft, **limit_parameters(rules, messages))
+    limits = limit_parameters(rules, messages)
+    return Parameters(shard_count=2, gas_limit=150_000_000, rules_version=rules, rules_draft=VERSIONS[rules].draft, **limits)
 
 
 DEFAULT = parameters_of(3)
