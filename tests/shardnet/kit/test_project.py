@@ -14,6 +14,7 @@ import pytest
 
 from primitives.dev_accounts import COIN
 from primitives.receipts import alias_of
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import Artefact, abi_type, artefact
 from shardnet.client.abis import load_abis
 from shardnet.client.abis.freshness import stale_warning
@@ -46,6 +47,8 @@ GAS_ERRORS = {
 MISUSES = {
     "lostLog": "use takeLogs",
     "unknownShard": "no such shard",
+    "unknownRules": "version 3 or 4",
+    "tooManyMessages": "1 to 4096 messages",
     "secondStart": "call it once",
     "externalCall": "not through an external call",
     "constructor": "Odd(1)",
@@ -210,12 +213,16 @@ def test_example_project_passes_under_pytest(project: Path) -> None:
     assert "3 passed" in run(project, sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
 
 
-def test_forge_relay_delivers_messages_like_a_real_network(project: Path) -> None:
-    with start_network(shards=3, args=["--quiet"], folder=project) as network:
+@pytest.mark.parametrize("rules", ["3", "4"])
+def test_forge_relay_delivers_messages_like_a_real_network(project: Path, rules: str) -> None:
+    with start_network(shards=3, args=["--quiet", "--rules", rules], folder=project) as network:
         probe = network.deploy_everywhere("Probe").address
         table = cases(Artefact("Probe", {"abi": compiled(project, "Probe")["abi"]}), probe)
         watched = [ALICE, BOB, probe, *("0x" + alias_of(0, bytes.fromhex(sender[2:])).hex() for sender in (ALICE, probe))]
-        result = forge_test(project, "--match-contract", "Cases", CASES=forge_input(watched, list(table.values())))["test_cases"]
+        results = forge_test(project, "--match-contract", "Cases", CASES=forge_input(watched, list(table.values())), RULES=rules)
+        limits = network.shards[0].rpc("eth_getStorageAt", "0x" + OUTBOX.hex(), hex(OUTBOX_CONTRACT.slots["limits"]), "latest")
+        assert results["test_limits"]["logs"][-1]["data"].endswith(limits[2:])
+        result = results["test_cases"]
         assert result["status"] == "Success", result["reason"]
         relayed = [forge_run(log["data"]) for log in result["logs"] if len(log["topics"]) == 1 and log["address"] != probe.lower()]
         for (name, case), forge in zip(table.items(), relayed, strict=True):

@@ -7,8 +7,10 @@ from pathlib import Path
 
 from node.hosting.predeployed import DETERMINISTIC_DEPLOYER
 from primitives.blocks import SHARDS_MAX
+from primitives.limits import MESSAGES_PER_BLOCK, MESSAGES_PER_BLOCK_MAX, limit_parameters
 from primitives.parameters import Parameters
-from shard.contracts import INBOX_CONTRACT, OUTBOX_CONTRACT
+from primitives.rules import BLOCK_RULES, DEFAULT, NEWEST
+from shard.contracts import INBOX_CONTRACT, OUTBOX_CODES, OUTBOX_CONTRACT
 from shard.prices import PRICE_FLOOR_QUOTIENT
 from shardnet.client.adapters.jobs import RUNNER
 from shardnet.client.adapters.placements import JOB_GAS_MAX, POOL_COINS
@@ -32,10 +34,20 @@ def test_forge_relay_uses_the_default_parameters() -> None:
         f"RETURN_DATA_BYTES_MAX = {defaults.callback_data_max};",
         f"SHARDS_MAX = {SHARDS_MAX};",
         f"PRICE_FLOOR_QUOTIENT = {PRICE_FLOOR_QUOTIENT};",
-        f"{defaults.receipts_per_block_max} | ({defaults.outbox_bytes_per_block_max:_} << 64) | ({defaults.data_max} << 128)",
-        f"({defaults.receipt_gas_max:_} << 192)",
+        f"({defaults.data_max} << 128) | ({defaults.receipt_gas_max:_} << 192)",
+        f"DEFAULT_RULES = {DEFAULT};",
+        f"MESSAGES_PER_BLOCK = {MESSAGES_PER_BLOCK};",
+        f"MESSAGES_PER_BLOCK_MAX = {MESSAGES_PER_BLOCK_MAX};",
+        f"OUTBOX_BYTES_PER_MESSAGE = {defaults.outbox_bytes_per_block_max // defaults.receipts_per_block_max};",
     ]
     assert [text for text in copied if text not in RELAY] == []
+
+
+def test_forge_relay_knows_every_version_of_the_rules_from_3() -> None:
+    for version in range(3, NEWEST + 1):
+        messages = Parameters(**limit_parameters(version)).receipts_per_block_max
+        assert f"if (rules == {version}) return ({BLOCK_RULES[version].credit_gas:_}, {messages});" in RELAY
+        assert OUTBOX_CODES[version] == OUTBOX_CONTRACT.code
 
 
 def test_forge_adapters_use_the_values_of_the_client_and_the_errors_of_the_contracts() -> None:

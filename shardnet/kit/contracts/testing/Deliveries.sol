@@ -49,6 +49,8 @@ library Deliveries {
     uint256 private constant OUTBOX_CALLERS_SLOT = 198;
     uint256 private constant INBOX_ACCUMULATORS_SLOT = 64;
     bytes32 private constant INBOX_MESSAGE_SLOT = bytes32(uint256(129));
+    /// `Genesis` fills this slot of Inbox, by the version of the rules.
+    bytes32 private constant CREDIT_GAS_SLOT = keccak256("shardnet-kit.creditGas");
 
     struct Call { address caller; bytes data; uint256 amount; uint256 gasLimit; uint256 intrinsicGas; }
 
@@ -60,6 +62,7 @@ library Deliveries {
         if (sent.kind == SentKind.Credit) {
             delivery.kind = sent.sender == address(OUTBOX) ? MessageKind.Refund : MessageKind.Transfer;
             delivery.success = true;
+            delivery.gasUsed = uint256(cheats.load(address(INBOX), CREDIT_GAS_SLOT));
             mint(sent.to, sent.amount);
         } else if (sent.kind == SentKind.Result) {
             delivery.kind = MessageKind.Result;

@@ -5,14 +5,29 @@ import {INBOX} from "../IInbox.sol";
 import {OUTBOX} from "../IOutbox.sol";
 import {cheats} from "./Cheats.sol";
 
-/// The system contracts of a new shard, with the default parameters. The code is that of version 3 of the rules.
+/// The system contracts of a new shard, with the default parameters. Their code is the same under versions 3 and 4 of the rules.
 library Genesis {
     address internal constant DEPLOYER = 0x4e59b44847b379578588920cA78FbF26c0B4956C;
     uint256 internal constant CHAIN_ID_BASE = 735_700;
     uint256 internal constant BASE_FEE = 1 gwei;
+    uint32 internal constant DEFAULT_RULES = 3;
+    uint256 internal constant MESSAGES_PER_BLOCK_MAX = 4096;
+    uint256 private constant MESSAGES_PER_BLOCK = 500;
+    uint256 private constant OUTBOX_BYTES_PER_MESSAGE = 400;
+    /// A slot that Inbox does not use. `Deliveries` reads the gas of a delivery of coins there.
+    bytes32 private constant CREDIT_GAS_SLOT = keccak256("shardnet-kit.creditGas");
+
+    /// Return the gas of a delivery of coins, and the default messages per block, under a version of the rules.
+    function valuesOf(uint32 rules) internal pure returns (uint256 creditGas, uint256 messagesPerBlock) {
+        if (rules == 3) return (21_000, 500);
+        if (rules == 4) return (10_500, 4096);
+        revert("startShards takes version 3 or 4 of the rules");
+    }
 
     /// Make the present state that of `shard`, out of `count` shards.
-    function install(uint32 shard, uint32 count) internal {
+    function install(uint32 shard, uint32 count, uint32 rules, uint256 messagesPerBlock) internal {
+        (uint256 creditGas,) = valuesOf(rules);
+        uint256 bytesPerBlock = OUTBOX_BYTES_PER_MESSAGE * (messagesPerBlock > MESSAGES_PER_BLOCK ? messagesPerBlock : MESSAGES_PER_BLOCK);
         cheats.etch(address(OUTBOX), OUTBOX_CODE);
         cheats.etch(address(INBOX), INBOX_CODE);
         cheats.etch(DEPLOYER, DEPLOYER_CODE);
@@ -22,11 +37,12 @@ library Genesis {
         cheats.fee(BASE_FEE);
         // The beacon chain counts as a chain. The limits are: messages and bytes per block, data bytes and gas per message.
         store(address(OUTBOX), 0, (count + 1) | (uint256(shard) << 32) | (CHAIN_ID_BASE << 64));
-        store(address(OUTBOX), 1, 500 | (200_000 << 64) | (4096 << 128) | (1_000_000 << 192));
+        store(address(OUTBOX), 1, messagesPerBlock | (bytesPerBlock << 64) | (4096 << 128) | (1_000_000 << 192));
         // Each destination's base fee. The top bit closes the channel to the beacon chain.
         for (uint256 other; other < count; other++) store(address(OUTBOX), 131 + other, other == shard ? 0 : BASE_FEE);
         store(address(OUTBOX), 131 + count, 1 << 255);
         store(address(INBOX), 128, shard);
+        store(address(INBOX), uint256(CREDIT_GAS_SLOT), creditGas);
     }
 
     /// Return the address at which `DEPLOYER` creates a contract (EIP-1014).

@@ -26,7 +26,9 @@ import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "./tokens/TokenCode.sol";
 ///   `console.log` and `expectCall` see every run. A trace shows the first, and a later one only if it ends differently.
 ///   Deliveries then also restart `startStateDiffRecording`, which forge never ends: the test's later calls pay nothing for cold storage.
 /// - Traces show the deliveries, and hide the relay's own calls between `pauseTracing` and `resumeTracing`.
-/// - Staking and Mover are absent. Channels never close. A shard's block ends only with `roll`, and holds 500 messages.
+/// - Staking and Mover are absent. Channels never close. A shard's block ends only with `roll`, and by default holds 500 messages,
+///   or 4,096 under version 4 of the rules.
+/// - Under version 4, a network takes 20,400 gas off a transaction that sends messages. Forge's own gas figures lack that rebate.
 /// - Invariant tests cannot change the shard, and neither can calls from another contract.
 /// - The relay relies on `recordLogs`, so read logs with `takeLogs` or from a `Delivery`.
 /// - It also relies on `record`, which forge-std's `stdstore` and `deal` of tokens restart. Entries that the test added to its own
@@ -38,7 +40,18 @@ abstract contract ShardTest {
 
     /// Create `count` shards and select shard 0. Call it first in `setUp`. Contracts deployed earlier are copied to every shard.
     function startShards(uint32 count) internal {
-        Shards.start(count);
+        startShards(count, Genesis.DEFAULT_RULES);
+    }
+
+    /// Create the shards under version 3 or 4 of the rules, as the option `--rules` does. The default is 3.
+    function startShards(uint32 count, uint32 rules) internal {
+        (, uint256 messagesPerBlock) = Genesis.valuesOf(rules);
+        Shards.start(count, rules, messagesPerBlock);
+    }
+
+    /// Create shards whose blocks may send 1 to 4,096 messages, as the option `--messages-per-block` does.
+    function startShards(uint32 count, uint32 rules, uint256 messagesPerBlock) internal {
+        Shards.start(count, rules, messagesPerBlock);
     }
 
     /// Run the following calls on `shard`.

@@ -41,16 +41,17 @@ library Shards {
     struct Stored { bytes network; }
 
     /// Create `count` shards as copies of the present state, and select shard 0.
-    function start(uint32 count) internal {
+    function start(uint32 count, uint32 rules, uint256 messagesPerBlock) internal {
         require(stored().network.length == 0, "startShards was already called: call it once, in setUp");
         require(count >= 1 && count <= SHARDS_MAX, "startShards takes 1 to 32 shards");
+        require(messagesPerBlock >= 1 && messagesPerBlock <= Genesis.MESSAGES_PER_BLOCK_MAX, "startShards takes 1 to 4096 messages per block");
         Forge.showCalls(false);
         cheats.pauseGasMetering();
         Network memory network;
         network.shards = new Shard[](count);
         for (uint32 left = count; left > 0; left--) {
             uint32 shard = left - 1;
-            Genesis.install(shard, count);
+            Genesis.install(shard, count, rules, messagesPerBlock);
             network.shards[shard] = Shard(cheats.snapshotState(), Genesis.BASE_FEE, sentCount(count));
         }
         cheats.recordLogs();

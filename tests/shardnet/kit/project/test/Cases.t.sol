@@ -8,6 +8,7 @@ import {Probe} from "../src/Probe.sol";
 
 interface Environment {
     function envBytes(string calldata name) external view returns (bytes memory);
+    function envUint(string calldata name) external view returns (uint256);
 }
 
 /// Runs the cases of cases.py, which arrive in a variable, and logs what happened in each.
@@ -19,7 +20,7 @@ contract Cases is ShardTest {
     function test_cases() external {
         (address sender, address[] memory watched, Case[] memory cases) =
             abi.decode(Environment(address(cheats)).envBytes("CASES"), (address, address[], Case[]));
-        startShards(3);
+        start();
         address probe = deployEverywhere(type(Probe).creationCode);
         cheats.deal(sender, 100 ether);
         for (uint256 i; i < cases.length; i++) {
@@ -37,6 +38,18 @@ contract Cases is ShardTest {
             cheats.revertToState(snapshot);
             cheats.fee(1 gwei);
         }
+    }
+
+    /// Version 3 is the default.
+    function start() private {
+        uint32 rules = uint32(Environment(address(cheats)).envUint("RULES"));
+        if (rules == 3) startShards(3);
+        else startShards(3, rules);
+    }
+
+    function test_limits() external {
+        start();
+        emit log_bytes(abi.encode(cheats.load(address(OUTBOX), bytes32(uint256(1)))));
     }
 
     function observe(uint32 shard, address probe, address[] memory watched) private returns (uint256[] memory words) {
