@@ -14,7 +14,7 @@ from shard.placement.crossings import predict_crossing
 from shard.placement.figures import gas_of
 from shard.placement.measure import ShardLoad
 from shard.placement.names import address_of, is_users_name, name_of, shard_of, users_of
-from shard.placement.prices import SWITCH_GAS, Limits
+from shard.placement.prices import Limits
 
 HORIZON = 8
 """A contract move is suggested only if, within this many epochs, it saves twice the gas that the move itself costs."""
@@ -115,9 +115,9 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
             graph.gas[name] = contract.gas
             graph.slots[name] = SLOTS_MIN + contract.uses // USES_PER_SLOT
             if contract.people:
-                people.append((contract.people * SWITCH_GAS, users_of(shard), name))
+                people.append((contract.people * limits.switch_gas, users_of(shard), name))
     edges = [
-        (limits.price_of_calls(edge.calls, edge.gas) + edge.changes * SWITCH_GAS, edge.a, edge.b)
+        (limits.price_of_calls(edge.calls, edge.gas) + edge.changes * limits.switch_gas, edge.a, edge.b)
         for load in loads.values()
         for edge in load.edges
         if edge.calls + edge.changes >= EDGE_COUNT_MIN and address_of(edge.a) not in everywhere and address_of(edge.b) not in everywhere

@@ -34,10 +34,11 @@ def gas_of(totals: Totals) -> float:
 def fullest(totals: Totals, limits: Limits) -> Bottleneck:
     """Return the per-block gas limit that a shard comes closest to reaching, together with the shard's average usage."""
     blocks = max(1.0, totals.blocks)
+    calls = totals.calls_gas if limits.rules.counts_actual_usage else totals.counted
     used = {
         "gas": (gas_of(totals) / blocks, limits.gas),
-        "inbound": ((totals.credits_gas + totals.counted) / blocks, limits.inbound),
-        "calls": (totals.counted / blocks, limits.calls),
+        "inbound": ((totals.credits_gas + calls) / blocks, limits.inbound),
+        "calls": (calls / blocks, limits.calls),
     }
     return max((Bottleneck(name, *pair) for name, pair in used.items()), key=lambda one: one.share)
 

@@ -12,7 +12,7 @@ import msgspec
 
 from primitives.receipts import CALL_KINDS
 from shard.placement.names import NAME_BYTES, address_of, is_system_address, name_of, shard_of, users_of
-from shard.placement.prices import SWITCH_GAS, Limits
+from shard.placement.prices import Limits
 from shard.placement.record import BlockLoad, Run
 from shard.placement.routes import ROUTE_NAMES_MAX, ROUTES_MAX, Route, RouteCounter
 
@@ -86,7 +86,7 @@ class Totals(msgspec.Struct, array_like=True):
     credits_gas: float = 0
     calls_gas: float = 0
     counted: float = 0
-    """Block gas reserved for incoming cross-shard calls. A call reserves gas according to its gas limit, even if it uses less."""
+    """The gas limits of incoming cross-shard calls. Blocks reserve that much, unless their rules count actual usage."""
     transactions: float = 0
     crossing: float = 0
     split: float = 0
@@ -143,7 +143,8 @@ class LoadMeter:
 
     def __init__(self, shard: int, limits: Limits, epoch_length: int) -> None:
         self.shard = shard
-        self._limits = limits
+        self.limits = limits
+        """The limits of the newest block, whose prices rank the pairs of a report."""
         self._epoch_length = epoch_length
         self.totals = Totals()
         self.height = 0
@@ -296,7 +297,7 @@ class LoadMeter:
 
     def _price(self, value: int) -> float:
         gas, calls, changes = _unpacked(value)
-        return self._limits.price_of_calls(calls, gas) + changes * SWITCH_GAS
+        return self.limits.price_of_calls(calls, gas) + changes * self.limits.switch_gas
 
 
 def _mean(value: int, epochs: float) -> tuple[int, int, int]:

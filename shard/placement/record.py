@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 
 import msgspec
 
+from primitives.limits import MESSAGES_PER_BLOCK, BlockLimits
 from primitives.receipts import CALL_KINDS, CrossShardReceipt
 from shard.engine.interface import TransactionOutcome
 from shard.inbound_budget import counted_gas, is_call
@@ -13,6 +14,8 @@ from shard.placement.names import is_system_address
 
 STEPS_MAX = 4_096
 """Maximum number of entries (transactions, inner calls and messages) in a block's gas statistics. The totals still cover everything."""
+STEPS_PER_MESSAGE = 2
+"""Further entries for each message that a block may send beyond the default: the message and its transaction."""
 
 CallStep = tuple[int, int, int, int]
 """Calls between two contracts in one transaction: (caller, callee, number of calls, gas)."""
@@ -54,7 +57,7 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The block's timestamp, in Unix seconds."""
     gas: Gas
     counted: int
-    """Block gas reserved for incoming cross-shard calls. A call reserves gas according to its gas limit, even if it uses less."""
+    """The gas limits of incoming cross-shard calls. The block reserves that much, unless its rules count actual usage."""
     transactions: int
     """Number of user transactions in the block."""
     crossing: int
@@ -64,7 +67,7 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     addresses: tuple[bytes, ...]
     runs: tuple[Run, ...]
     left_out: int
-    """Number of transactions omitted from `runs` because of the size limit `STEPS_MAX`. The block's gas totals still include them."""
+    """Number of transactions omitted from `runs` because of the size limit (`steps_max_of`). The gas totals still include them."""
     deployments: tuple[int, ...] = ()
     """The indices of the `runs` that created their contract. Releases up to 0.6.0 neither write nor read this field."""
 
@@ -76,6 +79,13 @@ class RecordedPage(msgspec.Struct, frozen=True, array_like=True):
     """Pairs of a block height and its MessagePack-encoded `BlockLoad`."""
     next: int | None
     """Height at which the next page starts, or None on the last page."""
+    versions: dict[int, int] = {}
+    """The block version by height, for the blocks that follow an upgrade."""
+
+
+def steps_max_of(limits: BlockLimits) -> int:
+    """Return the most entries of a block's statistics. Wider blocks get more, so that transfers do not displace the calls of contracts."""
+    return STEPS_MAX + STEPS_PER_MESSAGE * max(0, limits.receipts_per_block_max - MESSAGES_PER_BLOCK)
 
 
 def split_deployments(encoded: bytes) -> tuple[bytes, tuple[int, ...]]:
@@ -94,6 +104,7 @@ def load_of(
     inbound: Sequence[CrossShardReceipt],
     sent: Iterable[tuple[bytes, CrossShardReceipt]],
     receipt_gas_max: int,
+    steps_max: int = STEPS_MAX,
 ) -> BlockLoad:
     """Compute the gas and call statistics of an executed block.
 
@@ -128,7 +139,7 @@ def load_of(
             crossing += 1
             split += any(one.kind in CALL_KINDS and one.sender != outcome.sender for one in own)
         steps += 1 + len(outcome.calls) + len(own)
-        if steps > STEPS_MAX:
+        if steps > steps_max:
             left_out += 1
             continue
         came = (inbound[index].source, inbound[index].nonce) if index < received else None

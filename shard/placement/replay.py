@@ -13,10 +13,12 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from primitives.receipts import CALL_KINDS
+from primitives.rules import BlockRules
 from shard.placement.figures import Bottleneck
 from shard.placement.names import address_of, is_system_address, name_of, shard_of
-from shard.placement.prices import CALL_SENT, CALL_TAKEN, CREDIT_SENT, CREDIT_TAKEN, RESULT_TAKEN, Limits
+from shard.placement.prices import CALL_SENT, CALL_TAKEN, RESULT_TAKEN, Limits, rebate_of
 from shard.placement.record import BlockLoad, Run
+from shard.prices import CrossingGas
 
 USER = b""
 """Special caller value in a recorded call. It stands for the user who sent the transaction, rather than for a contract."""
@@ -70,17 +72,20 @@ class Outcome(NamedTuple):
     """Number of full blocks that the replayed transactions would fill on the busiest shard."""
 
 
-def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> RecordedLoad:
-    """Merge the block records of all shards into one recorded workload. Its transactions are ordered by block time."""
+def join_blocks(blocks: Mapping[int, Iterable[tuple[BlockLoad, BlockRules]]], shards: int) -> RecordedLoad:
+    """Merge the block records of all shards into one recorded workload. Its transactions are ordered by block time.
+
+    Each block comes with its rules, so that its messages are taken out at the prices that they paid.
+    """
     delivered: dict[tuple[int, int, int], tuple[Run, list[bytes], int]] = {}
-    sent: list[tuple[int, int, int, Run, list[bytes]]] = []
+    sent: list[tuple[int, int, int, Run, list[bytes], BlockRules]] = []
     counts = [0] * shards
     gas = [0] * shards
     transactions = 0
     crossing = 0
     left_out = 0
     for shard, loads in sorted(blocks.items()):
-        for load in loads:
+        for load, rules in loads:
             names = [name_of(shard, address) for address in load.addresses]
             counts[shard] += 1
             gas[shard] += load.gas.users + load.gas.credits + load.gas.calls
@@ -93,12 +98,13 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
                 elif place in deployments:  # A move does not repeat the deployment.
                     crossing += bool(run.sent)
                 else:
-                    sent.append((load.timestamp, shard, place, run, names))
+                    sent.append((load.timestamp, shard, place, run, names, rules))
     made = []
-    for _, shard, _, run, names in sorted(sent, key=lambda one: one[:3]):
+    for _, shard, _, run, names, rules in sorted(sent, key=lambda one: one[:3]):
         calls = list(_calls_of(run, names, USER))
         person = address_of(names[run.sender])
         always_crosses = False
+        rebate = rebate_of(rules)
         for destination, nonce, kind, sender, to, _ in run.sent:
             found = delivered.get((shard, destination, nonce))
             if kind in CALL_KINDS and found is not None:
@@ -106,9 +112,12 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
                 # The replay charges this again.
                 gas[shard] -= CALL_SENT
             elif kind not in CALL_KINDS and to == run.sender:
-                gas[shard] -= CREDIT_SENT
+                gas[shard] -= CrossingGas.of(rules).sending + rebate
             else:
                 always_crosses = True
+        if run.sent and not always_crosses:
+            # The prices above exclude the rebate, which the transaction got once.
+            gas[shard] += rebate
         crossing += always_crosses and not calls
         if calls:
             made.append(Transaction(person, shard, tuple(calls), always_crosses))
@@ -149,12 +158,15 @@ def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: f
     `everywhere` holds the addresses of contracts that exist on every shard. A call to one crosses only if it was a message.
     """
     ledger = _Ledger(recorded)
+    transfer = CrossingGas.of(limits.rules)
     user_shards = dict[bytes, int]()
     crossing = recorded.crossing
     split = 0
     for person, shard, calls, always_crosses in recorded.transactions:
         first = calls[0][1]
         is_split = False
+        # A transaction that always crosses has kept its recorded rebate.
+        rebate = 0 if always_crosses else rebate_of(limits.rules)
         entry = _place(first, places)
         # Users who called through a message keep doing so. The others send coins ahead.
         home = shard if shard_of(first) != shard else entry
@@ -163,8 +175,8 @@ def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: f
         if len(user_shards) > USERS_MAX:
             del user_shards[next(iter(user_shards))]
         if source != home:
-            ledger.gas[source] += CREDIT_SENT
-            ledger.credits[home] += CREDIT_TAKEN
+            ledger.gas[source] += transfer.sending
+            ledger.credits[home] += transfer.credit
         for caller, called, count, gas in calls:
             here = home if caller == USER else _place(caller, places)
             was_local = shard_of(called) == (shard if caller == USER else shard_of(caller))
@@ -174,6 +186,9 @@ def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: f
                 continue
             is_split |= caller != USER
             ledger.gas[here] += count * CALL_SENT
+            if here == home:
+                ledger.gas[here] -= rebate
+                rebate = 0
             ledger.calls[there] += count * CALL_TAKEN + gas
             ledger.calls[here] += count * RESULT_TAKEN
         split += is_split

@@ -12,7 +12,7 @@ from shard.engine.interface import ExecutionResult, TransactionOutcome
 from shard.executor.blocks.terms import base_fee_after
 from shard.executor.store.schema import StoredBlock, StoredLog, StoredOutgoing, StoredTransaction
 from shard.operations import decode_operation, is_operation
-from shard.placement.record import BlockLoad, load_of
+from shard.placement.record import BlockLoad, load_of, steps_max_of
 from shard.results import BlockResult
 from shard.system import receipt_of_log
 from shard.transactions import read_transaction
@@ -66,7 +66,8 @@ def records_of(
     outgoing = _outgoing(executed, shard, block_hash, sent)
     block = StoredBlock(result, received, _sent(executed), len(executed.body))
     to_shards = [one for one in sent if one[1].destination != parameters.beacon]  # no contract can move to the beacon chain
-    load = load_of(executed.beacon_height, header.timestamp, outcomes, executed.inbound, to_shards, parameters.receipt_gas_max)
+    steps_max = steps_max_of(parameters.limits(header.version))
+    load = load_of(executed.beacon_height, header.timestamp, outcomes, executed.inbound, to_shards, parameters.receipt_gas_max, steps_max)
     return block, _transactions(outcomes), outgoing, load
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import msgspec
 
+from primitives.forks import GENESIS_VERSION
+from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from shard.executor.store.schema import LOAD_TABLE, StoredBlock
 from shard.executor.store.store import LOAD_RETENTION_HEIGHTS, BlockStore, finalized_of
@@ -36,8 +38,9 @@ class LoadCounter:
 
     def _recount(self, blocks: int) -> LoadMeter:
         store = self._store
-        measure = LoadMeter(self._shard, Limits.of(self._parameters), self._parameters.epoch_length)
-        latest = store.latest().result.number
+        newest = store.latest()
+        measure = LoadMeter(self._shard, Limits.of(self._parameters, _version_of(newest)), self._parameters.epoch_length)
+        latest = newest.result.number
         for height in range(max(1, latest - blocks + 1), latest + 1):
             block_hash = store.canonical(height)
             load = None if block_hash is None else store.load(block_hash)
@@ -55,6 +58,7 @@ class LoadCounter:
         dropped = 0
         if self._measure is not None:
             before = self._measure.dropped
+            self._measure.limits = Limits.of(self._parameters, _version_of(block))
             self._measure.see(event.number, load)
             dropped = self._measure.dropped - before
         return msgspec.structs.replace(
@@ -65,20 +69,27 @@ class LoadCounter:
         """Return gas and call statistics for up to `count` canonical blocks from height `first`. Skip blocks without statistics."""
         latest = self._store.latest().result.number
         blocks = list[tuple[int, bytes]]()
+        versions = dict[int, int]()
         size = 0
         height = max(first, latest - LOAD_RETENTION_HEIGHTS + 1, 1)
         end = min(height + min(count, PAGE_BLOCKS_MAX), latest + 1)
         while height < end and size < PAGE_BYTES_MAX:
             block_hash = self._store.canonical(height)
-            data = None if block_hash is None else self._store.database.get(LOAD_TABLE + block_hash)
-            if data is not None:
+            if block_hash is not None and (data := self._store.database.get(LOAD_TABLE + block_hash)) is not None:
                 blocks.append((height, data))
                 size += len(data)
+                block = self._store.block(block_hash)
+                if block is not None and (version := _version_of(block)) != GENESIS_VERSION:
+                    versions[height] = version
             height += 1
-        return RecordedPage(tuple(blocks), height if height <= latest else None)
+        return RecordedPage(tuple(blocks), height if height <= latest else None, versions)
 
     def read(self) -> ShardLoad:
         """Return the load statistics so far. Safe to call from any thread."""
         if self._measure is None:
             self._measure = self._recount(LOAD_RETENTION_HEIGHTS)
         return self._measure.load()
+
+
+def _version_of(block: StoredBlock) -> int:
+    return ShardHeader.decode(block.result.header).version

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import msgspec
 
 from primitives.errors import UserError
+from primitives.rules import BLOCK_RULES, NEWEST, BlockRules
 from shard.placement.names import address_of, name_of
 from shard.placement.prices import Limits
 from shard.placement.record import BlockLoad
@@ -55,12 +56,14 @@ def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) 
     shards = int(parameters["shardCount"], 16)
     length = int(parameters["epochLength"], 16)
     gas = int(parameters["gasLimit"], 16)
-    limits = Limits(gas, gas * int(parameters["inboundGasSharePercent"], 16) // 100, int(parameters["inboundCallGasMax"], 16))
+    at_genesis = parameters.get("rulesVersion", "0x1")
+    rules = _rules(parameters.get("activeVersion", {}).get("rules", at_genesis))
+    limits = Limits(gas, gas * int(parameters["inboundGasSharePercent"], 16) // 100, int(parameters["inboundCallGasMax"], 16), rules)
     places = {}
     for contract, target in moves:
         places.update(_place(client, contract, target, shards))
     first = (int(head["epoch"], 16) - epochs + 1) * length
-    blocks = {shard: [load for load in _read(client, shard) if load.beacon_height >= first] for shard in range(shards)}
+    blocks = {shard: [each for each in _read(client, shard, at_genesis) if each[0].beacon_height >= first] for shard in range(shards)}
     recorded = join_blocks(blocks, shards)
     if not recorded.total:
         raise UserError("the selected epochs have no transactions to replay: send some first, or increase --epochs")
@@ -85,13 +88,20 @@ def _place(client: Client, contract: str, target: int, shards: int) -> dict[byte
     return {name_of(home, bytes.fromhex(contract[2:])): target for home in homes if home != target}
 
 
-def _read(client: Client, shard: int) -> Iterator[BlockLoad]:
+def _rules(version: str) -> BlockRules:
+    """Return the rules for a version in hex. For one that this release does not know, return the newest."""
+    return BLOCK_RULES.get(int(version, 16), BLOCK_RULES[NEWEST])
+
+
+def _read(client: Client, shard: int, at_genesis: str) -> Iterator[tuple[BlockLoad, BlockRules]]:
+    """Yield a shard's recorded blocks with their rules. `at_genesis` is the rules version of the blocks that name none."""
     following: str | None = "0x0"
     while following is not None:
         (page,) = client.batch([("shard_getRecordedLoad", (following,))], f"/shard/{shard}")
         for block in page["blocks"]:
             deployments = tuple(int(index, 16) for index in block.get("deployments", ()))
-            yield msgspec.structs.replace(_decode(bytes.fromhex(block["load"][2:])), deployments=deployments)
+            load = msgspec.structs.replace(_decode(bytes.fromhex(block["load"][2:])), deployments=deployments)
+            yield load, _rules(block.get("rules", at_genesis))
         following = page["next"]
 
 

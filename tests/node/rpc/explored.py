@@ -19,6 +19,7 @@ from node.executors.requests.calls import (
     TransactionFrames,
 )
 from node.executors.requests.reads import Load, RecordedLoad
+from primitives.forks import GENESIS_VERSION
 from primitives.headers import EMPTY_TRIE_ROOT
 from primitives.parameters import Parameters
 from shard.placement.measure import LoadMeter
@@ -38,7 +39,7 @@ class Explored:
     by_nonce: Mapping[int, bytes] = MappingProxyType({})
     creations: Mapping[bytes, tuple[bytes, bytes]] = MappingProxyType({})
 
-    load = LoadMeter(0, Limits.of(Parameters()), 60).load()
+    load = LoadMeter(0, Limits.of(Parameters(), GENESIS_VERSION), 60).load()
 
     def _explore(self, request):
         match request:

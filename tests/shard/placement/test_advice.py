@@ -2,6 +2,7 @@
 
 import pytest
 
+from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Parameters
 from shard.placement.advice import SLOT_GAS, advise, graph_of
 from shard.placement.choice import Dependency, choose
@@ -10,7 +11,7 @@ from shard.placement.names import name_of, users_of
 from shard.placement.prices import Limits
 from shard.placement.warnings import warnings_of
 
-LIMITS = Limits.of(Parameters())
+LIMITS = Limits.of(Parameters(), GENESIS_VERSION)
 ROUTER, POOL, TOKEN = b"\x71" * 20, b"\x72" * 20, b"\x73" * 20
 
 

@@ -94,7 +94,7 @@ CASES = {
 
 @pytest.mark.parametrize(("traffic", "places", "crossing"), CASES.values(), ids=CASES)
 def test_prediction_and_replay_count_each_crossing_transaction_once(traffic, places, crossing):
-    recorded = join_blocks({shard: [traffic.block(shard)] for shard in range(2)}, 2)
+    recorded = join_blocks({shard: [(traffic.block(shard), LIMITS.rules)] for shard in range(2)}, 2)
     for placement, expected in (({}, traffic.block(0).crossing), (places, crossing)):
         assert predict_crossing(traffic.loads(), placement, EVERYWHERE) == pytest.approx(expected)
         assert replay(recorded, placement, LIMITS, EVERYWHERE).crossing == expected

@@ -4,6 +4,7 @@ import sys
 
 import pytest
 
+from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Parameters
 from shard.placement import measure
 from shard.placement.measure import Edge, LoadMeter
@@ -11,7 +12,7 @@ from shard.placement.names import name_of
 from shard.placement.prices import Limits
 from shard.placement.record import BlockLoad, Gas, Run
 
-LIMITS = Limits.of(Parameters())
+LIMITS = Limits.of(Parameters(), GENESIS_VERSION)
 EPOCH = 10
 
 

@@ -12,13 +12,14 @@ from node.rpc.errors import RpcError, invalid_params
 from node.rpc.params.forms import data, parse_address, parse_quantity
 from node.rpc.placement import has_left, read_loads, shared_contracts, warnings_for
 from node.rpc.render import Json
+from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
 from shard.placement.advice import Move, State, advise, graph_of
 from shard.placement.choice import Dependency, choose
 from shard.placement.figures import fullest, gas_of, latencies
 from shard.placement.measure import Edge, ShardLoad
 from shard.placement.names import address_of, is_users_name, shard_of
-from shard.placement.prices import SWITCH_GAS, Limits
+from shard.placement.prices import Limits
 from shard.placement.record import split_deployments
 
 AFFINITY_MAX = 256
@@ -27,6 +28,12 @@ RECORDS_MAX = 256
 """Maximum number of blocks whose load measurements are returned in one page of shard_getRecordedLoad."""
 USES_MAX = 16
 """Maximum length of shard_chooseShard's `uses` argument, which lists the existing contracts that a new contract will call."""
+
+
+def _limits(context: Context) -> Limits:
+    """Return the limits and prices in force. Advice concerns future blocks, so these also apply to load from before an upgrade."""
+    versions = context.backend.versions()
+    return Limits.of(context.backend.genesis.parameters, GENESIS_VERSION if versions is None else versions.active.number)
 
 
 def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
@@ -50,7 +57,7 @@ def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
 async def get_load(context: Context, arguments: list[object]) -> object:
     """Each shard's gas used and cross-shard transactions over one epoch, and which block limit the shard is closest to reaching."""
     loads = await read_loads(context)
-    limits = Limits.of(context.backend.genesis.parameters)
+    limits = _limits(context)
     delays = latencies(loads)
     entries: list[Json] = []
     for number, _ in context.hosted():
@@ -68,12 +75,12 @@ async def get_affinity(context: Context, arguments: list[object]) -> object:
     """Pairs of contracts that call each other, highest gas cost first; optionally only the pairs of one contract."""
     wanted = None if arguments[0] is None else parse_address(arguments[0], "argument 0")
     loads = await read_loads(context)
-    limits = Limits.of(context.backend.genesis.parameters)
+    limits = _limits(context)
     delays = latencies(loads)
 
     def price(edge: Edge) -> float:
         apart = shard_of(edge.a) != shard_of(edge.b)
-        return (limits.price_of_calls(edge.calls, edge.gas) if apart else edge.gas) + edge.changes * SWITCH_GAS
+        return (limits.price_of_calls(edge.calls, edge.gas) if apart else edge.gas) + edge.changes * limits.switch_gas
 
     edges = [edge for load in loads.values() for edge in load.edges if wanted is None or wanted in (address_of(edge.a), address_of(edge.b))]
     found: list[Json] = []
@@ -103,9 +110,10 @@ async def advise_placement(context: Context, arguments: list[object]) -> object:
     parameters = context.backend.genesis.parameters
     loads = await read_loads(context)
     shared = await shared_contracts(context, loads)
+    limits = _limits(context)
 
     def work() -> list[Move]:
-        return advise(graph_of(loads, parameters.shard_count, Limits.of(parameters), shared))
+        return advise(graph_of(loads, parameters.shard_count, limits, shared))
 
     # A contract's counts remain for some epochs after it has left.
     moves = [move for move in await trio.to_thread.run_sync(work) if not await has_left(context, move)]
@@ -177,7 +185,7 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
     loads = await read_loads(context)
     if not loads:
         raise RpcError(-32000, "this node cannot get the load of any shard: try again, or use another node")
-    chosen = choose(await count_created(context, deployer), known, loads, parameters.shard_count, Limits.of(parameters))
+    chosen = choose(await count_created(context, deployer), known, loads, parameters.shard_count, _limits(context))
     return {
         "shard": hex(chosen.shard),
         "chainId": hex(parameters.chain_id(chosen.shard)),
@@ -186,11 +194,13 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
     }
 
 
-def _recorded(number: int, encoded: bytes) -> Json:
+def _recorded(context: Context, number: int, encoded: bytes, version: int | None) -> Json:
     load, deployments = split_deployments(encoded)
     block: Json = {"number": hex(number), "load": data(load)}
     if deployments:
         block["deployments"] = [hex(index) for index in deployments]
+    if version is not None:
+        block["rules"] = hex(context.backend.genesis.parameters.rules_version_of(version))
     return block
 
 
@@ -200,4 +210,5 @@ async def get_recorded_load(context: Context, arguments: list[object]) -> object
     first = parse_quantity(arguments[0], "argument 0", 64)
     count = RECORDS_MAX if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 64)
     page = await context.shard().request(RecordedLoad(first, min(count, RECORDS_MAX)))
-    return {"blocks": [_recorded(number, load) for number, load in page.blocks], "next": None if page.next is None else hex(page.next)}
+    blocks = [_recorded(context, number, load, page.versions.get(number)) for number, load in page.blocks]
+    return {"blocks": blocks, "next": None if page.next is None else hex(page.next)}

@@ -15,7 +15,9 @@ from node.executors.requests.reads import Code, TransactionAt
 from node.rpc.errors import METHOD_NOT_FOUND, RpcError
 from node.rpc.transport.app import RpcRouter
 from primitives.errors import InvalidQuery, QueryReason
+from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Parameters
+from primitives.rules import BLOCK_RULES
 from shard.moving.stubs import MOVED, MOVING, encode_stub
 from shard.placement.measure import ContractLoad, Edge, LoadMeter, ShardLoad, Totals
 from shard.placement.names import name_of
@@ -27,7 +29,7 @@ from tests.node.rpc.fake import CONTRACT, Client
 from tests.node.rpc.late import LateShard
 
 ROUTER = b"\x71" * 20
-EMPTY = LoadMeter(1, Limits.of(Parameters()), 60).load()
+EMPTY = LoadMeter(1, Limits.of(Parameters(), GENESIS_VERSION), 60).load()
 BUSY = ShardLoad(
     0,
     10,
@@ -56,11 +58,12 @@ def client():
 async def test_recorded_load_keeps_its_released_bytes_and_the_replay_gets_the_deployments(client):
     block = BlockLoad(5, 100, Gas(60_000), 0, 1, 0, 0, (CONTRACT, ROUTER), (Run(0, 1, 60_000),), 0, (0,))
     released = msgspec.msgpack.encode(msgspec.structs.astuple(block)[:10])
-    client.node.shards[0].request = AsyncMock(return_value=RecordedPage(((1, released), (2, msgspec.msgpack.encode(block))), None))
+    client.node.shards[0].request = AsyncMock(return_value=RecordedPage(((1, released), (2, msgspec.msgpack.encode(block))), None, {2: 41}))
     page = await client.result("shard_getRecordedLoad", "0x0")
     load = "0x" + released.hex()
-    assert page["blocks"] == [{"number": "0x1", "load": load}, {"number": "0x2", "load": load, "deployments": ["0x0"]}]
-    assert list(_read(Mock(batch=lambda *request: [page]), 0)) == [msgspec.structs.replace(block, deployments=()), block]
+    assert page["blocks"] == [{"number": "0x1", "load": load}, {"number": "0x2", "load": load, "deployments": ["0x0"], "rules": "0x4"}]
+    first, second = _read(Mock(batch=lambda *request: [page]), 0, "0x3")
+    assert (first, second) == ((msgspec.structs.replace(block, deployments=()), BLOCK_RULES[3]), (block, BLOCK_RULES[4]))
 
 
 async def test_load_query_reports_every_shard(client):
