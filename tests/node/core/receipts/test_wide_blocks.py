@@ -13,7 +13,7 @@ from primitives.limits import MESSAGES_PER_BLOCK_MAX, WIDE_LIMITS, limit_paramet
 from primitives.parameters import Parameters
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, EMPTY_CHANNEL, RECEIPT_FIXED_BYTES, Bundle, CrossShardReceipt
 from primitives.rules import VERSIONS
-from shard.inbound_budget import InboundBudget, deliveries_max
+from shard.inbound_budget import deliveries_max
 from tests.node.support import make_core, make_genesis
 
 BLOCK = WIDE_LIMITS.receipts_per_block_max
@@ -107,17 +107,20 @@ def test_only_a_wide_block_of_deliveries_is_sealed_early(parameters, is_early):
 
 
 @pytest.mark.usefixtures("awaited")
-@pytest.mark.parametrize(("arrived", "offered"), [(2 * BUNDLE_RECEIPTS_MAX, 2 * BUNDLE_RECEIPTS_MAX), (BLOCK, BUNDLE_RECEIPTS_MAX)])
-def test_due_block_starts_again_only_for_receipts_that_it_has_time_for(arrived, offered):
+@pytest.mark.parametrize(("prepared", "arrived", "offered"), [(64, 128, 128), (64, BLOCK, 1366), (2048, BLOCK, 2048)])
+def test_due_block_starts_again_only_for_receipts_that_it_has_time_for(prepared, arrived, offered):
+    """1,365 are required, and the builder needs the next one to know that the source is not missing."""
     node = Destination(WIDE)
-    node.receive(BUNDLE_RECEIPTS_MAX)
+    node.receive(prepared)
     node.start(1000)
     node.receive(arrived)
     assert node.seal() == offered
 
 
 @pytest.mark.usefixtures("awaited")
-def test_block_that_starts_when_it_is_due_leaves_out_the_optional_receipts():
+@pytest.mark.parametrize(("ms_each", "offered"), [(0.5, 1366), (0.0625, 2000), (0, BLOCK)])
+def test_block_that_starts_when_it_is_due_gets_the_required_receipts_and_those_that_it_has_time_for(ms_each, offered):
     node = Destination(WIDE)
+    node.chain.builder._seal_time._ms_per_transaction = ms_each
     node.receive(BLOCK)
-    assert node.seal() == InboundBudget.of(WIDE).credits_max + 1
+    assert node.seal() == offered
