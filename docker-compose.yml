@@ -96,6 +96,8 @@ services:
       GENESIS_IDLE_BLOCK_TIME:
       GENESIS_EPOCHS_PER_YEAR:
       GENESIS_CHAIN_ID_BASE:
+      GENESIS_RULES:
+      GENESIS_MESSAGES_PER_BLOCK:
       PRIVATE_NETWORK:
       EMULATE_SHARDNET:
       # Saved in each node's configuration.
@@ -125,6 +127,9 @@ services:
         if python -Pc 'import shardnet.cli.compose' 2>/dev/null; then
           [ -e .complete ] || require GENESIS_EPOCHS_PER_YEAR --epochs-per-year
           [ -e .complete ] || require GENESIS_ALLOC --alloc
+          # An image without this option has --rules, but does not read its variable.
+          [ -e .complete ] || require GENESIS_RULES --messages-per-block
+          [ -e .complete ] || require GENESIS_MESSAGES_PER_BLOCK --messages-per-block
           exec python -Pm shardnet.cli.compose "$$@"
         fi
         echo 'warning: the image is older than this clone: run `docker compose up --build`' >&2
@@ -132,7 +137,8 @@ services:
         for path in .complete network/node-*/node network/node-*/shard-*; do
           [ ! -e "$$path" ] || exit 0
         done
-        for name in GENESIS_ALLOC GENESIS_SHARDS GENESIS_BLOCK_TIME GENESIS_IDLE_BLOCK_TIME GENESIS_EPOCHS_PER_YEAR GENESIS_CHAIN_ID_BASE; do
+        for name in GENESIS_ALLOC GENESIS_SHARDS GENESIS_BLOCK_TIME GENESIS_IDLE_BLOCK_TIME GENESIS_EPOCHS_PER_YEAR GENESIS_CHAIN_ID_BASE \
+          GENESIS_RULES GENESIS_MESSAGES_PER_BLOCK; do
           refuse "$$name"
         done
         require SHARDNET_MNEMONIC --mnemonic

@@ -15,7 +15,9 @@ from click.core import ParameterSource
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS, DevAccount
 from primitives.errors import StartupRefused
 from primitives.forks import FORKS, OSAKA
+from primitives.limits import MESSAGES_PER_BLOCK_MAX
 from primitives.rules import DEFAULT
+from primitives.settings.message_limit import DEFAULTS_TEXT, check_messages
 from primitives.support.texts import printable
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, current_accounts
 from shardnet.cli.named_accounts import running_dev as running_dev
@@ -94,6 +96,13 @@ delivery_nonces = click.option(
     type=click.Choice(["wide", "short"]),
     help="Nonces of deliveries in JSON-RPC. short is for indexers that store a nonce in 32 bits.  [default: wide]",
 )
+messages_per_block = click.option(
+    "--messages-per-block",
+    type=int,
+    callback=lambda context, option, count: check_messages(count),
+    show_default=DEFAULTS_TEXT,
+    help=f"Messages that a block may send to other shards, 1 to {MESSAGES_PER_BLOCK_MAX}. The limits on their bytes and backlog follow.",
+)
 
 _COIN_DIGITS_MAX = 200
 """Decimal precision for converting coins to wei. The default of 28 digits would round the amount."""
@@ -126,7 +135,14 @@ network_options = stacked(
         help="Validators of a shard: everyone, or sampled for each epoch. wide samples so many that under a third of the eligible "
         "validators cannot forge a crosslink. auto samples if there are 4 nodes for each of 2 or more shards. The choice is permanent.",
     ),
-    click.option("--rules", type=int, metavar="VERSION", show_default=str(DEFAULT), help="Version of the protocol rules. 2 has no Osaka."),
+    click.option(
+        "--rules",
+        type=int,
+        metavar="VERSION",
+        show_default=str(DEFAULT),
+        help="Version of the protocol rules. 2 has no Osaka, and 4 has cheaper messages between shards.",
+    ),
+    messages_per_block,
     click.option("--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help=HARDFORK_HELP),
     click.option("--osaka-after", type=int, metavar="SECONDS", help="Start on Prague, and change to Osaka this long after genesis."),
     *(

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import click
 
+from primitives.settings.message_limit import OPTION, SAFE_MESSAGES_MIN
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis, Contract, load_abis
 from shardnet.client.abis.freshness import stale_warning
@@ -70,6 +71,13 @@ def warn_of_low_gas_limit(options: Options) -> None:
     has_state_gas = any(fork.prices.has_state_gas for fork in schedule_of(options.fork_options))
     if has_state_gas and (problem := describe_low_gas_limit(options.gas_limit)):
         click.echo(f"warning: {problem}: for larger ones, create the network with --gas-limit {LARGEST_GAS} or more", err=True)
+
+
+def warn_of_low_message_limit(messages: int | None) -> None:
+    """Warn if a block may send fewer messages than its required deliveries can, which never wait for room."""
+    if messages is not None and messages < SAFE_MESSAGES_MIN:
+        problem = "a call from another shard can fail with OutboxFull() if it sends messages itself"
+        click.echo(f"warning: {problem}: to rule that out, set {OPTION} to {SAFE_MESSAGES_MIN} or more", err=True)
 
 
 def with_usable_storage(options: Options, is_development: bool) -> Options:

@@ -1,4 +1,4 @@
-"""Command-line options that select the protocol version and the EVM hard fork. Avoids slow imports, to keep `shardnet up` fast."""
+"""Command-line options that select the rules, their limit on messages and the hard fork. Avoids slow imports, for `shardnet up`."""
 
 from __future__ import annotations
 
@@ -9,15 +9,16 @@ from typing import Any
 
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.forks import FORKS, FORKS_BY_NAME, LATER_FORKS, OSAKA, PRAGUE, Fork, Upgrade
-from primitives.limits import limit_parameters
+from primitives.limits import MESSAGES_PER_BLOCK_MAX, limit_parameters
 from primitives.rules import DEFAULT, NEWEST, VERSIONS
+from primitives.settings.message_limit import OPTION, SendingLimit, check_messages
 
 DELAY_OPTIONS = {fork: f"{fork.name}_after" for fork in LATER_FORKS}
 """For each fork, the field of `Options` with its delay after genesis, such as `osaka_after`."""
 SCHEDULE_OPTIONS = ("hardfork", *DELAY_OPTIONS.values())
 """The fields of `Options` that together say when each hard fork begins."""
-FORK_OPTIONS = ("rules", *SCHEDULE_OPTIONS, "transaction_gas_cap")
-"""The fields of `Options` that select the rules version and the hard fork."""
+FORK_OPTIONS = ("rules", "messages_per_block", *SCHEDULE_OPTIONS, "transaction_gas_cap")
+"""The fields of `Options` that select the rules version, its limit on messages, and the hard fork. An upgrade can change them."""
 FORK_NAMES = tuple(fork.name for fork in FORKS)
 HARDFORK_HELP = " ".join(["Ethereum fork of the shards.", *(f"{fork.title} is provisional." for fork in FORKS if fork.is_provisional)])
 RULES_MIN = 2
@@ -64,6 +65,7 @@ def check_fork_options(options: Mapping[str, Any]) -> None:
     delays = _given_delays(options)
     if rules is not None and not RULES_MIN <= rules <= NEWEST:
         raise InvalidConfig("--rules", f"must be {RULES_MIN} to {NEWEST}, not {rules}")
+    check_messages(options["messages_per_block"])
     _check_delays(hardfork, delays)
     if not VERSIONS[rules or DEFAULT].has_osaka:
         newest = [PRAGUE, *(fork for fork in LATER_FORKS if fork.name == hardfork or fork in delays)][-1]
@@ -95,7 +97,8 @@ def _check_delays(hardfork: str | None, delays: Mapping[Fork, int]) -> None:
 def fork_parameters(options: Mapping[str, Any], genesis_time: int) -> dict[str, Any]:
     """Convert the `FORK_OPTIONS` into keyword arguments for `Parameters`. `genesis_time` is Unix time."""
     version = options["rules"] or DEFAULT
-    values: dict[str, Any] = {"rules_version": version, "rules_draft": VERSIONS[version].draft, **limit_parameters(version)}
+    values: dict[str, Any] = {"rules_version": version, "rules_draft": VERSIONS[version].draft}
+    values |= limit_parameters(version, options["messages_per_block"])
     if VERSIONS[version].has_osaka:
         schedule = schedule_of(options)
         for fork in LATER_FORKS:
@@ -116,7 +119,8 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any], read_upgrad
     try:
         genesis = json.loads(genesis_file.read_bytes())
         schedule = _genesis_schedule(genesis)
-        rules = genesis["parameters"].get("rules_version", 1)
+        limit = SendingLimit.of_genesis(genesis["parameters"])
+        rules = limit.rules
         has_cap = genesis["parameters"].get("transaction_gas_cap", False)
     except _UNREADABLE as error:
         raise StartupRefused(f"{genesis_file} cannot be used ({error}): restore it, or delete the chains with --fresh") from error
@@ -132,10 +136,36 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any], read_upgrad
             since = "" if upgrade is None else f" (it was since upgraded to {upgrade})"
             can_upgrade = wanted in _later_flags(rules, schedule, upgrade)
             then = f" (then `shardnet upgrade {wanted}` changes it and keeps the chains)" if can_upgrade else ""
-            raise StartupRefused(
-                f"this network was created with {actual}{since}, not {wanted}: leave that option out to resume it{then}, "
-                "choose another --data-dir for a second network, or delete the chains with --fresh"
-            )
+            raise _refusal(actual + since, wanted, then)
+    if (messages := given.get("messages_per_block", limit.messages)) != limit.messages:
+        upgrade = read_upgrade()
+        now = limit if upgrade is None else limit.under(upgrade.rules_version)
+        if messages != now.messages:
+            since = "" if now.messages == limit.messages else f" (an upgrade has since raised it to {now.messages})"
+            raise _refusal(f"{OPTION} {limit.messages}{since}", f"{OPTION} {messages}", now.upgrade_hint(messages))
+
+
+def _refusal(actual: str, wanted: str, then: str) -> StartupRefused:
+    return StartupRefused(
+        f"this network was created with {actual}, not {wanted}: leave that option out to resume it{then}, "
+        "choose another --data-dir for a second network, or delete the chains with --fresh"
+    )
+
+
+def read_message_limit(genesis_file: Path, upgrade: Upgrade | None = None) -> SendingLimit | None:
+    """Return a network's rules and limit on messages after its `upgrade`, or None if the genesis file is unreadable."""
+    try:
+        limit = SendingLimit.of_genesis(json.loads(genesis_file.read_bytes())["parameters"])
+    except (*_UNREADABLE, OverflowError):
+        return None
+    return limit if upgrade is None else limit.under(upgrade.rules_version)
+
+
+def limit_options(limit: SendingLimit) -> dict[str, Any]:
+    """Return the fields of `Options` with which a new network gets this limit. Defaults and older rules are left out."""
+    rules = limit.rules if DEFAULT < limit.rules <= NEWEST else None
+    is_default = limit.messages == SendingLimit.chosen(rules, None).messages
+    return {"rules": rules, "messages_per_block": None if is_default else min(limit.messages, MESSAGES_PER_BLOCK_MAX)}
 
 
 def _later_flags(rules: int, schedule: Schedule, upgrade: Upgrade | None) -> list[str]:

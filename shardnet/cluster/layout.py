@@ -13,6 +13,7 @@ from typing import Any, ClassVar, get_args, get_type_hints
 
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.rules import VERSIONS
+from primitives.settings.message_limit import SendingLimit
 from primitives.settings.origins import ANY_ORIGIN
 from primitives.settings.retention import KEEP_ALL
 from primitives.support.disks import disk_remedy
@@ -20,7 +21,7 @@ from primitives.support.fields import declare_fields
 from primitives.support.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import own_command
-from shardnet.cluster.fork_options import DELAY_OPTIONS, FORK_OPTIONS, check_fork_options
+from shardnet.cluster.fork_options import DELAY_OPTIONS, FORK_OPTIONS, check_fork_options, limit_options
 from shardnet.cluster.machines import HOSTS_FILE, HOSTS_FOLDER, find_hosts, unusable_hosts
 
 NODES_MAX = 100
@@ -54,7 +55,7 @@ NODE_OPTIONS = ("storage", "delivery_nonces", "allow_origin", "faucet")
 """Fields of `Options` that are also settings of each node. Files hold them only if they differ from their defaults."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that come from the folder's other files, and are not stored in `network.json`."""
-_SPARSE_FIELDS = ("epochs_per_year", *NODE_OPTIONS)
+_SPARSE_FIELDS = ("epochs_per_year", "messages_per_block", *NODE_OPTIONS)
 """Fields of `Options` that `network.json` holds only if they differ from their defaults."""
 _FLAGS = {"listen_host": "--host"}
 
@@ -78,7 +79,9 @@ class Options:
     committees: str = "auto"
     """How shard committees are chosen: `everyone`, `sampled`, `wide` or `auto`. With `auto`, the network's size decides."""
     rules: int | None = None
-    """Version of the protocol rules, from --rules. If None, a new network gets the newest version."""
+    """Version of the protocol rules, from --rules. If None, a new network gets the default version."""
+    messages_per_block: int | None = None
+    """The number of messages that a block may send. If None, a new network gets the default of its rules."""
     hardfork: str | None = None
     """The EVM fork to use from genesis on. If None, use Osaka, or Prague if the protocol version has no Osaka."""
     # One field per fork after Prague, such as `osaka_after`: the seconds from genesis to the switch, or None if none was requested.
@@ -457,6 +460,7 @@ def read_copied(layout: Layout) -> Options:
             faucet=settings.get("faucet") is not False,
             only=nodes if len(nodes) < count else None,
             **{name: parameters[name] for name in same},
+            **limit_options(SendingLimit.of_genesis(parameters)),
         )
         committees = parameters.get("committees", "everyone")
         return options if options.chosen_committees == committees else replace(options, committees=committees)

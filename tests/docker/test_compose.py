@@ -227,7 +227,9 @@ def test_older_image_creates_a_network_with_the_variables_that_it_knows(compose:
     assert (tmp_path / ".complete").exists()
 
 
-@pytest.mark.parametrize("name", ["GENESIS_EPOCHS_PER_YEAR", "GENESIS_ALLOC", *NEWER_SETTINGS])
+@pytest.mark.parametrize(
+    "name", ["GENESIS_EPOCHS_PER_YEAR", "GENESIS_ALLOC", "GENESIS_RULES", "GENESIS_MESSAGES_PER_BLOCK", *NEWER_SETTINGS]
+)
 def test_image_with_the_service_but_without_an_option_refuses_its_variable(compose: dict[str, Any], tmp_path: Path, name: str) -> None:
     older = _older_image(tmp_path, "echo --epoch-length")
     (tmp_path / "python").write_text("#!/bin/sh\nexit 0\n")

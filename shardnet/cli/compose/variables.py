@@ -31,6 +31,8 @@ VARIABLES = {
     "--idle-block-time": "GENESIS_IDLE_BLOCK_TIME",
     "--epochs-per-year": "GENESIS_EPOCHS_PER_YEAR",
     "--chain-id-base": "GENESIS_CHAIN_ID_BASE",
+    "--rules": "GENESIS_RULES",
+    "--messages-per-block": "GENESIS_MESSAGES_PER_BLOCK",
     "--committees": "COMMITTEES",
     "--mnemonic": MNEMONIC_VARIABLE,
     "--funded-accounts": FUNDING_VARIABLE,

@@ -19,6 +19,8 @@ import click
 
 from node.hosting.names import STORE
 from primitives.errors import StartupRefused, UserError
+from primitives.rules import NEWEST
+from primitives.settings.message_limit import UPGRADE_COMMAND, WIDE_MESSAGES, SendingLimit
 from primitives.support.texts import printable
 from shardnet.cli.compose import privacy
 from shardnet.cli.compose.variables import VARIABLES, WITHHELD, genesis_context, name_variables, translated_warnings
@@ -27,6 +29,7 @@ from shardnet.cli.options import given_options
 from shardnet.cli.warnings import with_usable_storage
 from shardnet.cluster.accounts.choosing import accounts_of
 from shardnet.cluster.accounts.stored import is_funded, own_accounts
+from shardnet.cluster.fork_options import RULES_MIN, read_message_limit
 from shardnet.cluster.generation.access import store_settings
 from shardnet.cluster.generation.keep import KEEP_VARIABLE
 from shardnet.cluster.generation.storage import COMPACT, FULL, STORAGE_VARIABLE, configured_compact, is_development_chain
@@ -111,6 +114,16 @@ def _apply_storage(storage: str | None) -> None:
         click.echo(f"warning: {problem}: remove the setting, or {privacy.RESET}", err=True)
 
 
+def _limit_differences(limit: SendingLimit, rules: int, messages: int) -> Iterator[tuple[str, str]]:
+    """Compare the rules and the limit with those of genesis. Running nodes lock their databases, so an upgrade cannot be seen here."""
+    if rules != limit.rules:
+        can_upgrade = RULES_MIN <= limit.rules < rules <= NEWEST
+        yield "--rules", f"the value {limit.rules}" + can_upgrade * f" (`shardnet upgrade --rules {rules}` adopts the new rules)"
+    if messages != limit.messages:
+        can_rise = limit.rises_with_upgrade and messages > limit.messages
+        yield "--messages-per-block", f"the value {limit.messages}" + can_rise * f" ({UPGRADE_COMMAND} raises it to {WIDE_MESSAGES})"
+
+
 def _differences(values: dict[str, Any]) -> Iterator[tuple[str, str]]:
     """Yield each option that contradicts the network, with a description of the network's value."""
     stored = require_options(NETWORK)
@@ -123,6 +136,8 @@ def _differences(values: dict[str, Any]) -> Iterator[tuple[str, str]]:
         if (actual := getattr(stored, field)) != getattr(wanted, field):
             value = f"{actual / 1000:g}" if name.endswith("_ms") else actual
             yield flag(name), NO_ECONOMY if actual is None else f"the value {value}"
+    if (limit := read_message_limit(NETWORK.genesis)) is not None:
+        yield from _limit_differences(limit, given.get("rules", limit.rules), given.get("messages_per_block", limit.messages))
     if "mnemonic" in given and not is_funded(NETWORK, accounts_of(given["mnemonic"])):
         yield "--mnemonic", "publicly known accounts" if privacy.is_public(NETWORK) else "another mnemonic"
     if "funding" in given:

@@ -12,20 +12,32 @@ from typing import Any
 import click
 
 from primitives.dev_accounts import TEST_MNEMONIC
+from primitives.errors import InvalidConfig
 from primitives.forks import FORKS
+from primitives.rules import DEFAULT, VERSIONS
+from primitives.settings.message_limit import SendingLimit
 from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, Decorator
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
-from shardnet.cli.options import abi_paths, alloc_file, as_json, compilers, delivery_nonces, print_json, stacked
-from shardnet.cli.warnings import check_abis, is_exposed_here, warn_if_exposed
+from shardnet.cli.options import abi_paths, alloc_file, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
+from shardnet.cli.warnings import check_abis, is_exposed_here, warn_if_exposed, warn_of_low_message_limit
 from shardnet.client.adapters.placements import adapter_text, parse_placement
-from shardnet.cluster.fork_options import fork_title
+from shardnet.cluster.fork_options import RULES_MIN, fork_title
 from shardnet.cluster.layout import SHARDS_MAX
 from shardnet.dev import settings as defaults
 from shardnet.dev.settings import GENESIS_GAS_LIMIT_MAX, Settings
 
 _PORT = click.IntRange(0, 65_535)
 Description = dict[str, Any]
+
+
+def _check_rules(rules: int | None) -> int | None:
+    """Return the value of --rules. Raise `InvalidConfig` unless that version allows the edits of the development controls."""
+    usable = [version for version, features in VERSIONS.items() if features.has_free_edits]
+    if rules is not None and rules not in usable:
+        other = ": for older rules, use shardnet up --nodes 1" if RULES_MIN <= rules < usable[0] else ""
+        raise InvalidConfig("--rules", f"must be {usable[0]} to {usable[-1]}, not {rules}{other}")
+    return rules
 
 
 def network_options(shards: int, chain_id: int, host_variable: str | None = None) -> Decorator:
@@ -66,6 +78,15 @@ def network_options(shards: int, chain_id: int, host_variable: str | None = None
             help="Chain id of shard 0; shard s has this + s.",
         ),
         click.option(
+            "--rules",
+            type=int,
+            metavar="VERSION",
+            callback=lambda context, option, rules: _check_rules(rules),
+            show_default=str(DEFAULT),
+            help="Version of the protocol rules. 4 has cheaper messages between shards.",
+        ),
+        messages_per_block,
+        click.option(
             "-b",
             "--block-time",
             "--blockTime",
@@ -101,6 +122,7 @@ def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no
     settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), **values)
     if is_exposed_here(settings.host):
         warn_if_exposed(settings.host)
+    warn_of_low_message_limit(settings.messages_per_block)
     check_abis(settings.abi_paths)
     return settings
 
@@ -163,6 +185,8 @@ def accounts_text(settings: Settings, description: Description) -> list[str]:
             lines.append("  its chain id differs, so signatures and contracts that depend on it behave differently")
     lines += [adapter_text(each) for each in description.get("adapters", ())]
     lines += [f"the shards run {fork_title(each)}" for each in FORKS if each.name == description["hardFork"] and each.is_provisional]
+    if not (limit := SendingLimit(description["rules"], description["messagesPerBlock"])).is_default:
+        lines.append(limit.summary)
     return [*lines, f"explorer  {description['explorer']}", ""]
 
 

@@ -13,7 +13,7 @@ from primitives.dev_accounts import COIN, TEST_ACCOUNT_COINS, TEST_MNEMONIC
 from shardnet.cli.options import print_json
 from shardnet.client.format import show_coins, show_gas_price
 from shardnet.cluster.accounts.stored import PUBLIC, own_accounts
-from shardnet.cluster.fork_options import describe_forks
+from shardnet.cluster.fork_options import describe_forks, read_message_limit
 from shardnet.cluster.generation.forgery import forgery_fields
 from shardnet.cluster.generation.storage import is_development_chain
 from shardnet.cluster.layout import Layout, Options
@@ -94,7 +94,10 @@ def print_addresses(layout: Layout, options: Options) -> None:
     for node in network["nodes"]:
         click.echo(f"node {node['index']}  peer address  {node['peer']}")
     _print_accounts(layout)
-    if forks := describe_forks(layout.genesis, time.time(), running_upgrade(layout, options)):
+    upgrade = running_upgrade(layout, options)
+    if (limit := read_message_limit(layout.genesis, upgrade)) is not None and not limit.is_default:
+        click.echo(f"\n{limit.summary.capitalize()}")
+    if forks := describe_forks(layout.genesis, time.time(), upgrade):
         click.echo(f"\n{forks}")
     if is_development_chain(layout):
         click.echo(

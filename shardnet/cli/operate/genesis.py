@@ -11,9 +11,16 @@ import click
 from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig
+from primitives.settings.message_limit import SendingLimit
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts, new_alloc
 from shardnet.cli.options import alloc_file, as_json, given_options, network_options, print_json
-from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, warn_of_open_access, with_usable_storage
+from shardnet.cli.warnings import (
+    warn_if_unreachable,
+    warn_of_low_gas_limit,
+    warn_of_low_message_limit,
+    warn_of_open_access,
+    with_usable_storage,
+)
 from shardnet.client.hints import node_command
 from shardnet.cluster.accounts.stored import Accounts
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery, forgery_fields
@@ -79,6 +86,7 @@ def genesis(
     else:
         raise click.UsageError("the output folder is missing: give --out or --kubernetes")
     warn_of_low_gas_limit(options)
+    warn_of_low_message_limit(options.messages_per_block)
 
 
 def _write_manifests(
@@ -118,6 +126,8 @@ def _print_outlook(options: Options) -> None:
         click.echo(describe_odds(options.validators, options.shards, is_wide=options.is_wide))
     click.echo(describe_committees(options))
     click.echo(describe_forgery(options))
+    if not (limit := SendingLimit.chosen(options.rules, options.messages_per_block)).is_default:
+        click.echo(limit.summary)
     for line in (*describe_year(options), *describe_growth(options, new_nodes(options))):
         click.echo(line)
 

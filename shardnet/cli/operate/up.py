@@ -36,6 +36,7 @@ from shardnet.cli.warnings import (
     is_exposed_here,
     warn_of_ignored_variables,
     warn_of_low_gas_limit,
+    warn_of_low_message_limit,
     warn_of_open_access,
     with_usable_storage,
 )
@@ -154,6 +155,7 @@ def up(
         _warn(update_configs(layout, options, misbehaving, log_format))
         _warn_of_access(layout, options, accounts)
         warn_of_low_gas_limit(options)
+        warn_of_low_message_limit(options.messages_per_block if stored is None else None)
         warn_of_ignored_variables()
         if not as_json:
             _announce(layout, options, followers, misbehaving)

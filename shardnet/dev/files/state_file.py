@@ -16,9 +16,11 @@ import msgspec
 
 from node.core.records import GENESIS_KEY, marked_version
 from primitives.errors import InvalidEncoding, InvalidGenesis, StartupRefused, StorageFailed
-from primitives.forks import AMSTERDAM, FORKS, GENESIS_VERSION
+from primitives.forks import AMSTERDAM, FORKS, GENESIS_VERSION, UPGRADES
 from primitives.genesis import Genesis, parse_genesis
 from primitives.hashing import keccak256
+from primitives.parameters import Parameters
+from primitives.settings.message_limit import OPTION, SendingLimit
 from primitives.support.disks import disk_remedy
 from shard.database.fsync import fsync
 from shard.database.locks import take_lock
@@ -116,6 +118,7 @@ class StateFile:
             raise StartupRefused(
                 f"{self._name} was saved with --hardfork {present}, not {settings.hardfork}: leave --hardfork out{then}, or {_REMEDY}"
             )
+        self._require_same_limit(parameters, marked_version(saved.databases[-1].get(GENESIS_KEY, b"")), settings)
         for option, given, stored in (
             ("--shards", settings.shards, parameters.shard_count),
             ("--accounts", settings.accounts, saved.accounts),
@@ -128,6 +131,17 @@ class StateFile:
         if contradicts_alloc(genesis, saved.resume(settings)):
             raise StartupRefused(f"{self._name} was saved with other genesis accounts: leave --alloc out, or {_REMEDY}")
         return genesis, saved
+
+    def _require_same_limit(self, parameters: Parameters, version: int, settings: Settings) -> None:
+        """Raise StartupRefused unless --rules and --messages-per-block describe genesis, or the saved block `version`."""
+        created = SendingLimit(parameters.rules_version, parameters.receipts_per_block_max)
+        now = created.under(UPGRADES[version].rules_version) if version in UPGRADES else created
+        if (rules := settings.rules) is not None and rules not in (created.rules, now.rules):
+            then = f" (then `shardnet upgrade --rules {rules}` changes it and keeps the chains)" if rules > now.rules else ""
+            raise StartupRefused(f"{self._name} was saved with --rules {now.rules}, not {rules}: leave --rules out{then}, or {_REMEDY}")
+        if (messages := settings.messages_per_block) is not None and messages not in (created.messages, now.messages):
+            remedy = f"leave {OPTION} out{now.upgrade_hint(messages)}, or {_REMEDY}"
+            raise StartupRefused(f"{self._name} was saved with {OPTION} {now.messages}, not {messages}: {remedy}")
 
     @contextmanager
     def opening(self) -> Iterator[None]:

@@ -71,8 +71,8 @@ def test_start_names_coming_and_provisional_forks(tmp_path, options, said):
 @pytest.mark.parametrize(
     ("options", "said"),
     [
-        ("--rules 1", "must be 2 to 3"),
-        ("--rules 4", "must be 2 to 3"),
+        ("--rules 1", "must be 2 to 4"),
+        ("--rules 5", "must be 2 to 4"),
         ("--osaka-after -1", "must be 0 to"),
         ("--hardfork prague --osaka-after 60", "use only one of the two"),
         ("--amsterdam-after -1", "must be 0 to"),
@@ -146,7 +146,7 @@ def test_start_names_an_adopted_fork_instead_of_its_schedule(tmp_path):
     assert said == ["The shards run Osaka, and change to Amsterdam (provisional) in 90 s", "The shards run Amsterdam (provisional)"]
 
 
-def test_resumed_network_keeps_its_rules_and_a_fresh_network_uses_the_newest(tmp_path):
+def test_resumed_network_keeps_its_rules_and_a_fresh_network_uses_the_default(tmp_path):
     created(tmp_path, "--rules 2")
     layout = Layout(tmp_path)
     stored = json.loads(layout.network.read_text())
