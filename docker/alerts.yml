@@ -149,7 +149,9 @@ groups:
           severity: warning
         annotations:
           summary: The channel from shard {{ $labels.source }} to shard {{ $labels.destination }} is closed.
-          description: Sending on it reverts until its backlog has halved. Run shardnet status, and send less if the destination is healthy.
+          description: >-
+            Sending on it reverts until its backlog has halved. Run shardnet status, and send less if the destination is healthy.
+            A network has wider channels with a higher --messages-per-block, or after shardnet upgrade --rules 4.
 
       # Each node finds slow transactions at its own pace, so the highest count applies.
       - alert: ShardnetSlowTransactionFlood

@@ -36,6 +36,7 @@ from node.monitoring.collectors import (
     version_family,
 )
 from node.monitoring.conflicts import conflict_families
+from node.monitoring.congestion import Congestion
 from node.monitoring.disk import DiskMonitor
 from node.monitoring.message_steps import MessageSteps
 from node.monitoring.pending_receipts import PendingReceipts
@@ -244,6 +245,7 @@ class NodeMetrics:
         self.usage = UsageCollector(core.context.parameters.shard_count)
         self.disk = DiskMonitor()
         self.clock_offsets = ClockOffsets(core, clocks)
+        self._congestion = Congestion(core)
         for shard in core.shards:
             self._transactions.labels(str(shard))
             self._execution.labels(str(shard))
@@ -268,6 +270,8 @@ class NodeMetrics:
         self._log.log(name, labels, time.monotonic_ns() / 10**9)
         if name == "pruned":
             self.pruned_below[labels["chain"]] = int(labels.get("begins", 0))
+        elif name == "transactions_deferred":
+            self._congestion.record_deferral(labels["shard"], time.monotonic())
         if name in self._counters:
             field, counter = self._counters[name]
             values = [self._topics.get(labels[label], labels[label]) for label in field.labels]
@@ -292,7 +296,9 @@ class NodeMetrics:
     def health_fields(self, *, is_public: bool) -> dict[str, Any]:
         """Return the `/health` fields `disk` and `warnings`. The JSON-RPC ports (`is_public`) omit the warnings of executors."""
         executors = [] if is_public else self.usage.health_fields()["warnings"]
-        return self.disk.health_fields() | {"warnings": executors + self.clock_offsets.warnings()}
+        return self.disk.health_fields() | {
+            "warnings": executors + self.clock_offsets.warnings() + self._congestion.warnings(time.monotonic())
+        }
 
     def update_pending_receipts(self) -> None:
         """Update the ages of undelivered receipts from the latest final beacon state."""

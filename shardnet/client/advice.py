@@ -7,6 +7,7 @@ from typing import Any
 
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, GRANT_WEI
 from primitives.errors import UserError
+from primitives.settings.message_limit import LIMIT_HINT
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client, ShardClient
 
@@ -19,8 +20,10 @@ _ADVICE = {
     "GasLimitOutOfRange(uint64)": "give the message at least 21,000 gas plus 40 per data byte, and by default at most 1,000,000",
     "CallbackGasOutOfRange(uint64)": "give the callback at least 21,000 gas, and by default at most 1,000,000",
     "DataTooLong(uint256)": "{0} bytes are too much for one message: send less data",
-    "OutboxFull()": "the messages exceed what one block may send: send fewer or smaller ones in each transaction",
-    "ChannelClosed(uint32)": "shard {0} takes no messages now: check its number, or try again when the waiting ones are delivered",
+    "OutboxFull()": (f"the messages exceed what one block may send: send fewer or smaller ones in each transaction ({LIMIT_HINT})"),
+    "ChannelClosed(uint32)": (
+        f"shard {{0}} takes no messages now: check its number, or try again when the waiting ones are delivered ({LIMIT_HINT})"
+    ),
     "DelegationTooSmall(uint256)": "delegate at least {coins} coins",
     "SharesOutOfRange(uint256)": "give up at least one share, and no more than the {0} that the caller has",
     "NothingToSettle()": "that order has no result to collect: check the arguments, or wait until the beacon chain has answered",

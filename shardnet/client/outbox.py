@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.rules import NEWEST, VERSIONS
+from primitives.settings.message_limit import LIMIT_HINT
 from shardnet.client.rpc import ShardClient
 
 GAS_MIN = 21_000
@@ -91,6 +92,7 @@ def _check(limits: int, terms: int, shard: int, options: Call) -> None:
     if not gas_min <= options.gas <= gas_max:
         raise InvalidConfig("--gas", f"{options.gas} is out of range: give this call {gas_min} to {gas_max} gas")
     if terms & _CLOSED:
-        raise UserError(f"shard {shard} has too many undelivered messages: try again when it has processed some")
+        raise UserError(f"shard {shard} has too many undelivered messages: try again when it has processed some ({LIMIT_HINT})")
     if options.callback_gas is not None and terms & _RETURN_CLOSED:
-        raise UserError(f"shard {shard} has too many undelivered messages to the calling shard: retry later, or omit --callback-gas")
+        problem = f"shard {shard} has too many undelivered messages to the calling shard"
+        raise UserError(f"{problem}: retry later, or omit --callback-gas ({LIMIT_HINT})")

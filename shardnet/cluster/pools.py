@@ -3,20 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
 from node.rpc.limits import POOL_LISTED_MAX
 from p2p.node_key import operator_secret
 from primitives.errors import UserError
+from primitives.settings.message_limit import SendingLimit
 from shardnet.client.rpc import CallRefused, Client
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.ownership import METHOD_UNKNOWN, fetch_genesis_root, require_same_network
+from shardnet.cluster.upgrading.versions import parse_versions
 
 ROUNDS_MAX = 16
 """Maximum number of times that `Pools.drop` lists and drops. Each round covers `POOL_LISTED_MAX` transactions per shard."""
 Listed = list[dict[str, Any]]
+
+
+def parse_message_limit(parameters: Mapping[str, Any]) -> SendingLimit:
+    """Return the present limit on messages in a response of `beacon_getParameters`."""
+    created = SendingLimit(int(parameters.get("rulesVersion", "0x1"), 16), int(parameters["receiptsPerBlockMax"], 16))
+    versions = parse_versions(parameters)
+    return created if versions is None else created.under(versions.active.rules)
 
 
 class Pools:
@@ -60,6 +69,14 @@ class Pools:
                 known.update(nodes=known["nodes"] + 1, slow=known["slow"] or each["slow"])
                 known["deferred"] = known.get("deferred") or each.get("deferred", False)  # Releases before 0.6.0 omit the field.
         return sorted(found.values(), key=lambda each: each["shard"]), is_complete
+
+    def message_limit(self) -> SendingLimit | None:
+        """Return the network's present limit on messages, or None if no node reports it."""
+        for name, (client, _) in self._nodes.items():
+            if name not in self.failures:
+                with suppress(UserError, KeyError):
+                    return parse_message_limit(client.batch([("beacon_getParameters", ())], "/beacon")[0])
+        return None
 
     def drop(self, selection: Mapping[str, object]) -> Sequence[str]:
         """Drop the transactions that match the filter `selection` from every node's pool. Return their hashes."""

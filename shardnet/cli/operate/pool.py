@@ -47,6 +47,8 @@ def list_(data_dir: Path, rpc: str | None, node_key: Path | None, as_json: bool,
             causes = "  slow" * each["slow"] + "  waits for room in Outbox" * each["deferred"]
             click.echo(f"shard {each['shard']}  {each['hash']}  {facts}  at {counted(each['nodes'], 'nodes')}{causes}")
         click.echo(counted(len(found), "transactions") + ("" if is_complete else ", and more: narrow the list with --from, --to or --slow"))
+        if any(each["deferred"] for each in found) and (limit := pools.message_limit()) is not None:
+            click.echo(f"note: Outbox takes {limit.amount} per block: {limit.remedy}", err=True)
     _require_all(pools)
 
 

@@ -5,14 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 
+from primitives.hashing import keccak256
 from primitives.support.texts import printable
 from shard.contracts.artefacts import DEPLOYER
+from shard.outbox import OUTBOX_FULL
 from shardnet.client.abis import Abis, Decoded
 from shardnet.client.abis.adapters import JOB_FAILED, JOB_QUEUED
 from shardnet.client.abis.catalog import Owners
 from shardnet.client.abis.console import console_text
 from shardnet.client.abis.values import shortened
 from shardnet.client.adapters.relayer_gas import lacks_relayer_gas, relayer_gas_hint
+from shardnet.client.advice import error_advice
 from shardnet.client.calls import INNER_OUT_OF_GAS
 from shardnet.client.format import counted, show_coins, with_checksum
 from shardnet.client.traces.outcomes import decode_outcome, outcome_in, with_outcome
@@ -26,6 +29,7 @@ _DEPLOYER = bytes.fromhex(DEPLOYER[2:])
 CREATING = (None, _DEPLOYER)
 """The recipients of transactions that deploy a contract."""
 _SALT_BYTES = 32
+_CONGESTION_ERRORS = (OUTBOX_FULL, keccak256(b"ChannelClosed(uint32)")[:4])
 
 
 def format_record(record: Record, current_abis: Callable[[], Abis], calls: Mapping[bytes, Record] | None = None) -> str:
@@ -87,6 +91,8 @@ def _details(record: Record, abis: Abis, calls: Mapping[bytes, Record]) -> Itera
         cause = INNER_OUT_OF_GAS if record.is_inner_out_of_gas else record.error
         place = record.revert_line and f" at {record.revert_line}"
         yield f"failed: {': '.join(filter(None, (cause, abis.reason(record.revert_data, owners))))}{place}"
+        if record.revert_data[:4] in _CONGESTION_ERRORS and (error := abis.error(record.revert_data, owners)) is not None:
+            yield from filter(None, [error_advice(error.to_json())])
     if record.advice:
         yield record.advice
     yield from _unfinished_jobs(record, abis)

@@ -8,6 +8,7 @@ from click.testing import CliRunner
 
 from node.rpc.operator import OperatorMethods
 from primitives.errors import InvalidTransaction
+from primitives.settings.message_limit import SendingLimit
 from shard.outbox import ONE_TRANSFER
 from shardnet.cli.operate import pool as command
 from shardnet.cluster.pools import Pools
@@ -41,3 +42,5 @@ async def test_pool_list_says_that_a_transaction_waits_for_outbox_even_beside_an
     monkeypatch.setattr(command, "_connect", lambda *_: Pools())
     lines = CliRunner().invoke(command.pool, ["list"], catch_exceptions=False).output.splitlines()
     assert [line.endswith("waits for room in Outbox") for line in lines] == [True, False, False]
+    monkeypatch.setattr(Pools, "message_limit", lambda _: SendingLimit(3, 500))
+    assert "--messages-per-block" in CliRunner().invoke(command.pool, ["list"], catch_exceptions=False).stderr
