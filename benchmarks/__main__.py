@@ -37,6 +37,7 @@ from benchmarks.offline.precompiles import measure_precompiles
 from benchmarks.offline.replay_worst import measure_replay_worst
 from benchmarks.offline.simulation import measure_simulation
 from benchmarks.offline.tracing import measure_tracing
+from benchmarks.options import rules_options
 from benchmarks.paired.cost_per_gas import cost_per_gas
 from benchmarks.paired.dev import SWAP_CALLS, dev, measure_swap_calls
 from benchmarks.paired.fork import fork
@@ -131,15 +132,28 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 @click.option("--shards", multiple=True, type=click.Choice(SHARDS), help="For cross-shard: number of shards; may be repeated.")
 @click.option("--share", multiple=True, type=click.Choice(SHARES), help="For cross-shard: percent that cross; may be repeated.")
 @click.option("--seconds", type=FloatRange(5, 600), default=SECONDS, show_default=True, help="For cross-shard: length of each run.")
+@rules_options
 @click.option("--out", type=click.Path(dir_okay=False, path_type=Path), help="Also write the figures to this file, as JSON.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON for programs.")
-def main(names: tuple[str, ...], shards: tuple[int, ...], share: tuple[str, ...], seconds: float, out: Path | None, as_json: bool) -> None:
+def main(
+    names: tuple[str, ...],
+    shards: tuple[int, ...],
+    share: tuple[str, ...],
+    seconds: float,
+    rules: int | None,
+    messages_per_block: int | None,
+    out: Path | None,
+    as_json: bool,
+) -> None:
     """Run the named benchmarks, or all, and print their figures."""
     selected = names or [name for name in NAMES if name != SWAP_CALLS]
+    if (rules or messages_per_block) and set(selected) != {MATRIX}:
+        raise click.UsageError(f"--rules and --messages-per-block apply only to {MATRIX}: name only that benchmark, or leave them out")
+    options = Options(rules=rules, messages_per_block=messages_per_block)
     figures = [figure for name in selected if name in WITHOUT_NETWORK for figure in _measured(name, WITHOUT_NETWORK[name])]
     figures += _measure_on_network([name for name in selected if name in MEASURES])
     if MATRIX in selected:
-        figures += _measured(MATRIX, lambda: measure_matrix(shards or SHARDS, share or SHARES, seconds))
+        figures += _measured(MATRIX, lambda: measure_matrix(shards or SHARDS, share or SHARES, seconds, options))
     text = json.dumps([figure.as_json() for figure in figures], indent=2)
     if as_json:
         click.echo(text)

@@ -10,11 +10,12 @@ import secrets
 import time
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
+from dataclasses import replace
 
 import click
 
 from benchmarks.cluster import BLOCK_SECONDS, CHAIN_ID_BASE, BenchmarkNetwork, running_cluster, wait_until
-from benchmarks.limits import BlockContents, UsageReading, bottleneck, costs_between, uses
+from benchmarks.limits import BlockContents, UsageReading, bottleneck, costs_between, outbox_warning, uses
 from benchmarks.load.fleet import Fleet, make_lanes
 from benchmarks.load.networks import target_of
 from benchmarks.load.receipts import read_receipts
@@ -25,6 +26,7 @@ from benchmarks.load.workload import Action, Kind, Workload
 from benchmarks.statistics import Figure, percentile
 from primitives.errors import UserError
 from primitives.genesis import parse_genesis
+from primitives.settings.message_limit import SendingLimit
 from shardnet.cluster.layout import Layout, Options
 
 SHARDS = (1, 2, 4)
@@ -116,6 +118,9 @@ def _throughput(cluster: BenchmarkNetwork, share: str, seconds: float) -> tuple[
     parameters = parse_genesis(Layout(cluster.folder).genesis.read_text()).parameters
     rate = sum(contents.local + contents.credited for contents in inside) / costs.seconds
     name, used = bottleneck(uses(inside, costs, parameters, os.cpu_count() or 1) | {"client": rate / cluster.shards / RATE_MAX})
+    limit = SendingLimit.chosen(cluster.options.rules, cluster.options.messages_per_block)
+    if warning := outbox_warning(max((contents.sent for contents in inside), default=0), limit):
+        click.echo(f"warning: {warning}", err=True)
     return rate, f"{name} {used * 100:.0f} %; views lost: {costs.views_lost * 100:.0f} %"
 
 
@@ -147,12 +152,12 @@ def _paced(cluster: BenchmarkNetwork, rate: float, seconds: float) -> list[Figur
     ]
 
 
-def measure_matrix(shards: Sequence[int], shares: Sequence[str], seconds: float) -> list[Figure]:
+def measure_matrix(shards: Sequence[int], shares: Sequence[str], seconds: float, options: Options) -> list[Figure]:
     """Measure throughput for every shard count and share. On two shards, also compare 50 % cross-shard traffic with none."""
     figures = []
     rates = {}
     for number in dict.fromkeys(shards):
-        with running_cluster(Options(shards=number)) as cluster:
+        with running_cluster(replace(options, shards=number)) as cluster:
             for _, share in cells([number], shares):
                 rate, limit = _throughput(cluster, share, seconds)
                 rates[number, share] = rate

@@ -9,8 +9,12 @@ from dataclasses import dataclass
 import psutil
 
 from benchmarks.cluster import BenchmarkNetwork
+from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Parameters
-from shard.prices import DELIVERY_GAS
+from primitives.settings.message_limit import OPTION, WIDE_RULES, SendingLimit
+
+OUTBOX_FULL_FRACTION = 0.8
+"""Fraction of the messages per block from which Outbox counts as full. Messages with data reach its limit on bytes earlier."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,11 +48,15 @@ class Costs:
 
 
 def uses(blocks: Sequence[BlockContents], costs: Costs, parameters: Parameters, cores: int) -> dict[str, float]:
-    """Return how much of each throughput limit (gas, receipts, build time, CPU) was used, as a fraction. The busiest shard counts."""
+    """Return how much of each throughput limit (gas, receipts, build time, CPU) was used, as a fraction. The busiest shard counts.
+
+    The network must not have been upgraded.
+    """
+    credit_gas = parameters.block_rules(GENESIS_VERSION).credit_gas
     found = {
         "gas limit": max((b.gas_used for b in blocks), default=0) / parameters.gas_limit,
-        "inbound share": max((b.credited for b in blocks), default=0) * DELIVERY_GAS / parameters.inbound_gas_max,
-        "receipts cap": max((b.sent for b in blocks), default=0) / parameters.receipts_per_block_max,
+        "inbound share": max((b.credited for b in blocks), default=0) * credit_gas / parameters.inbound_gas_max,
+        "receipts cap": max((b.sent for b in blocks), default=0) / parameters.limits(GENESIS_VERSION).receipts_per_block_max,
         "builder time": costs.executing / costs.executions * 1000 / parameters.build_budget_ms if costs.executions else 0.0,
     }
     whose = "executor time" if costs.executors >= costs.nodes else "node time"
@@ -59,6 +67,14 @@ def uses(blocks: Sequence[BlockContents], costs: Costs, parameters: Parameters, 
 def bottleneck(found: dict[str, float]) -> tuple[str, float]:
     """Return the name and used fraction of the limit that is closest to exhaustion."""
     return max(found.items(), key=lambda item: item[1])
+
+
+def outbox_warning(sent_per_block: float, limit: SendingLimit, *, is_fresh: bool = True) -> str | None:
+    """Return the cause and the remedy if blocks that send this many messages fill Outbox. `is_fresh` is False for a running network."""
+    if sent_per_block < OUTBOX_FULL_FRACTION * limit.messages:
+        return None
+    remedy = f"raise {OPTION}, or add --rules {WIDE_RULES}" if is_fresh and limit.rises_with_upgrade else limit.remedy
+    return f"blocks nearly filled Outbox, which takes {limit.amount} per block: {remedy}"
 
 
 def _busy_seconds() -> float:

@@ -21,6 +21,7 @@ from benchmarks.load.anvil import find_anvil
 from benchmarks.load.compare import Comparison, ShardComparison, compare, compare_shards
 from benchmarks.load.display import Display, make_table
 from benchmarks.load.fleet import Fleet, make_lanes
+from benchmarks.load.full_outbox import find_outbox_warning
 from benchmarks.load.goals import judge
 from benchmarks.load.networks import fresh_anvil, fresh_shardnet
 from benchmarks.load.outcome import Outcome
@@ -31,6 +32,7 @@ from benchmarks.load.request import ANVIL, BLOCK_SECONDS, GAS_LIMIT, GROWING_TRA
 from benchmarks.load.run import default_pace, index_places, run
 from benchmarks.load.target import Target, running_network, running_nodes
 from benchmarks.load.workload import SENDERS_MAX, Kind
+from benchmarks.options import rules_options
 from benchmarks.paired.dev import other_command
 from benchmarks.statistics import PAIRS, show
 from node.emulation import Earlier, emulates
@@ -111,6 +113,7 @@ StartNetwork = Callable[[], AbstractContextManager[Target]]
 )
 @click.option("--gas-limit", type=int, default=GAS_LIMIT, show_default=True, help="Gas limit of a block of the fresh network.")
 @click.option("--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help="Ethereum fork of the fresh network.")
+@rules_options
 @click.option("--rate", type=FloatRange(min=0, min_open=True), show_default="as fast as accepted", help="Transactions sent per second.")
 @click.option(
     "--connections",
@@ -179,6 +182,8 @@ def load(context: click.Context, /, as_json: bool, **values: Any) -> None:
     else:
         Console().print(make_table(title_of(requests), outcome))
         show(targets, as_json=False)
+    if warning := find_outbox_warning(requests, outcome):
+        click.echo(f"warning: {warning}", err=True)
 
 
 def _other_network(against: str, settings: Options) -> tuple[str, StartNetwork]:

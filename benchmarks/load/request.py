@@ -20,7 +20,7 @@ from shardnet.cluster.layout import Options, flag
 
 BATCHES_PER_SECOND = 10
 """Requests per second on a rate-limited connection. Small batches spread the load evenly."""
-FRESH_ONLY_OPTIONS = ("nodes", "block_time", "gas_limit", "hardfork", "against", "pairs")
+FRESH_ONLY_OPTIONS = ("nodes", "block_time", "gas_limit", "hardfork", "rules", "messages_per_block", "against", "pairs")
 """Options that apply only to a fresh network, and so conflict with --rpc."""
 ANVIL = "anvil"
 BLOCK_SECONDS = 1.0
@@ -63,6 +63,8 @@ def title_of(requests: Sequence[Request]) -> str:
     shards = f"{counted(workload.shards, 'shards')}; " if len(requests) == 1 else ""
     fresh = f"{counted(settings.nodes, 'nodes')}, block time {settings.block_time_ms / 1000:g} s, gas limit {settings.gas_limit:,}"
     fresh += "" if settings.hardfork is None else f", {settings.hardfork.capitalize()}"
+    fresh += "" if settings.rules is None else f", rules {settings.rules}"
+    fresh += "" if settings.messages_per_block is None else f", {counted(settings.messages_per_block, 'messages')} per block"
     return f"{workload.transactions:,} {what}{crossing}; {shards}{', '.join(requests[0].rpc) or fresh}"
 
 
@@ -135,6 +137,8 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
         gas_limit=values["gas_limit"],
         chain_id_base=values["chain_id"],
         hardfork=values["hardfork"],
+        rules=values["rules"],
+        messages_per_block=values["messages_per_block"],
     )
     payer = coincurve.PrivateKey(bytes.fromhex(values["payer"].removeprefix("0x")))
     return Request(

@@ -13,6 +13,7 @@ import click
 from rich.console import Console
 
 from benchmarks.load.run import POOL_SHARE
+from benchmarks.options import rules_options
 from benchmarks.scaling.chart import chart_option
 from benchmarks.scaling.comparison import compare
 from benchmarks.scaling.measure import FULL_LENGTH_FACTOR, Plan, Result, measure
@@ -62,6 +63,7 @@ BACKLOG_PER_CPU_SECOND = 3_750
     show_default=True,
     help="Share of the transfers that go to another shard. They count once credited. The network with one shard has none.",
 )
+@rules_options
 @click.option("--growth-only", "only", flag_value="growth", help="Do not measure networks in which everyone serves on every shard.")
 @click.option("--cost-only", "only", flag_value="cost", help="Only compare processor time. This needs no control groups.")
 @chart_option
@@ -74,6 +76,8 @@ def scaling(
     rate: float,
     backlog: int | None,
     cross: int,
+    rules: int | None,
+    messages_per_block: int | None,
     only: str | None,
     chart: Path | None,
     as_json: bool,
@@ -105,7 +109,8 @@ def scaling(
     # A machine's speed drifts. Networks that run side by side share the drift, so it cancels out of their ratio.
     is_paired = only != "cost" and sum(sizes) * share + len(sizes) * CLIENT_SHARE <= cores() and fits_in_memory(sampled)
     rounds = ([sampled] if is_paired else [[setup] for setup in sampled]) + [[setup] for setup in everyone]
-    plan = Plan(share, block_time, seconds, rate, backlog or min(POOL_SHARE, round(BACKLOG_PER_CPU_SECOND * share * block_time)), cross)
+    backlog = backlog or min(POOL_SHARE, round(BACKLOG_PER_CPU_SECOND * share * block_time))
+    plan = Plan(share, block_time, seconds, rate, backlog, cross, rules, messages_per_block)
     if only != "cost" and not is_paired and len(sizes) > 1:
         click.echo("the networks do not fit side by side, so growth also reflects any change in this machine's speed", err=True)
     results = measure_all(rounds, plan, with_full_load=only != "cost")
@@ -129,7 +134,10 @@ def measure_all(rounds: Sequence[Sequence[Setup]], plan: Plan, *, with_full_load
         for setups in rounds:
             click.echo(f"starting {' and '.join(map(str, setups))} ...", err=True)
             with ExitStack() as stack:
-                networks = [stack.enter_context(running(setup, plan.block_seconds, delta_ms)) for setup in setups]
+                networks = [
+                    stack.enter_context(running(setup, plan.block_seconds, delta_ms, plan.rules, plan.messages_per_block))
+                    for setup in setups
+                ]
                 results += measure(networks, shares if setups[0].committees == "sampled" else None, plan)
             for result in results[-len(setups) :]:
                 click.echo(f"  {result.setup}: {result}", err=True)

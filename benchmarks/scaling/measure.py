@@ -54,6 +54,9 @@ class Plan:
     """Pending transfers per shard at full load. This bounds the size of blocks, which makes them regular and frequent."""
     cross_percent: int = 0
     """Percentage of the transfers that go to another shard."""
+    rules: int | None = None
+    """The value of --rules, if it was given."""
+    messages_per_block: int | None = None
 
     def cross_percent_of(self, shards: int) -> int:
         """Return the percentage of transfers that cross in a network with this number of shards."""

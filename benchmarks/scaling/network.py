@@ -92,7 +92,9 @@ def require_memory(setups: Sequence[Setup]) -> None:
 
 
 @contextmanager
-def running(setup: Setup, block_seconds: float, delta_ms: int) -> Iterator[RunningNetwork]:
+def running(
+    setup: Setup, block_seconds: float, delta_ms: int, rules: int | None, messages_per_block: int | None
+) -> Iterator[RunningNetwork]:
     """Run a fresh network for the duration of the `with` block. Each node runs only the shards on which it has a seat."""
     block_time_ms = round(block_seconds * 1000)
     options = Options(
@@ -103,6 +105,8 @@ def running(setup: Setup, block_seconds: float, delta_ms: int) -> Iterator[Runni
         block_time_ms=block_time_ms,
         idle_block_time_ms=block_time_ms,  # Idle chains then pay for as many blocks as loaded ones.
         gas_limit=GAS_LIMIT,
+        rules=rules,
+        messages_per_block=messages_per_block,
     )
     with temporary_cluster(options) as cluster:
         # Throttled nodes need a longer delay than `up --network-delay` accepts.

@@ -6,8 +6,10 @@ from collections.abc import Iterator, Sequence
 
 from rich.table import Table
 
+from benchmarks.limits import outbox_warning
 from benchmarks.scaling.comparison import COST_MAX, GROWTH_MIN, Row
 from benchmarks.scaling.measure import Plan
+from primitives.settings.message_limit import SendingLimit
 from shardnet.cli.verify.bar_chart import Panel, draw_bars
 from shardnet.client.format import counted
 
@@ -30,8 +32,11 @@ def _warnings_of(row: Row, plan: Plan) -> Iterator[str]:
     if row.idle_share is not None and row.idle_share > IDLE_MAX * plan.share:
         idle = row.idle_share / plan.share
         yield f"the idle chains take {idle:.0%} of a node's share, which understates growth: raise --block-time or --share"
+    sent_per_block = (row.per_second or 0) / row.shards * plan.block_seconds * plan.cross_percent_of(row.shards) / 100
     if row.longest_gap_seconds is not None and row.longest_gap_seconds > GAP_BLOCKS_MAX * plan.block_seconds:
         yield f"a shard had no block for {row.longest_gap_seconds:.0f} s, which distorts its rate: lower --backlog or raise --share"
+    elif warning := outbox_warning(sent_per_block, SendingLimit.chosen(plan.rules, plan.messages_per_block)):
+        yield warning
     elif not _is_saturated(row, plan):
         used = (row.used_share or 0) / plan.share
         yield f"a node used only {used:.0%} of its share, so the processor was not the limit: raise --backlog above {plan.backlog}"
@@ -47,7 +52,8 @@ def _is_saturated(row: Row, plan: Plan) -> bool:
 def _conditions(rows: Sequence[Row], plan: Plan) -> str:
     limit = "" if rows[0].per_second is None else f", {plan.share:.0%} of a processor per node"
     crossing = f", {plan.cross_percent}% of transfers to another shard if there is one" if plan.cross_percent else ""
-    return f"Blocks of {plan.block_seconds:g} s{limit}{crossing}"
+    rules = "" if plan.rules is None else f", rules {plan.rules}"
+    return f"Blocks of {plan.block_seconds:g} s{limit}{crossing}{rules}"
 
 
 def make_table(rows: Sequence[Row], plan: Plan) -> Table:

@@ -3,9 +3,11 @@
 import pytest
 
 from benchmarks.cross_shard import block_contents, cells, crossing_times, percent_of
-from benchmarks.limits import BlockContents, Costs, bottleneck, uses
+from benchmarks.limits import BlockContents, Costs, bottleneck, outbox_warning, uses
 from benchmarks.load.watching import ObservedBlock, ShardObservations
+from primitives.limits import limit_parameters
 from primitives.parameters import Parameters
+from primitives.settings.message_limit import SendingLimit
 
 PARAMETERS = Parameters()
 IDLE = Costs(seconds=10, executors=1, nodes=2, busy=4, executing=0.5, executions=10, views_lost=0)
@@ -52,6 +54,18 @@ def test_cross_shard_latency_runs_from_inclusion_to_credit() -> None:
 def test_bottleneck_is_the_limit_with_the_highest_utilization(block: BlockContents, costs: Costs, name: str, used: float) -> None:
     found = uses([block], costs, PARAMETERS, cores=2)
     assert bottleneck(found) == (name, pytest.approx(used))
+
+
+def test_limits_follow_the_rules_of_the_network() -> None:
+    parameters = Parameters(rules_version=4, rules_draft=1, **limit_parameters(4))
+    found = uses([BlockContents(0, 0, 1024, 1000)], IDLE, parameters, cores=2)
+    assert (found["receipts cap"], found["inbound share"]) == (0.25, 0.7)
+
+
+def test_full_outbox_names_the_options_that_widen_it() -> None:
+    assert "raise --messages-per-block, or add --rules 4" in outbox_warning(434, SendingLimit(3, 500))
+    assert "shardnet upgrade --rules 4" in outbox_warning(500, SendingLimit(3, 500), is_fresh=False)
+    assert outbox_warning(500, SendingLimit(4, 4096)) is None
 
 
 def test_bottleneck_is_the_cpu_when_there_are_no_blocks() -> None:
