@@ -237,7 +237,7 @@ async def get_evidence(context: Context, arguments: list[object]) -> object:
 
 @network_method("beacon_getParameters() -> object")
 async def get_parameters(context: Context, arguments: list[object]) -> object:
-    """Network parameters from genesis, and the active, accepted and available versions of the rules."""
+    """Network parameters from genesis, the active, accepted and available versions of the rules, and the active limits on messages."""
     genesis = context.backend.genesis
     answer: Json = {"genesisRoot": data(genesis.root), "genesisTimestamp": hex(genesis.timestamp)}
     answer |= _shown(genesis.parameters.model_dump())
@@ -245,6 +245,7 @@ async def get_parameters(context: Context, arguments: list[object]) -> object:
         answer["activeVersion"] = _version(versions.active)
         answer["acceptedVersion"] = None if versions.accepted is None else _version(versions.accepted)
         answer["availableVersions"] = [_version(each) for each in versions.available]
+        answer["activeLimits"] = _shown(genesis.parameters.limits(versions.active.number)._asdict())
     return answer
 
 

@@ -148,4 +148,5 @@ async def test_get_parameters_returns_the_genesis_parameters():
     assert found["activeVersion"] == {"number": "0x1", "rules": "0x3", "hardfork": "osaka", "provisional": False}
     assert found["availableVersions"] == [found["acceptedVersion"]]
     assert found["acceptedVersion"] == {"number": "0x20", "rules": "0x3", "hardfork": "amsterdam", "provisional": True}
-    assert len(found) == len(Parameters().model_dump()) + 5
+    assert found["activeLimits"] == {name: found[name] for name in ("receiptsPerBlockMax", "outboxBytesPerBlockMax", "channelBacklogMax")}
+    assert len(found) == len(Parameters().model_dump()) + 6
