@@ -30,7 +30,7 @@ def test_version_number_and_name_identify_rules_and_fork(version):
     assert parse_version(version_name(version)) == parse_version(f" {version_name(version).upper().replace(', ', ',')} ") == version
 
 
-@pytest.mark.parametrize("name", ["", "osaka", "31", "rules 3", "rules 4, osaka", "rules 3, cancun", "rules 2, prague"])
+@pytest.mark.parametrize("name", ["", "osaka", "31", "rules 3", "rules 5, osaka", "rules 3, cancun", "rules 2, prague"])
 def test_unknown_name_is_rejected_with_an_example(name):
     with pytest.raises(ValueError, match="rules 3, osaka"):
         parse_version(name)
@@ -41,16 +41,19 @@ def test_unknown_name_is_rejected_with_an_example(name):
     [
         ({"rules_version": 1}, 1, 0, {11, 12}),
         ({"rules_version": 1}, 11, 0, {12}),
-        ({"rules_version": 2}, 1, 0, {21, 22, 30, 31, 32}),
-        ({"rules_version": 2}, 21, 0, {22, 31, 32}),
-        ({"rules_version": 2}, 22, 0, {32}),
-        ({"rules_version": 2}, 30, 0, {31, 32}),
-        ({"rules_version": 3}, 1, 0, {32}),
-        ({"rules_version": 3}, 32, 0, set()),
-        ({"rules_version": 3, "osaka_time": 100}, 1, 99, {31, 32}),
-        ({"rules_version": 3, "osaka_time": 100}, 1, 100, {32}),
-        ({"rules_version": 3, "osaka_time": 100, "amsterdam_time": 200}, 31, 199, {32}),
-        ({"rules_version": 3, "osaka_time": 100, "amsterdam_time": 200}, 31, 200, set()),
+        ({"rules_version": 2}, 1, 0, {21, 22, 30, 31, 32, 40, 41, 42}),
+        ({"rules_version": 2}, 21, 0, {22, 31, 32, 41, 42}),
+        ({"rules_version": 2}, 22, 0, {32, 42}),
+        ({"rules_version": 2}, 30, 0, {31, 32, 40, 41, 42}),
+        ({"rules_version": 3}, 1, 0, {32, 41, 42}),
+        ({"rules_version": 3}, 32, 0, {42}),
+        ({"rules_version": 3}, 41, 0, {42}),
+        ({"rules_version": 3}, 42, 0, set()),
+        ({"rules_version": 4}, 1, 0, {42}),
+        ({"rules_version": 3, "osaka_time": 100}, 1, 99, {31, 32, 40, 41, 42}),
+        ({"rules_version": 3, "osaka_time": 100}, 1, 100, {32, 41, 42}),
+        ({"rules_version": 3, "osaka_time": 100, "amsterdam_time": 200}, 31, 199, {32, 41, 42}),
+        ({"rules_version": 3, "osaka_time": 100, "amsterdam_time": 200}, 31, 200, {42}),
     ],
     ids=str,
 )

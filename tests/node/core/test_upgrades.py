@@ -190,13 +190,13 @@ def test_node_learns_the_version_from_a_checkpoint():
 
 
 def test_node_stops_at_a_checkpoint_of_an_unknown_version_without_reading_its_state():
-    node = joiner_at(42, state=b"another layout")
+    node = joiner_at(99, state=b"another layout")
     assert (node.height, node.blamed) == (0, set())
     assert {chain.halted for chain in node.core.chains} == {node.core.beacon.upgrades.stop_reason}
-    assert node.core.beacon.halted.startswith("the network was upgraded to version 42 at or before beacon block ")
+    assert node.core.beacon.halted.startswith("the network was upgraded to version 99 at or before beacon block ")
 
 
-@pytest.mark.parametrize(("version", "is_signed"), [(42, False), (21, True)], ids=["not final", "older than genesis"])
+@pytest.mark.parametrize(("version", "is_signed"), [(99, False), (21, True)], ids=["not final", "older than genesis"])
 def test_invalid_checkpoint_neither_stops_nor_upgrades_a_node(version, is_signed):
     node = joiner_at(version, is_signed=is_signed)
     assert (node.height, node.core.beacon.halted, node.core.beacon.upgrades.active) == (0, "", GENESIS_VERSION)
@@ -210,7 +210,7 @@ def test_store_opens_only_with_its_genesis_and_a_known_version():
 
     assert open_store(bytes(32), GENESIS_VERSION).read(records.GENESIS_KEY) == bytes(32)
     assert open_store(bytes(32), 32).read(records.GENESIS_KEY) != bytes(32), "earlier releases accept only the bare root"
-    with pytest.raises(StartupRefused, match="upgraded to version 42: install a newer shardnet"):
-        open_store(bytes(32), 42)
+    with pytest.raises(StartupRefused, match="upgraded to version 99: install a newer shardnet"):
+        open_store(bytes(32), 99)
     with pytest.raises(StartupRefused, match="another genesis file"):
         open_store(b"\1" * 32, 32)
