@@ -20,7 +20,7 @@ from shardnet.client.rpc import Unreachable
 from shardnet.client.tracker import ADVICE, Step
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
-from shardnet.cluster.upgrading.consequences import amsterdam_warnings
+from shardnet.cluster.upgrading.consequences import amsterdam_warnings, describe_new_rules
 from shardnet.cluster.upgrading.nodes import Node
 from shardnet.cluster.upgrading.steps import UNFINISHED, Upgrade
 from shardnet.cluster.upgrading.versions import Version
@@ -103,6 +103,9 @@ def _check(network: Upgrade, version: Version, is_forced: bool, is_partial: bool
     active = network.versions.active
     details: dict[str, object] = {"from": active.as_json(), "to": version.as_json(), "left_behind": left_behind}
     yield Step("checked", f"ready to move from {active} to {version}", details)
+    if version.rules != active.rules:
+        for sentence in describe_new_rules(active, version, network.limits().messages):
+            yield Step(ADVICE, f"change: {sentence}", {})
     yield from _warnings(left_behind)
     if version.is_provisional:
         yield Step(ADVICE, f"warning: {version.hardfork} is provisional: a correction of it would need another upgrade", {})

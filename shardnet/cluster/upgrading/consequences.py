@@ -1,10 +1,15 @@
-"""Describes what Amsterdam's prices would break on a network, before it adopts them (docs/apps/amsterdam.md)."""
+"""Describes what new rules change on a network, and what Amsterdam's prices would break (docs/guide/upgrading.md)."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
+from primitives.forks import FORKS_BY_NAME
+from primitives.limits import WIDE_LIMITS, BlockLimits
 from primitives.prices import AMSTERDAM_PRICES as PRICES
+from primitives.rules import BLOCK_RULES
+from shard.prices import sending_rebate
+from shardnet.cluster.upgrading.versions import Version
 
 BUNDLED_GAS = 40_000_000
 """Block gas limit that the largest bundled contract, the zk rollup's, needs under Amsterdam."""
@@ -18,11 +23,12 @@ _LOCKED_TRANSFER = (
     "with one shard and no transaction gas cap, a bridge cannot create tokens here afterwards, so a transfer in flight could stay locked: "
     "stop sending, and let the relayer run until `shardnet bridge status` shows no pending message"
 )
+_LIMIT_NAMES = ("messages per block", "bytes of messages per block", "undelivered messages per channel")
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """The properties of a running network that decide what still works at Amsterdam's prices."""
+    """The properties of a running network that decide what an upgrade changes."""
 
     gas_limit: int
     """The lowest block gas limit of any shard."""
@@ -30,6 +36,32 @@ class Limits:
     """True if a development control can raise the block gas limit to `LARGEST_GAS`."""
     shards: int
     has_gas_cap: bool
+    messages: BlockLimits
+    """The genesis file's limits on messages."""
+
+
+def describe_new_rules(active: Version, target: Version, messages: BlockLimits) -> list[str]:
+    """Return one sentence for each change of gas or of the limits `messages`. Return none for a version that only the nodes know."""
+    if active.rules not in BLOCK_RULES or target.rules not in BLOCK_RULES or target.hardfork not in FORKS_BY_NAME:
+        return []
+    old = BLOCK_RULES[active.rules]
+    new = BLOCK_RULES[target.rules]
+    changes = []
+    if new.has_sending_rebate and not old.has_sending_rebate:
+        rebate = sending_rebate(new, FORKS_BY_NAME[target.hardfork].prices)
+        changes.append(
+            f"a transaction that sends messages gets a rebate of {rebate:,} gas, but its gas limit must still cover that gas: "
+            "take limits from eth_estimateGas, not from gasUsed"
+        )
+    if new.credit_gas != old.credit_gas:
+        changes.append(f"a delivery of coins takes {new.credit_gas:,} gas instead of {old.credit_gas:,}")
+    if new.counts_actual_usage and not old.counts_actual_usage:
+        changes.append("a block can deliver more calls, because it counts the gas that they use instead of their gas limits")
+    if new.has_wide_channels and not old.has_wide_channels:
+        for name, before, after in zip(_LIMIT_NAMES, messages, messages.at_least(WIDE_LIMITS), strict=True):
+            if after != before:
+                changes.append(f"the limit of {name} rises from {before:,} to {after:,}")
+    return changes
 
 
 def describe_low_gas_limit(gas_limit: int) -> str | None:

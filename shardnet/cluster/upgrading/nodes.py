@@ -8,6 +8,7 @@ from pathlib import Path
 
 from p2p.node_key import operator_secret
 from primitives.errors import InvalidConfig, UserError
+from primitives.limits import BlockLimits
 from primitives.support.texts import printable
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.health import fetch_health_at
@@ -15,6 +16,9 @@ from shardnet.cluster.quorum import parse_report
 from shardnet.cluster.upgrading.checks import Committee, Report
 from shardnet.cluster.upgrading.consequences import LARGEST_GAS, Limits
 from shardnet.cluster.upgrading.versions import Version, Versions, parse_versions
+
+_MESSAGE_LIMITS = ("receiptsPerBlockMax", "outboxBytesPerBlockMax", "channelBacklogMax")
+"""The fields of `beacon_getParameters` for `BlockLimits`, in its order."""
 
 
 class Node:
@@ -104,7 +108,8 @@ class Node:
             can_raise = "minesOnDemand" in network or gas_limit >= LARGEST_GAS
             blocks = [self.client.batch([("eth_getBlockByNumber", ("pending", False))], f"/shard/{shard}")[0] for shard in range(shards)]
             gas_limit = min(int(block["gasLimit"], 16) for block in blocks)
-        return Limits(gas_limit, can_raise, shards, bool(parameters.get("transactionGasCap")))
+        messages = BlockLimits(*(int(parameters[name], 16) for name in _MESSAGE_LIMITS))
+        return Limits(gas_limit, can_raise, shards, bool(parameters.get("transactionGasCap")), messages)
 
     def shard_count(self) -> int:
         return int(self.client.batch([("shard_getNetwork", ())], "/beacon")[0]["shardCount"], 16)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from typing import TypeVar
 
 from primitives.errors import UserError
@@ -37,8 +38,14 @@ class Upgrade:
 
     @property
     def versions(self) -> Versions:
-        """The versions of the node with the newest beacon block. Raise `UserError` if no node reports versions."""
-        return self._leader()[1]
+        """The versions of the node with the newest beacon block. Raise `UserError` if no node reports versions.
+
+        That node may run an older release, so a version also counts as available if another node knows it.
+        """
+        newest = self._leader()[1]
+        reported = [report.versions for report in self._reports if report.versions is not None]
+        available = {version for each in reported if each.active == newest.active for version in each.available}
+        return replace(newest, available=tuple(sorted(available, key=lambda version: version.number)))
 
     def _leader(self) -> tuple[Node, Versions]:
         for report in sorted(self._reports, key=lambda report: -report.beacon_height):

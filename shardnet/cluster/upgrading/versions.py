@@ -8,6 +8,8 @@ from typing import Any
 
 from primitives.errors import InvalidConfig
 from primitives.forks import FORKS, GENESIS_VERSION
+from primitives.rules import NEWEST
+from shardnet.cluster.fork_options import RULES_MIN
 
 _FORK_ORDER = {fork.name: fork.number for fork in FORKS}
 
@@ -78,4 +80,6 @@ def choose_version(versions: Versions, rules: int | None, hardfork: str | None) 
         remedy = f"create a new network, or choose {choices}" if choices else "create a new network instead"
         raise InvalidConfig("", f"the network runs {active}, and there is no way back to rules {rules}, {hardfork}: {remedy}")
     remedy = f"choose {choices}" if choices else "its nodes know no later version"
+    if RULES_MIN <= active.rules < rules <= NEWEST and all(each.rules < rules for each in versions.available):
+        remedy = "its nodes do not know these rules, so install this release on them first"
     raise InvalidConfig("", f"the network runs {active}, and cannot move to rules {rules}, {hardfork}: {remedy}")

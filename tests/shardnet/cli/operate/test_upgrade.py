@@ -5,18 +5,24 @@ from dataclasses import replace
 
 import pytest
 
-from primitives.upgrades import unknown_version_message
+from primitives.forks import UPGRADES
+from primitives.limits import BlockLimits
+from primitives.parameters import Parameters
+from primitives.upgrades import unknown_version_message, upgrade_error
 from shardnet.client.rpc import CallRefused
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.processes import explain_unresponsive
 from shardnet.cluster.upgrading.checks import Committee, Report
 from shardnet.cluster.upgrading.consequences import Limits
-from shardnet.cluster.upgrading.versions import Version, Versions
+from shardnet.cluster.upgrading.versions import Version, Versions, choose_version
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import RECEIVER, running
 
 OSAKA = Version(1, 3, "osaka")
 AMSTERDAM = Version(32, 3, "amsterdam", is_provisional=True)
+RULES_4 = Version(41, 4, "osaka")
+RULES_4_AMSTERDAM = Version(42, 4, "amsterdam", is_provisional=True)
+OLD_RELEASE = {"release": "0.7.0", "versions": Versions(OSAKA, None, (AMSTERDAM,))}
 SLOTNUM = {"data": "0x4b5f5260205ff3"}
 """A call that only Amsterdam can run."""
 
@@ -27,8 +33,9 @@ class Network:
     def __init__(self):
         self.nodes = [FakeNode(self, index) for index in range(4)]
         self.active = OSAKA
+        self.available = (AMSTERDAM, RULES_4, RULES_4_AMSTERDAM)
         self.shard_seats = range(4)
-        self.limits = Limits(150_000_000, False, 2, False)
+        self.limits = Limits(150_000_000, False, 2, False, BlockLimits(500, 200_000, 10_000))
 
     @property
     def accepting(self):
@@ -44,7 +51,7 @@ class FakeNode:
 
     def versions(self):
         active = self.network.active
-        return Versions(OSAKA, self.accepted, (AMSTERDAM,)) if active == OSAKA else Versions(active, None, ())
+        return Versions(OSAKA, self.accepted, self.network.available) if active == OSAKA else Versions(active, None, ())
 
     def report(self):
         healthy = Report(self.name, None, "0.4.0", self.versions(), is_ready=True, beacon_height=50, validators=(self.index,))
@@ -58,7 +65,7 @@ class FakeNode:
             raise KeyboardInterrupt
         self.accepted = version if self.refusal is None else None
         if len(self.network.accepting) >= 3:
-            self.network.active = AMSTERDAM
+            self.network.active = version
         return self.refusal
 
     def committees(self):
@@ -185,7 +192,7 @@ def test_consequences_of_the_networks_limits_are_shown_before_the_question(netwo
         (AMSTERDAM, "--hardfork osaka", 0, "take it back with --withdraw"),
         (AMSTERDAM, "--hardfork prague", 2, "take it back with --withdraw"),
         (AMSTERDAM, "--hardfork amsterdam", 0, "which this upgrade repeats"),
-        (Version(33, 4, "osaka"), "--hardfork amsterdam", 0, "which this upgrade replaces with rules 3, amsterdam"),
+        (RULES_4, "--hardfork amsterdam", 0, "which this upgrade replaces with rules 3, amsterdam"),
     ],
 )
 def test_pending_acceptance_is_always_named(network, accepted, words, code, outcome, capsys):
@@ -194,6 +201,80 @@ def test_pending_acceptance_is_always_named(network, accepted, words, code, outc
     line = capsys.readouterr().err.splitlines()[0]
     assert line.startswith(f"warning: node 1 has a pending acceptance of {accepted}")
     assert line.endswith(outcome)
+
+
+@pytest.mark.parametrize("old", [0, 3], ids=["the first node", "the last node"])
+def test_node_that_does_not_know_the_rules_is_named_and_can_be_left_behind(network, old, capsys):
+    network.nodes[old].changes = OLD_RELEASE
+    assert upgrade("--rules", "4") == 1
+    assert f"node {old} runs release 0.7.0, which cannot follow" in capsys.readouterr().err
+    assert upgrade("--rules", "4", "--force") == 0
+    assert (network.active, old in network.accepting) == (RULES_4, False)
+
+
+def test_rules_that_no_node_knows_need_a_newer_release(network, capsys):
+    network.available = (AMSTERDAM,)
+    assert upgrade("--rules", "4") == 2
+    assert "install this release on them first" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("words", "messages", "expected"),
+    [
+        ("--rules 4", (500, 200_000, 10_000), ["20,400", "10,500", "more calls", "500 to 4,096", "to 1,638,400", "10,000 to 40,960"]),
+        ("--rules 4 --hardfork amsterdam", (4096, 2_000_000, 10_000), ["42,000", "10,500", "more calls", "10,000 to 40,960"]),
+        ("--hardfork amsterdam", (500, 200_000, 10_000), []),
+    ],
+)
+def test_new_gas_and_limits_are_shown_before_the_question(network, words, messages, expected, monkeypatch, capsys):
+    network.limits = replace(network.limits, messages=BlockLimits(*messages))
+    shown = []
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    monkeypatch.setattr("click.confirm", lambda text: shown.extend(capsys.readouterr().err.splitlines()))
+    assert upgrade(*words.split()) == 1
+    changes = [line for line in shown if line.startswith("change: ")]
+    assert all(part in line for part, line in zip(expected, changes, strict=True))
+
+
+@pytest.mark.parametrize(
+    ("active", "rules", "hardfork", "chosen"),
+    [
+        (21, None, "amsterdam", 22),
+        (21, 3, None, 31),
+        (21, 4, None, 41),
+        (31, None, "amsterdam", 32),
+        (32, None, "amsterdam", 32),
+        (32, 4, None, 42),
+        (41, None, "amsterdam", 42),
+    ],
+)
+def test_only_the_named_part_of_a_version_changes(active, rules, hardfork, chosen):
+    known = {number: Version(number, each.rules_version, each.fork.name) for number, each in UPGRADES.items()}
+    later = tuple(known[number] for number in known if not upgrade_error(Parameters(rules_version=2), active, number, 0))
+    assert choose_version(Versions(known[active], None, later), rules, hardfork).number == chosen
+
+
+def test_dev_reports_and_applies_the_gas_and_limits_of_rules_4_until_a_revert(capsys):
+    def state():
+        sent = dev("eth_getTransactionReceipt", dev.send_across())
+        parameters = dev("beacon_getParameters")
+        assert (parameters["rulesVersion"], parameters["receiptsPerBlockMax"]) == ("0x3", hex(500))
+        gas = int(sent["gasUsed"], 16), int(dev("eth_getBlockByNumber", "latest", False, shard=1)["gasUsed"], 16)
+        return parameters["activeVersion"]["rules"], [int(each, 16) for each in parameters["activeLimits"].values()], gas
+
+    with running() as dev:
+        dev.send_across()  # The first message also creates the channel's words.
+        snapshot = dev("evm_snapshot")
+        assert (before := state()) == ("0x3", [500, 200_000, 10_000], (49_869, 21_000))
+        assert run("upgrade", "--rpc", dev.url, "--rules", "4") == 0
+        assert "rises from 500 to 4,096" in capsys.readouterr().err
+        assert state() == ("0x4", [4096, 1_638_400, 40_960], (29_469, 10_500))
+        assert run("upgrade", "--rpc", dev.url, "--rules", "3") == 2
+        assert run("upgrade", "--rpc", dev.url, "--hardfork", "amsterdam") == 0
+        assert "change: " not in capsys.readouterr().err
+        assert dev("beacon_getParameters")["activeVersion"]["number"] == hex(42)
+        assert dev("evm_revert", snapshot)
+        assert state() == before
 
 
 def test_staying_names_a_node_whose_acceptance_is_unknown(network, capsys):
