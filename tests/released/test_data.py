@@ -117,12 +117,12 @@ def test_network_data_written_by_a_release_still_opens_and_the_chains_advance(re
         shardnet(folder, "audit")
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_network_of_a_release_adopts_amsterdam_and_keeps_its_responses(release, tmp_path):
+@pytest.mark.parametrize(("release", "rules"), [*((release, 3) for release in RELEASES), ("253bf59", 4), ("ec18f11", 4)])
+def test_network_of_a_release_adopts_amsterdam_and_keeps_its_responses(release, rules, tmp_path):
     recorded, folder = unpack(release, tmp_path), tmp_path / "network"
     with started(folder) as (_, clients):
         genesis_rules = clients[0].call("beacon_getParameters").get("rulesVersion")
-        rules = 1 if genesis_rules is None else 3
+        rules = 1 if genesis_rules is None else rules
         shardnet(folder, "upgrade", "--rules", str(rules), "--hardfork", "amsterdam")
         parameters = clients[0].call("beacon_getParameters")
         assert (parameters["activeVersion"]["number"], parameters.get("rulesVersion")) == (hex(10 * rules + 2), genesis_rules)

@@ -1,30 +1,37 @@
 """A running network of the last release is upgraded node by node under load.
 
-A node of that release follows a hard fork, and a node of 0.3.0 halts at it.
+A node of that release follows a hard fork, and a node of 0.3.0 halts at it. Nodes adopt rules 4, at which a node of 0.7.0 exits.
 """
 
 import io
 import json
 import os
+import re
 import subprocess
 import sys
 import tarfile
 
 import pytest
 
+from primitives.receipts import ReceiptKind
+from shard.contracts import OUTBOX
+from shard.system import receipt_of_log
+from shard.views import Log
 from shardnet.cluster.environment import node_environment
 from shardnet.cluster.health import fetch_health
 from shardnet.cluster.processes import start_node, stop_nodes
 from tests.e2e import harness
 from tests.e2e.extra_node import ExtraNode
 from tests.e2e.harness import NODES, ROOT, SHARDS, final_blocks, wait_for
-from tests.e2e.message_load import message_load, require_no_protocol_penalty, wait_for_new_messages
+from tests.e2e.message_load import call_load, message_load, require_no_protocol_penalty, wait_for_new_messages
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.timeout(900)]
 
 RELEASE = "ec18f11"
 """The last release."""
+RELEASE_0_7 = "ec18f11"
+"""The last release that does not know rules 4."""
 RELEASE_0_4 = "9f190d7"
 """The last release that knows neither wide committees nor restore ids."""
 RELEASE_0_3 = "c632a9e"
@@ -128,6 +135,101 @@ def test_nodes_of_the_release_follow_a_hard_fork_under_load(cluster, released):
         assert final_hashes(cluster.client(node), heights) == final_hashes(cluster.client(0), heights)
     cluster.audit()
     require_no_protocol_penalty(cluster)
+
+
+def block_versions(client):
+    """Return the version of the block of each transaction and delivery on a shard, by its hash."""
+    blocks = [client.call("eth_getBlockByNumber", hex(number), False) for number in range(1, int(client.call("eth_blockNumber"), 16) + 1)]
+    return {each: int(block["extraData"][2:4], 16) for block in blocks for each in block["transactions"]}
+
+
+def crossings(cluster):
+    """Return a transaction of delivered messages for each source shard, kind, version at the sending and version at the delivery."""
+    logs = [cluster.client(0, shard).call("eth_getLogs", {"address": "0x" + OUTBOX.hex(), "fromBlock": "0x0"}) for shard in range(SHARDS)]
+    versions = [block_versions(cluster.client(0, shard)) for shard in range(SHARDS)]
+    found = {}
+    for shard in range(SHARDS):
+        for log in logs[shard]:
+            sent = receipt_of_log(Log(OUTBOX, tuple(map(unhex, log["topics"])), unhex(log["data"])), shard)
+            if sent is not None and log["topics"][1] in versions[1 - shard]:
+                origin = log["transactionHash"]
+                found[shard, sent.kind, versions[shard][origin], versions[1 - shard][log["topics"][1]]] = origin
+    return found
+
+
+def unhex(text):
+    return bytes.fromhex(text[2:])
+
+
+def test_nodes_adopt_rules_4_under_load_while_one_is_killed(tmp_path):
+    with harness.running(tmp_path / "network", harness.make_options()) as cluster:
+        with message_load(cluster), call_load(cluster):
+            wait_for("a callback", lambda: (1, ReceiptKind.RESULT, 1, 1) in crossings(cluster))
+            with cluster.background("upgrade", "--rules", "4", "--json") as upgrade:
+                upgrade.expect_exit()
+                assert [upgrade.next_event()["step"] for _ in range(2)] == ["checked", "accepted"]
+                cluster.kill(3)
+                assert upgrade.wait() == 0
+            wait_for_new_messages(cluster, 0, 0)
+            cluster.start(3)
+            cluster.wait_ready(3)
+            cluster.kill(2)  # The chains now need the votes of the restarted node.
+            wait_for_new_messages(cluster, 3, 0)
+            cluster.start(2)
+            cluster.wait_ready(2)
+        found = {key[1:] for key in crossings(cluster)}
+        kinds = (ReceiptKind.CREDIT, ReceiptKind.CALL_WITH_CALLBACK, ReceiptKind.RESULT)
+        assert found >= {(kind, version, version) for kind in kinds for version in (1, 41)}
+        assert found >= {(kind, 1, 41) for kind in kinds[:2]}, "no message was in flight at the upgrade"
+        for node in range(NODES):
+            assert cluster.client(node).call("beacon_getParameters")["activeLimits"]["receiptsPerBlockMax"] == hex(4096)
+        cluster.audit()
+        require_no_protocol_penalty(cluster)
+
+
+def run_released(released, *words):
+    """Run a command of the release, which must succeed."""
+    command = harness.command_line(*map(str, words))
+    subprocess.run(command, env=released, timeout=HANG_TIMEOUT_SECONDS, check=True)
+
+
+@pytest.mark.parametrize("release", [RELEASE_0_7])
+def test_node_of_0_7_exits_at_rules_4_and_continues_once_it_is_updated(cluster, released, tmp_path):
+    start(cluster, 0, released)
+    cluster.start(1, 2, 3)
+    cluster.wait_ready()
+    with message_load(cluster):
+        wait_for_new_messages(cluster, 0, 1)
+        refused = cluster.command("upgrade", "--rules", "4")
+        assert (refused.returncode, "because node 0 runs release" in refused.stderr) == (1, True), refused.stderr
+        require_no_protocol_penalty(cluster)
+        outdated = cluster.processes.pop(0)
+        forced = cluster.command("upgrade", "--rules", "4", "--force")
+        assert forced.returncode == 0, forced.stderr
+        assert outdated.wait(HANG_TIMEOUT_SECONDS) == 2
+        advice = cluster.layout.output(0).read_text().splitlines()[-1]
+        assert re.fullmatch(r"error: the network was upgraded to version 41 at beacon block \d+: install a newer shardnet", advice)
+        assert "install a newer shardnet" in cluster.command("status").stdout
+        cluster.start(0)
+        cluster.wait_ready(0)
+        cluster.kill(1)  # The chains now need the votes of the updated node.
+        wait_for_new_messages(cluster, 0, 2)
+        cluster.start(1)
+        cluster.wait_ready(1)
+    cluster.audit()
+    require_no_protocol_penalty(cluster)
+
+    # The release's commands work with the upgraded network.
+    sent = crossings(cluster)
+    commands = [["status"], ["audit"], ["send", "--from", 3, "--to", 4, "--value", 1, "--to-shard", 1, "--wait", "finalized"]]
+    for words in commands:
+        run_released(released, *words, "--data-dir", cluster.layout.folder)
+    for version in (1, 41):
+        transaction = sent[0, ReceiptKind.CREDIT, version, version]
+        run_released(released, "trace", transaction, "--data-dir", cluster.layout.folder)
+        proof = cluster.client().call("shard_getReceiptProof", transaction)
+        (tmp_path / "proof").write_text(json.dumps(proof))
+        run_released(released, "verify-receipt", tmp_path / "proof", "--genesis", cluster.layout.genesis)
 
 
 @pytest.mark.parametrize("release", [RELEASE_0_3])
