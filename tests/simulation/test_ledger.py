@@ -1,15 +1,19 @@
-"""The stand-in ledger handles receipts from a corrupted source as the real engine does."""
+"""The stand-in executor handles receipts and the versions of the rules as the real one does."""
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 from primitives.blocks import RETURN_CHANNEL_CLOSED, ChannelTerms, ShardReference
-from primitives.parameters import Parameters
-from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind, empty_summary
+from primitives.forks import GENESIS_VERSION
+from primitives.parameters import Committees, Parameters
+from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, CrossShardReceipt, ReceiptKind, empty_summary
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shardnet.simulator.executors.ledger import Ledger, genesis_state
-from tests.shard.engine.support import GWEI, Shard
+from shard.results import BuildContext
+from shardnet.simulator.executors.ledger import CALL_GAS, OUTBOX_GAS, Ledger, genesis_state
+from shardnet.simulator.world import World, newest_parameters
+from tests.shard.engine.support import GWEI, RICH, Shard
 
 TO, REFUND_TO, SENDER = b"\x01" * 20, b"\x02" * 20, b"\x03" * 20
 
@@ -40,3 +44,26 @@ def test_mock_ledger_reverts_a_call_when_the_channel_for_its_result_is_closed() 
         shard: Any = Shard()
         transaction = shard.transaction(0, OUTBOX, 10**15, OUTBOX_CONTRACT.encode_call(method, *arguments))
         assert standing_in._call_outbox(transaction, SENDER) is leaves
+
+
+@pytest.mark.parametrize(("version", "destination", "rebate", "credit"), [(31, 1, 0, 21_000), (41, 1, 20_400, 10_500), (41, 0, 0, 10_500)])
+def test_gas_of_a_crossing_follows_the_version_of_the_block(version: int, destination: int, rebate: int, credit: int) -> None:
+    standing_in = replace(ledger(), version=version)
+    standing_in.pay(SENDER, RICH)
+    standing_in.apply(Shard().transaction(0, OUTBOX, 7, OUTBOX_CONTRACT.encode_call("transfer", destination, TO)), SENDER)
+    assert standing_in.gas_used == OUTBOX_GAS - rebate
+    standing_in.deliver(CrossShardReceipt(1, 0, 0, ReceiptKind.CREDIT, SENDER, TO, 7, 0, 0, REFUND_TO, b""))
+    assert standing_in.gas_used == OUTBOX_GAS - rebate + credit
+
+
+@pytest.mark.parametrize(("version", "count"), [(GENESIS_VERSION, 1), (41, 281)])
+def test_stand_in_delivers_optional_calls_while_their_used_gas_leaves_room(version: int, count: int) -> None:
+    world = World(1, 1, 2, executors="stand-in", parameters=newest_parameters(2, 8, Committees.EVERYONE))
+    fee = 10**6 * GWEI
+    calls = tuple(CrossShardReceipt(1, 0, nonce, ReceiptKind.CALL_REFUND_THERE, SENDER, TO, 0, 10**6, fee, TO, b"") for nonce in range(300))
+    inbound = (EMPTY_CHANNEL, ChannelTotals(len(calls), len(calls) * fee, b"\1" * 32), EMPTY_CHANNEL)
+    reference = ShardReference(b"\1" * 32, 1, 0, b"\2" * 32, (ChannelTerms(GWEI, 0),) * 3, inbound)
+    context = BuildContext.of(reference, TO, 0, 1, 0, world.genesis.timestamp + 1, {1: calls}, version=version)
+    executor = world.new_disk(0).open()
+    built = executor.build(executor.head().result.hash, context, (), 0)
+    assert built.result.gas_used == count * CALL_GAS

@@ -17,14 +17,15 @@ from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ShardRefere
 from primitives.callbacks import CALLBACK_GAS_BYTES, Outcome, call_data_of, callback_gas_in
 from primitives.economy import STAKING
 from primitives.errors import InvalidTransaction, TransactionReason
-from primitives.forks import PRAGUE, Fork
+from primitives.forks import GENESIS_VERSION, PRAGUE, Fork
 from primitives.hashing import sha256
 from primitives.parameters import Parameters
+from primitives.prices import OSAKA_PRICES
 from primitives.receipts import CALL_KINDS, CrossShardReceipt, ReceiptKind, Summary
 from shard.callbacks import PendingCallback
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT, STAKING_CONTRACT
 from shard.inbound_budget import counted_gas
-from shard.prices import DELIVERY_GAS, FEE_FACTOR, PRICE_FLOOR_QUOTIENT
+from shard.prices import DELIVERY_GAS, FEE_FACTOR, PRICE_FLOOR_QUOTIENT, sending_rebate
 from shard.transactions import Transaction
 from shard.transactions.checks import check_for_fork
 from shardnet.simulator.contracts import FORWARDER, REFUSER
@@ -72,6 +73,8 @@ class Ledger:
     base_fee: int
     fork: Fork = PRAGUE
     """The fork that decides which transactions are valid. It does not change the gas that they use here."""
+    version: int = GENESIS_VERSION
+    """The block's version, which decides the gas of a crossing."""
     changed: dict[bytes, tuple[int, int]] = field(default_factory=dict)
     sent: list[CrossShardReceipt] = field(default_factory=list)
     taken: list[CrossShardReceipt] = field(default_factory=list)
@@ -100,7 +103,7 @@ class Ledger:
             self.settle(receipt)
             return
         if receipt.kind == ReceiptKind.CREDIT:
-            self.gas_used += DELIVERY_GAS
+            self.gas_used += self.parameters.block_rules(self.version).credit_gas
             self.pay(receipt.to, receipt.amount + receipt.fee)
             return
         is_of_beacon = receipt.source == self.parameters.beacon
@@ -204,6 +207,9 @@ class Ledger:
         if balance < transaction.cost:
             raise InvalidTransaction(TransactionReason.INSUFFICIENT_FUNDS, "funds")
         gas = OUTBOX_GAS if transaction.to == OUTBOX else TRANSFER_GAS + code_gas_of(transaction)
+        has_sent = transaction.to == OUTBOX and self._call_outbox(transaction, sender)
+        if has_sent:
+            gas -= sending_rebate(self.parameters.block_rules(self.version), OSAKA_PRICES)
         tip = transaction.effective_tip(self.base_fee)
         self.changed[sender] = (nonce + 1, balance - gas * (self.base_fee + tip))
         self.pay(self.coinbase, gas * tip)
@@ -216,7 +222,7 @@ class Ledger:
             assert transaction.to is not None, "nobody creates contracts here"
             self.pay(sender, -transaction.value)
             self.pay(transaction.to, transaction.value)
-        elif self._call_outbox(transaction, sender):
+        elif has_sent:
             self.pay(sender, -transaction.value)
 
     def _stake(self, transaction: Transaction, sender: bytes, nonce: int) -> bool:

@@ -5,7 +5,7 @@ Each block is executed once, and all nodes share the result. To test whether nod
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import cast
 
@@ -23,7 +23,8 @@ from shard.executor.building.body import Candidates, Checked
 from shard.executor.building.code_gas import CodeGas
 from shard.executor.building.open_block import OpenBlock
 from shard.executor.executor import BLOCKS_PAGE_MAX
-from shard.inbound import choose_inbound
+from shard.inbound import choose_inbound, choose_more
+from shard.inbound_budget import GasRoom
 from shard.pruning.base import choose_base
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo, JoinStep, PruneStep
 from shard.sync.nodes import Kind, Part, join, split
@@ -194,13 +195,18 @@ class StandIn:
         parameters = self.parameters
         machine = self._disk.machine
         reference = ShardReference.decode(context.reference)
-        receipts, missing = choose_inbound(
-            parent.header.number + 1, parent.state.summary.incoming, reference.inbound, context.receipts(), parameters
-        )
+        channels = parent.header.number + 1, parent.state.summary.incoming, reference.inbound, context.receipts()
+        required, missing = choose_inbound(*channels, parameters)
         fork = parameters.chain_config(self.shard).fork_at(max(parent.result.timestamp, context.timestamp), context.version)
-        ledger = Ledger(self.shard, parent.state, parameters, reference, context.coinbase, next_base_fee(parent.header), fork)
-        for receipt in receipts:
+        ledger = Ledger(
+            self.shard, parent.state, parameters, reference, context.coinbase, next_base_fee(parent.header), fork, context.version
+        )
+        for receipt in required:
             ledger.deliver(receipt)
+        # Optional receipts under earlier rules would change the digests of their seeds.
+        if parameters.block_rules(context.version).counts_actual_usage:
+            _deliver_optional(ledger, choose_more(*channels, required, parameters, context.version))
+        receipts = tuple(ledger.taken)
         block = OpenBlock(
             execution=cast(BlockExecution, _TimedLedger(ledger, machine)),
             gas_end=min(USER_GAS_PER_BLOCK_MAX, parameters.gas_limit),
@@ -258,7 +264,9 @@ class StandIn:
             decoded = ShardBlock.decode(block)
             check_body(header, decoded, self.parameters.receipt_form)
             fork = self.parameters.chain_config(self.shard).fork_at(header.timestamp, header.version)
-            ledger = Ledger(self.shard, parent.state, self.parameters, reference, coinbase, next_base_fee(parent.header), fork)
+            ledger = Ledger(
+                self.shard, parent.state, self.parameters, reference, coinbase, next_base_fee(parent.header), fork, header.version
+            )
             for receipt in decoded.inbound:
                 ledger.deliver(receipt)
             try:
@@ -441,6 +449,17 @@ class StandIn:
     def total_wei(self, block_hash: bytes) -> int | None:
         block = self._disk.blocks.get(block_hash)
         return None if block is None else sum(wei for _, wei in block.state.accounts.values())
+
+
+def _deliver_optional(ledger: Ledger, receipts: Iterable[CrossShardReceipt]) -> None:
+    """Deliver each source's receipts until one finds no room for its gas."""
+    room = GasRoom(ledger.parameters, ledger.version)
+    waiting_sources: set[int] = set()
+    for receipt in receipts:
+        if receipt.source in waiting_sources or not room.fits(receipt, ledger.gas_used):
+            waiting_sources.add(receipt.source)
+        else:
+            ledger.deliver(receipt)
 
 
 def _header(block: bytes) -> ShardHeader:
