@@ -31,6 +31,11 @@ def version_of(rules_version: int, fork_name: str) -> int:
     raise ValueError(f"this release has no upgrade to rules {rules_version}, {fork_name}: choose one of {choices}")
 
 
+def versions_under(rules_version: int) -> list[int]:
+    """Return the block versions with these rules, oldest fork first."""
+    return [version for version, upgrade in UPGRADES.items() if upgrade.rules_version == rules_version]
+
+
 def parse_version(name: str) -> int:
     """Return the block version that has a name such as "rules 3, osaka". Raise `ValueError` if this release has none."""
     match = _NAME.fullmatch(name.lower())

@@ -14,9 +14,10 @@ from shardnet.simulator.accidents import ACCIDENTS, FAULTY_FIRST, LATE_VOTES, MI
 from shardnet.simulator.faults import HIDES, PEER_FAULTS
 from shardnet.simulator.overload import Overload, draw_overloads
 from shardnet.simulator.restores.script import RestorePlan, Restoring, draw_restore
+from shardnet.simulator.rules import NO_CHOICE, RulesChoice
 from shardnet.simulator.runs import SimulationReport, play
 from shardnet.simulator.sync_faults import draw_sync_faults
-from shardnet.simulator.upgrades import WALLETS, UpgradePlan, Upgrading, draw_upgrades
+from shardnet.simulator.upgrades import WALLETS, UpgradePlan, Upgrading, draw_upgrades, draw_upgrades_to
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, World, newest_parameters
 
 REAL_EVERY_SEEDS = 250
@@ -98,12 +99,22 @@ class DrawnNetwork:
         return "both" if self.upgrades is not None and self.upgrades.has_real_engines and not self.is_flooded else "stand-in"
 
     def parameters(self, shards: int) -> Parameters:
-        """Return the network's parameters, before any plan of upgrades changes them."""
+        """Return the parameters of the network's genesis."""
+        usual = self._usual_parameters(shards)
+        return usual if self.upgrades is None else self.upgrades.apply_to(usual)
+
+    def _usual_parameters(self, shards: int) -> Parameters:
         if self.is_sampled:
             return newest_parameters(shards, self.epoch_length, economy=QUICK_ECONOMY)
         if self.has_staking:
             return newest_parameters(shards, self.epoch_length, Committees.EVERYONE)
         return Parameters(shard_count=shards, epoch_length=self.epoch_length)
+
+    def under(self, rules_version: int | None, seed: int) -> DrawnNetwork:
+        """Return this network with a plan that ends under the given rules, if any. A generator of its own leaves all else unchanged."""
+        if not rules_version:
+            return self
+        return replace(self, has_staking=True, second_epoch=None, upgrades=draw_upgrades_to(random.Random(f"rules {seed}"), rules_version))
 
     def has_observer(self, validators: int) -> bool:
         """Return whether the faulty peer is an additional node without a validator."""
@@ -224,14 +235,21 @@ def plan_recovery(world: World, drawn: DrawnNetwork) -> None:
 
 
 def run_drawn(
-    seed: int, nodes: int = 7, shards: int = 2, views: int = 60, faults: str = "standard", *, may_upgrade: bool = True
+    seed: int,
+    nodes: int = 7,
+    shards: int = 2,
+    views: int = 60,
+    faults: str = "standard",
+    *,
+    may_upgrade: bool = True,
+    rules: RulesChoice = NO_CHOICE,
 ) -> SimulationReport:
     """Generate a random network from `seed` and simulate it. If a node hits a bug, raise `AssertionError` with a replay command.
 
     A test whose seed reproduces a certain order of events can leave out the seed's upgrades with `may_upgrade`.
     """
     drawn = draw(seed, nodes) if may_upgrade else replace(draw(seed, nodes), upgrades=None)
-    parameters = drawn.parameters(shards)
+    drawn = drawn.under(rules.rules_version, seed)
     has_observer = drawn.has_observer(nodes)
     world = World(
         seed,
@@ -240,7 +258,7 @@ def run_drawn(
         faults,
         "bls" if drawn.is_real else "fast",
         drawn.executors,
-        parameters=parameters if drawn.upgrades is None else drawn.upgrades.apply_to(parameters),
+        parameters=RulesChoice(messages_per_block=rules.messages_per_block).apply_to(drawn.parameters(shards)),
         second_epoch=drawn.second_epoch,
         personas=drawn.personas,
         observers=[range(shards)] * has_observer,
@@ -261,5 +279,5 @@ def run_drawn(
         flood(world, 0, (JUST_UNDER_MS, JUST_OVER_MS, ENDLESS_MS))
         for index in drawn.personas:
             world.machines[index].ignores_time = True
-    replay = f"shardnet simulate --drawn --seed {seed} --nodes {nodes} --shards {shards} --views {views} --faults {faults}"
+    replay = f"shardnet simulate --drawn --seed {seed} --nodes {nodes} --shards {shards} --views {views} --faults {faults}{rules.options}"
     return play(world, views, replay, lambda: "" if drawn.restore is None else Restoring(world, drawn.restore).play())

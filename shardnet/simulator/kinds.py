@@ -15,10 +15,10 @@ from shardnet.simulator.runs import SimulationReport
 
 
 class Kind(NamedTuple):
-    """The function that returns a seed's plan, and the one that runs a seed under a fault profile."""
+    """The function that returns a seed's plan, and the one that runs a seed under a fault profile and, unless None, a rules version."""
 
     draw: Callable[[int], CongestionPlan | LowLimitsPlan]
-    run: Callable[[int, str], SimulationReport]
+    run: Callable[[int, str, int | None], SimulationReport]
 
 
 KINDS = {

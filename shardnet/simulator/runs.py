@@ -13,6 +13,7 @@ from primitives.parameters import Committees
 from shardnet.simulator.checks.agreement import digest
 from shardnet.simulator.checks.recovery import RECOVERY_MS_MAX, Recovery
 from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.rules import NO_CHOICE, RulesChoice
 from shardnet.simulator.world import EPOCH_LENGTH, NODES_PER_NEWCOMER, QUICK_ECONOMY, SETTLE_TIMEOUT_MS, World, newest_parameters
 
 VIEW_TIMEOUT_MS = 60_000
@@ -38,7 +39,7 @@ class SimulationReport:
     replay: str
     """The shell command that reproduces this run."""
     events: tuple[str, ...] = ()
-    """Those of the events "upgrade", "pruning", "state-sync", "checkpoint", "handover", "outdated-node" and "restore" that happened."""
+    """The notable events that happened, such as "upgrade", "new-rules", "pruning", "state-sync", "handover" and "restore"."""
 
 
 def run(
@@ -51,6 +52,7 @@ def run(
     personas: Mapping[int, str] | None = None,
     executors: str = "reference",
     committees: str = "everyone",
+    rules: RulesChoice = NO_CHOICE,
 ) -> SimulationReport:
     """Simulate a network for `views` beacon consensus rounds, wait until all messages are delivered, and return the report.
 
@@ -65,6 +67,7 @@ def run(
     replay = f"shardnet simulate --seed {seed} --nodes {nodes} --shards {shards} --views {views} --faults {faults}"
     replay += f" --signatures {signatures} --executors {executors}"
     replay += f" --committees {committees}" if is_sampled else ""
+    replay += rules.options
     replay += "".join(f" --persona {name}@{index}" for index, name in sorted((personas or {}).items()))
     world = World(
         seed,
@@ -75,7 +78,7 @@ def run(
         executors,
         personas=personas,
         newcomers=nodes // NODES_PER_NEWCOMER,
-        parameters=newest_parameters(shards, EPOCH_LENGTH, Committees(committees), QUICK_ECONOMY),
+        parameters=rules.apply_to(newest_parameters(shards, EPOCH_LENGTH, Committees(committees), QUICK_ECONOMY)),
     )
     for node in world.nodes:
         node.settings.follows_seats = is_sampled
@@ -110,9 +113,11 @@ def play(
 
 def _events(world: World) -> tuple[str, ...]:
     checks = world.checks
+    parameters = world.genesis.parameters
     state = max([node.core.beacon.final_state for node in world.nodes if node.boot], key=lambda state: state.height)
     happened = {
         "upgrade": checks.versions.beacon[-1] != GENESIS_VERSION,
+        "new-rules": parameters.block_rules(checks.versions.beacon[-1]) != parameters.block_rules(GENESIS_VERSION),
         "pruning": checks.history.rounds > 0,
         "state-sync": checks.agreement.has_state_sync,
         "checkpoint": any(read_height(node.store.read, JUMP_KEY) for node in world.honest),

@@ -18,11 +18,13 @@ from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.hashing import sha256
+from primitives.rules import NEWEST
 from primitives.support.python_release import check_python_release
 from primitives.support.texts import read_text
 from shardnet.simulator.drawn import draw, draw_nodes, run_drawn
 from shardnet.simulator.faults import FAULTS
 from shardnet.simulator.kinds import KINDS
+from shardnet.simulator.rules import RulesChoice
 
 
 def commit() -> str:
@@ -41,11 +43,14 @@ class Result(NamedTuple):
     events: tuple[str, ...] = ()
 
 
-def one(seed: int, nodes: int | None, shards: int, views: int, faults: str, kind: str = "") -> Result:
+def one(seed: int, nodes: int | None, shards: int, views: int, faults: str, kind: str = "", rules_version: int | None = None) -> Result:
     """Simulate one seed, ordinary or of one of `KINDS`, and return its result. An exception counts as a violation."""
     started = time.process_time()
     try:
-        report = KINDS[kind].run(seed, faults) if kind else run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults)
+        if kind:
+            report = KINDS[kind].run(seed, faults, rules_version)
+        else:
+            report = run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults, rules=RulesChoice(rules_version))
     except Exception as error:
         notes = [str(note) for note in getattr(error, "__notes__", ())]
         return Result(seed, "", [f"{type(error).__name__}: {error}", *notes], time.process_time() - started)
@@ -122,6 +127,7 @@ def _results(seeds: list[int], jobs: int, work: partial[Result]) -> Iterator[Res
 @click.option("--congested", is_flag=True, help="Send more messages than blocks can hold. Each seed draws its nodes and shards.")
 @click.option("--slow-links", is_flag=True, help="Send large transactions over links from 1 Mbit/s. Each seed draws its nodes and shards.")
 @click.option("--low-limits", is_flag=True, help="Fill tiny stores and queues with long faults. Each seed draws its nodes and shards.")
+@click.option("--rules", type=click.IntRange(2, NEWEST), help="Run under this version of the rules. Half of the networks upgrade to it.")
 def main(
     seeds: int,
     nodes: int | None,
@@ -134,6 +140,7 @@ def main(
     congested: bool,
     slow_links: bool,
     low_limits: bool,
+    rules: int | None,
 ) -> None:
     """Simulate a random network for each seed from 1 to SEEDS, and print one hash of all results."""
     kinds = [name for name, is_given in zip(KINDS, (congested, slow_links, low_limits), strict=True) if is_given]
@@ -144,7 +151,11 @@ def main(
         if click.get_current_context().get_parameter_source(name) is not ParameterSource.DEFAULT:
             raise click.UsageError(f"--{name} conflicts with --{kind}, which draws the network from the seed: leave one out")
     networks = kind or f"{nodes or 'drawn'} validators, {shards} shards, {views} views"
-    record = record or Path(f"build/{kind or 'seeds'}.txt")
+    name = kind or "seeds"
+    if rules is not None:
+        networks += f", rules {rules}"
+        name += f"-rules-{rules}"
+    record = record or Path(f"build/{name}.txt")
     try:
         check_python_release()
         passed = Record(record, f"{networks}, faults {faults}, commit {commit()}")
@@ -154,7 +165,7 @@ def main(
     left = [seed for seed in left if not pruning or draw(seed, nodes or draw_nodes(seed)).prunes]
     click.echo(f"{len(left)} of {seeds} seeds to go", err=True)
     failed = 0
-    work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults, kind=kind)
+    work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults, kind=kind, rules_version=rules)
     for seed, digest, violations, seconds, events in _results(left, jobs or os.cpu_count() or 1, work):
         if violations:
             failed += 1
@@ -163,8 +174,9 @@ def main(
         passed.add(seed, digest, seconds, events)
         if len(passed.digests) % 100 == 0:
             click.echo(f"{len(passed.digests)} of {seeds} seeds passed, {passed.seconds / 3600:.2f} processor hours", err=True)
-    if not kind:
+    if not kind or rules is not None:
         click.echo(passed.upgrades())
+    if not kind:
         click.echo(f"{passed.restored} seeds restored a backup")
     click.echo(
         f"{len(passed.digests)} seeds passed, {failed} failed, {passed.seconds / 3600:.2f} processor hours, digest {passed.digest()}"

@@ -13,19 +13,24 @@ from node.core.effects import AcceptVersion
 from primitives.forks import GENESIS_VERSION, LATER_FORKS, OSAKA, UPGRADES, Fork
 from primitives.parameters import Parameters
 from primitives.rules import VERSIONS
-from primitives.upgrades import upgrade_error, version_name
+from primitives.upgrades import upgrade_error, version_name, versions_under
 from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.rules import RulesChoice
 from shardnet.simulator.runtime import SimulatedRuntime
 from shardnet.simulator.workload import gas_factor, sign
 from shardnet.simulator.world import GENESIS_TIME, World
 
 WALLETS = 2
-"""Number of accounts that `Upgrading` needs in `World.wallets`."""
+"""Number of accounts that `Upgrading` needs at the end of `World.wallets`."""
 SECOND_SHARE = 0.6
 """Probability that a second upgrade follows the first, if there is a later version."""
 DRAWN_RULES_MAX = 3
 """The newest rules that `draw_upgrades` chooses. More choices would change the plan of every seed."""
 REAL_ENGINES_SHARE = 0.06
+REACHED_SHARE = 0.5
+"""Probability that a network reaches the rules that a user has named by an upgrade. The others start with them."""
+FORK_UPGRADE_SHARE = 0.25
+"""Probability that such a network also has an upgrade that does not lead to those rules: a step before them, or a later fork."""
 OUTDATED_SHARE = 0.25
 """Probability that a node runs a release that does not know the new version."""
 RESTART_SHARE = 0.3
@@ -68,12 +73,12 @@ class UpgradePlan:
         return " to ".join([start, *[f"({version_name(version)})" for version in self.versions]])
 
     def apply_to(self, parameters: Parameters) -> Parameters:
-        """Return `parameters` with this plan's rules and fork schedule. Parameters of rules 1 stay as they are."""
+        """Return `parameters` with this plan's rules, their default limits and its forks. Parameters of rules 1 stay as they are."""
         rules = VERSIONS[self.rules_version]
         if not rules.has_staking:
             return parameters
+        parameters = RulesChoice(self.rules_version).apply_to(parameters)
         values = {name: getattr(parameters, name) for name in parameters.model_fields_set}
-        values.update(rules_version=self.rules_version, rules_draft=rules.draft)
         if rules.has_osaka:
             values.update({fork.time_field: _unix_time(self.schedule.get(fork)) for fork in LATER_FORKS})
         return Parameters(**values)
@@ -83,21 +88,47 @@ def _unix_time(seconds: int | None) -> int | None:
     return None if seconds is None else GENESIS_TIME + seconds
 
 
+def _schedules(rules_version: int, soon: int) -> list[dict[Fork, int]]:
+    """Return fork schedules that a genesis file of these rules can have. In some, a fork comes `soon` seconds after genesis."""
+    if not VERSIONS[rules_version].has_osaka:
+        return [{}]
+    return [{}, {OSAKA: 0}, *[{**dict.fromkeys(LATER_FORKS[:index], 0), fork: soon} for index, fork in enumerate(LATER_FORKS)]]
+
+
 def draw_upgrades(rng: Random, *, has_staking: bool) -> UpgradePlan:
     """Return a random plan that starts from rules 2 or 3 if `has_staking` is true, and otherwise from rules 1."""
     soon = rng.randint(*SCHEDULED_SECONDS)
-    starts: list[tuple[int, dict[Fork, int]]] = [(2, {})] * 4
-    starts += [(3, {}), (3, {OSAKA: 0})]
-    starts += [(3, {**dict.fromkeys(LATER_FORKS[:index], 0), fork: soon}) for index, fork in enumerate(LATER_FORKS)]
+    starts = [(version, schedule) for version in (2, 2, 2, 2, 3) for schedule in _schedules(version, soon)]
     rules_version, schedule = rng.choice(starts) if has_staking else (1, {})
     genesis = UpgradePlan(rules_version, schedule, ()).apply_to(Parameters())
     versions = [GENESIS_VERSION]
-    choices = [version for version, upgrade in UPGRADES.items() if upgrade.rules_version <= DRAWN_RULES_MAX]
+    choices = [version for rules in range(1, DRAWN_RULES_MAX + 1) for version in versions_under(rules)]
     for share in (1.0, SECOND_SHARE):
         later = [version for version in choices if not upgrade_error(genesis, versions[-1], version, GENESIS_TIME + soon)]
         if later and rng.random() < share:
             versions.append(rng.choice(later))
     return UpgradePlan(rules_version, schedule, tuple(versions[1:]), rng.random() < REAL_ENGINES_SHARE)
+
+
+def draw_upgrades_to(rng: Random, rules_version: int) -> UpgradePlan:
+    """Return a random plan that ends under `rules_version`. It starts with them, or with earlier rules that have staking."""
+    soon = rng.randint(*SCHEDULED_SECONDS)
+    earlier = [rules for rules in range(1, rules_version) if VERSIONS[rules].has_staking]
+    is_reached = bool(earlier) and rng.random() < REACHED_SHARE
+    first = rng.choice(earlier) if is_reached else rules_version
+    schedule = rng.choice(_schedules(first, soon))
+    genesis = UpgradePlan(first, schedule, ()).apply_to(Parameters())
+
+    def follows(before: int, after: int) -> bool:
+        return not upgrade_error(genesis, before, after, GENESIS_TIME + soon)
+
+    possible = [version for version in UPGRADES if follows(GENESIS_VERSION, version)]
+    last = [version for version in versions_under(rules_version) if version in possible]
+    shortest: list[tuple[int, ...]] = [(version,) for version in last] if is_reached else [()]
+    longer: list[tuple[int, ...]] = [(one, other) for one in possible for other in last if follows(one, other)]
+    longer += [(version,) for version in last if not is_reached]
+    versions = rng.choice(longer if longer and rng.random() < FORK_UPGRADE_SHARE else shortest)
+    return UpgradePlan(first, schedule, versions, rng.random() < REAL_ENGINES_SHARE)
 
 
 def accept(world: World, node: SimulatedNode, version: int) -> None:
@@ -110,7 +141,9 @@ def accept(world: World, node: SimulatedNode, version: int) -> None:
 class Upgrading:
     """Plays an `UpgradePlan`. Create it before `World.plan`, which signs the users' transactions."""
 
-    def __init__(self, world: World, plan: UpgradePlan) -> None:
+    def __init__(self, world: World, plan: UpgradePlan, may_begin: Callable[[], bool] | None = None) -> None:
+        """Schedule the operators. They begin at a random time, or as soon as `may_begin` returns True."""
+        self._may_begin = may_begin
         self._world = world
         self._plan = plan
         self._rng = Random(f"operators {world.seed}")
@@ -128,7 +161,10 @@ class Upgrading:
             self._runtime.spawn(self._send_tight_transactions)
 
     async def _play(self) -> None:
-        await self._runtime.sleep(self._rng.uniform(*FIRST_SECONDS))
+        if self._may_begin is None:
+            await self._runtime.sleep(self._rng.uniform(*FIRST_SECONDS))
+        else:
+            await self._until(self._may_begin, FIRST_SECONDS[1])
         for version in self._plan.versions:
             self._runtime.spawn(functools.partial(self._crash_at_activation, version))
             await self._upgrade(version)
@@ -184,7 +220,7 @@ class Upgrading:
         """Crash some nodes, or all, soon after the first block of a version is notarized. Half of them crash in the middle of a turn."""
         world = self._world
         rng = self._rng
-        while not any(_notarized_version(node) == version for node in world.nodes):
+        while not any(notarized_version(node) == version for node in world.nodes):
             await self._runtime.sleep(0.1)
         share = rng.choice(CRASHING_SHARES) if world.network.faults.crashes and not world.network.is_healed else 0.0
         for node in world.nodes:
@@ -203,7 +239,7 @@ class Upgrading:
         """
         world = self._world
         parameters = world.genesis.parameters
-        busy, parked = world.wallets
+        busy, parked = world.wallets[-WALLETS:]
         while world.is_upgrading:
             await self._runtime.sleep(self._rng.uniform(0, WALLET_SECONDS))
             shard = self._rng.randrange(parameters.shard_count)
@@ -220,7 +256,7 @@ class Upgrading:
                 await self._runtime.sleep(1)
 
 
-def _notarized_version(node: SimulatedNode) -> int | None:
+def notarized_version(node: SimulatedNode) -> int | None:
     """Return the version of the newest notarized beacon block that a node has, or None if the node is down."""
     if not node.is_alive:
         return None

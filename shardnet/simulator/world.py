@@ -58,7 +58,7 @@ SETTLE_TIMEOUT_MS = 240_000
 def newest_parameters(
     shards: int, epoch_length: int, committees: Committees = Committees.SAMPLED, economy: EconomyRules | None = None
 ) -> Parameters:
-    """Return the parameters of a network that follows the newest rules."""
+    """Return the parameters of a network that follows the default rules."""
     return Parameters(
         rules_version=DEFAULT,
         rules_draft=DRAFT,

@@ -30,7 +30,7 @@ def test_delivery_that_fails_on_a_full_outbox_is_found(monkeypatch: pytest.Monke
 
 
 def test_builder_that_gets_the_backlog_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    def everything(height, taken, recorded, available, parameters):
+    def everything(height, taken, recorded, available, parameters, version):
         return {source: receipts for source, receipts in available.items() if receipts}
 
     monkeypatch.setattr("node.core.receipts.inbound.one_block_of", everything)

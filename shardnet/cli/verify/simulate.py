@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
 
 from node.faults.personas.names import parse_personas
 from primitives.errors import InvalidConfig
+from primitives.limits import MESSAGES_PER_BLOCK_MAX
+from primitives.rules import DEFAULT, NEWEST
 from shardnet.cli.options import as_json, print_json
 from shardnet.cli.verify.traffic.options import GENERATED, SIMULATED_SHARDS_MAX, TrafficOptions, traffic_options
+
+if TYPE_CHECKING:
+    from shardnet.simulator.rules import RulesChoice
 
 
 @click.command(epilog="Example: shardnet simulate --seed 7 --nodes 7 --shards 2 --views 50 --faults standard")
@@ -40,6 +45,19 @@ from shardnet.cli.verify.traffic.options import GENERATED, SIMULATED_SHARDS_MAX,
     show_default=True,
     help="sampled: shards have committees that change, and nodes run the shards that they serve. wide: the same, with larger ones.",
 )
+@click.option(
+    "--rules",
+    "rules_version",
+    type=click.IntRange(2, NEWEST),
+    show_default=f"{DEFAULT}, or chosen by the seed",
+    help="Version of the protocol rules. Half of the networks that the seed chooses reach it by an upgrade.",
+)
+@click.option(
+    "--messages-per-block",
+    type=click.IntRange(1, MESSAGES_PER_BLOCK_MAX),
+    show_default="set by the rules",
+    help="Messages that a block may send to other shards. The related limits follow from it.",
+)
 @click.option("--drawn", is_flag=True, help="Choose personas, committees, epochs and stand-ins by the seed, as make seeds does.")
 @click.option("--congested", is_flag=True, help="Send more messages than blocks can hold, in a network that the seed chooses.")
 @click.option("--slow-links", is_flag=True, help="Send large transactions over links from 1 Mbit/s, in a network that the seed chooses.")
@@ -56,6 +74,8 @@ def simulate(
     signatures: str,
     executors: str,
     committees: str,
+    rules_version: int | None,
+    messages_per_block: int | None,
     drawn: bool,
     congested: bool,
     slow_links: bool,
@@ -68,9 +88,11 @@ def simulate(
     from shardnet.simulator import run
     from shardnet.simulator.drawn import run_drawn
     from shardnet.simulator.kinds import KINDS
+    from shardnet.simulator.rules import RulesChoice
 
+    rules = RulesChoice(rules_version, messages_per_block)
     if replayed["traffic"] is not None:
-        return _replay(TrafficOptions(**replayed), seed, nodes, shards, faults, personas, as_json)
+        return _replay(TrafficOptions(**replayed), seed, nodes, shards, faults, personas, rules, as_json)
     if option := _first_given(*replayed):
         raise InvalidConfig(option, f"it applies only to a replay of traffic: add --traffic FILE or --traffic {GENERATED}")
     if drawn and personas:
@@ -84,9 +106,9 @@ def simulate(
     if kinds:
         _reject_network_options(f"--{kinds[0]}")
         shards = KINDS[kinds[0]].draw(seed).shards
-        report = KINDS[kinds[0]].run(seed, faults)
+        report = KINDS[kinds[0]].run(seed, faults, rules_version)
     elif drawn:
-        report = run_drawn(seed, nodes, shards, views, faults)
+        report = run_drawn(seed, nodes, shards, views, faults, rules=rules)
     else:
         report = run(
             seed=seed,
@@ -98,6 +120,7 @@ def simulate(
             personas=chosen,
             executors=executors,
             committees=committees,
+            rules=rules,
         )
     violations = [str(violation) for violation in report.violations]
     if as_json:
@@ -113,7 +136,9 @@ def simulate(
     return 1 if violations else 0
 
 
-def _replay(options: TrafficOptions, seed: int, nodes: int, shards: int, faults: str, personas: tuple[str, ...], as_json: bool) -> int:
+def _replay(
+    options: TrafficOptions, seed: int, nodes: int, shards: int, faults: str, personas: tuple[str, ...], rules: RulesChoice, as_json: bool
+) -> int:
     from shardnet.cli.verify.traffic.command import replay_traffic
 
     if option := _first_given("views", "signatures", "executors", "committees", "drawn", "congested", "slow_links", "low_limits"):
@@ -131,13 +156,16 @@ def _replay(options: TrafficOptions, seed: int, nodes: int, shards: int, faults:
         nodes=nodes if _first_given("nodes") else None,
         faults=faults if _first_given("faults") else "none",
         personas=personas,
+        rules=rules,
         as_json=as_json,
     )
 
 
 def _reject_network_options(flag: str) -> None:
     """Raise `InvalidConfig` if the command line has an option that `flag` would ignore."""
-    if option := _first_given("nodes", "shards", "views", "signatures", "executors", "committees", "drawn", "personas"):
+    if option := _first_given(
+        "nodes", "shards", "views", "signatures", "executors", "committees", "messages_per_block", "drawn", "personas"
+    ):
         raise InvalidConfig(flag, f"{option} conflicts with {flag}, which draws the network from the seed: leave one out")
 
 

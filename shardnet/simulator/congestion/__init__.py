@@ -2,4 +2,5 @@
 
 `script.run_congested` simulates one seed. `plan` draws the network, its loads and the obstacles that cause a backlog. `loads` creates the
 transactions, and `senders` submits them. `world` runs real executors, whose blocks and requests it passes to `checks`.
+`upgrade` lets the rules change during the backlog.
 """

@@ -10,8 +10,9 @@ from primitives.parameters import Parameters
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, RECEIPT_FIXED_BYTES
 from shard.contracts import OUTBOX
 from shard.executor.store.schema import StoredTransaction
+from shard.inbound_budget import delivered_bytes_max
 from shard.results import BuildContext, FinalizedBlock
-from shardnet.simulator.congestion.loads import DESTINATION, RECIPIENT, REPEATER, SOURCE
+from shardnet.simulator.congestion.loads import DESTINATION, RECIPIENT, REPEATER, SOURCE, SPENDER
 
 ROUND_TRIPS_BASE = 4
 PAGES_PER_ROUND_TRIP = 4
@@ -23,19 +24,21 @@ class BlockChecks:
 
     def __init__(self, report: Callable[[str], None], parameters: Parameters) -> None:
         self._report = report
-        # The builder needs one receipt beyond a full block from each source, or it would mark that source as missing.
-        self._receipt_bytes_max = parameters.inbound_bytes_max + parameters.shard_count * (RECEIPT_FIXED_BYTES + parameters.data_max)
+        self._parameters = parameters
 
     def on_build(self, shard: int, context: BuildContext) -> None:
         """Check that a builder gets no more receipts than one block can deliver."""
         size = sum([RECEIPT_FIXED_BYTES + len(receipt.data) for receipts in context.receipts().values() for receipt in receipts])
-        if size > self._receipt_bytes_max:
-            self._report(f"a builder of shard {shard} got {size} bytes of receipts, but a block needs at most {self._receipt_bytes_max}")
+        parameters = self._parameters
+        # The builder needs one receipt beyond a full block from each source, or it would mark that source as missing.
+        bytes_max = delivered_bytes_max(parameters, context.version) + parameters.shard_count * (RECEIPT_FIXED_BYTES + parameters.data_max)
+        if size > bytes_max:
+            self._report(f"a builder of shard {shard} got {size} bytes of receipts, but a block needs at most {bytes_max}")
 
     def on_final(self, shard: int, block: FinalizedBlock, transactions: Iterable[StoredTransaction]) -> None:
         """Check that a final block has no failed call of Outbox, and no failed transaction or delivery of a load."""
         for index, transaction in enumerate(transactions):
-            if not transaction.status and transaction.to in (OUTBOX, REPEATER, RECIPIENT):
+            if not transaction.status and transaction.to in (OUTBOX, REPEATER, RECIPIENT, SPENDER):
                 kind = "delivery" if index < block.receipts_delivered else "transaction"
                 self._report(f"a valid {kind} failed in block {block.number} of shard {shard}")
 

@@ -21,6 +21,13 @@ _REFUNDED = b"\xf6" * 20
 REPEATER = b"\xf4" * 20
 """Address of a contract whose call data is a count, wei and a call of Outbox. It repeats that call, and passes on a revert."""
 REPEATER_CODE = bytes.fromhex("604036038060405f375f355b5f5f835f602035615a015af16022573d5f5f3e3d5ffd5b6001900380600b5700")
+SPENDER = b"\xf7" * 20
+"""Address of a contract that uses gas by reading the memory offset in its call data, and then passes its wei on to `RECIPIENT`."""
+SPENDER_CODE = bytes.fromhex("5f3551505f5f5f5f3473" + RECIPIENT.hex() + "5af100")
+SPENT_OFFSETS = (0, 100_000, 200_000, 230_000)
+"""Call data for `SPENDER`, with which a delivery uses about 15 to 75 % of its gas limit."""
+SPENDING_BLOCKS = 5
+"""Number of blocks whose inbound share the calls of `SPENDER` would fill, if they used all their gas."""
 BATCHED_PAGES = 10
 """Number of bundles that the load `BATCHES` fills at least."""
 REPLY_BYTES = 3000
@@ -85,6 +92,22 @@ def payments_of(load: Load, parameters: Parameters, rng: Random) -> list[Payment
         case Load.CALLBACKS:
             data = OUTBOX_CONTRACT.encode_call("callWithCallback", DESTINATION, RECIPIENT, 1, _CALL_GAS, _CALL_GAS, _REFUNDED, bytes(1000))
             return [Payment(SOURCE, OUTBOX, 1 + 2 * _FEE_WEI, data, DESTINATION)] * (largest_max * rng.randint(4, 5))
+
+
+def spending_payments(parameters: Parameters, rng: Random) -> list[Payment]:
+    """Return batches of calls that use different parts of their gas limit. Their gas fills the destination's blocks, not their size."""
+    size = parameters.receipts_per_block_max // 4
+    call_wei = 1 + _FEE_WEI
+    payments = []
+    for _ in range(SPENDING_BLOCKS * parameters.inbound_gas_max // _CALL_GAS // size):
+        data = _repeated(size, call_wei, _send(DESTINATION, SPENDER, 1, rng.choice(SPENT_OFFSETS).to_bytes(32, "big")))
+        payments.append(Payment(SOURCE, REPEATER, size * call_wei, data, DESTINATION, size, _TRANSACTION_GAS + size * _REPEAT_GAS))
+    return payments
+
+
+def wave_payments(messages: int, parameters: Parameters, rng: Random) -> list[Payment]:
+    """Return batches of transfers with so many messages in all. Each batch fits a block with the limits in `parameters`."""
+    return _batches(SOURCE, messages, parameters.receipts_per_block_max // 2, rng)
 
 
 def competing_payments(parameters: Parameters) -> list[Payment]:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from random import Random
+from typing import Self
 
+from primitives.limits import MESSAGES_PER_BLOCK, WIDE_LIMITS
 from primitives.parameters import Parameters
 from shardnet.simulator.congestion.loads import CALLS, Load
 from shardnet.simulator.drawn import DrawnNetwork, draw
+from shardnet.simulator.rules import RulesChoice
 
 GAS_LIMIT = 150_000_000
 """The gas limit of `shardnet up`."""
@@ -33,6 +36,12 @@ LACKING_SHARE = 0.5
 RESTART_SHARE = 0.5
 ACCIDENTS_SHARE = 0.15
 """Probability that a network keeps the accidents of its seed. They make a run several times longer."""
+NARROW_SHARE = 0.5
+"""Probability that a network under named rules starts with 500 messages per block, whatever their default is."""
+SPENDING_SHARE = 0.5
+WIDE_WAVE_SHARE = 0.4
+"""Probability that the wave exceeds a block with wide limits. Otherwise it has `WAVE_BLOCKS` blocks of 500 messages."""
+WAVE_BLOCKS = 2
 NODES = (2, 3, 4, 4, 4, 5)
 DISTANT_NODES = 8
 """Number of distant validators. With sampled committees, some of them host only one end of a channel."""
@@ -55,6 +64,11 @@ class CongestionPlan:
     """The nodes that get no bundles of the channel until the network has recovered from its other faults."""
     restarted: frozenset[int]
     """The nodes that restart after that recovery, and so lose the receipts that they hold."""
+    messages_per_block: int | None = field(default=None, kw_only=True)
+    """The limit at genesis before it is divided, or None for the default of the rules."""
+    has_spending_calls: bool = field(default=False, kw_only=True)
+    wave_messages: int = field(default=0, kw_only=True)
+    """Number of transfers that follow the loads. If the network upgrades, they are sent at that moment."""
 
     @property
     def shards(self) -> int:
@@ -62,10 +76,32 @@ class CongestionPlan:
 
     def parameters(self) -> Parameters:
         """Return the network's parameters, with this plan's limits and with timeouts that suit its distance."""
-        full = self.network.parameters(self.shards).model_copy(update={"gas_limit": GAS_LIMIT})
+        chosen = RulesChoice(messages_per_block=self.messages_per_block).apply_to(self.network.parameters(self.shards))
+        full = chosen.model_copy(update={"gas_limit": GAS_LIMIT})
         values = {name: getattr(full, name) for name in full.model_fields_set}
         values.update({name: getattr(full, name) // self.divisor for name in BLOCK_LIMITS}, delta_ms=full.delta_ms + self.distance_ms)
         return Parameters(**values)
+
+    def load_parameters(self) -> Parameters:
+        """Return the parameters that size the loads. They ignore wider limits, under which every load would cost eight times as much."""
+        return replace(self, messages_per_block=MESSAGES_PER_BLOCK).parameters()
+
+    def under(self, rules_version: int | None, seed: int) -> Self:
+        """Return this plan for a network that ends under the given rules, if any, with the loads that tell those rules apart."""
+        if not rules_version:
+            return self
+        rng = Random(f"loads under rules {seed}")
+        plan = replace(self, network=self.network.under(rules_version, seed))
+        if not self.loads:
+            return plan
+        is_wide = rng.random() < WIDE_WAVE_SHARE
+        wave_messages = WIDE_LIMITS.receipts_per_block_max + MESSAGES_PER_BLOCK if is_wide else WAVE_BLOCKS * MESSAGES_PER_BLOCK
+        return replace(
+            plan,
+            messages_per_block=MESSAGES_PER_BLOCK if rng.random() < NARROW_SHARE else None,
+            has_spending_calls=rng.random() < SPENDING_SHARE,
+            wave_messages=wave_messages // self.divisor,
+        )
 
 
 def draw_congestion(seed: int) -> CongestionPlan:

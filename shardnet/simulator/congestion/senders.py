@@ -12,7 +12,7 @@ from shardnet.simulator.workload import Arrival, User, sign
 from shardnet.simulator.world import WALLET_RESEND_MS, World
 
 SENDERS = 8
-"""Number of accounts that `Senders` needs in `World.wallets`."""
+"""Number of accounts that `Senders` needs at the start of `World.wallets`."""
 
 
 class Senders:
@@ -31,9 +31,10 @@ class Senders:
         parameters = self._world.genesis.parameters
         before = {account: len(signed) for account, signed in self._signed.items()}
         for payment in payments:
-            user = self._rng.choice(self._world.wallets)
+            user = self._rng.choice(self._world.wallets[:SENDERS])
             signed = self._signed.setdefault((payment.shard, user), [])
-            signed.append(sign(user, parameters, payment.shard, payment.to, payment.wei, payment.data, len(signed), payment.gas))
+            gas = payment.gas * self._world.gas_factor
+            signed.append(sign(user, parameters, payment.shard, payment.to, payment.wei, payment.data, len(signed), gas))
             self._paid_wei[payment.paid_shard] += payment.paid_wei
         for shard, user in self._signed:
             if hosts := self._hosts(shard):

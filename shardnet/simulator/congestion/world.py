@@ -12,12 +12,13 @@ from shard.engines import DEFAULT_ENGINE
 from shard.executor.building.body import Candidates, Checked
 from shard.results import BuildContext, BuiltBlock, FillProgress, FinalizedBlock
 from shardnet.simulator.congestion.checks import BlockChecks, RoundTrips
-from shardnet.simulator.congestion.loads import DESTINATION, REPEATER, REPEATER_CODE
+from shardnet.simulator.congestion.loads import DESTINATION, REPEATER, REPEATER_CODE, SPENDER, SPENDER_CODE
 from shardnet.simulator.congestion.plan import CongestionPlan
 from shardnet.simulator.congestion.senders import SENDERS
 from shardnet.simulator.executors import Disk
 from shardnet.simulator.executors.reference import ReferenceDisk, ReferenceExecutor
 from shardnet.simulator.transitions import TransitionCache
+from shardnet.simulator.upgrades import WALLETS
 from shardnet.simulator.world import World
 
 
@@ -28,6 +29,7 @@ class CongestedWorld(World):
 
     def __init__(self, seed: int, plan: CongestionPlan, faults: str) -> None:
         drawn = plan.network
+        self._contracts = {REPEATER: REPEATER_CODE} | ({SPENDER: SPENDER_CODE} if plan.has_spending_calls else {})
         super().__init__(
             seed,
             plan.nodes,
@@ -38,7 +40,7 @@ class CongestedWorld(World):
             second_epoch=drawn.second_epoch,
             personas=drawn.personas,
             observers=[range(plan.shards)] * drawn.has_observer(plan.nodes),
-            wallets=SENDERS,
+            wallets=SENDERS + (0 if drawn.upgrades is None else WALLETS),
         )
         self.transition = TransitionCache()
         self.network.distance_ms = plan.distance_ms
@@ -49,7 +51,8 @@ class CongestedWorld(World):
 
     def _make_genesis(self, parameters: Parameters, key_seeds: Sequence[bytes]) -> Genesis:
         genesis = super()._make_genesis(parameters, key_seeds)
-        return genesis.model_copy(update={"accounts": (*genesis.accounts, GenesisAccount(address=REPEATER, nonce=1, code=REPEATER_CODE))})
+        contracts = [GenesisAccount(address=address, nonce=1, code=code) for address, code in self._contracts.items()]
+        return genesis.model_copy(update={"accounts": (*genesis.accounts, *contracts)})
 
     def new_disk(self, shard: int, node: int = 0) -> Disk:
         return _CheckedDisk(self.genesis, shard, BlockChecks(self.checks.report, self.genesis.parameters))

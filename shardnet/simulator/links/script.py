@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import partial
 
 from node.core.history.bounds import beacon_begins
-from shardnet.simulator.congestion.script import LOADS_START_MS, VIEWS, Script
+from shardnet.simulator.congestion.script import VIEWS, Script
+from shardnet.simulator.congestion.upgrade import BackloggedUpgrade
 from shardnet.simulator.congestion.world import CongestedWorld
 from shardnet.simulator.drawn import plan_recovery
 from shardnet.simulator.links.plan import LinksPlan, draw_links
 from shardnet.simulator.links.transport import LimitedTransport
 from shardnet.simulator.links.wires import MBIT, Bandwidth
 from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.rules import RulesChoice
 from shardnet.simulator.runs import SimulationReport, play
 
 DEADLINE_MS = 900_000
@@ -23,9 +24,9 @@ GAP_MS_MAX = 180_000
 """Longest time without a final block on any chain of a recovered network. That is under three views with the longest timeouts."""
 
 
-def run_slow_links(seed: int, faults: str = "standard") -> SimulationReport:
+def run_slow_links(seed: int, faults: str = "standard", rules_version: int | None = None) -> SimulationReport:
     """Simulate the network with slow links of a seed, and return the report. If a node hits a bug, raise `AssertionError`."""
-    plan = draw_links(seed)
+    plan = draw_links(seed).under(rules_version, seed)
     world = CongestedWorld(seed, plan, faults)
     world.nodes[0].settings.follows_seats = False  # As in `shardnet up`, the first node hosts every shard.
 
@@ -35,10 +36,12 @@ def run_slow_links(seed: int, faults: str = "standard") -> SimulationReport:
         return Bandwidth(per_shard.up * shards, per_shard.down * shards)
 
     world.transport = LimitedTransport(world, bandwidth_of)
+    upgrade = BackloggedUpgrade(world, plan)
     world.plan(VIEWS)
     plan_recovery(world, plan.network)
-    script = _LinksScript(world, plan)
-    return play(world, VIEWS, f"shardnet simulate --slow-links --seed {seed} --faults {faults}", on_recovered=script.finish)
+    script = _LinksScript(world, plan, upgrade)
+    replay = f"shardnet simulate --slow-links --seed {seed} --faults {faults}{RulesChoice(rules_version).options}"
+    return play(world, VIEWS, replay, on_recovered=script.finish)
 
 
 def _oldest_block(node: SimulatedNode, chain: int) -> int | None:
@@ -51,13 +54,13 @@ def _oldest_block(node: SimulatedNode, chain: int) -> int | None:
 class _LinksScript(Script):
     deadline_ms = DEADLINE_MS
 
-    def __init__(self, world: CongestedWorld, plan: LinksPlan) -> None:
-        super().__init__(world, plan)
+    def __init__(self, world: CongestedWorld, plan: LinksPlan, upgrade: BackloggedUpgrade) -> None:
+        super().__init__(world, plan, upgrade)
         self._joins_under_load = plan.joins_under_load
         self._chains = range(plan.shards + 1)
         self._grown: dict[int, tuple[int, int]] = {}
         """Each chain's greatest final height since the recovery, and the time at which it was first seen."""
-        world.at(self._rng.randint(*LOADS_START_MS), partial(self._senders.send, plan.large))
+        self._plan_load(plan.large)
 
     def finish(self) -> str:
         """Run until everything is mined and delivered, and a new observer has replayed it. Return what went wrong, or ""."""

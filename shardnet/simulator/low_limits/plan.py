@@ -57,7 +57,7 @@ class LowLimitsPlan:
     """The validator that misses the faults. When it returns, others stop until no quorum is left without it."""
 
 
-def draw_low_limits(seed: int) -> LowLimitsPlan:
+def draw_low_limits(seed: int, rules_version: int | None = None) -> LowLimitsPlan:
     """Return the plan of a seed. It takes rules, committees, personas and pruning from the seed's ordinary network."""
     rng = Random(f"low limits {seed}")
     nodes = rng.choice(NODES)
@@ -69,7 +69,7 @@ def draw_low_limits(seed: int) -> LowLimitsPlan:
     faults = tuple(_draw_fault(rng, nodes, shards) for _ in range(rng.randint(1, 2)))
     drawn = {name: (Random(f"{name} {seed}"), limit.values) for name, limit in LIMITS.items()}
     limits = {name: own.choice(values) for name, (own, values) in drawn.items() if own.random() < LOWERED_SHARE}
-    return LowLimitsPlan(nodes, shards, network, limits, faults, absent)
+    return LowLimitsPlan(nodes, shards, network.under(rules_version, seed), limits, faults, absent)
 
 
 def _draw_fault(rng: Random, nodes: int, shards: int) -> LongFault:

@@ -10,8 +10,10 @@ from shardnet.simulator.low_limits.limits import DELTA_MAX_MS, lowered
 from shardnet.simulator.low_limits.plan import LongFault, LowLimitsPlan, Symptom, draw_low_limits
 from shardnet.simulator.low_limits.world import LowLimitsWorld
 from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.rules import NO_CHOICE, RulesChoice
 from shardnet.simulator.runs import SimulationReport, play
 from shardnet.simulator.runtime import SimulatedRuntime
+from shardnet.simulator.upgrades import Upgrading
 
 VIEWS = 15
 """Minimum length of a run, in beacon views."""
@@ -26,19 +28,21 @@ JOIN_MS_MAX = 600_000
 """Time in which a new observer must reach the heads of the recovered network."""
 
 
-def run_low_limits(seed: int, faults: str = "standard") -> SimulationReport:
+def run_low_limits(seed: int, faults: str = "standard", rules_version: int | None = None) -> SimulationReport:
     """Simulate the network with low limits of a seed, and return the report. If a node hits a bug, raise `AssertionError`."""
-    return play_low_limits(seed, draw_low_limits(seed), faults)
+    return play_low_limits(seed, draw_low_limits(seed, rules_version), faults, RulesChoice(rules_version))
 
 
-def play_low_limits(seed: int, plan: LowLimitsPlan, faults: str) -> SimulationReport:
-    """Simulate a plan, and return the report."""
+def play_low_limits(seed: int, plan: LowLimitsPlan, faults: str, rules: RulesChoice = NO_CHOICE) -> SimulationReport:
+    """Simulate a plan, and return the report. `rules` completes its replay command."""
     with lowered(plan.limits):
         world = LowLimitsWorld(seed, plan, faults)
+        if plan.network.upgrades is not None:
+            Upgrading(world, plan.network.upgrades)
         world.plan(VIEWS)
         plan_recovery(world, plan.network)
         script = _Script(world, plan)
-        return play(world, VIEWS, f"shardnet simulate --low-limits --seed {seed} --faults {faults}", afterwards=script.join)
+        return play(world, VIEWS, f"shardnet simulate --low-limits --seed {seed} --faults {faults}{rules.options}", afterwards=script.join)
 
 
 class _Script:

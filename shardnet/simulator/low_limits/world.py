@@ -9,6 +9,7 @@ from node.core import effects as fx
 from p2p.messages import ConsensusBatch
 from primitives.votes import VoteKind
 from shardnet.simulator.low_limits.plan import LowLimitsPlan
+from shardnet.simulator.upgrades import WALLETS
 from shardnet.simulator.world import World
 
 
@@ -26,6 +27,7 @@ class LowLimitsWorld(World):
             parameters=drawn.parameters(plan.shards),
             second_epoch=drawn.second_epoch,
             personas=drawn.personas,
+            wallets=0 if drawn.upgrades is None else WALLETS,
         )
         self.lost_votes: dict[int, VoteKind] = {}
         """The kind of votes that no node receives, by chain."""

@@ -81,7 +81,7 @@ def _lost_in_blocks(plan: Plan, result: Result, last: Outcome) -> Counter[Limit]
 def _reached_limit(block: Block, parameters: Parameters) -> Limit | None:
     if block.gas_used + CROSSING_GAS_LIMIT > parameters.gas_limit:
         return Limit.GAS
-    if block.messages_sent >= parameters.receipts_per_block_max:
+    if block.messages_sent >= parameters.limits(GENESIS_VERSION).receipts_per_block_max:
         return Limit.OUTBOX
     if block.size_bytes >= FULL_BYTES_SHARE * parameters.block_bytes_max:
         return Limit.BLOCK_SIZE

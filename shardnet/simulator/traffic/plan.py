@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 from primitives.genesis import SUPPLY_LIMIT
 from primitives.parameters import Committees, Parameters
+from shardnet.simulator.rules import NO_CHOICE, RulesChoice
 from shardnet.simulator.traffic.homes import home_by_hash
 from shardnet.simulator.traffic.trace import Traffic
 from shardnet.simulator.world import newest_parameters
@@ -37,6 +38,7 @@ class Plan:
     fee_cap_wei: int | None = None
     faults: str = "none"
     personas: Mapping[int, str] = field(default_factory=dict)
+    rules: RulesChoice = NO_CHOICE
 
     def home(self, address: bytes) -> int:
         return self.homes[address] if address in self.homes else home_by_hash(address, self.shards)
@@ -49,7 +51,7 @@ class Plan:
 
     def parameters(self) -> Parameters:
         """Return the parameters that `shardnet up` gives such a network. Timeouts allow for twice the delay."""
-        defaults = newest_parameters(self.shards, self.epoch_length, self.committees)
+        defaults = self.rules.apply_to(newest_parameters(self.shards, self.epoch_length, self.committees))
         call_gas = min(defaults.receipt_gas_max, self.gas_limit // 2)
         changes = {
             "block_time_ms": self.block_time_ms,

@@ -82,7 +82,8 @@ def _run_until(world: TrafficWorld, is_done: Callable[[], bool], limit_ms: int, 
 
 def _least_duration_ms(plan: Plan) -> int:
     """Estimate the time that the busiest shard needs without faults, so that the faults can fall within the run."""
-    crossing = CrossingGas.of(plan.parameters().block_rules(GENESIS_VERSION))
+    parameters = plan.parameters()
+    crossing = CrossingGas.of(parameters.block_rules(GENESIS_VERSION))
     gas: Counter[int] = Counter()
     messages: Counter[int] = Counter()
     for sender, receiver in plan.traffic.transfers:
@@ -95,5 +96,5 @@ def _least_duration_ms(plan: Plan) -> int:
             gas[destination] += crossing.credit
             messages[source] += 1
     by_gas = max(gas.values()) // plan.gas_limit
-    by_outbox = max(messages.values(), default=0) // plan.parameters().receipts_per_block_max
+    by_outbox = max(messages.values(), default=0) // parameters.limits(GENESIS_VERSION).receipts_per_block_max
     return max(SPAN_BLOCKS_MIN, by_gas, by_outbox) * plan.block_time_ms

@@ -68,6 +68,16 @@ def test_comparison_writes_files_that_agree_with_each_other_and_with_a_single_ru
     assert table("results/transactions.csv") == rows[40:]
 
 
+@pytest.mark.long
+def test_run_under_rules_4_pays_their_gas_and_names_the_option_that_limited_it(simulate):
+    code, output, _ = simulate("--traffic transactions.csv --nodes 1 --rules 4 --messages-per-block 5 --out results")
+    assert code == 0
+    assert "A block may send 5 messages: raise --messages-per-block." in output
+    assert "The network had version 4 of the rules, up to 5 messages per block." in output
+    gas = sorted(int(row["gas"]) + int(row["credit_gas"]) for row in table("results/transactions.csv"))
+    assert 39_000 < gas[len(gas) // 2] <= 40_000
+
+
 @pytest.mark.parametrize(
     ("options", "message"),
     [

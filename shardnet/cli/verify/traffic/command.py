@@ -16,6 +16,7 @@ from shardnet.cli.verify.traffic.files import claim_folder, write_files
 from shardnet.cli.verify.traffic.options import GENERATED, GENERATED_TRANSACTIONS, TrafficOptions
 from shardnet.cli.verify.traffic.report import print_report
 from shardnet.cli.verify.traffic.workers import run_all, usable_cores
+from shardnet.simulator.rules import RulesChoice
 from shardnet.simulator.traffic.generated import generate_traffic
 from shardnet.simulator.traffic.homes import read_homes
 from shardnet.simulator.traffic.plan import Plan
@@ -28,7 +29,15 @@ BYTES_PER_COPY = 6000
 
 
 def replay_traffic(
-    options: TrafficOptions, *, seed: int, shards: int, nodes: int | None, faults: str, personas: Sequence[str], as_json: bool
+    options: TrafficOptions,
+    *,
+    seed: int,
+    shards: int,
+    nodes: int | None,
+    faults: str,
+    personas: Sequence[str],
+    rules: RulesChoice,
+    as_json: bool,
 ) -> int:
     """Run the command, and return its exit code. `nodes` is None for sampled committees. All input is checked before the first run."""
     counts = options.compare_shards or (shards,)
@@ -55,6 +64,7 @@ def replay_traffic(
             fee_cap_wei=None if options.fee_cap is None else round(options.fee_cap * GWEI),
             faults=faults,
             personas=parse_personas(personas, size),
+            rules=rules,
         )
         plans.append(plan)
     _warn_of_memory(plans)

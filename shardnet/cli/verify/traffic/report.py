@@ -11,6 +11,7 @@ import click
 from primitives.support.texts import printable
 from shardnet.cli.options import print_json
 from shardnet.cli.verify.bar_chart import Panel, draw_bars
+from shardnet.cli.verify.traffic.advice import advice_on
 from shardnet.cli.verify.traffic.options import GENERATED, TrafficOptions
 from shardnet.cli.verify.traffic.workers import Run
 from shardnet.client.format import counted
@@ -40,7 +41,8 @@ _HEADINGS = ("shards", "nodes", "crossing", "per second", "mean wait", "95% wait
 
 def print_report(options: TrafficOptions, runs: Sequence[Run], *, as_json: bool, is_saved: bool) -> None:
     """Print the table and its notes. Warnings and violations go to standard error, unless they are part of the JSON."""
-    notes = [*_assumptions(options, runs), *_placements(runs)]
+    advice = dict.fromkeys(advice_on(limit, run.plan) for run in runs for limit in run.summary.limited_by)
+    notes = [*filter(None, advice), *_assumptions(options, runs), *_placements(runs)]
     if as_json:
         rows = [asdict(run.summary) | {"violations": run.result.violations} for run in runs]
         print_json({"runs": rows, "notes": notes, "warnings": list(_warnings(options, runs))})
@@ -135,6 +137,10 @@ def _conditions(options: TrafficOptions, runs: Sequence[Run]) -> str:
 
 def _other_settings(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[str]:
     plan = runs[0].plan
+    if plan.rules.rules_version:
+        yield f"version {plan.rules.rules_version} of the rules"
+    if plan.rules.messages_per_block is not None:
+        yield f"up to {counted(plan.rules.messages_per_block, 'messages')} per block"
     if plan.delay_ms:
         yield f"a delay of {plan.delay_ms} ms"
     if plan.bandwidth_mbit is not None:
