@@ -84,6 +84,8 @@ class Ledger:
     """Ids of the cross-shard calls whose result arrived in this block."""
     burned: int = 0
     gas_used: int = 0
+    new_account_gas: int = 0
+    """Always 0, because this model has no state gas."""
 
     def account(self, address: bytes) -> tuple[int, int]:
         return self.changed.get(address) or self.before.accounts.get(address, (0, 0))

@@ -453,10 +453,10 @@ class StandIn:
 
 def _deliver_optional(ledger: Ledger, receipts: Iterable[CrossShardReceipt]) -> None:
     """Deliver each source's receipts until one finds no room for its gas."""
-    room = GasRoom(ledger.parameters, ledger.version)
+    room = GasRoom(ledger.parameters, ledger.version, ledger)
     waiting_sources: set[int] = set()
     for receipt in receipts:
-        if receipt.source in waiting_sources or not room.fits(receipt, ledger.gas_used):
+        if receipt.source in waiting_sources or not room.fits(receipt):
             waiting_sources.add(receipt.source)
         else:
             ledger.deliver(receipt)
