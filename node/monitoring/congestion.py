@@ -23,9 +23,12 @@ class Congestion:
         self._core = core
         self._deferred_at: dict[str, float] = {}
         self._logged_at: dict[str, float] = {}
+        self._messages = 0
+        """The limit that the recorded deferrals have met."""
 
     def record_deferral(self, shard: str, now_seconds: float) -> None:
         """Record that a block of the shard with this metric label has deferred transactions, and log it unless that was done recently."""
+        self._forget_if_raised()
         self._deferred_at[shard] = now_seconds
         if shard not in self._logged_at or now_seconds - self._logged_at[shard] >= WARNING_SECONDS:
             self._logged_at[shard] = now_seconds
@@ -33,6 +36,7 @@ class Congestion:
 
     def warnings(self, now_seconds: float) -> list[str]:
         """Return at most two sentences: one for the shards whose Outbox was full recently, and one for the closed channels."""
+        self._forget_if_raised()
         found = []
         if full := sorted(shard for shard, at in self._deferred_at.items() if now_seconds - at < WARNING_SECONDS):
             found.append(self._outbox_warning(full))
@@ -44,6 +48,12 @@ class Congestion:
             problem = f"the channel from shard {source} to shard {target}{others} is closed until its backlog has halved"
             found.append(f"{problem}: send less; for wider channels, {self._limit().remedy}")
         return found
+
+    def _forget_if_raised(self) -> None:
+        """Drop the deferrals from before an upgrade that changed the limit. They say nothing about the new one."""
+        if (messages := self._limit().messages) != self._messages:
+            self._messages = messages
+            self._deferred_at.clear()
 
     def _outbox_warning(self, shards: list[str]) -> str:
         limit = self._limit()

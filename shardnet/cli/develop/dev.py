@@ -122,7 +122,8 @@ def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no
     settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), **values)
     if is_exposed_here(settings.host):
         warn_if_exposed(settings.host)
-    warn_of_low_message_limit(settings.messages_per_block)
+    if settings.state_file is None or not settings.state_file.exists():
+        warn_of_low_message_limit(settings.messages_per_block)
     check_abis(settings.abi_paths)
     return settings
 

@@ -141,7 +141,8 @@ class StateFile:
             raise StartupRefused(f"{self._name} was saved with --rules {now.rules}, not {rules}: leave --rules out{then}, or {_REMEDY}")
         if (messages := settings.messages_per_block) is not None and messages not in (created.messages, now.messages):
             remedy = f"leave {OPTION} out{now.upgrade_hint(messages)}, or {_REMEDY}"
-            raise StartupRefused(f"{self._name} was saved with {OPTION} {now.messages}, not {messages}: {remedy}")
+            since = "" if now.messages == created.messages else f" (an upgrade has since raised it to {now.messages})"
+            raise StartupRefused(f"{self._name} was saved with {OPTION} {created.messages}{since}, not {messages}: {remedy}")
 
     @contextmanager
     def opening(self) -> Iterator[None]:

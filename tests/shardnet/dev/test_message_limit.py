@@ -54,7 +54,7 @@ async def test_chosen_rules_and_limit_apply_also_after_a_reset(caplog):
         (GENESIS_VERSION, {"messages_per_block": 4096}, r"500, not 4096: leave --messages-per-block out \(then `shardnet upgrade"),
         (41, {"rules": 3, "messages_per_block": 500}, None),
         (41, {"rules": 4, "messages_per_block": 4096}, None),
-        (41, {"messages_per_block": 2000}, "4096, not 2000: leave --messages-per-block out, or"),
+        (41, {"messages_per_block": 2000}, r"500 \(an upgrade has since raised it to 4096\), not 2000: leave --messages-per-block out, or"),
     ],
 )
 def test_state_file_resumes_with_its_first_or_its_present_options(tmp_path, version, given, said):
