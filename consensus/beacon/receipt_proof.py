@@ -99,6 +99,8 @@ class SentReceipt:
     """The beacon block that the proof shows to be final. The crosslink is in this block or an earlier one."""
     committees: int
     """Number of beacon committees whose signatures the proof relies on, including the genesis committee."""
+    is_long: bool = False
+    """True for a `LongProof`. A corrupted source committee could have crosslinked another receipt with the same nonce."""
 
 
 def build_receipt_proof(
@@ -189,6 +191,7 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
         beacon_root=first.hash_tree_root(),
         final_block=final,
         committees=len(committees),
+        is_long=long is not None,
     )
 
 

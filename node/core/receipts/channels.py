@@ -20,6 +20,8 @@ PENDING_BUNDLES_MAX = 64
 """Maximum number of unverified pages buffered per channel. A page cannot be verified until its crosslink arrives."""
 PENDING_BYTES_MAX = 1024 * 1024
 """Maximum size of a channel's unverified pages. By default, it is what five blocks can send."""
+PENDING_FACTOR_MAX = 4
+"""A wide network multiplies both limits by at most this. It holds two full blocks, and one turn of the core may verify them all."""
 CHECKPOINTS_MAX = 512
 """Maximum number of checkpoints per channel. A checkpoint is a known running hash among the receipts that are not held."""
 HELD_BYTES_MAX = 16 * 1024 * 1024

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from node.core.context import Context
 from node.core.effects import OutgoingRead, Peer, ReadOutgoing
-from node.core.receipts.channels import HELD_BLOCKS_MIN, HELD_BYTES_MAX, InboundChannel
+from node.core.receipts.channels import HELD_BLOCKS_MIN, HELD_BYTES_MAX, PENDING_FACTOR_MAX, InboundChannel
 from node.core.receipts.downloads import Downloads
 from node.core.receipts.outgoing import Outgoing
 from node.core.receipts.portions import portion_of
@@ -85,7 +85,7 @@ class Inbound:
         parameters = self._context.parameters
         width = parameters.limits(self._version()).width
         # Each source divides its messages among the other shards.
-        pending_factor = -(-width // max(1, parameters.shard_count - 1))
+        pending_factor = min(PENDING_FACTOR_MAX, -(-width // max(1, parameters.shard_count - 1)))
         for channel in self.channels.values():
             channel.pending_factor = pending_factor
             channel.checkpoint_factor = width

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Sequence
 from itertools import product
 from typing import NamedTuple
@@ -200,16 +200,18 @@ class CrossShardEvents:
         """Send a "received" notification for each awaited receipt to `destination` that this node now has. Stop awaiting delivered ones."""
         waiting = self._awaited[destination]
         self._awaited[destination] = deque()
+        missing = Counter[int]()
         while waiting:
-            if len(self._awaited[destination]) >= RECEIPTS_REMEMBERED_MAX:
-                # Behind so many missing receipts, the others wait for a later pass. Each check searches the channel's pages.
-                self._awaited[destination] += waiting
-                return
             receipt = waiting.popleft()
+            if missing[receipt.source] >= RECEIPTS_REMEMBERED_MAX:
+                # Behind so many missing receipts, the source's others wait for a later pass. Each check searches the channel's pages.
+                self._awaited[destination].append(receipt)
+                continue
             at = moment(self._backend.arrived_at(receipt.source, destination, receipt.nonce))
             if at is not None:
                 await self._notify("received", receipt, receipt.id, at, pacer)
             elif self._backend.channels.view(receipt.source, destination).delivered <= receipt.nonce:
+                missing[receipt.source] += 1
                 self._awaited[destination].append(receipt)
                 await pacer.spend(count=_ITEM_COUNT)
 

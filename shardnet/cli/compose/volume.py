@@ -118,7 +118,11 @@ def _limit_differences(limit: SendingLimit, rules: int, messages: int) -> Iterat
     """Compare the rules and the limit with those of genesis. Running nodes lock their databases, so an upgrade cannot be seen here."""
     if rules != limit.rules:
         can_upgrade = RULES_MIN <= limit.rules < rules <= NEWEST
-        yield "--rules", f"the value {limit.rules}" + can_upgrade * f" (`shardnet upgrade --rules {rules}` adopts the new rules)"
+        yield (
+            "--rules",
+            f"the value {limit.rules}"
+            + can_upgrade * f" (`shardnet upgrade --rules {rules}` adopts the new rules, if you have not run it yet)",
+        )
     if messages != limit.messages:
         can_rise = limit.rises_with_upgrade and messages > limit.messages
         yield "--messages-per-block", f"the value {limit.messages}" + can_rise * f" ({UPGRADE_COMMAND} raises it to {WIDE_MESSAGES})"

@@ -129,6 +129,7 @@ def _report(proven: SentReceipt) -> dict[str, Any]:
         },
         "final_block": proven.final_block.height,
         "committees": proven.committees,
+        **({"long_form": True} if proven.is_long else {}),
     }
 
 
@@ -143,3 +144,5 @@ def _print_report(proven: SentReceipt) -> None:
     later = f"{proven.committees} committees, each named by the one before"
     whose = "the committee in the genesis file" if proven.committees == 1 else later
     click.echo(f"  rests on more than two thirds of the stake of {whose}")
+    if proven.is_long:
+        click.echo(f"  this long proof also trusts the committee of shard {receipt.source} to have crosslinked the same message")

@@ -46,7 +46,7 @@ def with_totals(summary, **fields):
 @pytest.mark.parametrize("rules_version", [1, 2, 3, 4])
 def test_long_proof_establishes_the_same_facts_as_the_short_one(rules_version):
     network, proof = outage(rules_version=rules_version)
-    assert check(proof, network) == check(network.prove(1, 1, 1), network)
+    assert check(proof, network) == replace(check(network.prove(1, 1, 1), network), is_long=True)
 
 
 def forged_with_its_summary():

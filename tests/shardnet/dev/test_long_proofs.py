@@ -2,6 +2,7 @@
 
 import json
 from contextlib import asynccontextmanager
+from dataclasses import replace
 
 import pytest
 
@@ -41,7 +42,7 @@ async def test_only_a_message_with_too_many_later_ones_gets_the_long_form(monkey
     assert proofs[2:] == short[2:]
     assert [len(LongProof.decode(each).shard_headers) for each in proofs[:2]] == [4, 3]
     for long, same in zip(proofs[:2], short, strict=False):
-        assert verify_receipt_proof(long, genesis) == verify_receipt_proof(same, genesis)
+        assert verify_receipt_proof(long, genesis) == replace(verify_receipt_proof(same, genesis), is_long=True)
     (tmp_path / "genesis").write_text(genesis.to_json())
     for content in (proofs[0], json.dumps({"proof": "0x" + proofs[0].hex()}).encode()):
         (tmp_path / "proof").write_bytes(content)

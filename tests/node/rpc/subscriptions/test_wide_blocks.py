@@ -67,6 +67,16 @@ async def test_one_pass_checks_a_bounded_number_of_missing_messages_and_loses_no
     assert watched.count(b'"received"') == 5 * REMEMBERED
 
 
+async def test_missing_messages_of_one_source_do_not_hold_back_those_of_another(monkeypatch):
+    monkeypatch.setattr(cross_shard, "RECEIPTS_REMEMBERED_MAX", REMEMBERED)
+    watched = Watched(**WIDE_LIMITS._asdict())
+    await watched.send_and_crosslink(2 * REMEMBERED)
+    watched.events._awaited[1].append(outgoing(source=2))
+    watched.node.arrived_at = lambda source, *_: 1000 if source == 2 else None
+    await watched.events._notify_received(1, watched)
+    assert watched.count(b'"received"') == 1
+
+
 async def test_statuses_of_many_deliveries_are_read_together():
     watched, count = Watched(), 4 * SEPARATE_STATUSES_MAX
     shard = watched.node.shards[0]
