@@ -51,12 +51,12 @@ PARAMETERS = Parameters(
 )
 COINBASE = b"\xc0" * 20
 NETWORKS = {
-    "default": (PARAMETERS, GENESIS_VERSION),
+    "default": ({}, GENESIS_VERSION),
     # The small inbound share makes the gas that calls use decide what a block delivers.
-    "rules 4": (PARAMETERS.model_copy(update={"rules_version": 4, "inbound_gas_share_percent": 4}), GENESIS_VERSION),
-    "upgrade to rules 4": (PARAMETERS.model_copy(update={"inbound_gas_share_percent": 4}), version_of(4, "osaka")),
+    "rules 4": ({"rules_version": 4, "inbound_gas_share_percent": 4}, GENESIS_VERSION),
+    "upgrade to rules 4": ({"inbound_gas_share_percent": 4}, version_of(4, "osaka")),
 }
-"""The parameters of each kind of network, and the version of its beacon blocks from `UPGRADE_HEIGHT` on."""
+"""The changed parameters of each kind of network, and the version of its beacon blocks from `UPGRADE_HEIGHT` on."""
 UPGRADE_HEIGHT = 6
 
 
@@ -65,7 +65,8 @@ class ReceiptWorld(Network):
 
     def __init__(self, more=(), engine="reference", network="default"):
         """`more` lists additional genesis accounts."""
-        parameters, self._upgrade = NETWORKS[network]
+        changes, self._upgrade = NETWORKS[network]
+        parameters = PARAMETERS.model_copy(update=changes)
         accounts = [GenesisAccount(address=address(i), balance=RICH) for i in range(USERS)]
         accounts += [GenesisAccount(address=a, nonce=1, code=code) for a, code in CODES.items()]
         accounts += more

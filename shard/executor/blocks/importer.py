@@ -87,11 +87,10 @@ class BlockImporter:
                 before=before,
                 reference=reference,
                 block=decoded,
-                missing=extra.missing,
+                extra=extra,
                 available=available,
                 parameters=self._parameters,
                 shard=self._runner.shard,
-                version=extra.version,
             )
         transactions = decode_body(raws, self._runner.decode, self._senders)
         execution = self._runner.begin(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 
-from primitives.blocks import ShardBlock, ShardReference
+from primitives.blocks import ExtraData, ShardBlock, ShardReference
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidTransaction, TransactionReason
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
@@ -62,15 +62,22 @@ def check_inbound_proven(
     before: Summary,
     reference: ShardReference,
     block: ShardBlock,
-    missing: int,
+    extra: ExtraData,
     available: Mapping[int, tuple[CrossShardReceipt, ...]],
     parameters: Parameters,
     shard: int,
-    version: int,
 ) -> None:
     """Raise `InvalidBlock` unless the block's cross-shard receipts are in the required order and provably came from their source chains."""
     undecided = check_inbound(
-        height, before.incoming, reference.inbound, block.inbound, missing, parameters, shard=shard, version=version, available=available
+        height,
+        before.incoming,
+        reference.inbound,
+        block.inbound,
+        extra.missing,
+        parameters,
+        shard=shard,
+        version=extra.version,
+        available=available,
     )
     if undecided:
         source, nonce = min(undecided.items())
