@@ -21,6 +21,7 @@ from shardnet.simulator.congestion.loads import DESTINATION, SOURCE
 from shardnet.simulator.congestion.plan import draw_congestion
 from shardnet.simulator.congestion.script import run_congested
 from shardnet.simulator.executors.reference import ReferenceExecutor
+from shardnet.simulator.low_limits.script import run_low_limits
 from shardnet.simulator.world import World
 
 CHEAP = ["--nodes", "4", "--shards", "1", "--views", "4", "--faults", "none"]
@@ -124,3 +125,9 @@ def test_seeds_that_draw_their_limits_reject_the_option_for_them():
     refused = CliRunner().invoke(simulate, ["--seed", "1", "--congested", "--messages-per-block", "9"])
     assert isinstance(refused.exception, InvalidConfig)
     assert "--messages-per-block conflicts with --congested" in str(refused.exception)
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("seed", [7, 10], ids=["an endless epoch", "an upgrade amid epochs that become final at once"])
+def test_low_limits_under_rules_4(seed):
+    assert run_low_limits(seed, rules_version=4).violations == []

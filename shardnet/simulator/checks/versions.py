@@ -77,7 +77,8 @@ class Versions:
         if not _may_follow(before, block.version):
             self._report(f"version {block.version} follows version {before} at beacon block {block.height}")
         accepting = self._accepting.get(block.version, set()) | self._personas
-        members = self._sets[block.epoch].members
+        # One finalization can cover several epochs, but only if their committee is the same.
+        members = self._sets[max(epoch for epoch in self._sets if epoch <= block.epoch)].members
         weight = sum(member.stake for member in members if member.index in accepting)
         if 3 * weight <= 2 * sum(member.stake for member in members):
             self._report(f"beacon block {block.height} has version {block.version}, which no quorum has accepted")

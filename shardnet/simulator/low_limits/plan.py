@@ -69,7 +69,11 @@ def draw_low_limits(seed: int, rules_version: int | None = None) -> LowLimitsPla
     faults = tuple(_draw_fault(rng, nodes, shards) for _ in range(rng.randint(1, 2)))
     drawn = {name: (Random(f"{name} {seed}"), limit.values) for name, limit in LIMITS.items()}
     limits = {name: own.choice(values) for name, (own, values) in drawn.items() if own.random() < LOWERED_SHARE}
-    return LowLimitsPlan(nodes, shards, network.under(rules_version, seed), limits, faults, absent)
+    network = network.under(rules_version, seed)
+    if absent is not None and rules_version and network.upgrades is not None:
+        # A leader tries an upgrade once per epoch. In an endless epoch, a fault can use up all attempts.
+        network = replace(network, upgrades=replace(network.upgrades, rules_version=rules_version, versions=()))
+    return LowLimitsPlan(nodes, shards, network, limits, faults, absent)
 
 
 def _draw_fault(rng: Random, nodes: int, shards: int) -> LongFault:
