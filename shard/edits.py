@@ -14,7 +14,7 @@ from shard.operations import Operation, OperationKind
 
 EDIT_TYPE = b"\x5e"
 """First byte of an encoded edit. No transaction has this type."""
-_KINDS = (OperationKind.BALANCE, OperationKind.NONCE, OperationKind.CODE, OperationKind.STORAGE, OperationKind.BLOCK)
+_KINDS = (OperationKind.BALANCE, OperationKind.NONCE, OperationKind.CODE, OperationKind.STORAGE, OperationKind.BLOCK, OperationKind.FAILURE)
 _FIXED_BYTES = 86
 
 

@@ -48,6 +48,8 @@ class OperationKind(StrEnum):
     CODE = "setCode"
     STORAGE = "setStorageAt"
     BLOCK = "setBlock"
+    FAILURE = "failMessage"
+    """Marks a message for a failure (shard/failures.py). It exists only as an edit, and has no call data."""
 
 
 class BlockField(IntEnum):
@@ -84,7 +86,7 @@ class Operation:
     value: int = 0
     """The value to set. Depending on `kind`, it is a balance in wei, a nonce, a storage word or a header field."""
     slot: int = 0
-    """The storage slot to set. For a BLOCK operation, the `BlockField` to override."""
+    """The storage slot to set. For a BLOCK operation, the `BlockField` to override. For a FAILURE, the message's source."""
     code: bytes = b""
 
     def encode(self) -> bytes:
@@ -146,6 +148,8 @@ def operation_error(operation: Operation, *, nonce: int, balance: int, is_empty:
     who = f"0x{operation.address.hex()}"
     if operation.kind is OperationKind.BLOCK:
         return _block_operation_error(operation, rules)
+    if operation.kind is OperationKind.FAILURE:
+        return "" if operation.address == DEVELOPER and not operation.slot >> 32 else "malformed mark of a message"
     if is_protected(operation.address, rules) and not (rules.has_free_edits and (operation.address, operation.kind) in _UNPROTECTED):
         return f"{who} is a system contract and cannot be changed"
     code_bytes_max = FREE_CODE_BYTES_MAX if rules.has_free_edits else CODE_BYTES_MAX
@@ -192,6 +196,11 @@ def largest_random_slot(number: int) -> int:
     It is written only under `Rules.allows_largest_random`.
     """
     return block_slot(BlockField.PREV_RANDAO, number) | 0x80
+
+
+def failure_slot(source: int) -> int:
+    """Return the developer account's slot that marks a message from `source` for a failure."""
+    return source << 8 | 0x40
 
 
 def developer_account(parameters: Parameters) -> tuple[GenesisAccount, ...]:

@@ -9,6 +9,7 @@ from typing import Protocol
 
 from node.admission.impersonated import Impersonated
 from primitives.receipts import CrossShardReceipt
+from shard.failures import Failure
 from shard.operations import Operation
 from shard.transactions import AccessList
 from shard.views import SignedAuthorization
@@ -180,6 +181,10 @@ class ControlsBackend(Protocol):
 
     async def deliver_message(self, source: int, destination: int) -> CrossShardReceipt:
         """Mine a block that delivers a channel's oldest held message, and return the message. Raise InvalidControl if none is held."""
+        ...
+
+    async def fail_message(self, source: int, destination: int, failure: Failure) -> CrossShardReceipt:
+        """Deliver a message as `deliver_message` does, but make it fail. Raise InvalidControl if a real network could not."""
         ...
 
     async def jump_epoch(self) -> int:

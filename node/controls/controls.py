@@ -29,6 +29,7 @@ from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH
 from primitives.receipts import CrossShardReceipt
 from shard.contracts import DEVELOPER
+from shard.failures import Failure
 from shard.operations import ONCE, RANDOM_MAX, BlockField, Operation, OperationKind, operation_error
 from shard.transactions import encode_impersonated
 from shard.transactions.model import intrinsic_gas_of
@@ -226,6 +227,9 @@ class Controls:
 
     async def deliver_message(self, source: int, destination: int) -> CrossShardReceipt:
         raise _unsupported("only shardnet dev can hold cross-shard messages")
+
+    async def fail_message(self, source: int, destination: int, failure: Failure) -> CrossShardReceipt:
+        raise _unsupported("only shardnet dev can make a cross-shard message fail")
 
     async def jump_epoch(self) -> int:
         beacon = self._core.beacon.number

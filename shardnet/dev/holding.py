@@ -38,14 +38,20 @@ class Holding:
             self._driver.perform([Observe("limit_hits", {"limit": "held_listed_per_channel_max"}, 1)])
         return [receipt for channel, nonces in self._oldest().items() for receipt in self._listed(*channel, nonces)]
 
-    async def deliver(self, source: int, destination: int, mine_until: Callable[[int], Awaitable[int]]) -> CrossShardReceipt:
-        """Deliver and return a channel's oldest held message. `mine_until(height)` must mine the destination shard up to `height`."""
+    async def oldest(self, source: int, destination: int) -> CrossShardReceipt:
+        """Return a channel's oldest held message, or raise InvalidControl."""
         if not self._core.production.holds_messages:
             raise InvalidControl(ControlReason.IMPOSSIBLE, "message holding is off: call dev_holdMessages(true) before sending a message")
         receipt = next((each for each in await self.messages() if (each.source, each.destination) == (source, destination)), None)
         if receipt is None:
             problem = f"no message from shard {source} to shard {destination} is held: dev_heldMessages lists those that are"
             raise InvalidControl(ControlReason.IMPOSSIBLE, problem)
+        return receipt
+
+    async def deliver(self, receipt: CrossShardReceipt, mine_until: Callable[[int], Awaitable[int]]) -> None:
+        """Deliver a channel's oldest held message. `mine_until(height)` must mine the destination shard up to `height`."""
+        source = receipt.source
+        destination = receipt.destination
         chain = self._core.shards[destination]
         try:
             for _ in range(DELIVERY_BLOCKS_MAX):
@@ -54,7 +60,7 @@ class Holding:
                 self._driver.handle(HoldMessages(True, (source, destination, receipt.nonce)))
                 await mine_until(height)
                 if head_summary(self._core, destination).incoming[source].count > receipt.nonce:
-                    return receipt
+                    return
         finally:
             self._driver.handle(HoldMessages(True))
             self._driver.advance()

@@ -100,6 +100,10 @@ class MemorySnapshots:
         for database in self._databases:
             database.unmark()
 
+    def begin_block(self, shard: int, height: int) -> None:
+        """Let a rollback of a shard's next block, at `height`, also undo the edits that are made from now on."""
+        self._journal.begin(shard, height)
+
     def check_depth(self, shard: int, height: int, depth: int, forked_height: int) -> None:
         """Raise InvalidControl if the undo log does not reach `depth` blocks below a shard's head at `height`.
 

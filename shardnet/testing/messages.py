@@ -131,6 +131,12 @@ def deliver_message(shards: Sequence[Shard], source: int, destination: int) -> M
     return delivered_message(id, shards[source], shards[destination], shards[destination].rpc("eth_getTransactionReceipt", id))
 
 
+def fail_message(shards: Sequence[Shard], source: int, destination: int, failure: str) -> Message:
+    """Deliver the oldest held message from one shard to another with a forced failure, and return it."""
+    id = shards[0].rpc("dev_failMessage", source, destination, failure)["id"]
+    return delivered_message(id, shards[source], shards[destination], shards[destination].rpc("eth_getTransactionReceipt", id))
+
+
 def find_delivery(source: Shard, destination: Shard, id: str) -> dict[str, Any] | None:
     """Return the receipt of a message's delivery, or None if it is in flight. Raise NotCompleted if the message is held."""
     __tracebackhide__ = True

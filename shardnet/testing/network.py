@@ -29,7 +29,7 @@ from shardnet.testing.call_trees import CallTree, call_tree
 from shardnet.testing.contracts import Contract, Deployed
 from shardnet.testing.following import Progress, wait_for_messages
 from shardnet.testing.jobs import hold_jobs, run_job
-from shardnet.testing.messages import HeldMessage, Message, deliver_message, held_messages, wants_encoded_data
+from shardnet.testing.messages import HeldMessage, Message, deliver_message, fail_message, held_messages, wants_encoded_data
 from shardnet.testing.orders import ORDERS_MAX, Check, Exploration, Step, explore
 from shardnet.testing.parameters import check_integers, check_wei, salt_number
 from shardnet.testing.process import DevProcess
@@ -279,6 +279,15 @@ class Network:
         """Deliver and return the oldest held message from one shard to another. Any messages that its delivery sends are held too."""
         check_integers(source=source, destination=destination)
         return deliver_message(self.shards, source, destination)
+
+    def fail_message(self, source: int, destination: int, failure: Literal["skip", "out-of-gas"]) -> Message:
+        """Deliver a held call or callback like `deliver_message`, but make it fail as on a real network.
+
+        A skipped one does not run and pays nothing. One that runs out of gas pays for its whole gas limit.
+        Transfers and refunds cannot fail, so they are refused. So is a lack of gas at an address without code.
+        """
+        check_integers(source=source, destination=destination)
+        return fail_message(self.shards, source, destination, failure)
 
     def release_messages(self) -> None:
         """Stop holding back cross-shard messages, and wait until all of them are delivered."""

@@ -16,6 +16,7 @@ from shard.engine.reference.messages import DeliveryResult
 from shard.engine.reference.results import deliver_result
 from shard.engine.reference.state import ShardState
 from shard.engine.state.supply_guard import SupplyGuard
+from shard.failures import Failure, forced_failure
 from shard.inbound_budget import counted_gas
 from shard.prices import DELIVERY_GAS, MOVE_GAS, PRICE_FLOOR_QUOTIENT
 from shard.transactions.model import intrinsic_gas_of
@@ -43,12 +44,19 @@ def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
         delivered = _settle(state, receipt, parameters, guard)
     elif receipt.kind == ReceiptKind.MOVE and receipt.sender == MOVER and parameters.rules.has_contract_moves:
         delivered = _deliver_to_mover(state, receipt, parameters, shard)
-    elif not (refusal := _refusal(receipt, parameters, state.context.base_fee)):
-        delivered = _call(state, receipt, parameters, shard, guard)
     else:
-        logs = _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard)
-        delivered = DeliveryResult(False, DELIVERY_GAS, 0, logs, error=refusal)
+        delivered = _deliver_call(state, receipt, parameters, shard, guard)
     return delivered
+
+
+def _deliver_call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
+    """Run a call, or else send its coins back."""
+    forced = forced_failure(state.accounts.get_storage, receipt, parameters)
+    refusal = _refusal(receipt, parameters, state.context.base_fee, forced)
+    if not refusal:
+        return _call(state, receipt, parameters, shard, guard, forced)
+    logs = _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard)
+    return DeliveryResult(False, DELIVERY_GAS, 0, logs, error=refusal)
 
 
 def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
@@ -77,7 +85,7 @@ def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters:
     return DeliveryResult(False, gas, 0, _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard), reason, MOVE_REFUSED)
 
 
-def _refusal(receipt: CrossShardReceipt, parameters: Parameters, base_fee: int) -> str:
+def _refusal(receipt: CrossShardReceipt, parameters: Parameters, base_fee: int, forced: Failure | None) -> str:
     """Return the reason why a cross-shard receipt cannot be executed as a call, or an empty string if it can be."""
     if receipt.kind not in CALL_KINDS or receipt.source == parameters.beacon:
         return "not run: unknown kind of message"
@@ -85,10 +93,13 @@ def _refusal(receipt: CrossShardReceipt, parameters: Parameters, base_fee: int) 
         return "not run: too much call data"
     if not max(intrinsic_gas_of(call_data_of(receipt), False, (), 0)) <= receipt.gas_limit <= parameters.receipt_gas_max:
         return "not run: the gas limit is out of range"
-    return "" if PRICE_FLOOR_QUOTIENT * (receipt.fee // receipt.gas_limit) >= base_fee else messages.FEE_TOO_LOW
+    is_paid = PRICE_FLOOR_QUOTIENT * (receipt.fee // receipt.gas_limit) >= base_fee
+    return "" if is_paid and forced is not Failure.SKIP else messages.FEE_TOO_LOW
 
 
-def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
+def _call(
+    state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard, forced: Failure | None
+) -> DeliveryResult:
     accounts = state.accounts
     data = call_data_of(receipt)
     intrinsic, floor = intrinsic_gas_of(data, False, (), 0)
@@ -102,7 +113,7 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
     accounts.mark_address_warm(receipt.to)
     code, delegated = messages.code_to_run(state, receipt.to)
     message = Message(
-        gas=receipt.gas_limit - intrinsic,
+        gas=0 if forced is Failure.OUT_OF_GAS else receipt.gas_limit - intrinsic,
         to=Address(receipt.to),
         sender=Address(alias),
         value=receipt.amount,

@@ -16,6 +16,7 @@ from shard.engine.reference import messages
 from shard.engine.reference.messages import DeliveryResult
 from shard.engine.reference.state import ShardState
 from shard.engine.state.supply_guard import SupplyGuard
+from shard.failures import Failure, forced_failure
 from shard.inbound_budget import counted_gas
 from shard.prices import CALLBACK_INTRINSIC_GAS, DELIVERY_GAS, PRICE_FLOOR_QUOTIENT
 
@@ -42,9 +43,11 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
     # Running more gas than the block counted for this receipt would break the bound on the block's time.
     is_counted = awaited.gas <= counted_gas(receipt, parameters.receipt_gas_max)
     is_covered = guard.covers(awaited.gas * min(state.context.base_fee, awaited.price) - value)
-    if is_counted and is_covered and PRICE_FLOOR_QUOTIENT * awaited.price >= state.context.base_fee:
+    forced = forced_failure(accounts.get_storage, receipt, parameters)
+    is_paid = PRICE_FLOOR_QUOTIENT * awaited.price >= state.context.base_fee
+    if is_counted and is_covered and is_paid and forced is not Failure.SKIP:
         messages.announce_message(state, parameters, receipt.source, OUTBOX)
-        delivered = _call(state, awaited, outcome, guard, value)
+        delivered = _call(state, awaited, outcome, guard, value, forced)
     else:
         error = messages.FEE_TOO_LOW if is_covered else messages.OVER_SUPPLY
         delivered = DeliveryResult(False, DELIVERY_GAS, 0, (), error=error if is_counted else "not run: the result reserves too little gas")
@@ -55,7 +58,9 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
     return replace(delivered, logs=(callbacks.failed_log(outcome.call_id),))
 
 
-def _call(state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: SupplyGuard, value: int) -> DeliveryResult:
+def _call(
+    state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: SupplyGuard, value: int, forced: Failure | None
+) -> DeliveryResult:
     """Run the callback that receives a cross-shard call's result. Revert the callback's changes if it fails."""
     accounts = state.accounts
     price = min(state.context.base_fee, awaited.price)
@@ -65,7 +70,7 @@ def _call(state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: 
     code, delegated = messages.code_to_run(state, awaited.sender)
     # The callback pays nothing for its call data. Otherwise the callee could starve it of gas by returning a lot.
     message = Message(
-        gas=awaited.gas - CALLBACK_INTRINSIC_GAS,
+        gas=0 if forced is Failure.OUT_OF_GAS else awaited.gas - CALLBACK_INTRINSIC_GAS,
         to=Address(awaited.sender),
         sender=Address(INBOX),
         value=0,

@@ -150,6 +150,17 @@ export function deliverMessage(
   clients: readonly Client[], source: number, destination: number, options?: DecodeOptions,
 ): Promise<Message>;
 
+/** A skipped call or callback does not run, and pays nothing. One that runs out of gas pays for its whole gas limit. */
+export type MessageFailure = "skip" | "out-of-gas";
+
+/**
+ * Deliver a held call or callback like `deliverMessage`, but make it fail as on a real network.
+ * Transfers and refunds cannot fail, so they are refused. So is a lack of gas at an address without code.
+ */
+export function failMessage(
+  clients: readonly Client[], source: number, destination: number, failure: MessageFailure, options?: DecodeOptions,
+): Promise<Message>;
+
 /** Stop holding, and return once all messages are delivered. */
 export function releaseMessages(clients: readonly Client[]): Promise<void>;
 

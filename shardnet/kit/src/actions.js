@@ -5,6 +5,6 @@ export { adapter } from "./adapters.js";
 export { shardChain } from "./chains.js";
 export { create, deploy, deployEverywhere } from "./deploy.js";
 export { waitForMessages } from "./following.js";
-export { deliverMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
+export { deliverMessage, failMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
 export { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";
 export { OrderFailed, explore } from "./orders.js";

@@ -27,9 +27,17 @@ export async function decodedHeldMessages([client]) {
   return (await client.request({ method: "dev_heldMessages" })).map(parse);
 }
 
-export async function deliverMessage(clients, source, destination, { abi = [], abiAt = () => [] } = {}) {
+export function deliverMessage(clients, source, destination, options) {
+  return deliver(clients, { method: "dev_deliverMessage", params: [source, destination] }, options);
+}
+
+export function failMessage(clients, source, destination, failure, options) {
+  return deliver(clients, { method: "dev_failMessage", params: [source, destination, failure] }, options);
+}
+
+async function deliver(clients, request, { abi = [], abiAt = () => [] } = {}) {
   // A retry after a lost response would deliver a second message.
-  const { data, ...message } = parse(await clients[0].request({ method: "dev_deliverMessage", params: [source, destination] }, { retryCount: 0 }));
+  const { data, ...message } = parse(await clients[0].request(request, { retryCount: 0 }));
   const client = clients[message.destination];
   const receipt = await getTransactionReceipt(client, { hash: message.id });
   const outcome = await outcomeOf(client, receipt, message.kind, [abiAt(message.to, message.destination), abi]);

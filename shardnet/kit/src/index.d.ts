@@ -4,7 +4,7 @@ import type {
 } from "viem";
 import type {
   Adapter, AdapterOptions, Artifact, Check, DecodeOptions, DeployOptions, Deployed, Exploration, ExploreOptions, HeldMessage, Job, Message,
-  RunJobOptions, Standard, Step, WaitOptions,
+  MessageFailure, RunJobOptions, Standard, Step, WaitOptions,
 } from "./actions.js";
 import type { Nft, NftOptions, Token, TokenOptions } from "./tokens.js";
 
@@ -52,6 +52,8 @@ export interface Network {
   heldMessages(): Promise<HeldMessage[]>;
   /** Deliver the oldest held message from one shard to another, and return it. Messages that it sends are held. */
   deliverMessage(source: number, destination: number, options?: DecodeOptions): Promise<Message>;
+  /** Deliver a held call or callback like `deliverMessage`, but make it fail as on a real network. */
+  failMessage(source: number, destination: number, failure: MessageFailure, options?: DecodeOptions): Promise<Message>;
   /** Stop holding, and return once all messages are delivered. */
   releaseMessages(): Promise<void>;
   /** Return the network's adapter for a standard. If there is none, deploy it on all shards, and give each of its pools 100 coins. */

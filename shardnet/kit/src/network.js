@@ -8,7 +8,7 @@ import { create, deploy, deployEverywhere } from "./deploy.js";
 import { explainingReverts } from "./errors.js";
 import { waitForMessages } from "./following.js";
 import { warnIfStale } from "./freshness.js";
-import { deliverMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
+import { deliverMessage, failMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
 import { holdJobs, jobs, releaseJobs, runJob } from "./jobs.js";
 import { recording } from "./order-requests.js";
 import { explore } from "./orders.js";
@@ -125,6 +125,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop, command
     holdMessages: () => holdMessages(shards),
     heldMessages: () => heldMessages(shards),
     deliverMessage: (source, destination, options) => deliverMessage(shards, source, destination, withAbis(options)),
+    failMessage: (source, destination, failure, options) => failMessage(shards, source, destination, failure, withAbis(options)),
     releaseMessages: () => releaseMessages(shards),
     adapter: (standard, options) => adapter(shards, standard, options),
     holdJobs: () => holdJobs(shards),

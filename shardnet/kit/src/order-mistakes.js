@@ -33,7 +33,7 @@ export function ignoredVerdict(result) {
 export function ownDelivery(requests) {
   const delivers = requests.some(({ method, params }) => {
     if (method === "anvil_setStorageAt") return params[0] === DIRECTORY && Number(params[1]) === 0 && Number(params[2]) === 0;
-    return method === "dev_deliverMessage" || (method === "dev_holdMessages" && !params[0]);
+    return method === "dev_deliverMessage" || method === "dev_failMessage" || (method === "dev_holdMessages" && !params[0]);
   });
   return delivers ? "delivers or releases messages, so their other orders never run: leave the deliveries to explore" : null;
 }

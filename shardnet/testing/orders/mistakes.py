@@ -51,7 +51,7 @@ def own_delivery(requests: Sequence[ShardRequest]) -> str | None:
     for _, method, params in requests:
         is_hold_of_jobs = method == "anvil_setStorageAt" and params[:2] == (directory_address(), "0x0")
         is_release = (method, params) == ("dev_holdMessages", (False,)) or (is_hold_of_jobs and params[2:] == (f"0x{0:064x}",))
-        if is_release or method == "dev_deliverMessage":
+        if is_release or method in ("dev_deliverMessage", "dev_failMessage"):
             return "delivers or releases messages, so their other orders never run: leave the deliveries to explore"
     return None
 

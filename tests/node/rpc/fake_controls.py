@@ -63,6 +63,10 @@ class FakeControls:
         self.orders.append(("deliver_message", source, destination))
         return CrossShardReceipt(0, 1, 0, 0, bytes(20), bytes(20), 1, 0, 0, bytes(20), b"")
 
+    async def fail_message(self, source, destination, failure) -> CrossShardReceipt:
+        self.orders.append(("fail_message", source, destination, failure))
+        return CrossShardReceipt(0, 1, 0, 1, bytes(20), bytes(20), 1, 21_000, 0, bytes(20), b"")
+
     async def reset(self) -> None:
         self.orders.append(("reset",))
 

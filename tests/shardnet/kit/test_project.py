@@ -71,7 +71,7 @@ def run(folder: Path, *command: str | Path, check: bool = True, **variables: str
 
 def assert_viem_tests_pass(project: Path, **variables: str) -> None:
     tests = ("test/kit.test.js", "test/tickets.test.js")
-    assert "# pass 15\n" in run(project, "node", "--test", "--test-reporter=tap", *tests, **variables)
+    assert "# pass 16\n" in run(project, "node", "--test", "--test-reporter=tap", *tests, **variables)
 
 
 def forge_test(project: Path, *options: str, **variables: str) -> dict[str, Any]:

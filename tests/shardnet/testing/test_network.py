@@ -96,6 +96,20 @@ def test_the_data_of_a_held_message_is_the_input_of_its_delivery(network):
         assert (held.kind, "0x" + held.data.hex()) == (kind, delivery["input"])
 
 
+@pytest.mark.parametrize(("failure", "reason"), [("skip", "not run: "), ("out-of-gas", "out of gas")])
+def test_a_held_call_and_its_callback_can_fail(network, failure, reason):
+    tickets = network.deploy_everywhere(TICKETS)
+    network.hold_messages()
+    sent = tickets.on[0].write.buy(2, value=2 * COIN + FEE)
+    failed = [network.fail_message(0, 1, failure), network.fail_message(1, 0, failure)]
+    assert [(each.kind, each.success, each.reason[: len(reason)]) for each in failed] == [
+        ("call", False, reason),
+        ("result", False, reason),
+    ]
+    assert [each.reason for each in network.wait_for_messages(sent)] == [each.reason for each in failed]
+    assert network.trace(sent).text.count(reason) >= 2
+
+
 def test_contract_calls_convert_values_and_resolve_overloads(network, tmp_path):
     def function(name, *kinds):
         return {"type": "function", "name": name, "inputs": parameters(*kinds), "outputs": parameters(*kinds)}

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from node.rpc.context import Context
 from node.rpc.declarations import dev_method
+from node.rpc.errors import invalid_params
 from node.rpc.methods.dev.control_helpers import controls_of, parse_number
 from node.rpc.methods.shard.messages import render_message
 from node.rpc.params.forms import parse_bool
 from node.rpc.render import Json
 from primitives.receipts import CrossShardReceipt
+from shard.failures import FAILURES
 
 
 def _render(context: Context, receipt: CrossShardReceipt) -> Json:
@@ -33,3 +35,13 @@ async def deliver_message(context: Context, arguments: list[object]) -> object:
     """Mines a block that delivers the oldest held message between two shards, and returns that message."""
     source, destination = (parse_number(arguments[at], f"argument {at}", 32) for at in (0, 1))
     return _render(context, await controls_of(context).deliver_message(source, destination))
+
+
+@dev_method("dev_failMessage(source, destination, failure) -> object", is_everywhere=True)
+async def fail_message(context: Context, arguments: list[object]) -> object:
+    """Like `dev_deliverMessage`, but the call or callback fails as on a real network. `failure` is `"skip"` or `"out-of-gas"`."""
+    source, destination = (parse_number(arguments[at], f"argument {at}", 32) for at in (0, 1))
+    name = arguments[2]
+    if not isinstance(name, str) or name not in FAILURES:
+        raise invalid_params('invalid argument 2: the failure must be "skip" or "out-of-gas"')
+    return _render(context, await controls_of(context).fail_message(source, destination, FAILURES[name]))

@@ -82,6 +82,7 @@ PARAMETERS: dict[str, list[Schema]] = {
     "dev_holdMessages": [FLAG],
     "dev_heldMessages": [],
     "dev_deliverMessage": [SHARD, SHARD],
+    "dev_failMessage": [SHARD, SHARD, {"enum": ["skip", "out-of-gas"]}],
     "eth_sendRawTransactionSync": [DATA, COUNT],
     "anvil_mine": [COUNT, COUNT],
     "hardhat_metadata": [],

@@ -394,6 +394,18 @@ def test_holding(dev: Dev, method: str) -> None:
     assert dev.balance(RECEIVER, 1) == 3
 
 
+@covers("dev_failMessage")
+def test_failing(dev: Dev, method: str) -> None:
+    dev("dev_holdMessages", True)
+    dev.send_across(1)
+    for arguments in [(0, 0, "skip"), (2, 1, "skip"), (0, 2**32, "skip"), (0, 1, "Skip"), (0, 1, 1), (0, 1, ["skip"]), (0, 1, None)]:
+        refuses(dev, method, *arguments, match="argument|dev_heldMessages")
+    for failure in ("skip", "out-of-gas"):
+        refuses(dev, method, 0, 1, failure, match="is a credit of coins")
+    dev("dev_holdMessages", False)
+    assert dev.balance(RECEIVER, 1) == 1
+
+
 @covers("anvil_setLoggingEnabled", "hardhat_setLoggingEnabled", "hardhat_addCompilationResult")
 def test_control_of_the_output_leaves_the_chains_alone(dev: Dev, method: str) -> None:
     before = observe(dev)

@@ -116,6 +116,20 @@ test("gives a held message the input of its delivery as data", async () => {
   await net.releaseMessages();
 });
 
+test("fails a held call and its callback", async () => {
+  await net.holdMessages();
+  const counts = () => Promise.all(probe.on.map((each) => each.read.count()));
+  const before = await counts();
+  for (const [failure, reason, gas] of [["skip", /^not run: /, [21_000n, 21_000n]], ["out-of-gas", /^out of gas$/, [200_000n, 100_000n]]]) {
+    await probe.on[0].write.ask([1, probe.address, data("note"), 0n, 100_000n], { value });
+    const failed = [await net.failMessage(0, 1, failure), await net.failMessage(1, 0, failure)];
+    assert.deepEqual(failed.map((each) => [each.kind, each.success, each.receipt.gasUsed]), [["call", false, gas[0]], ["result", false, gas[1]]]);
+    for (const each of failed) assert.match(each.reason, reason);
+  }
+  assert.deepEqual(await counts(), before);
+  await net.releaseMessages();
+});
+
 test("warns of a build that is older than its source", async (context) => {
   const { mock } = context.mock.method(process, "emitWarning", () => {});
   const home = process.cwd(), copy = mkdtempSync(join(tmpdir(), "stale-")), path = "out/Probe.sol/Picky.json";

@@ -1,0 +1,30 @@
+"""Refuses the failures that a message cannot have on a real network (docs/decisions/0081-forced-failures.md)."""
+
+from __future__ import annotations
+
+from node.backend.interface import ShardBackend
+from node.executors.requests.reads import Code
+from primitives.errors import ControlReason, InvalidControl
+from primitives.receipts import CrossShardReceipt, ReceiptKind
+from shard.engine.state.account import DELEGATION_PREFIX, is_delegation
+from shard.failures import Failure, can_fail
+
+_STOP = b"\0"
+
+
+async def check_failure(destination: ShardBackend, receipt: CrossShardReceipt, failure: Failure) -> None:
+    """Raise InvalidControl unless a real network could fail `receipt` in this way."""
+    subject = f"the oldest held message from shard {receipt.source} to shard {receipt.destination}"
+    if not can_fail(receipt):
+        kind = "a credit of coins" if receipt.kind == ReceiptKind.CREDIT else "part of a contract's move"
+        raise InvalidControl(ControlReason.IMPOSSIBLE, f"{subject} is {kind}, which is never skipped and cannot lack gas: deliver it first")
+    if failure is Failure.OUT_OF_GAS and not await _uses_gas(destination, receipt.to):
+        problem = f"{subject} runs no code at 0x{receipt.to.hex()}, so it cannot run out of gas: skip it, or deliver it"
+        raise InvalidControl(ControlReason.IMPOSSIBLE, problem)
+
+
+async def _uses_gas(shard: ShardBackend, address: bytes) -> bool:
+    code = await shard.request(Code("latest", address)) or b""
+    if is_delegation(code):
+        code = await shard.request(Code("latest", code[len(DELEGATION_PREFIX) :])) or b""
+    return code[:1] not in (b"", _STOP)
