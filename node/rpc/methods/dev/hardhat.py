@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 
 import msgspec
 
@@ -13,6 +14,7 @@ from node.rpc.declarations import dev_method
 from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import REVERTED, RpcError, outcome_error
 from node.rpc.methods.dev.control_helpers import controls_of
+from node.rpc.methods.dev.silent_reverts import CALL_TRACER, UNEXPLAINED, explain, is_silent
 from node.rpc.params.forms import data
 from primitives.hashing import keccak256
 from shard.views import CallOutcome, TraceConfig
@@ -69,7 +71,12 @@ async def hash_or_failure(context: Context, transaction_hash: bytes) -> str:
     if is_hardhat(context) and (receipt := await shard.receipt(transaction_hash)) is not None and not receipt.status:
         trace = await context.execute(TraceTransaction(transaction_hash, TraceConfig(tracer="callTracer", only_top_call=True)))
         frame = msgspec.json.decode(trace or b"{}", type=_Frame)
-        failure = outcome_error(CallOutcome(False, bytes.fromhex(frame.output[2:]), receipt.gas_used, frame.error))
+        outcome = CallOutcome(False, bytes.fromhex(frame.output[2:]), receipt.gas_used, frame.error)
+        failure = outcome_error(outcome)
+        if is_silent(outcome):
+            with suppress(*UNEXPLAINED):
+                trace = await context.execute(TraceTransaction(transaction_hash, CALL_TRACER))
+                await explain(context, failure, trace or b"{}", "latest")
         raise _FailedSend(failure, transaction_hash) if fails_like_hardhat_2() else failure
     return data(transaction_hash)
 

@@ -2,18 +2,25 @@
 
 from __future__ import annotations
 
+import logging
+from contextlib import suppress
+
 from node.executors.requests.calls import Call, CreateAccessList
 from node.rpc.context import Context
 from node.rpc.declarations import dev_method
 from node.rpc.errors import SERVER, RpcError
 from node.rpc.methods.dev.control_helpers import controls_of, parse_number
+from node.rpc.methods.dev.silent_reverts import SUPPLY_REMEDY, read_word
 from node.rpc.params.calls import parse_call
 from node.rpc.params.forms import data, parse_address
+from primitives.errors import ShardnetError
 from primitives.hashing import keccak256
+from primitives.support.log_events import LogEvent
 from shard.operations import Operation, OperationKind
 
 SLOTS_TRIED_MAX = 64
 """Maximum number of storage slots that are tried for one balance or allowance."""
+_LOG = logging.getLogger(__name__)
 _PROBE = 0x5EED_5EED_5EED
 """A test value that is written to candidate slots to find the one that a getter reads. It is small enough for narrow integer types."""
 
@@ -22,7 +29,20 @@ _PROBE = 0x5EED_5EED_5EED
 async def deal(context: Context, arguments: list[object]) -> object:
     """Sets an account's balance of a token. The total supply is unchanged."""
     await _set_result(context, "balanceOf(address)", arguments)
+    with suppress(RpcError, ShardnetError):
+        async with context.call_gate.passed():
+            await _warn_of_supply(context, data(parse_address(arguments[1], "argument 1")), parse_number(arguments[2], "argument 2", 256))
     return None
+
+
+async def _warn_of_supply(context: Context, token: str, balance: int) -> None:
+    """Log a warning if a token moves between shards, and a dealt balance exceeds its supply here."""
+    supply = await read_word(context, token, "totalSupply()")
+    if supply is None or balance <= supply:
+        return
+    if None not in [await read_word(context, token, f"{name}(uint32)", context.chain) for name in ("sent", "arrived", "returned")]:
+        text = f"the supply of token {{token}} on shard {{shard}} is {{supply}}, and no more can leave: {SUPPLY_REMEDY}"
+        _LOG.warning(LogEvent("dealt_above_supply", text, token=token, shard=context.chain, supply=supply))
 
 
 @dev_method("anvil_setERC20Allowance(address, spender, token, amount) -> null")

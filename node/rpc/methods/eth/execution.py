@@ -7,6 +7,7 @@ from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
 from node.rpc.errors import SERVER, RpcError, header_not_found, invalid_params, outcome_error
 from node.rpc.limits import FEE_HISTORY_BLOCKS_MAX, FEE_HISTORY_PERCENTILES_MAX
+from node.rpc.methods.dev.silent_reverts import call_error
 from node.rpc.params.block_overrides import parse_block_override
 from node.rpc.params.forms import data, parse_number_or_tag, parse_quantity, quantity
 from node.rpc.pending import parse_call_at
@@ -35,7 +36,7 @@ async def call(context: Context, arguments: list[object]) -> object:
     selector, request, next_block = await _prepare(context, arguments)
     outcome = await context.execute(Call(selector, request, next_block))
     if not outcome.success:
-        raise outcome_error(outcome)
+        raise await call_error(context, outcome, selector, request, next_block)
     return data(outcome.output)
 
 
@@ -46,7 +47,7 @@ async def estimate_gas(context: Context, arguments: list[object]) -> object:
     estimate = await context.execute(EstimateGas(selector, request, next_block, may_overtake=arguments[1] is None))
     if estimate.gas is None:
         assert estimate.failure is not None
-        raise outcome_error(estimate.failure)
+        raise await call_error(context, estimate.failure, selector, request, next_block)
     return hex(estimate.gas)
 
 
