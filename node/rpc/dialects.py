@@ -6,6 +6,7 @@ from contextvars import ContextVar
 from enum import Enum, auto
 
 from node.rpc.errors import INTERNAL, INVALID_PARAMS, REVERTED, SERVER, Halted, NotFound, Rejected, RpcError
+from primitives.support.code_size import CODE_SIZE_ADVICE, CODE_SIZE_ERRORS
 
 UNKNOWN_RESOURCE = -32001
 """Error code of EIP-1474 that anvil uses for a missing resource."""
@@ -35,6 +36,15 @@ _INVALID_PARAMS = {
 def choose_dialect(user_agent: bytes, *, is_anvil: bool) -> Dialect:
     """Choose which node's error format to imitate. Hardhat clients get Hardhat's. Others get geth's, or anvil's in anvil mode."""
     return Dialect.HARDHAT if user_agent[:7].lower() == b"hardhat" else Dialect.ANVIL if is_anvil else Dialect.GETH
+
+
+def advise_on_code_size(error: RpcError) -> None:
+    """If an error says that a contract is too large, append the flags that raise the limit. The calls of a batch may share the error."""
+    cause = error.message.removeprefix("err: ")
+    if error.data in (None, "0x"):  # Otherwise the words are a contract's own.
+        cause = cause.removeprefix("execution reverted: ")
+    if cause.startswith(CODE_SIZE_ERRORS) and not cause.endswith(CODE_SIZE_ADVICE):
+        error.message += f": {CODE_SIZE_ADVICE}"
 
 
 def in_dialect(error: RpcError, method: str, params: object) -> RpcError:

@@ -12,7 +12,7 @@ import msgspec
 import trio
 
 from node.rpc.context import CLIENT_USAGE, USER_AGENT, Context, Method
-from node.rpc.dialects import DIALECT, Dialect, choose_dialect, in_dialect
+from node.rpc.dialects import DIALECT, Dialect, advise_on_code_size, choose_dialect, in_dialect
 from node.rpc.errors import (
     CODES,
     INTERNAL,
@@ -365,6 +365,8 @@ class Dispatcher:
             # An invalid request gets a response even without an id (JSON-RPC 2.0, section 5).
             if not identity and result.code != INVALID_REQUEST:
                 return b""
+            if self._context.backend.genesis.parameters.developer_controls:
+                advise_on_code_size(result)
             return _failure(identity or _NULL, in_dialect(result, known, call.params))
         encoded = _ENCODER.encode(result)
         self._observe.request(known, "ok")

@@ -6,13 +6,14 @@ from collections.abc import Sequence
 from functools import partial
 
 from primitives.errors import InvalidEncoding
+from primitives.forks import GENESIS_VERSION
 from shard.executor.executor import ShardExecutor
 from shard.executor.store.stamps import is_whole
 from shard.executor.store.store import state_root_of
 from shard.moving.records import GROUP_MAX, Stage, pending_moves, required_storage
 from shard.results import CopyStep, Leaving, MovingStorage, RequiredStorage
 from shard.sync.nodes import Part, split
-from shard.sync.storage import StorageCopy
+from shard.sync.storage import CODE_BYTES_MAX, StorageCopy
 
 ARRIVED_LISTED_MAX = 65_536
 """Maximum number of arrived contracts in one `MovingStorage`. Further ones are listed once earlier ones have been downloaded."""
@@ -83,7 +84,9 @@ class StorageCopies:
         before = next((one for one, copy in self._copies.items() if one.contract == wanted.contract and copy.is_done), None)
         finished = None if before is None else self._copies.pop(before)
         store = self._executor.store
-        return StorageCopy(store.database, wanted.storage_root, wanted.code_hash, finished, store.stamps)
+        # `shardnet dev` can allow more code than any hard fork.
+        own = self._executor.parameters.chain_config(self._executor.shard).fork_at(0, GENESIS_VERSION).prices.code_bytes_max
+        return StorageCopy(store.database, wanted.storage_root, wanted.code_hash, finished, store.stamps, max(CODE_BYTES_MAX, own))
 
     def forget_until(self, base: int) -> None:
         """Discard the contract storage downloads that pruning up to height `base` could damage. They restart if still needed."""

@@ -36,11 +36,18 @@ class StorageCopy:
     """The download of one contract's storage and code into a database."""
 
     def __init__(
-        self, database: Database, storage_root: bytes, code_hash: bytes, before: StorageCopy | None = None, stamps: Stamps | None = None
+        self,
+        database: Database,
+        storage_root: bytes,
+        code_hash: bytes,
+        before: StorageCopy | None = None,
+        stamps: Stamps | None = None,
+        code_bytes_max: int = CODE_BYTES_MAX,
     ) -> None:
         """Start the download. If `before` is an earlier, finished download of the same contract, its trie nodes are reused."""
         self._database = database
         self._root = storage_root
+        self._code_bytes_max = code_bytes_max
         self._stamps = stamps or Stamps(database)
         self.stamp: int = before.stamp if before is not None else self._stamps.now if self._stamps.is_on else 0
         """Lower bound on the height stamps of this download's trie nodes. Pruning up to this height invalidates the download."""
@@ -149,7 +156,7 @@ class StorageCopy:
     def _open(self, part: Part, data: bytes) -> None:
         """Queue a trie node's children for download. Give up if the node is malformed, because a retry would get the same bytes."""
         if part[0] == Kind.CODE:
-            self._is_refused |= len(data) > CODE_BYTES_MAX
+            self._is_refused |= len(data) > self._code_bytes_max
             return
         try:
             below = nodes_below(data, self._seen[_name(part)])

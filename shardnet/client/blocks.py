@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from primitives.errors import UserError
-from shardnet.client.rpc import ShardClient
+from shardnet.client.rpc import ShardClient, protocol_tags
 
 
 class Block(NamedTuple):
@@ -23,7 +23,8 @@ class Block(NamedTuple):
 
 def block_at(rpc: ShardClient, which: int | str) -> Block | None:
     """Return the block identified by `which`, a number or a tag such as "latest". Return None if the chain has no such block."""
-    found = rpc.call("eth_getBlockByNumber", hex(which) if isinstance(which, int) else which, False)
+    with protocol_tags():
+        found = rpc.call("eth_getBlockByNumber", hex(which) if isinstance(which, int) else which, False)
     return None if found is None else Block(int(found["number"], 16), found["hash"], int(found["timestamp"], 16))
 
 

@@ -9,9 +9,10 @@ import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from primitives.errors import UserError
+from primitives.support.code_size import CODE_SIZE_ADVICE, CODE_SIZE_ERRORS
 from primitives.support.texts import printable
 from shard.contracts.artefacts import DEPLOYER, created_address
 from shardnet.client.abis import Abis, Contract
@@ -108,10 +109,10 @@ def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis:
     shards = {shard: ShardClient(client, shard) for shard in range(count) if deployment.shard in (None, shard)}
     if not shards:
         raise NotDeployable(f"there is no shard {deployment.shard}: choose one from 0 to {count - 1}")
-    size_max = min(latest_rules(rpc).prices.init_code_bytes_max for rpc in shards.values())
-    if len(deployment.creation) > size_max:
+    limit = min(_size_limit(rpc) for rpc in shards.values())
+    if len(deployment.creation) > 2 * limit.code_bytes:
         size = f"{len(deployment.creation):,} bytes of creation code and arguments"
-        raise NotDeployable(f"{name} has {size}, over the limit of {size_max:,}: {_SIZE_REMEDY}")
+        raise NotDeployable(f"{name} has {size}, over the limit of {2 * limit.code_bytes:,}: {limit.remedy}")
     for library in deployment.libraries:
         yield from deploy_everywhere(client, replace(library, shard=deployment.shard), sender, abis, timeout)
     deadline = time.monotonic() + timeout
@@ -133,6 +134,20 @@ def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis:
         block = int(receipt["blockNumber"], 16)
         details |= {"block": block, "hash": hashes[shard], "gas_used": int(receipt["gasUsed"], 16)}
         yield Step("deployed", f"deployed {name} on shard {shard} in block {block}: {hashes[shard]}", details)
+
+
+class _SizeLimit(NamedTuple):
+    """A shard's size limit for code, and the advice for a larger contract. Init code may be twice as large."""
+
+    code_bytes: int
+    remedy: str
+
+
+def _size_limit(rpc: ShardClient) -> _SizeLimit:
+    network = rpc.call("shard_getNetwork")
+    own = network.get("codeSizeLimit")
+    remedy = f"{_SIZE_REMEDY}; {CODE_SIZE_ADVICE}" if network.get("minesOnDemand") else _SIZE_REMEDY
+    return _SizeLimit(latest_rules(rpc).prices.code_bytes_max if own is None else int(own, 16), remedy)
 
 
 def _exists(rpc: ShardClient, address: str, block: str) -> bool:
@@ -161,7 +176,8 @@ def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str
         if error.code != REVERTED_CODE and "revert" not in error.message:
             raise
         rules = latest_rules(rpc)
-        if len(deployment.contract.runtime_code) <= rules.prices.code_bytes_max and (advice := rules.deployment_advice(cause_of(error))):
+        fits = len(deployment.contract.runtime_code) <= _size_limit(rpc).code_bytes
+        if fits and (advice := rules.deployment_advice(cause_of(error))):
             raise NotCompleted(f"the deployment of {deployment.contract.name} runs out of gas on shard {shard}: {advice}") from None
         raise _failure(deployment, rpc, shard, rpc.call("debug_traceCall", call, "latest", CALL_TRACER), abis) from None
 
@@ -176,7 +192,9 @@ def _failure(deployment: Deployment, rpc: ShardClient, shard: int, trace: dict[s
     if any(deployment.contract.abi == token_contract(kind).abi for kind in ("token", "nft")):
         remedy = "correct that argument"
     # Nodes before 0.5.0 report oversized code as a lack of gas.
-    size_max = latest_rules(rpc).prices.code_bytes_max
-    if not output and "revert" not in error and size > size_max:
-        return NotCompleted(f"{name} has {size:,} bytes of code, over the limit of {size_max:,}: {_SIZE_REMEDY}")
+    limit = _size_limit(rpc)
+    if not output and "revert" not in error and size > limit.code_bytes:
+        return NotCompleted(f"{name} has {size:,} bytes of code, over the limit of {limit.code_bytes:,}: {limit.remedy}")
+    if error.startswith(CODE_SIZE_ERRORS):  # An artifact may lack the deployed code.
+        remedy = limit.remedy
     return NotCompleted(f"the constructor of {name} fails on shard {shard} ({reason}): {remedy}")

@@ -13,6 +13,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
+from contextvars import ContextVar
 from typing import Any, Protocol
 
 from primitives.errors import InvalidConfig, UserError
@@ -49,7 +50,8 @@ BACKOFF_SECONDS_MAX = 4.0
 _RATE_LIMIT = re.compile(r"rate.?limit|too many requests|request (rate|limit|count)|(requests|calls|units) (per|a) second", re.IGNORECASE)
 """Providers share no error code for their rate limits, but their messages are alike."""
 _REVERT = re.compile(
-    r"revert|invalid (opcode|jump|instruction)|evm error|vm execution error|out of gas|stack underflow|code size exceeded$", re.IGNORECASE
+    r"revert|invalid (opcode|jump|instruction)|evm error|vm execution error|out of gas|stack underflow|code size exceeded($|: shardnet)",
+    re.IGNORECASE,
 )
 _NO_SUCH_SHARD = re.compile(rb"no such shard: (this network has shards 0 to \d{1,9})\n")
 """The body of a node's response to `/shard/N` if its network has no shard N."""
@@ -66,6 +68,9 @@ _REISSUE_HINT = "reissue the certificate or its authority without this defect, w
 """Remedy for all other codes. Python 3.13 enforces RFC 5280, which the authority of a plain `openssl req -x509` violates."""
 _ADDRESS_HINT = "the status command shows the addresses of a local network's nodes"
 _HERE = CommandTarget()
+PROTOCOL_TAGS_AGENT = "shardnet (protocol tags)"
+"""The User-Agent for which `safe` and `finalized` keep the protocol's meaning, although `dev` runs with `--slots-in-an-epoch`."""
+_EXTRA_HEADERS: ContextVar[dict[str, str] | None] = ContextVar("extra_headers", default=None)
 
 Calls = Sequence[tuple[str, Sequence[object]]]
 """A batch of JSON-RPC calls, each a method name with its parameters."""
@@ -126,6 +131,16 @@ def suppress_unless_busy() -> Iterator[None]:
     except CallRefused as error:
         if error.is_busy:
             raise
+
+
+@contextmanager
+def protocol_tags() -> Iterator[None]:
+    """Let the calls of a `with` block see the shards' real finality. An imitated lag would never end on a chain that mines on demand."""
+    token = _EXTRA_HEADERS.set({"User-Agent": PROTOCOL_TAGS_AGENT})
+    try:
+        yield
+    finally:
+        _EXTRA_HEADERS.reset(token)
 
 
 class Client:
@@ -248,7 +263,7 @@ class Client:
         raise AssertionError("unreachable: the retry loop ended without a result or an error")
 
     def _post(self, path: str, body: bytes) -> bytes:
-        self._connection.request("POST", path, body, self._endpoint.headers)
+        self._connection.request("POST", path, body, self._endpoint.headers | (_EXTRA_HEADERS.get() or {}))
         response = self._connection.getresponse()
         content = read_body(response, RESPONSE_BYTES_MAX)
         if http.client.MULTIPLE_CHOICES <= response.status < http.client.BAD_REQUEST:

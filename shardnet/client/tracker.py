@@ -19,7 +19,7 @@ from shardnet.client.deliveries import RESULT, failure_of, noun_of, problems_of,
 from shardnet.client.fees import explain_wait, outbid
 from shardnet.client.format import show_coins
 from shardnet.client.gas import latest_rules
-from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards
+from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards, protocol_tags
 from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll, request_grant, wait_for_grant
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.mined import sent_id
@@ -447,7 +447,8 @@ class TransactionTracker:
 
     def _wait_for_tag(self, tag: str, number: int) -> None:
         def is_reached() -> bool | None:
-            block = self._rpc.call("eth_getBlockByNumber", tag, False)
+            with protocol_tags():
+                block = self._rpc.call("eth_getBlockByNumber", tag, False)
             return True if int(block["number"], 16) >= number else None
 
         self._wait(f"not {tag}", is_reached)

@@ -18,6 +18,7 @@ from primitives.genesis import Genesis
 from primitives.parameters import Parameters
 from primitives.rules import VERSIONS, Rules
 from shard.transactions.model import TRANSACTION_GAS
+from shardnet.dev.code_limit import with_code_limit
 from shardnet.dev.settings import CHAIN_ID_BASE_MAX, DEFAULT_CHAIN_ID_BASE
 
 
@@ -58,8 +59,15 @@ class DevParameters(Parameters):
         """The rules from forked blocks. They are not part of genesis, so that a reset can replace them."""
         return InheritedRules()
 
+    @cached_property
+    def code_bytes_max(self) -> int | None:
+        """The value of `--code-size-limit`, or None for the hard fork's own limit."""
+        return None
+
     def chain_config(self, chain: int) -> ChainConfig:
         config = super().chain_config(chain)
+        if self.code_bytes_max is not None:
+            config = with_code_limit(config, self.code_bytes_max)
         inherited = self.inherited
         if not (inherited.is_amsterdam or inherited.slot_offsets):
             return config
@@ -105,7 +113,14 @@ class DevGenesis(Genesis):
     parameters: DevParameters
 
 
-def with_dev_rules(genesis: Genesis, *, is_anvil: bool, inherited: InheritedRules | None = None, has_block_1: bool = False) -> Genesis:
+def with_dev_rules(
+    genesis: Genesis,
+    *,
+    is_anvil: bool,
+    inherited: InheritedRules | None = None,
+    has_block_1: bool = False,
+    code_bytes_max: int | None = None,
+) -> Genesis:
     """Return a genesis with the same root and file contents, under the rules of `shardnet dev` or `shardnet-anvil`."""
     of_anvil = _AnvilFromBlock1Parameters if has_block_1 else _AnvilParameters
     kind = of_anvil if is_anvil else DevParameters
@@ -113,4 +128,6 @@ def with_dev_rules(genesis: Genesis, *, is_anvil: bool, inherited: InheritedRule
     parameters = kind(**{name: getattr(given, name) for name in given.model_fields_set})
     if inherited is not None:
         parameters.__dict__["inherited"] = inherited  # The model is frozen, so this fills the cache of the property.
+    if code_bytes_max is not None:
+        parameters.__dict__["code_bytes_max"] = code_bytes_max
     return genesis.model_copy(update={"parameters": parameters})

@@ -28,7 +28,7 @@ from primitives.errors import InvalidQuery, QueryReason
 from shard.views import LogFilter, LogView
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False, weakref_slot=True)
 class Filter:
     """A filter that a client polls for new logs, new pending transactions or new blocks."""
 

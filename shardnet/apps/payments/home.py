@@ -19,7 +19,7 @@ from shardnet.client.clock import ChainClock
 from shardnet.client.gas import rules_of
 from shardnet.client.logs import read_logs
 from shardnet.client.outbox import Call, SourceTransaction
-from shardnet.client.rpc import Client, ShardClient
+from shardnet.client.rpc import Client, ShardClient, protocol_tags
 from shardnet.client.sender import BATCH_MAX, NotCompleted
 from shardnet.client.submitter import Submitter
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
@@ -111,7 +111,8 @@ class Home:
 
     def read(self, ids: Sequence[bytes], tag: str = "latest") -> list[State]:
         """Return the on-chain states of any number of payment channels at a block tag."""
-        return [_decode_state(result) for result in self._views("channel", [(id,) for id in ids], tag)]
+        with protocol_tags():
+            return [_decode_state(result) for result in self._views("channel", [(id,) for id in ids], tag)]
 
     def head(self) -> Head:
         block = self._rpc.call("eth_getBlockByNumber", "latest", False)

@@ -1,9 +1,10 @@
-"""Defines anvil's flags for `shardnet dev` and `shardnet-anvil`. Each flag is implemented, ignored, or rejected with an error."""
+"""Defines anvil's flags for `shardnet dev` and `shardnet-anvil`. Each flag is implemented, harmless, warned of, or refused."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +12,8 @@ import click
 
 from primitives.dev_accounts import TEST_ACCOUNT_COINS
 from primitives.errors import StartupRefused
-from primitives.forks import AMSTERDAM, FORKS, FORKS_BY_NAME, OSAKA
+from primitives.forks import FORKS
+from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
 from shardnet.cluster.fork_options import FORK_NAMES, HARDFORK_HELP
 from shardnet.dev.settings import ANVIL_GAS_LIMIT, DERIVATION_PATH, GAS_LIMIT
 
@@ -22,20 +24,25 @@ GAS_LIMIT_MIN = 21_000
 GAS_LIMIT_MAX = 2**64 - 1
 BASE_FEE_MAX = 2**64 - 1
 TIMESTAMP_MAX = 253_402_300_799
-_HARMLESS = (
-    "--gas-price=", "--disable-min-priority-fee --no-priority-fee", "--steps-tracing --tracing", "--print-traces --enable-trace-printing",
-    "--disable-console-log --no-console-log", "--slots-in-an-epoch=", "--memory-limit=", "--no-request-size-limit", "-j --threads --jobs=",
-    "--prune-history?", "--transaction-block-keeper=", "--max-persisted-states=", "--preserve-historical-states", "--cache-path=",
-    "--color=", "--md", "-v --verbosity", "--compute-units-per-second=", "--no-rate-limit --no-rpc-rate-limit", "--fork-chain-id=",
+HARMLESS = (
+    "--gas-price=", "--steps-tracing --tracing", "--print-traces --enable-trace-printing", "--disable-console-log --no-console-log",
+    "-j --threads --jobs=", "--cache-path=", "--color=", "--md", "-v --verbosity", "--compute-units-per-second=",
+    "--no-rate-limit --no-rpc-rate-limit",
 )  # fmt: skip
-"""Flags that tune anvil's output, caches or suggestions, each with its aliases. `=` marks a value, and `?` an optional one."""
-_FIXED_CODE_SIZE = (
-    f"the rules limit code to {OSAKA.prices.code_bytes_max} bytes, or {AMSTERDAM.prices.code_bytes_max} with --hardfork amsterdam, "
-    "so shrink the contract or install it with anvil_setCode"
-)
-_REFUSED = {
+"""Flags that change no result, each with its aliases. `=` marks a value, and `?` an optional one.
+
+They tune anvil's output, threads and caches. anvil reads `--gas-price` only before London, and opcode traces need no flag here.
+"""
+_KEEPS_HISTORY = "old blocks and their states stay readable, unless --keep prunes them"
+WARNED = {
+    "--memory-limit=": "only gas limits the memory of a call",
+    "--no-request-size-limit": "a request may still have at most 5 MiB",
+    "--prune-history?": _KEEPS_HISTORY, "--transaction-block-keeper=": _KEEPS_HISTORY, "--max-persisted-states=": _KEEPS_HISTORY,
+    "--preserve-historical-states": "a dump holds only the latest state, so use shardnet dev --state to save the history",
+}  # fmt: skip
+"""Flags that change results in anvil, each with the behaviour here. Released programs pass them, so they only cause a warning."""
+REFUSED = {
     "--fork-transaction-hash=": "use --fork-block-number",
-    "--code-size-limit=": _FIXED_CODE_SIZE, "--disable-code-size-limit": _FIXED_CODE_SIZE,
     "--mnemonic-random?": "give a phrase with --mnemonic", "--mnemonic-seed-unsafe=": "give a phrase with --mnemonic",
     "--init=": "load accounts with --load-state", "--number=": "every chain starts at block 0, so use anvil_mine",
     "--ipc --ipcpath?": "connect by HTTP or WebSocket", "--config-out=": "shardnet dev --json prints the accounts",
@@ -46,23 +53,52 @@ _REFUSED = {
     "-n --network=": "shards are Ethereum chains, so leave it out", "--optimism": "shards are Ethereum chains, so leave it out",
     "--celo": "shards are Ethereum chains, so leave it out",
 }  # fmt: skip
-"""Flags that would change results, in the notation of `_HARMLESS`, each with its remedy."""
+"""Flags that would change results, in the notation of `HARMLESS`, each with its remedy."""
 _OUR_VALUES = {"number": "0", "order": "fees", "network": "ethereum"}
 """For some unsupported flags, the one value that is accepted because it matches our behaviour."""
+_NUMBER = re.compile(r"\+?[0-9]{1,20}")
 _LATEST = [fork.name for fork in FORKS if not fork.is_provisional][-1]
 _FORKS = {name: name for name in FORK_NAMES} | {"latest": _LATEST, "bpo1": "osaka", "bpo2": "osaka"}
 """The EVM fork to use for each hard fork name. `latest` is the newest that is not provisional. BPO forks only change blobs."""
 
 
-def _unimplemented(notation: str, remedy: str | None = None) -> Decorator:
-    """Return a hidden option for an unsupported anvil flag. The flag is ignored, or rejected with `remedy` if one is given."""
+def warn(context: click.Context, sentence: str) -> None:
+    """Print a warning about a flag. `shardnet-anvil` prints it to stdout, because launchers of anvil kill a process that uses stderr."""
+    click.echo(f"warning: {sentence}", err=context.command.name != "anvil")
+
+
+def lenient_number(minimum: int, maximum: int, context: click.Context, option: click.Parameter, text: str | None) -> int | None:
+    """Return a flag's number, at most `maximum`. Earlier releases accept any text, so an invalid one only causes a warning."""
+    if text is None:
+        return None
+    if _NUMBER.fullmatch(text) and int(text) >= minimum:
+        return min(int(text), maximum)
+    warn(context, f"{option.opts[0]} is ignored: write a whole number of at least {minimum}")
+    return None
+
+
+def _code_size(context: click.Context, option: click.Parameter, text: str | None) -> int | None:
+    if text is None:
+        return None
+    if not _NUMBER.fullmatch(text):
+        raise click.BadParameter(f"{text!r} is not a number of bytes: write one like 49152")
+    if int(text) > CODE_SIZE_LIMIT_MAX:
+        warn(context, f"--code-size-limit is lowered to {CODE_SIZE_LIMIT_MAX}, because a transaction has at most 128 KiB")
+    return min(int(text), CODE_SIZE_LIMIT_MAX)
+
+
+def _unimplemented(notation: str) -> Decorator:
+    """Return a hidden option for a flag of `HARMLESS`, `WARNED` or `REFUSED`."""
     names = notation.rstrip("=?").split()
+    name = next(each for each in names if each.startswith("--"))
 
     def check(context: click.Context, option: click.Parameter, value: object) -> None:
-        fork = FORKS_BY_NAME.get(context.params.get("hardfork", ""), OSAKA)
-        ours = _OUR_VALUES | {"code_size_limit": str(fork.prices.code_bytes_max)}
-        if remedy is not None and value not in (None, False) and str(value).lower() != ours.get(option.name or ""):
-            raise StartupRefused(f"anvil's {next(name for name in names if name.startswith('--'))} is not supported: {remedy}")
+        if value in (None, False) or str(value).lower() == _OUR_VALUES.get(option.name or ""):
+            return
+        if notation in REFUSED:
+            raise StartupRefused(f"anvil's {name} is not supported: {REFUSED[notation]}")
+        if notation in WARNED:
+            warn(context, f"anvil's {name} is ignored: {WARNED[notation]}")
 
     kinds: dict[str, dict[str, Any]] = {"=": {}, "?": {"is_flag": False, "flag_value": ""}}
     return click.option(*names, hidden=True, expose_value=False, callback=check, **kinds.get(notation[-1], {"is_flag": True}))
@@ -96,7 +132,6 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
         "--hardfork",
         metavar="|".join(FORK_NAMES),
         callback=_fork,
-        is_eager=True,  # The check of --code-size-limit reads it.
         show_default="osaka",
         help=f"{HARDFORK_HELP} A forked chain that follows Amsterdam selects it.",
     ),
@@ -118,6 +153,31 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
         show_default="1000000000",
         help="Base fee of the first block, in wei. A fee of 0 stays 0.",
     ),
+    click.option(
+        "--disable-min-priority-fee",
+        "--no-priority-fee",
+        "suggests_tip",
+        flag_value=False,
+        default=True,
+        help="Let eth_gasPrice return the base fee without a tip.",
+    ),
+    click.option(
+        "--code-size-limit",
+        "code_bytes_max",
+        callback=_code_size,
+        metavar="BYTES",
+        help=f"Size limit of a contract's code, at most {CODE_SIZE_LIMIT_MAX}. Init code may be twice as large.",
+    ),
+    click.option(
+        "--disable-code-size-limit", "has_highest_code_limit", is_flag=True, help=f"Use a --code-size-limit of {CODE_SIZE_LIMIT_MAX}."
+    ),
+    click.option(
+        "--slots-in-an-epoch",
+        "slots_per_epoch",
+        callback=partial(lenient_number, 0, 2**64),
+        metavar="BLOCKS",
+        help="Keep the block tag safe this many blocks behind latest, and finalized twice as many.",
+    ),
     click.option("--timestamp", type=click.IntRange(0, TIMESTAMP_MAX), show_default="now", help="Unix time of genesis."),
     click.option("--no-mining", "--no-mine", "mines_manually", is_flag=True, help="Mine only on request, as by evm_mine."),
     click.option("--auto-impersonate", "--auto-unlock", "impersonates_all", is_flag=True, help="Let any account send without its key."),
@@ -135,6 +195,5 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
     ),
     click.option("--allow-origin", default="*", show_default=True, callback=_origin, help="Origin of web pages that may call JSON-RPC."),
     click.option("--no-cors", "has_no_cors", is_flag=True, help="Let no web page call JSON-RPC, except the explorer."),
-    *map(_unimplemented, _HARMLESS),
-    *(_unimplemented(notation, remedy) for notation, remedy in _REFUSED.items()),
+    *map(_unimplemented, (*HARMLESS, *WARNED, *REFUSED)),
 )

@@ -13,9 +13,10 @@ import click
 
 from primitives.dev_accounts import TEST_MNEMONIC
 from primitives.errors import InvalidConfig
-from primitives.forks import FORKS
+from primitives.forks import FORKS, FORKS_BY_NAME, OSAKA
 from primitives.rules import DEFAULT, VERSIONS
 from primitives.settings.message_limit import SendingLimit
+from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
 from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, Decorator
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
@@ -111,11 +112,21 @@ def network_options(shards: int, chain_id: int, host_variable: str | None = None
     )
 
 
+def _code_limits(given: int | None, is_disabled: bool, hardfork: str | None) -> dict[str, int | None]:
+    """Return the settings for anvil's two flags on the size of code."""
+    if is_disabled and given is not None:
+        raise click.UsageError("--code-size-limit and --disable-code-size-limit contradict each other: leave one out")
+    if given == FORKS_BY_NAME.get(hardfork or "", OSAKA).prices.code_bytes_max:
+        return {"code_bytes_max": None, "named_code_bytes_max": given}
+    return {"code_bytes_max": CODE_SIZE_LIMIT_MAX if is_disabled else given}
+
+
 def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no_cors: bool, **values: Any) -> Settings:
     """Build `Settings` from the command-line options, and warn about risky ones."""
     if block_time is not None and values["mines_manually"]:
         raise click.UsageError("--no-mining and --block-time contradict each other: leave one out")
     values |= ({"gas_limit": GENESIS_GAS_LIMIT_MAX} if has_highest_gas_limit else {}) | ({"allow_origin": ""} if has_no_cors else {})
+    values |= _code_limits(values["code_bytes_max"], values.pop("has_highest_code_limit"), values["hardfork"])
     values["forks"] = parse_forks(values.pop("fork_urls"), values.pop("fork_block_number"), values["shards"])
     if values["fork_headers"] and not values["forks"]:
         raise click.UsageError("--fork-header is sent only to the server of a --fork-url: add that option")

@@ -8,7 +8,7 @@ from functools import partial
 
 import click
 
-from shardnet.cli.develop.anvil_flags import Decorator
+from shardnet.cli.develop.anvil_flags import Decorator, lenient_number
 from shardnet.cluster.layout import SHARDS_MAX
 from shardnet.dev.settings import FORK_BACKOFF_MS, FORK_TIMEOUT_MS, ForkOption
 
@@ -18,17 +18,6 @@ _OTHER_BLOCK = re.compile(r"@(latest|finalized|safe|pending|earliest|0x[0-9a-f]*
 _HEADER = re.compile(r"\s*([-!#$%&'*+.^_`|~0-9A-Za-z]+)[ \t]*:[ \t]*([!-~][\t -~]*)\s*")
 _OWN_HEADERS = re.compile("content-length|transfer-encoding|accept-encoding|connection|upgrade|sec-websocket-.*", re.IGNORECASE)
 _NUMBER_MAX = 10**9
-
-
-def _number(minimum: int, context: click.Context, option: click.Parameter, text: str | None) -> int | None:
-    """Return the value of a flag that tunes requests. Earlier releases accept any text, so an invalid one only causes a warning."""
-    if text is None:
-        return None
-    if re.fullmatch("[0-9]{1,20}", text) and int(text) >= minimum:
-        return min(int(text), _NUMBER_MAX)
-    # Launchers of anvil kill a process that writes to stderr.
-    click.echo(f"warning: {option.opts[0]} is ignored: write a whole number of at least {minimum}", err=context.command.name != "anvil")
-    return None
 
 
 def _headers(context: click.Context, option: click.Parameter, texts: Sequence[str]) -> tuple[tuple[str, str], ...]:
@@ -58,6 +47,12 @@ FORK_FLAGS: tuple[Decorator, ...] = (
         help="The block of the only --fork-url. A negative one counts back from the latest.",
     ),
     click.option(
+        "--fork-chain-id",
+        callback=partial(lenient_number, 1, 2**64),
+        metavar="ID",
+        help="Chain id of the first forked shard, in place of its chain's own.",
+    ),
+    click.option(
         "--fork-header",
         "fork_headers",
         multiple=True,
@@ -68,7 +63,7 @@ FORK_FLAGS: tuple[Decorator, ...] = (
     click.option(
         "--timeout",
         "fork_timeout_ms",
-        callback=partial(_number, 1),
+        callback=partial(lenient_number, 1, _NUMBER_MAX),
         metavar="MS",
         show_default=str(FORK_TIMEOUT_MS),
         help="Time for a forked chain to respond.",
@@ -76,7 +71,7 @@ FORK_FLAGS: tuple[Decorator, ...] = (
     click.option(
         "--retries",
         "fork_retries",
-        callback=partial(_number, 0),
+        callback=partial(lenient_number, 0, _NUMBER_MAX),
         metavar="COUNT",
         show_default="depends on the cause",
         help="Retries of a failed request to a forked chain.",
@@ -84,7 +79,7 @@ FORK_FLAGS: tuple[Decorator, ...] = (
     click.option(
         "--fork-retry-backoff",
         "fork_backoff_ms",
-        callback=partial(_number, 0),
+        callback=partial(lenient_number, 0, _NUMBER_MAX),
         metavar="MS",
         show_default=str(FORK_BACKOFF_MS),
         help="Pause before the first retry. It doubles up to 4 s.",

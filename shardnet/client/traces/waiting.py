@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_FAILED
-from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.rpc import CallRefused, Client, ShardClient, protocol_tags
 from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import Json
@@ -74,7 +74,8 @@ class MessageWaiter:
         return not (attempts or copies or self.unfinal or self._jobs.count("due"))
 
     def _final_block(self, shard: int) -> int:
-        return int(ShardClient(self._client, shard).call("eth_getBlockByNumber", "finalized", False)["number"], 16)
+        with protocol_tags():
+            return int(ShardClient(self._client, shard).call("eth_getBlockByNumber", "finalized", False)["number"], 16)
 
     def _finish(self, name: str) -> bool:
         """Return whether a message needs no more waiting. If so, count its outcome and queue the messages that it sent."""

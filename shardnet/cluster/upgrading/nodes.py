@@ -10,7 +10,7 @@ from p2p.node_key import operator_secret
 from primitives.errors import InvalidConfig, UserError
 from primitives.limits import BlockLimits
 from primitives.support.texts import printable
-from shardnet.client.rpc import CallRefused, Client, Unreachable
+from shardnet.client.rpc import CallRefused, Client, Unreachable, protocol_tags
 from shardnet.cluster.health import fetch_health_at
 from shardnet.cluster.quorum import parse_report
 from shardnet.cluster.upgrading.checks import Committee, Report
@@ -116,7 +116,7 @@ class Node:
 
     def crosslinked_block(self, shard: int, version: Version) -> int | None:
         """Return the number of a shard's newest crosslinked block if that block has `version`. Otherwise return None."""
-        with suppress(CallRefused, Unreachable):
+        with suppress(CallRefused, Unreachable), protocol_tags():
             block = self.client.batch([("eth_getBlockByNumber", ("finalized", False))], f"/shard/{shard}")[0]
             if block is not None and block["extraData"].startswith(f"0x{version.number:02x}"):
                 return int(block["number"], 16)

@@ -21,6 +21,7 @@ from primitives.genesis import Genesis, parse_genesis
 from primitives.hashing import keccak256
 from primitives.parameters import Parameters
 from primitives.settings.message_limit import OPTION, SendingLimit
+from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
 from primitives.support.disks import disk_remedy
 from shard.database.fsync import fsync
 from shard.database.locks import take_lock
@@ -36,6 +37,8 @@ OLD_SIGNATURE = b"shardnet dev state 1\n"
 """Signature that 0.2.0 writes. That release must refuse newer files, because it needs a log of votes, and knows no forked shards."""
 SKIPPING_SIGNATURE = b"shardnet dev state 3\n"
 """Signature of a file that releases before 0.4.0 must refuse: it has skipped blocks, an upgrade or an inherited fork."""
+RESIZED_SIGNATURE = b"shardnet dev state 4\n"
+"""Signature of a file that releases before 0.8.0 must refuse: its chains have their own size limit for code."""
 STATE_BYTES_MAX = 2 * 1024**3
 EXPANSION_MAX = 16
 """Contents above `STATE_BYTES_MAX` may be at most this many times as large as their file. That keeps a small file from filling memory."""
@@ -90,7 +93,7 @@ class StateFile:
         signature = file.read(len(SIGNATURE))
         if not signature:
             return None
-        if signature not in (SIGNATURE, OLD_SIGNATURE, SKIPPING_SIGNATURE):
+        if signature not in (SIGNATURE, OLD_SIGNATURE, SKIPPING_SIGNATURE, RESIZED_SIGNATURE):
             raise StartupRefused(f"{self._name} is not a state file of shardnet dev: name another file, or load a dump with --load-state")
         try:
             saved = msgspec.msgpack.decode(self._decompress(file), type=SavedState)
@@ -119,10 +122,14 @@ class StateFile:
                 f"{self._name} was saved with --hardfork {present}, not {settings.hardfork}: leave --hardfork out{then}, or {_REMEDY}"
             )
         self._require_same_limit(parameters, marked_version(saved.databases[-1].get(GENESIS_KEY, b"")), settings)
+        code_limit = saved.options.get("code_bytes_max")
+        if not (code_limit is None or (isinstance(code_limit, int) and 0 <= code_limit <= CODE_SIZE_LIMIT_MAX)):
+            raise StartupRefused(f"{self._name} is damaged: {_REMEDY}")
         for option, given, stored in (
             ("--shards", settings.shards, parameters.shard_count),
             ("--accounts", settings.accounts, saved.accounts),
             ("--chain-id-base", settings.chain_id_base, parameters.chain_id_base),
+            ("--code-size-limit", None if code_limit is None else settings.named_code_bytes_max, code_limit),
             *((option, getattr(settings, name), saved.options.get(name)) for name, option in SAVED_OPTIONS.items() if name != "hardfork"),
         ):
             if given not in (None, stored):
@@ -190,6 +197,7 @@ class StateFile:
         has_skipped = any(key.startswith(SKIPPED_TABLE) for values in state.databases[:-1] for key in values)
         is_upgraded = marked_version(state.databases[-1].get(GENESIS_KEY, b"")) != GENESIS_VERSION
         signature = SKIPPING_SIGNATURE if has_skipped or is_upgraded or state.inherits_amsterdam else SIGNATURE
+        signature = RESIZED_SIGNATURE if "code_bytes_max" in state.options else signature
         # Skip compression if `load` would mistake the result for a decompression bomb.
         self.write(signature + (data if len(contents) <= _contents_bytes_max(len(data)) else zlib.compress(contents, 0)))
 

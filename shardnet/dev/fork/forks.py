@@ -96,7 +96,7 @@ class Forks:
         if not self.remotes:
             return settings
         shard, remote = next(iter(self.remotes.items()))
-        base = remote.pin.chain_id - shard
+        base = (settings.fork_chain_id or remote.pin.chain_id) - shard
         shards = settings.shards or max(DEFAULT_SHARDS, max(self.remotes) + 1)
         return replace(settings, shards=shards, chain_id_base=settings.chain_id_base or (base if 0 < base <= CHAIN_ID_BASE_MAX else None))
 

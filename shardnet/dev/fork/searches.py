@@ -24,7 +24,7 @@ def _number(value: object, where: str) -> int:
     return value if type(value) is int and value >= 0 else parse_quantity(value, where)
 
 
-def _plain(result: object) -> Any:
+def plain(result: object) -> Any:
     """Convert an RPC handler's result to plain dicts, lists and scalars. This decodes any pre-encoded JSON inside it."""
     return msgspec.json.decode(msgspec.json.encode(result))
 
@@ -37,7 +37,7 @@ async def _in_range(asked: Asked, default_first: str) -> object:
     first, last = [await asked.height(parse_block(query.get(end) or tag, f"argument 0, field {end}")) for end, tag in ends]
     if first is None or last is None or first > min(fork, last):
         return await asked.local()
-    later = _plain(await asked.local(query | {"fromBlock": hex(fork + 1)})) if min(last, await asked.height("latest") or 0) > fork else []
+    later = plain(await asked.local(query | {"fromBlock": hex(fork + 1)})) if min(last, await asked.height("latest") or 0) > fork else []
     return [*(await asked.forward(query | {"fromBlock": hex(first), "toBlock": hex(min(fork, last))})), *later]
 
 
@@ -55,7 +55,7 @@ async def _traces(asked: Asked) -> object:
         return await asked.local()
     after, count = (None if query.get(field) is None else _number(query[field], f"argument 0, field {field}") for field in _PAGE)
     whole = {field: value for field, value in query.items() if field not in _PAGE}
-    return _plain(await _in_range(replace(asked, arguments=[whole]), "earliest"))[after:][:count]
+    return plain(await _in_range(replace(asked, arguments=[whole]), "earliest"))[after:][:count]
 
 
 async def _inherited_logs(asked: Asked, criteria: LogFilter, first: int) -> list[object]:
@@ -88,14 +88,14 @@ async def _filter(asked: Asked) -> object:
     if asked.name == "eth_getFilterChanges":
         earlier = await _inherited_logs(asked, criteria, max(first, found.next))
         found.next = max(found.next, fork + 1)
-        return [*earlier, *_plain(await asked.local())]
+        return [*earlier, *plain(await asked.local())]
     if first > fork:
         return await asked.local()
     earlier = await _inherited_logs(asked, criteria, first)
     last = await asked.height(criteria.last) or 0
     last = min(last, asked.context.shard().heads().latest.number)
     later = Logs(msgspec.structs.replace(criteria, first=fork + 1, last=last))
-    return earlier + (_plain(await render_logs(await asked.context.shard().request(later))) if last > fork else [])
+    return earlier + (plain(await render_logs(await asked.context.shard().request(later))) if last > fork else [])
 
 
 async def _if_supported(remote: Remote, name: str, *arguments: object) -> Any:
@@ -127,7 +127,7 @@ async def _transactions(asked: Asked) -> object:
     fork = asked.remote.pin.number
     empty = dict[str, Any](txs=[], receipts=[], firstPage=False)
     if asked.name == "ots_searchTransactionsBefore":
-        newer = empty if 0 < height <= fork + 1 else _plain(await _local_or_none(asked)) or empty | {"firstPage": height == 0}
+        newer = empty if 0 < height <= fork + 1 else plain(await _local_or_none(asked)) or empty | {"firstPage": height == 0}
         if len(newer["txs"]) >= size:
             return newer | {"lastPage": False}
         older = await _inherited_page(asked, min(height or fork + 1, fork + 1), size - len(newer["txs"]))
@@ -135,7 +135,7 @@ async def _transactions(asked: Asked) -> object:
         return await asked.local()
     else:
         older = await _inherited_page(asked, height, size)
-        newer = _plain(await asked.local(address, fork, size - len(older["txs"]))) if len(older["txs"]) < size else empty
+        newer = plain(await asked.local(address, fork, size - len(older["txs"]))) if len(older["txs"]) < size else empty
     return {field: newer[field] + older[field] for field in ("txs", "receipts")} | {
         "firstPage": newer["firstPage"],
         "lastPage": older["lastPage"],

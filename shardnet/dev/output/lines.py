@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 
 from primitives.hashing import keccak256
+from primitives.support.code_size import CODE_SIZE_ADVICE, CODE_SIZE_ERRORS
 from primitives.support.texts import printable
 from shard.contracts.artefacts import DEPLOYER
 from shard.outbox import OUTBOX_FULL
@@ -93,6 +94,8 @@ def _details(record: Record, abis: Abis, calls: Mapping[bytes, Record]) -> Itera
         yield f"failed: {': '.join(filter(None, (cause, abis.reason(record.revert_data, owners))))}{place}"
         if record.revert_data[:4] in _CONGESTION_ERRORS and (error := abis.error(record.revert_data, owners)) is not None:
             yield from filter(None, [error_advice(error.to_json())])
+    if record.error.startswith(CODE_SIZE_ERRORS):
+        yield CODE_SIZE_ADVICE
     if record.advice:
         yield record.advice
     yield from _unfinished_jobs(record, abis)

@@ -18,18 +18,21 @@ from node.rpc.methods.eth.blocks import get_block_by_number
 from node.rpc.params.calls import FEE_FIELDS, parse_numbers
 from node.rpc.params.forms import data, parse_address
 from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
+from shardnet.dev.rules import DevParameters
 
 Wrapper = Callable[[Handler, Context, list[Any]], Awaitable[object]]
 """A function that serves a call with the help of the method's ordinary handler."""
 
 
-def adapt(methods: dict[str, Method], *, is_anvil: bool) -> dict[str, Method]:
+def adapt(methods: dict[str, Method], *, is_anvil: bool, suggests_tip: bool = True) -> dict[str, Method]:
     """Adapt the JSON-RPC methods for `shardnet dev`. With `is_anvil`, their results use the same JSON types as anvil's."""
     methods = _wrapped(methods, _WRAPPERS)
     if "eth_sendRawTransaction" in methods:
         # Hardhat gets the error of each transaction that fails, so its batches run call by call.
         sending = replace(methods["eth_sendRawTransaction"], joins=lambda context: DIALECT.get() is not Dialect.HARDHAT)
         methods |= {"eth_coinbase": Method(coinbase), "eth_sendRawTransaction": sending}
+        if not suggests_tip:
+            methods["eth_gasPrice"] = methods["eth_baseFee"]
         if is_anvil:
             methods["hardhat_dropTransaction"] = methods["anvil_dropTransaction"]
     return _wrapped(methods, {name: partial(_converted, convert) for name, convert in _ANVIL_RESULTS.items()}) if is_anvil else methods
@@ -157,12 +160,21 @@ async def _access_list(handler: Handler, context: Context, arguments: list[Any])
     return found
 
 
+async def _network(handler: Handler, context: Context, arguments: list[Any]) -> object:
+    """Serve shard_getNetwork, with the value of `--code-size-limit` if the chains have one."""
+    found: Any = await handler(context, arguments)
+    parameters = context.backend.genesis.parameters
+    limit = parameters.code_bytes_max if isinstance(parameters, DevParameters) else None
+    return found if limit is None else found | {"codeSizeLimit": hex(limit)}
+
+
 def _receipt(receipt: Any) -> object:
     """For Hardhat, remove the contract address from the receipt of a failed creation."""
     return receipt | {"contractAddress": None} if DIALECT.get() is Dialect.HARDHAT and receipt["status"] == "0x0" else receipt
 
 
 _WRAPPERS: dict[str, Wrapper] = {
+    "shard_getNetwork": _network,
     "eth_getLogs": _logs,
     "eth_subscribe": _subscribe,
     "eth_newFilter": _new_filter,

@@ -9,6 +9,7 @@ from contextlib import closing
 from functools import partial
 from pathlib import Path
 
+import click
 import pytest
 from websockets.exceptions import InvalidStatus
 from websockets.sync.client import connect
@@ -82,10 +83,8 @@ def test_flag_limits_equal_the_chains_limits() -> None:
 @pytest.mark.parametrize(
     "arguments",
     [
-        "--code-size-limit 30000",
-        "--code-size-limit 65536",
-        "--code-size-limit 24576 --hardfork amsterdam",
-        "--disable-code-size-limit",
+        "--code-size-limit 0x6000",
+        "--code-size-limit 30000 --disable-code-size-limit",
         "--hardfork Cancun",
         "--ipc",
         "--order fifo",
@@ -120,9 +119,44 @@ def test_invalid_genesis_value_error_names_the_flag(options: dict, flag: str) ->
         make_genesis(Settings(**options), derive_accounts(Settings(**options)))
 
 
-def test_amsterdam_is_accepted_with_its_code_size_limit() -> None:
-    context = anvil.make_context("anvil", ["--code-size-limit", "65536", "--hardfork", "Amsterdam"])
-    assert context.params["hardfork"] == "amsterdam"
+@pytest.mark.parametrize("command", [anvil, dev_command])
+def test_every_flag_without_an_effect_is_classified_once(command: click.Command) -> None:
+    tables = (anvil_flags.HARMLESS, anvil_flags.WARNED, anvil_flags.REFUSED)
+    classified = [name for table in tables for notation in table for name in notation.rstrip("=?").split()]
+    # --json and --version only print.
+    unused = {name for option in command.params if not option.expose_value for name in option.opts} - {"--json", "-V", "--version"}
+    assert sorted(classified) == sorted(unused)
+    # To add a flag here, show on the real anvil that it changes no result.
+    assert {notation.rstrip("=?").split()[-1] for notation in anvil_flags.HARMLESS} == {
+        *("--gas-price", "--tracing", "--enable-trace-printing", "--no-console-log", "--jobs", "--cache-path", "--color", "--md"),
+        *("--verbosity", "--compute-units-per-second", "--no-rpc-rate-limit"),
+    }
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        *(f"{notation.rstrip('=?')}{' 5' if notation[-1] == '=' else ''}" for notation in anvil_flags.WARNED),
+        "--slots-in-an-epoch many",
+        "--fork-chain-id mainnet",
+        "--code-size-limit 1000000",
+    ],
+)
+def test_flag_that_is_not_honoured_gives_a_warning(arguments: str, capsys: pytest.CaptureFixture[str]) -> None:
+    for command, stream in ((anvil, "out"), (dev_command, "err")):
+        command.make_context(command.name, arguments.split())
+        printed = capsys.readouterr()._asdict()
+        assert re.fullmatch(f"warning: .*{arguments.split()[0]} is .*\n", printed.pop(stream))
+        assert list(printed.values()) == [""]
+
+
+def test_fork_chain_id_and_a_gas_price_without_a_tip_are_as_in_anvil() -> None:
+    with running_anvil("--chain-id", "5", program=real_anvil()) as origin:
+        flags = f"-f {origin} --fork-block-number 0 --fork-chain-id 77 --no-storage-caching --disable-min-priority-fee --base-fee 900"
+        for program in (real_anvil(), ANVIL):
+            with running_anvil(*flags.split(), program=program) as url:
+                call(url, "anvil_setNextBlockBaseFeePerGas", "0x384")
+                assert (call(url, "eth_chainId"), call(url, "eth_gasPrice")) == (hex(77), "0x384")
 
 
 def test_shardnet_anvil_has_anvils_defaults_and_ignores_harmless_flags() -> None:
