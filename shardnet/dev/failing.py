@@ -24,7 +24,7 @@ async def check_failure(destination: ShardBackend, receipt: CrossShardReceipt, f
 
 
 async def _uses_gas(shard: ShardBackend, address: bytes) -> bool:
-    code = await shard.request(Code("latest", address)) or b""
-    if is_delegation(code):
-        code = await shard.request(Code("latest", code[len(DELEGATION_PREFIX) :])) or b""
-    return code[:1] not in (b"", _STOP)
+    code = await shard.request(Code("latest", address))
+    if code and is_delegation(code):
+        code = await shard.request(Code("latest", code[len(DELEGATION_PREFIX) :]))
+    return (code or _STOP)[:1] != _STOP
