@@ -11,8 +11,9 @@ from primitives.support.texts import printable
 from shard.contracts.artefacts import abi_type, signature_hash
 from shardnet.client import abis
 from shardnet.client.abis.values import decode_values, decoding_obstacle
-from shardnet.testing.shards import Shard, Transaction
-from shardnet.testing.values import encode_values, python_values
+from shardnet.client.logs import PAGE_BLOCKS_MAX, read_logs, start_block
+from shardnet.testing.shards import Shard, Transaction, client_of
+from shardnet.testing.values import Event, encode_values, python_values
 
 Entry = dict[str, Any]
 Result = TypeVar("Result")
@@ -66,6 +67,19 @@ class Contract:
 
     def __repr__(self) -> str:
         return f"<{self.name} at {self.address} on shard {self.shard.number}>"
+
+    def events(self, name: str) -> list[Event]:
+        """Return all events of this name that the contract has emitted on its shard, oldest first."""
+        __tracebackhide__ = True
+        names = sorted({entry["name"] for entry in self.abi if entry.get("type") == "event"})
+        if name not in names:
+            remedy = f"choose one of {', '.join(names)}" if names else "its ABI has none"
+            raise UserError(printable(f"{self.name} has no event {name!r}: {remedy}"))
+        rpc = client_of(self.shard)
+        head = self.shard.rpc("eth_blockNumber")
+        first = 0 if int(head, 16) < PAGE_BLOCKS_MAX else start_block(rpc, self.address)
+        logs = list(read_logs(rpc, self.address, (), first, int(head, 16)))
+        return [event for event in self.shard.events({"blockNumber": head, "logs": logs}) if event.name == name]
 
     def _read(self, entries: list[Entry], *args: object, sender: str | None = None, value: int = 0) -> Any:
         __tracebackhide__ = True

@@ -330,6 +330,8 @@ class Network:
         shrink: bool = True,
         retries: bool = True,
         keep: bool = False,
+        failures_max: int = 0,
+        recover: Sequence[Step] = (),
     ) -> Exploration:
         """Test every interleaving of the users' steps and message deliveries. Print and return the count, or raise OrderFailed.
 
@@ -347,6 +349,10 @@ class Network:
 
         The jobs of adapters run in every order that their standard allows. With `retries`, a failed job also runs again, at any point
         at which it would succeed.
+
+        `failures_max` is the most forced failures per order: a call or callback is skipped or runs out of gas, or a job runs out of gas.
+        The steps of `recover` run in sequence at the end of every order, before the invariant. Their messages arrive before the next
+        one runs, and are never forced to fail.
         """
         __tracebackhide__ = True
         return explore(
@@ -362,6 +368,8 @@ class Network:
             shrink=shrink,
             retries=retries,
             keep=keep,
+            failures_max=failures_max,
+            recover=recover,
             trace=lambda hash: self.trace(hash, fold_inbox=True).text,
             explorer=self.explorer,
         )

@@ -200,6 +200,13 @@ export interface ExploreOptions extends DecodeOptions {
   retries?: boolean;
   /** After a failure, leave the chains as the reported order left them, with messages held. By default, they are restored. */
   keep?: boolean;
+  /** The most forced failures per order: a call or callback is skipped or runs out of gas, or a job runs out of gas. The default is 0. */
+  failuresMax?: number;
+  /**
+   * Steps that run in sequence at the end of every order, before the invariant, such as a retry or a claim.
+   * Their messages arrive before the next one runs, and are never forced to fail.
+   */
+  recover?: readonly Step[];
 }
 
 /** The result of `explore`. */
@@ -212,7 +219,10 @@ export interface Exploration {
   summary: string;
   /** If `ordersMax` ended a random search after ten orders or more, a rough estimate of the number of distinct orders. */
   ordersEstimate: number | null;
-  /** After an incomplete `search: "delays"`: every order ran that has the steps as listed, and at most this many delayed messages. */
+  /**
+   * After an incomplete `search: "delays"`: every order ran that has the steps as listed, and at most this many delayed messages.
+   * That leaves out orders with forced failures, whose coverage is in the summary.
+   */
   delayBound?: number | null;
 }
 

@@ -13,8 +13,8 @@ const rounded = (number) => Math.round(number / 10 ** exponent(number)) * 10 ** 
 
 /**
  * Return the number of distinct orders to one significant digit, from an incomplete search. Return null if too few orders ran.
- * Each order lists its choices: the number of `options`, the move's `shard` or null, and in `after` the number of the move that sent
- * this message or was this user's previous step.
+ * Each order lists its choices: in `options` the inverse of the chance to draw the move, its `shard` or null, and in `after` the number
+ * of the move that sent this message or was this user's previous step.
  */
 export function estimateOrders(sample) {
   if (sample.length < SAMPLE_MIN) return null;

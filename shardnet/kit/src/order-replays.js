@@ -1,4 +1,5 @@
 // Writes and reads the strings that name an order, as shardnet.testing.orders.replays does in Python.
+import { failureOf, OUT_OF_GAS, plain, SKIP } from "./order-forced.js";
 import { allSteps } from "./order-run.js";
 
 export const skippedSteps = ({ leftOut }, users) => allSteps(users).filter(({ id }) => leftOut.includes(id));
@@ -9,6 +10,9 @@ export function replayOf(order, users, further = []) {
   return [...moves, ...skippedSteps(order, users).map(({ id }) => `skip>${id}`)].join(",");
 }
 
+/** Return the number of failures that `replay` forces. */
+export const failuresIn = (replay) => replay.split(",").filter(failureOf).length;
+
 /** Return the moves in `replay`, and the ids of the steps that it leaves out as `skip>USER:NUMBER`. */
 function parseReplay(users, replay) {
   const words = replay.split(",").filter(Boolean);
@@ -16,9 +20,11 @@ function parseReplay(users, replay) {
     .map(({ id }) => id)
     .filter((id) => words.includes(`skip>${id}`));
   const moves = words.filter((word) => !leftOut.some((id) => word === `skip>${id}`));
+  const odd = moves.find((move) => ![null, SKIP, OUT_OF_GAS].includes(failureOf(move)));
+  if (odd) throw new RangeError(`\`replay\` names an unknown failure in "${odd}": use "${SKIP}" or "${OUT_OF_GAS}".`);
   // A job is named USER>STEP.N, and has no user if it stems from before the order.
   const userOfJob = (move) => move.match(/^([^>]*)>\d+(\.\d+)+$/)?.[1];
-  const wrong = moves.find((move) => !/^\d+>\d+$/.test(move) && userOfJob(move) !== "" && !users.has(userOfJob(move) ?? move));
+  const wrong = moves.map(plain).find((move) => !/^\d+>\d+$/.test(move) && userOfJob(move) !== "" && !users.has(userOfJob(move) ?? move));
   if (wrong === undefined) return [moves, leftOut];
   const unknown = wrong.startsWith("skip>") ? `step "${wrong.slice("skip>".length)}"` : `user "${userOfJob(wrong) ?? wrong}"`;
   throw new RangeError(`\`replay\` names the unknown ${unknown}: copy \`replay\` from a failed explore() with the same \`users\`.`);

@@ -1,7 +1,8 @@
 // The summary of a search, and the report of a failing order, as in shardnet.testing.orders.report.
-import { failingMessages } from "./order-cautions.js";
+import { everyOrder, failingMessages } from "./order-cautions.js";
 import { describeEstimate, estimateOrders } from "./order-count.js";
 import { asError } from "./order-failures.js";
+import { forcedIn } from "./order-forced.js";
 import { replayOf, skippedSteps } from "./order-replays.js";
 import { allSteps } from "./order-run.js";
 
@@ -12,6 +13,8 @@ const COVERAGE = [
   "Covered every order with at most 1 delayed message and the steps in their listed sequence. Others were at most sampled.",
   "Covered every order with at most 2 delayed messages and the steps in their listed sequence. Others were at most sampled.",
 ];
+const SCOPES = ["the serial order", "every order with at most 1 delayed message", "every order with at most 2 delayed messages"];
+const NONE_COULD_FAIL = "No message could fail, so no failure was tested: only calls, callbacks and jobs can.";
 
 export class OrderFailed extends Error {
   name = "OrderFailed";
@@ -22,7 +25,8 @@ export class OrderFailed extends Error {
     const steps = allSteps(users);
     const leftOut = skippedSteps(order, users).map(({ line }) => line);
     const replay = replayOf(order, users);
-    const heading = exploration.isComplete ? "Shortest failing order:" : "Shortest failing order found:";
+    const forced = forcedIn(order).length ? `, with ${counted(forcedIn(order).length, "forced failure")}` : "";
+    const heading = `Shortest failing order${exploration.isComplete ? "" : " found"}${forced}:`;
     const omission = leftOut.length ? [`Left out ${leftOut.length} of ${steps.length} steps: ${leftOut.join(", ")}.`] : [];
     const ending = [
       `Then: ${error.name}: ${error.message.trim()}`,
@@ -51,7 +55,7 @@ export function withOrder(thrown, { order, running, users }, orders) {
   if (running) lines.push(`  ${lines.length + 1}. ${running.line}`);
   if (lines.length) {
     lines.unshift("explore() stopped in this order:");
-    lines.push(`Repeat it with replay: ${JSON.stringify(replayOf(order, users, running ? [running] : []))}`);
+    lines.push(`Repeat it with replay: ${JSON.stringify(replayOf(order, users, running && !order.recovery ? [running] : []))}`);
   }
   const failed = orders.find(({ failure }) => failure);
   if (failed) lines.push(`An earlier order failed: ${errorLine(failed)}`, `  replay: ${JSON.stringify(replayOf(failed, users))}`);
@@ -75,10 +79,34 @@ export function otherFailures(found, unnamed, users) {
   return found.length ? ["Other failures:", ...lines, ...(unnamed ? [`  And ${unnamed} more.`] : [])] : [];
 }
 
-/** Return the outcome of a search. */
-export function summarize(run, orders, ending, { seed, delayBound = null, cautions = [] }) {
+function forcedCount(orders) {
+  const counts = orders.map((order) => forcedIn(order).length).filter(Boolean);
+  const most = counts.reduce((a, b) => Math.max(a, b), 1);
+  return `${counts.length || "None"} had ${most === 1 ? "a forced failure" : `up to ${most} forced failures`}.`;
+}
+
+/** Return a claim for each number of delays that has covered more forced failures than the next higher one. */
+function coverageWithFailures(bound, failureBounds) {
+  const lines = failureBounds.slice(0, bound + 1).flatMap((failures, delays) => {
+    if (delays < bound && failures <= failureBounds[delays + 1]) return [];
+    const budget = failures ? `With at most ${counted(failures, "forced failure")}` : "Without forced failures";
+    return `${budget}, covered ${SCOPES[delays]}${delays ? " and the steps in their listed sequence" : ""}.`;
+  });
+  return [...lines, "Other orders were at most sampled."];
+}
+
+function coverage(delayBound, failureBounds) {
+  if (delayBound === null) return [RECOMMENDATION];
+  return failureBounds ? coverageWithFailures(delayBound, failureBounds) : [COVERAGE[delayBound]];
+}
+
+/** Return the outcome of a search. `failureBounds` is that of a `DelaySearch`. */
+export function summarize(run, orders, ending, { seed, delayBound = null, failureBounds, cautions = [] }) {
   const skipped = orders[0].leftOut.length;
-  const futile = [...run.blockedJobs(orders), ...run.reverts.values(), ...run.idle.values()];
+  const triesFailures = run.failuresMax > 0 && ending !== "replay";
+  const hasFailures = triesFailures && run.couldFail;
+  const blocked = run.blockedJobs(orders.filter((order) => !forcedIn(order).length));
+  const futile = [...run.reverts.values(), ...run.idle.values()];
   const failed = orders.filter(({ failure }) => failure).length;
   const scopes = {
     complete: "all that are distinct",
@@ -88,10 +116,12 @@ export function summarize(run, orders, ending, { seed, delayBound = null, cautio
   };
   const ordersEstimate = ending === "sample" && delayBound === null ? estimateOrders(orders.map(({ choices }) => choices)) : null;
   const summary = [
-    `Ran ${counted(orders.length, "order")} (${scopes[ending]}), and ${failed || "none"} failed.`,
+    `Ran ${counted(orders.length, "order")} (${scopes[ending]}), and ${failed || "none"} failed.${hasFailures ? ` ${forcedCount(orders)}` : ""}`,
     ...(ordersEstimate === null ? [] : [describeEstimate(ordersEstimate, orders.length)]),
-    ...(ending === "sample" ? [delayBound === null ? RECOMMENDATION : COVERAGE[delayBound]] : []),
+    ...(ending === "sample" ? coverage(delayBound, hasFailures ? failureBounds : null) : []),
     ...(ending === "replay" ? [] : failingMessages(orders)),
+    ...(triesFailures && !run.couldFail ? [NONE_COULD_FAIL] : []),
+    ...[...new Set(blocked)].map((line) => `${everyOrder(orders)}, ${line}`),
     ...[...new Set(futile)].filter(Boolean).map((line) => `In every order, ${line}`),
     ...(run.gasHint ? [run.gasHint] : []),
     ...cautions,

@@ -1,8 +1,10 @@
 // Runs one order of steps, deliveries and jobs on a network that holds messages, and records it in words.
 import { decodeFunctionData } from "viem";
-import { deliverMessage } from "./holding.js";
+import { deliverMessage, failMessage } from "./holding.js";
 import { runsAndWaits, watchStep } from "./order-activity.js";
 import { asFailure, revertReason } from "./order-failures.js";
+import { failureOf, forcedIn, OUT_OF_GAS, plain, SKIP, weighted } from "./order-forced.js";
+import { lackingGas, possibleFailures } from "./order-forcing.js";
 import { gasHint } from "./order-gas.js";
 import { jobsFrom, Scheduler } from "./order-jobs.js";
 import { brokenPromise, hasPendingRequest, ignoredVerdict, ownDelivery, unfinishedWork } from "./order-mistakes.js";
@@ -11,13 +13,21 @@ import { recordRequests } from "./order-requests.js";
 const MOVES_MAX = 200;
 /** Position of the flag's last digit in a hex call of `onCrossShardResult(id, success, returnData)`. */
 const SUCCESS_DIGIT = 137;
+/** Takes the place of a user's name for the steps of `recover`. No user has it. */
+const RECOVERY = ",recovery";
+const FORCED = { [SKIP]: "which is skipped (forced failure)", [OUT_OF_GAS]: "which runs out of gas (forced failure)" };
 
 /** Return the ids of a user's steps, as `USER:NUMBER`. */
 export const stepIds = (user, steps) => steps.map((_, index) => `${user}:${index + 1}`);
 
 /** Return the id and the words of each step. */
 export const allSteps = (users) =>
-  [...users].flatMap(([user, own]) => stepIds(user, own).map((id, at) => ({ id, line: `${user} ${own[at].name}` })));
+  [...users].flatMap(([user, own]) => stepIds(user, own).map((id, at) => ({ id, line: wordsOf(user, own[at]) })));
+
+const wordsOf = (user, step) => `${user === RECOVERY ? "recovery:" : user} ${step.name}`;
+
+/** Return the move of each line. */
+const allMoves = ({ moves, recovery }) => [...moves, ...(recovery ?? [])];
 
 export class OrderRun {
   /** For each step that has run, its line if it has always reverted. Otherwise null. */
@@ -28,10 +38,14 @@ export class OrderRun {
   mistakes = new Set();
   /** The `name` and `line` of a move that has begun, but is not yet part of `order`. */
   running = null;
+  /** Whether any message or job could have been forced to fail. */
+  couldFail = false;
 
   /** `users` is a Map from names to steps. Call `start` before any other method. */
-  constructor(clients, users, { invariant, always, abi, abiAt, retries = true }) {
-    Object.assign(this, { clients, users, invariant, always, decoding: { abi, abiAt } });
+  constructor(clients, users, { invariant, always, abi, abiAt, retries = true, failuresMax = 0, recover = [] }) {
+    Object.assign(this, { clients, users, invariant, always, failuresMax, decoding: { abi, abiAt } });
+    // The recovery has only one order, so its steps need not promise a shard.
+    this.steps = new Map([...users, [RECOVERY, recover.map((step) => ({ name: step.name, run: () => step.run() }))]]);
     this.scheduler = new Scheduler(clients, retries, this.decoding, (subject, mistake) => this.#note(subject, mistake));
   }
 
@@ -39,20 +53,37 @@ export class OrderRun {
     // An order is never changed. A move's `name` is a user's name, SOURCE>DESTINATION, or the name of a job's origin. Its `cause` is the id
     // of the step, or of the step that the message stems from. order-count.js describes `choices`, and order-jobs.js the `backlog`.
     // `deliveries` has details as those of #details for each line, or undefined for a step. order-activity.js describes `activities`.
+    // `forcible` has the moves that can force a failure next. Once the recovery has begun, `recovery` has its steps and deliveries.
+    // They have lines too, but are not among `moves`: no search chooses them.
     const backlog = await this.scheduler.start();
-    this.order = { moves: [], choices: [], lines: [], deliveries: [], activities: [], backlog, failure: null, leftOut: [] };
+    const order = {
+      moves: [],
+      choices: [],
+      lines: [],
+      deliveries: [],
+      activities: [],
+      backlog,
+      failure: null,
+      leftOut: [],
+      recovery: null,
+    };
+    this.order = await this.#withForcible(order);
   }
 
   /** Return the moves that can run next, with their shards. There are none once the order is complete or has failed. */
   ready() {
     if (this.order.failure) return new Map();
-    const steps = [...this.users].map(([user, own]) => [user, own[this.#position(user)]]).filter(([, step]) => step);
     const { held, jobs } = this.order.backlog;
+    const recovering = held.length || jobs.size ? [] : [RECOVERY];
+    const actors = this.order.recovery ? recovering : [...this.users.keys()];
+    const steps = actors.map((user) => [user, this.steps.get(user)[this.#position(user)]]).filter(([, step]) => step);
     const deliveries = held.map(({ source, destination }) => [`${source}>${destination}`, destination]);
     const moves = [
       ...steps.map(([user, step]) => [user, step.shard ?? null]),
       ...deliveries,
       ...[...jobs].map(([name, job]) => [name, job.shard]),
+      // Plain moves come first, so whoever takes the first ready move forces no failure.
+      ...this.order.forcible,
     ];
     // `always` sees the state between two moves, so with it even the order of moves on different shards matters.
     return new Map(this.always ? moves.map(([move]) => [move, null]) : moves);
@@ -60,7 +91,7 @@ export class OrderRun {
 
   /** Return USER>STEP for a ready move, followed by .N for the Nth message of each move on the way. */
   originOf(move) {
-    if (this.users.has(move)) return `${move}>${this.#position(move) + 1}`;
+    if (this.steps.has(move)) return `${move}>${this.#position(move) + 1}`;
     const { jobs, origins } = this.order.backlog;
     return jobs.has(move) ? move : origins.get(this.#headOf(move).id).name;
   }
@@ -78,7 +109,9 @@ export class OrderRun {
 
   /** Return a line for each job that was still blocked at the end of all `orders`. */
   blockedJobs(orders) {
-    const [{ backlog, moves }] = orders;
+    if (!orders.length) return [];
+    const { backlog } = orders[0];
+    const moves = allMoves(orders[0]);
     const stuck = [...backlog.blocked].filter(([name]) => orders.every((order) => order.backlog.blocked.has(name) && !order.failure));
     return stuck.map(([, job]) => {
       const origin = this.#describe(moves[job.origin.line - 1]?.cause, job.source);
@@ -88,24 +121,28 @@ export class OrderRun {
 
   /** Run a move. Return the users with a step on a shard to which it has sent a job. Such a step could notice the arrival. */
   async run(move) {
-    const { moves, choices, lines, deliveries, activities, backlog: before, leftOut } = this.order;
+    const { moves, choices, lines, deliveries, activities, backlog: before, leftOut, recovery } = this.order;
     const ready = this.ready();
-    if (moves.length === MOVES_MAX) {
+    if (lines.length === MOVES_MAX) {
       throw new Error(`A run of explore() exceeded ${MOVES_MAX} steps and message deliveries: check the contracts for a message loop.`);
     }
-    this.running = { name: move, line: this.#lineOf(move) };
+    this.running = { name: move, line: this.#lineOf(plain(move)) };
     const { cause, success, line, origin, failure, delivery, activity } = await this.#perform(move);
     const backlog = await this.scheduler.collect(before, { name: origin.name, line: lines.length + 1 }, ready.get(move));
-    this.order = {
-      moves: [...moves, { name: move, cause, success }],
-      choices: [...choices, { options: ready.size, shard: ready.get(move), after: origin.line }],
+    const done = { name: move, cause, success };
+    const draws = weighted([...ready.keys()]);
+    const choice = { options: draws.length / draws.filter((name) => name === move).length, shard: ready.get(move), after: origin.line };
+    this.order = await this.#withForcible({
+      moves: recovery ? moves : [...moves, done],
+      choices: recovery ? choices : [...choices, choice],
+      recovery: recovery && [...recovery, done],
       lines: [...lines, line],
       deliveries: [...deliveries, delivery],
       activities: [...activities, activity],
       backlog,
       failure: null,
       leftOut,
-    };
+    });
     this.running = null;
     this.order = { ...this.order, failure: failure ?? (await this.#check(this.always, "always", cause)) };
     return [...this.users.keys()].filter((user) => this.users.get(user).some(({ shard }) => backlog.reached.has(shard)));
@@ -132,8 +169,10 @@ export class OrderRun {
     return this.finish();
   }
 
-  /** Check the invariant, unless the order has failed already. Return the order. */
+  /** Recover and check the invariant, unless the order has failed already. Return the order. */
   async finish() {
+    this.order = { ...this.order, recovery: [] };
+    while (this.ready().size) await this.run([...this.ready().keys()][0]);
     return { ...this.order, failure: this.order.failure ?? (await this.#check(this.invariant, "invariant")) };
   }
 
@@ -147,6 +186,13 @@ export class OrderRun {
     }
     this.order = order;
     this.running = null;
+  }
+
+  async #withForcible(order) {
+    const hasBudget = !order.recovery && forcedIn(order).length < this.failuresMax;
+    const forcible = hasBudget ? await possibleFailures(this.clients, order.backlog) : [];
+    this.couldFail ||= forcible.length > 0;
+    return { ...order, forcible };
   }
 
   #note(subject, mistake) {
@@ -174,7 +220,7 @@ export class OrderRun {
 
   /** Return the report line of a ready move, without an outcome. */
   #lineOf(move) {
-    if (this.users.has(move)) return `${move} ${this.users.get(move)[this.#position(move)].name}`;
+    if (this.steps.has(move)) return wordsOf(move, this.steps.get(move)[this.#position(move)]);
     const { jobs, origins } = this.order.backlog;
     const job = jobs.get(move);
     if (job) return `shard ${job.shard} ${job.failures ? "retries" : "runs"} the job from ${placeOf(job.origin, job.source)}`;
@@ -184,21 +230,24 @@ export class OrderRun {
 
   /** Return the index of the user's next step, or -1 if none is left. */
   #position(user) {
-    const { moves, leftOut } = this.order;
-    return stepIds(user, this.users.get(user)).findIndex((id) => !leftOut.includes(id) && !moves.some(({ cause }) => cause === id));
+    const { leftOut } = this.order;
+    const moves = allMoves(this.order);
+    return stepIds(user, this.steps.get(user)).findIndex((id) => !leftOut.includes(id) && !moves.some(({ cause }) => cause === id));
   }
 
   #perform(move) {
-    if (this.users.has(move)) return this.#step(move);
-    const job = this.order.backlog.jobs.get(move);
-    return job ? this.#runJob(job) : this.#deliver(...move.split(">").map(Number));
+    if (this.steps.has(move)) return this.#step(move);
+    const job = this.order.backlog.jobs.get(plain(move));
+    return job ? this.#runJob(job, failureOf(move)) : this.#deliver(...plain(move).split(">").map(Number), failureOf(move));
   }
 
   async #step(user) {
     const position = this.#position(user),
-      step = this.users.get(user)[position],
-      cause = stepIds(user, this.users.get(user))[position];
-    const origin = { name: this.originOf(user), line: this.order.moves.findLastIndex(({ name }) => name === user) + 1 };
+      step = this.steps.get(user)[position],
+      cause = stepIds(user, this.steps.get(user))[position];
+    // There may be nothing to recover, so such a step gets no cautions.
+    const { reverts, idle } = user === RECOVERY ? { reverts: new Map(), idle: new Map() } : this;
+    const origin = { name: this.originOf(user), line: allMoves(this.order).findLastIndex(({ name }) => name === user) + 1 };
     const finish = await watchStep(this.clients, (step.shard ?? null) === null);
     let { line } = this.running;
     let success = false;
@@ -213,13 +262,13 @@ export class OrderRun {
         this.#note(subject, unfinishedWork(result, requests));
       });
       success = true;
-      this.reverts.set(cause, null);
+      reverts.set(cause, null);
     } catch (error) {
       const reason = revertReason(error, this.decoding.abi);
-      this.idle.set(cause, null);
+      idle.set(cause, null);
       if (reason === null) return { cause, success, line, origin, failure: asFailure(error, "step", cause), activity: await finish(false) };
       line += `, which reverts: ${reason}`;
-      if (!this.reverts.has(cause)) this.reverts.set(cause, line);
+      if (!reverts.has(cause)) reverts.set(cause, line);
     }
     this.#note(subject, ownDelivery(requests));
     // With `always`, no order is skipped.
@@ -227,43 +276,49 @@ export class OrderRun {
     const activity = await finish(success);
     // A step that did not wait for its transaction may still see it mined, or the one that it sent in an earlier order.
     // Without a recorded request, a new block may also come from a command that the step ran synchronously.
-    activity.isIdle ||= !hasWaited && (hasPendingWork || Boolean(this.idle.get(cause)));
+    activity.isIdle ||= !hasWaited && (hasPendingWork || Boolean(idle.get(cause)));
     if (!activity.isIdle && activity.blocks.some(([before, after], shard) => before !== after && shard !== (step.shard ?? shard))) {
       throw new Error(`The step "${user} ${step.name}" changed a shard other than ${step.shard}: correct or omit its shard argument.`);
     }
-    if (!activity.isIdle) this.idle.set(cause, null);
-    else if (!this.idle.has(cause)) this.idle.set(cause, `${line}, which sends no transaction: check that the step returns or awaits it`);
+    if (!activity.isIdle) idle.set(cause, null);
+    else if (!idle.has(cause)) idle.set(cause, `${line}, which sends no transaction: check that the step returns or awaits it`);
     return { cause, success, line, origin, activity };
   }
 
-  async #deliver(source, destination) {
-    const { id, success, reason } = await deliverMessage(this.clients, source, destination, this.decoding);
+  async #deliver(source, destination, failure) {
+    const { clients, decoding } = this;
+    const { id, success, reason } = await (failure
+      ? failMessage(clients, source, destination, failure, decoding)
+      : deliverMessage(clients, source, destination, decoding));
     const held = this.order.backlog.held.find((message) => message.id === id);
     const origin = this.order.backlog.origins.get(id);
     const cause = this.#cause(origin);
-    const line = withReason(this.running.line, reason);
+    const line = failure ? `${this.running.line}, ${FORCED[failure]}` : withReason(this.running.line, reason);
     return { cause, success, line, origin, delivery: this.#details(held, cause, success, reason), activity: origin.line ? {} : { id } };
   }
 
-  async #runJob(job) {
+  async #runJob(job, failure) {
     const { origin, shard, source, functionName: name } = job;
     const siblings = jobsFrom(this.order.backlog, origin.line);
     const label = siblings.length > 1 ? `${name}, job ${siblings.indexOf(origin.name) + 1} of ${siblings.length}` : name;
-    const reason = await this.scheduler.run(job);
-    this.gasHint ??= await gasHint(this.clients[shard], job.adapter, reason);
+    const run = () => this.scheduler.run(job);
+    const reason = await (failure ? lackingGas(this.clients[shard], job, run) : run());
+    // The adapter may end a job before it calls the application, for example if a security module rejects it.
+    const isForced = failure && reason?.startsWith("JobOutOfGas(");
+    if (!isForced) this.gasHint ??= await gasHint(this.clients[shard], job.adapter, reason);
     const success = reason === null;
     const cause = this.#cause(origin);
-    const line = withReason(this.running.line, reason);
+    const line = isForced ? `${this.running.line}, ${FORCED[failure]}` : withReason(this.running.line, reason);
     const caution = success ? null : `the job of ${name} from ${this.#describe(cause, source)} fails on shard ${shard}: ${reason}`;
     return { cause, success, line, origin, delivery: { key: origin.name, label, caution }, activity: origin.line ? {} : { id: job.id } };
   }
 
   #cause({ line }) {
-    return line ? this.order.moves[line - 1].cause : null;
+    return line ? allMoves(this.order)[line - 1].cause : null;
   }
 
   #describe(cause, source) {
-    return cause ? `"${allSteps(this.users).find(({ id }) => id === cause).line}"` : `shard ${source}`;
+    return cause ? `"${allSteps(this.steps).find(({ id }) => id === cause).line}"` : `shard ${source}`;
   }
 
   /**

@@ -2,7 +2,7 @@
 //
 // `runNext` leaves the world at the end of a new order and returns true, or returns false if its run has found none. The caller checks
 // the order, restores the world, and continues until `isDone` or `isSpent`.
-import { DelayTree } from "./order-delays.js";
+import { DELAYS_MAX, DelayTree } from "./order-delays.js";
 import { fingerprint } from "./order-schedules.js";
 import { chooser, OrderTree } from "./order-tree.js";
 import { runVaried } from "./order-varied.js";
@@ -56,6 +56,11 @@ export class DelaySearch {
     return this.tree.bound;
   }
 
+  /** Return, for each number of delayed messages from 0, the number of forced failures up to which all orders have run. */
+  failureBounds(failuresMax) {
+    return Array.from({ length: DELAYS_MAX + 1 }, (_, delays) => this.tree.failureBound(delays, failuresMax));
+  }
+
   get isDone() {
     return this.tree.isDone;
   }
@@ -66,7 +71,9 @@ export class DelaySearch {
 
   async runNext(world) {
     const isHalfSpent = 2 * this.#seen.size >= this.ordersMax || 2 * this.#repeats >= this.repeatsMax;
-    const isVaried = isHalfSpent && this.#variedRepeats < Math.max(VARIED_REPEATS_MIN, this.#variedRuns / 3);
+    // The serial order with each single failure may take more than half.
+    const mayVary = isHalfSpent && this.tree.failureBound(0, 1) >= 1;
+    const isVaried = mayVary && this.#variedRepeats < Math.max(VARIED_REPEATS_MIN, this.#variedRuns / 3);
     const order = fingerprint(
       await (isVaried ? runVaried(world, this.stepCounts, this.choose, this.#variedRuns) : this.tree.runNext(world)),
     );

@@ -1,6 +1,8 @@
 // Leaves out the steps that do not matter to a failing order, as shardnet.testing.orders.shrink does in Python.
 // An invariant such as `total() === 5n` fails in any order once a step is missing. So steps are left out only if that changes nothing:
 // the failing order still fails in the same way, and the control orders, which pass with all steps, still pass.
+// A forced failure is dropped if the same assertion fails without it.
+import { failureOf, forcedIn, plain } from "./order-forced.js";
 import { stepIds } from "./order-run.js";
 
 const SHRINK_RUNS_MAX = 100;
@@ -13,11 +15,23 @@ export class Shrinker {
     Object.assign(this, { run, show });
   }
 
+  /** Return `failing` without the forced failures that do not matter. */
+  async unforce(failing) {
+    const names = failing.moves.map(({ name }) => name);
+    for (const [at, name] of names.entries()) {
+      if (!failureOf(name)) continue;
+      const order = await this.#attempt(() => this.run.follow(names.with(at, plain(name)), failing.leftOut));
+      if (order?.failure?.assertion === failing.failure.assertion) return this.unforce(order);
+    }
+    return failing;
+  }
+
   /** Return `failing` without the steps that do not matter, or null if neither a serial order nor one of `searched` passes. */
   async shrink(failing, searched) {
     if (new Set(failing.moves.map(({ cause }) => cause).filter(Boolean)).size < 2) return failing;
     const controls = await this.#controls(searched), tried = new Set();
     if (!controls.length) return null;
+    controls.push(...surviving(failing, searched));
     for (let before; failing !== before;) {
       before = failing;
       for (const group of this.#groups(failing)) {
@@ -27,6 +41,7 @@ export class Shrinker {
         const shorter = await this.#without(failing, leftOut);
         if (isSameFailure(failing, shorter) && await this.#allPass(controls, leftOut)) failing = shorter;
       }
+      if (failing !== before) failing = await this.unforce(failing);
     }
     return failing;
   }
@@ -71,6 +86,13 @@ export class Shrinker {
 }
 
 const passes = (order) => order !== null && !order.failure;
+
+/** Return a control that passes despite forced failures, if possible the same ones. It keeps the steps that a recovery needs. */
+function surviving(failing, searched) {
+  const passing = searched.filter((order) => forcedIn(failing).length && forcedIn(order).length && passes(order));
+  const same = passing.filter((order) => JSON.stringify(forcedIn(order)) === JSON.stringify(forcedIn(failing)));
+  return (same.length ? same : passing).slice(0, 1);
+}
 
 const remaining = ({ moves }, leftOut) => moves.filter(({ cause }) => !leftOut.includes(cause));
 

@@ -2,6 +2,7 @@
 // A move is a user's step, a delivery or a job. Moves on different shards commute, and sleep sets skip orders that differ only in such moves.
 // Each order is drawn at random from those that have not run yet. So a small budget gives a sample, and a large one gives every order.
 import { hexToNumber, keccak256, slice, stringToHex } from "viem";
+import { weighted } from "./order-forced.js";
 
 /** Return a function that picks one of several moves at random. A seed picks the same ones in every release. */
 export function chooser(seed) {
@@ -37,7 +38,7 @@ export class OrderTree {
     this.ready = ready;
     let isFound = !ready.size;
     for (let choices; !isFound && (choices = this.#choices()).length;) {
-      const move = choose(choices);
+      const move = choose(weighted(choices));
       // Only sleeping moves lead to a dead end, and none can follow a new node's first choice unless it sleeps already.
       const saved = choices.length > 1 && (this.asleep.size || this.children.size) ? await world.save() : null;
       this.conflicts.set(move, await world.run(move) ?? []);

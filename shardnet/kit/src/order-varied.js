@@ -1,5 +1,6 @@
 // Draws orders with other turns, and with longer and more delays, as shardnet.testing.orders.varied does in Python.
 // A step often reverts until its user's earlier messages have arrived. So most steps here wait for those, while other users act.
+import { variants } from "./order-forced.js";
 import { play, serialMoves } from "./order-schedules.js";
 
 /** Successive orders use these percentages of delayed messages, and of hasty steps, which do not wait for their user's messages. */
@@ -11,6 +12,8 @@ const MIXES = [
   [25, 25],
   [60, 100],
 ];
+/** Successive orders fail this share of the messages that can fail. Low shares let a failure reach the last messages. */
+const FAILURE_PERCENTS = [20, 5, 40, 10, 0];
 /** A delay ends at one of several times between two steps, so that delayed messages also overtake each other. */
 const TICKS_PER_TURN = 4;
 
@@ -34,7 +37,9 @@ export async function runVaried(world, stepCounts, choose, number) {
     const due = moves.filter(({ name, origin }) => !waiting.has(name) || hasty.includes(origin));
     const move = due.reduce((a, b) => (times.get(a.origin) <= times.get(b.origin) ? a : b));
     now = Math.max(now, times.get(move.origin));
-    order.push(await play(world, move.name));
+    const failing = variants(move.name, world.ready());
+    const fails = failing.length > 0 && choose(range(100)) < FAILURE_PERCENTS[number % FAILURE_PERCENTS.length];
+    order.push(await play(world, fails ? choose(failing) : move.name));
   }
   return order;
 }

@@ -1,8 +1,9 @@
 // Runs the steps of several users and their messages in the orders that a network could choose, and reports those that fail.
 import { holdMessages } from "./holding.js";
 import { describeTrees } from "./order-activity.js";
+import { forcedIn } from "./order-forced.js";
 import { progressLine } from "./order-progress.js";
-import { runReplay } from "./order-replays.js";
+import { failuresIn, runReplay } from "./order-replays.js";
 import { OrderFailed, otherFailures, summarize, withOrder } from "./order-report.js";
 import { OrderRun } from "./order-run.js";
 import { DelaySearch, RandomSearch } from "./order-search.js";
@@ -10,13 +11,28 @@ import { Shrinker } from "./order-shrink.js";
 
 export { OrderFailed };
 
-/** Maximum number of distinct failures that a report names. */
-const FAILURES_MAX = 4;
+/** Maximum number of failed assertions that a report names. */
+const ASSERTIONS_MAX = 4;
 const NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order.";
+const FORCED_IN_TREES = "Call trees do not mark forced failures. A skip shows as a low fee, and a lack of gas shows no inner calls.";
 const NOT_REPEATED =
   "The order did not fail when it ran again, so it has no call trees: keep no state outside the chains in steps and checks.";
 
-const OPTIONS = ["search", "always", "ordersMax", "seed", "replay", "failFast", "shrink", "retries", "keep", "abi", "abiAt"];
+const OPTIONS = [
+  "search",
+  "always",
+  "ordersMax",
+  "seed",
+  "replay",
+  "failFast",
+  "shrink",
+  "retries",
+  "keep",
+  "abi",
+  "abiAt",
+  "failuresMax",
+  "recover",
+];
 /** The options that a `Network` adds. `hasStrayCheck` is true if it got a function in place of the options. */
 const NETWORK_OPTIONS = ["trace", "explorer", "hasStrayCheck"];
 
@@ -24,6 +40,7 @@ export async function explore(clients, users, invariant, options = {}) {
   const { search = "random", ordersMax = 100, seed = 0, replay, failFast = false, shrink = true, keep = false, trace, explorer } = options;
   validate(clients, users, ordersMax);
   validateOptions(search, invariant, options.always);
+  validateFailures(options);
   const isStrict = search === "delays";
   const request = (method, ...params) => clients[0].request({ method, params });
   if (!(await request("dev_getAutomine")) || (await request("dev_getIntervalMining"))) {
@@ -32,7 +49,8 @@ export async function explore(clients, users, invariant, options = {}) {
   const snapshot = await request("evm_snapshot");
   const isReplay = replay !== undefined;
   const progress = progressLine();
-  const run = new OrderRun(clients, new Map(Object.entries(users)), { ...options, invariant });
+  const failuresMax = isReplay ? failuresIn(String(replay)) : (options.failuresMax ?? 0);
+  const run = new OrderRun(clients, new Map(Object.entries(users)), { ...options, invariant, failuresMax });
   const orders = [];
   let isKept = false;
   let exploration;
@@ -56,18 +74,18 @@ export async function explore(clients, users, invariant, options = {}) {
       const stepCounts = new Map([...run.users].map(([user, own]) => [user, own.length]));
       const chosen = isStrict ? new DelaySearch(stepCounts, ordersMax, seed) : new RandomSearch(ordersMax, seed);
       const ending = await runSearch(run, chosen, orders, { ordersMax, failFast, isStrict }, progress.show);
-      exploration = summarize(run, orders, ending, { seed, delayBound: chosen.isDone ? null : chosen.bound });
+      const failureBounds = chosen.failureBounds?.(failuresMax);
+      exploration = summarize(run, orders, ending, { seed, delayBound: chosen.isDone ? null : chosen.bound, failureBounds });
     }
     const groups = byAssertion(orders);
     if (groups.length) {
-      const shrinker = new Shrinker(run, progress.show);
-      const shrunk = [];
-      for (const [order] of groups.slice(0, FAILURES_MAX)) shrunk.push(shrink && !isReplay ? await shrinker.shrink(order, orders) : order);
-      const [first, ...rest] = shrunk.map((order, at) => ({ ...(order ?? groups[at][0]), count: groups[at].length })).sort(byLength);
+      const { examples, shrunk } = await shrinkEach(groups, shrink && !isReplay ? new Shrinker(run, progress.show) : null, orders);
+      const [first, ...rest] = shrunk.map((order, at) => ({ ...(order ?? examples[at]), count: groups[at].length })).sort(bySize);
       const others = otherFailures(rest, groups.length - shrunk.length, run.users);
       progress.show("explore: tracing the failing order");
       const again = isReplay || !(trace || keep) ? first : await runAgain(run, first);
       if (!again) others.push(NOT_REPEATED);
+      if (again && trace && forcedIn(again).length) others.push(FORCED_IN_TREES);
       if (again && trace) others.push(...(await describeTrees(clients, again, trace)));
       isKept = Boolean(again && keep);
       if (isKept) others.push(kept(explorer));
@@ -85,6 +103,15 @@ export async function explore(clients, users, invariant, options = {}) {
   if (isStrict && run.mistakes.size) throw new Error(["explore() cannot check what this test describes.", ...run.mistakes].join("\n"));
   console.log(exploration.summary);
   return exploration;
+}
+
+/** Return the `examples` of the first groups without needless failures, and each of them `shrunk`. A null `shrinker` changes nothing. */
+async function shrinkEach(groups, shrinker, orders) {
+  const examples = [];
+  for (const [order] of groups.slice(0, ASSERTIONS_MAX)) examples.push(shrinker ? await shrinker.unforce(order) : order);
+  const shrunk = [];
+  for (const order of examples) shrunk.push(shrinker ? await shrinker.shrink(order, orders) : order);
+  return { examples, shrunk };
 }
 
 /** Return whether each order consists of steps that revert. The summary of the random search names them one by one. */
@@ -122,12 +149,12 @@ function kept(explorer) {
   return `The chains stay in this state, and messages stay held. ${remedy}`;
 }
 
-const byLength = (a, b) => a.moves.length - b.moves.length;
+const bySize = (a, b) => forcedIn(a).length - forcedIn(b).length || a.moves.length - b.moves.length;
 
-/** Group the failing orders by the assertion that failed. Shorter orders come first, within a group and among the groups. */
+/** Group the failing orders by the assertion that failed. Smaller orders come first, within a group and among the groups. */
 function byAssertion(orders) {
   const groups = new Map();
-  for (const order of orders.filter(({ failure }) => failure).sort(byLength)) {
+  for (const order of orders.filter(({ failure }) => failure).sort(bySize)) {
     if (!groups.has(order.failure.assertion)) groups.set(order.failure.assertion, []);
     groups.get(order.failure.assertion).push(order);
   }
@@ -145,10 +172,20 @@ function validateOptions(search, invariant, always) {
     throw new TypeError(`The invariant is missing, so nothing was checked: ${remedy}.`);
 }
 
+const areSteps = (steps) => Array.isArray(steps) && steps.every((step) => typeof step?.run === "function" && step.name);
+
+function validateFailures({ failuresMax = 0, recover = [] }) {
+  if (!Number.isInteger(failuresMax) || failuresMax < 0) {
+    throw new RangeError("`failuresMax` must be a whole number from 0: give the most forced failures per order, such as 1.");
+  }
+  if (!areSteps(recover))
+    throw new TypeError('`recover` has the wrong type: give a list of steps, as in [{ name: "settles", run: settle }].');
+}
+
 function validate(clients, users, ordersMax) {
   if (!(ordersMax >= 1)) throw new RangeError("ordersMax must be at least 1.");
   for (const [user, steps] of Object.entries(users)) {
-    if (!Array.isArray(steps) || !steps.every((step) => typeof step?.run === "function" && step.name)) {
+    if (!areSteps(steps)) {
       throw new TypeError('`users` has the wrong type: give a list of steps for each user, as in { alice: [{ name: "pays", run: pay }] }.');
     }
     if (!/^[^,>]+$/.test(user)) throw new RangeError(`The user name "${user}" is empty or contains "," or ">": choose another name.`);

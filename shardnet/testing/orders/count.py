@@ -20,8 +20,8 @@ _SPELLED_OUT_MAX = 10**6
 class Choice:
     """The place of one move in an order."""
 
-    options: int
-    """Number of moves that were ready, including this one."""
+    options: float
+    """The inverse of the chance to draw this move. Without forced failures, that is the number of moves that were ready."""
     shard: int | None
     """None if the move commutes with nothing."""
     after: int

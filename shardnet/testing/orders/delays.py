@@ -6,13 +6,16 @@ It can then be delayed further, which counts as the same delay.
 
 If no such rival exists, the branch only repeats other orders. So a branch is dormant until a run has shown a rival. That loses no order in
 the end. But the run that shows the rival may need more delays than the branch, so within `DELAYS_MAX` dormant branches run too.
+
+A choice also leaves a branch for each failure that can be forced on its move. A delayed move sleeps together with these variants.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from shardnet.testing.orders.forced import failure_of, plain, variants
 from shardnet.testing.orders.schedules import Chooser, NamedWorld, PlayedMove, play, serial_moves
 from shardnet.testing.orders.tree import require_same_moves
 
@@ -33,6 +36,10 @@ class _Branch:
     changes_turns: bool = False
     """Whether a step is among the delayed moves."""
     is_dormant: bool = False
+    failing: PlayedMove | None = None
+    """The move after the prefix, if the branch forces a failure there. Only its name and `ready` are known."""
+    failures: int = 0
+    """The number of forced failures, including `failing`."""
 
     @property
     def is_bounded(self) -> bool:
@@ -40,8 +47,8 @@ class _Branch:
 
     @property
     def rank(self) -> tuple[int, ...]:
-        """Lower ranks run first. Every message gets a short delay before any gets a longer one."""
-        return not self.is_bounded, len(self.delayed), self.is_dormant, self.length
+        """Lower ranks run first. A failure counts like a delay, but goes first. Short delays go before longer ones."""
+        return not self.is_bounded, len(self.delayed) + self.failures, len(self.delayed), self.is_dormant, self.length
 
 
 class DelayTree:
@@ -51,7 +58,7 @@ class DelayTree:
         self._users = users
         self._choose = choose
         self._branches = {"": _Branch()}
-        """Keyed by the names of the prefix and of the move that the branch delays."""
+        """Keyed by the names of the prefix and of the move that the branch delays or forces."""
 
     @property
     def is_done(self) -> bool:
@@ -59,8 +66,13 @@ class DelayTree:
 
     @property
     def bound(self) -> int:
-        """All orders with the steps in their listed sequence, and with at most this many delayed messages, have run."""
-        return min((len(branch.delayed) - 1 for branch in self._branches.values() if branch.is_bounded), default=DELAYS_MAX)
+        """All orders with the steps in their listed sequence, at most this many delayed messages and no forced failure have run."""
+        return min((len(each.delayed) - 1 for each in self._branches.values() if each.is_bounded and not each.failures), default=DELAYS_MAX)
+
+    def failure_bound(self, delays: int, failures_max: int) -> int:
+        """Return up to how many forced failures all orders have run that have the steps as listed, and at most `delays` delays."""
+        waiting = (each.failures for each in self._branches.values() if each.is_bounded and len(each.delayed) <= delays)
+        return min(waiting, default=failures_max + 1) - 1
 
     def run_next(self, world: NamedWorld) -> list[PlayedMove]:
         """Run the next branch to the end of an order, and return that order."""
@@ -70,7 +82,11 @@ class DelayTree:
             require_same_moves(move.ready, world.ready())
             order.append(play(world, move.name))
         asleep = branch.asleep
-        if asleep:
+        if branch.failing:
+            require_same_moves(branch.failing.ready, world.ready())
+            order.append(play(world, branch.failing.name))
+            asleep = tuple(filter(order[-1].commutes_with, asleep))
+        elif asleep:
             require_same_moves(asleep[-1].ready, world.ready())
         while awake := [name for name in serial_moves(world, self._users) if all(name != each.name for each in asleep)]:
             move = play(world, awake[0])
@@ -82,6 +98,12 @@ class DelayTree:
                     length=branch.length + 1,
                     changes_turns=branch.changes_turns or move.name in self._users,
                     is_dormant=True,
+                    failures=branch.failures,
+                )
+            for name in variants(move.name, move.ready):
+                failing = move._replace(name=name)
+                self._branches[_key([*order, failing])] = replace(
+                    branch, prefix=tuple(order), asleep=asleep, is_dormant=False, failing=failing, failures=branch.failures + 1
                 )
             order.append(move)
             asleep = tuple(filter(move.commutes_with, asleep))
@@ -109,11 +131,11 @@ def _has_rival(moves: Sequence[PlayedMove]) -> bool:
     first, *later = moves
     # A failure or a cancelled job hides moves, about which nothing is known.
     for move, ready in zip(moves, [*(each.ready for each in later), {}], strict=True):
-        if any(name != move.name and name not in ready for name in move.ready):
+        if any(name != plain(move.name) and name not in ready and not failure_of(name) for name in move.ready):
             return True
     followers = [first]
     for move in later:
-        if any(move.name == each.name or move.origin.startswith(f"{each.origin}.") for each in followers):
+        if any(plain(move.name) == plain(each.name) or move.origin.startswith(f"{each.origin}.") for each in followers):
             followers.append(move)
         elif not move.commutes_with(first):
             return True

@@ -10,7 +10,7 @@ from shardnet.testing.orders.activity import describe_trees
 from shardnet.testing.orders.cautions import unreported
 from shardnet.testing.orders.progress import Show, progress_line
 from shardnet.testing.orders.records import Check, Order, Step
-from shardnet.testing.orders.replays import run_replay
+from shardnet.testing.orders.replays import failures_in, run_replay
 from shardnet.testing.orders.report import Ending, Exploration, OrderFailed, describe_interruption, other_failures, summarize
 from shardnet.testing.orders.run import OrderRun
 from shardnet.testing.orders.search import DelaySearch, RandomSearch
@@ -19,9 +19,10 @@ from shardnet.testing.shards import Shard
 
 ORDERS_MAX = 100
 """Default budget of a search."""
-FAILURES_MAX = 4
-"""Maximum number of distinct failures that a report names."""
+ASSERTIONS_MAX = 4
+"""Maximum number of failed assertions that a report names."""
 _NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order."
+_FORCED_IN_TREES = "Call trees do not mark forced failures. A skip shows as a low fee, and a lack of gas shows no inner calls."
 _NOT_REPEATED = "The order did not fail when it ran again, so it has no call trees: keep no state outside the chains in steps and checks."
 
 
@@ -41,35 +42,43 @@ def explore(
     keep: bool,
     trace: Callable[[str], str],
     explorer: str | None,
+    failures_max: int = 0,
+    recover: Sequence[Step] = (),
 ) -> Exploration:
     """Implement `Network.explore`. `trace` returns the call tree of a hash as text, and `explorer` is a URL for the report."""
     __tracebackhide__ = True
     _validate(len(shards), users, orders_max)
     _validate_options(search, invariant, always)
+    _validate_failures(failures_max, recover)
     is_strict = search == "delays"
     orders: list[Order] = []
     # A search would bury its report under thousands of transactions, so only a replay prints them.
     with _holding(shards[0], is_quiet=replay is None) as keep_state, progress_line() as show, ExitStack() as stack:
-        run = OrderRun(shards, users, invariant, always, retries=retries)
+        budget = failures_max if replay is None else failures_in(replay)
+        run = OrderRun(shards, users, invariant, always, retries=retries, failures_max=budget, recover=recover)
         stack.enter_context(_noting_order(run, users, orders))
         run.mistakes |= dict.fromkeys(_missing_parts(run, users, has_check=invariant is not None or always is not None))
         if replay is None:
             step_counts = {user: len(own) for user, own in users.items()}
             chosen = DelaySearch(step_counts, orders_max, seed) if is_strict else RandomSearch(orders_max, seed)
             ending = _search(run, chosen, orders, orders_max, show, fail_fast=fail_fast, is_strict=is_strict)
-            exploration = summarize(run, orders, ending, seed, None if chosen.is_done else chosen.bound, ())
+            bounds = chosen.failure_bounds(failures_max) if isinstance(chosen, DelaySearch) else ()
+            exploration = summarize(run, orders, ending, seed, None if chosen.is_done else chosen.bound, (), bounds)
         else:
             order, cautions = run_replay(run, users, replay, may_end_early=always is not None)
             orders.append(order)
             exploration = summarize(run, orders, "replay", seed, None, cautions)
         groups = _by_assertion(orders)
         shrinker = Shrinker(run, users, show)
-        shrunk = [shrinker.shrink(group[0], orders) if shrink and replay is None else group[0] for group in groups[:FAILURES_MAX]]
-        found = sorted(((order or groups[at][0], len(groups[at])) for at, order in enumerate(shrunk)), key=lambda each: len(each[0].moves))
+        shrinks = shrink and replay is None
+        examples = [shrinker.unforce(group[0]) if shrinks else group[0] for group in groups[:ASSERTIONS_MAX]]
+        shrunk = [shrinker.shrink(order, orders) if shrinks else order for order in examples]
+        found = sorted(((order or examples[at], len(groups[at])) for at, order in enumerate(shrunk)), key=lambda each: each[0].size)
         if found and (failure := (first := found[0][0]).failure):
             others = other_failures(found[1:], len(groups) - len(found), users)
             show("explore: tracing the failing order")
             again = _run_again(run, first) if replay is None else first
+            others += [_FORCED_IN_TREES] if again and again.forced else []
             others += describe_trees(shards, again.lines, again.activities, trace) if again else [_NOT_REPEATED]
             if keep and again:
                 keep_state()
@@ -131,9 +140,9 @@ def _kept(explorer: str | None) -> str:
 
 
 def _by_assertion(orders: Sequence[Order]) -> list[list[Order]]:
-    """Group the failing orders by the assertion that failed. Shorter orders come first, within a group and among the groups."""
+    """Group the failing orders by the assertion that failed. Smaller orders come first, within a group and among the groups."""
     groups: dict[object, list[Order]] = {}
-    for order in sorted(orders, key=lambda order: len(order.moves)):
+    for order in sorted(orders, key=lambda order: order.size):
         if order.failure:
             groups.setdefault(order.failure.assertion, []).append(order)
     return list(groups.values())
@@ -145,6 +154,13 @@ def _validate_options(search: str, invariant: object, always: object) -> None:
     for name, check in {"invariant": invariant, "always": always}.items():
         if check is not None and not callable(check):
             raise TypeError(f"`{name}` is not a function: pass the function itself, without calling it")
+
+
+def _validate_failures(failures_max: object, recover: object) -> None:
+    if type(failures_max) is not int or failures_max < 0:
+        raise ValueError("`failures_max` must be a whole number from 0: give the most forced failures per order, such as 1")
+    if not isinstance(recover, Sequence) or not all(type(step) is Step for step in recover):
+        raise TypeError('`recover` has the wrong type: give a list of steps, as in [Step("settles", settle)]')
 
 
 def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max: int) -> None:

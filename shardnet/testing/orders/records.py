@@ -9,7 +9,9 @@ from traceback import walk_tb
 
 from shardnet.testing.orders.activity import Activity
 from shardnet.testing.orders.count import Choice
+from shardnet.testing.orders.forced import failure_of
 from shardnet.testing.orders.jobs import Backlog
+from shardnet.testing.orders.tree import Moves
 
 Check = Callable[[], object]
 """A function that raises an exception or returns False if the state is wrong."""
@@ -33,7 +35,7 @@ class Move:
     """A step, delivery or job that has run."""
 
     name: str
-    """For a step, the user's name. For a delivery, `SOURCE>DESTINATION`. For a job, the name in its `Origin`."""
+    """For a step, the user's name. For a delivery, `SOURCE>DESTINATION`. For a job, the name in its `Origin`. See also `forced`."""
     cause: StepId | None
     """The step itself, or the step that the message stems from. None if it stems from before the order."""
     success: bool
@@ -78,6 +80,25 @@ class Order:
     backlog: Backlog = field(default_factory=Backlog)
     failure: Failure | None = None
     left_out: frozenset[StepId] = frozenset()
+    forcible: Moves = field(default_factory=dict)
+    """The moves that can force a failure next."""
+    recovery: tuple[Move, ...] | None = None
+    """Once the recovery has begun, its steps and deliveries. They have lines too, but are not among `moves`: no search chooses them."""
+
+    @property
+    def forced(self) -> list[Move]:
+        """The moves that have forced a failure."""
+        return [move for move in self.moves if failure_of(move.name)]
+
+    @property
+    def size(self) -> tuple[int, int]:
+        """A report prefers the order of the lowest size."""
+        return len(self.forced), len(self.moves)
+
+    @property
+    def all_moves(self) -> tuple[Move, ...]:
+        """One entry for each line."""
+        return self.moves + (self.recovery or ())
 
 
 def as_failure(error: Exception, place: str, cause: StepId | None) -> Failure:

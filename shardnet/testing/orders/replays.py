@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 
+from shardnet.testing.orders.forced import OUT_OF_GAS, SKIP, failure_of, plain
 from shardnet.testing.orders.records import Order, Step, StepId
 from shardnet.testing.orders.run import OrderRun
 
@@ -21,12 +22,20 @@ def replay_of(order: Order, users: Mapping[str, Sequence[Step]], *further: str) 
     )
 
 
+def failures_in(replay: str) -> int:
+    """Return the number of failures that `replay` forces."""
+    return sum(failure_of(word) is not None for word in replay.split(","))
+
+
 def parse_replay(users: Mapping[str, Sequence[Step]], replay: str) -> tuple[list[str], frozenset[StepId]]:
     """Return the moves in `replay`, and the steps that it leaves out as `skip>USER:NUMBER`."""
     skips = {f"skip>{user}:{index + 1}": (user, index) for user, own in users.items() for index in range(len(own))}
     words = list(filter(None, replay.split(",")))
     moves = [word for word in words if word not in skips]
-    for move in moves:
+    for word in moves:
+        if failure_of(word) not in (None, SKIP, OUT_OF_GAS):
+            raise ValueError(f'`replay` names an unknown failure in "{word}": use "{SKIP}" or "{OUT_OF_GAS}"')
+        move = plain(word)
         job = re.fullmatch(r"([^>]*)>\d+(\.\d+)+", move)
         if move not in users and not re.fullmatch(r"\d+>\d+", move) and not (job and job[1] in ("", *users)):
             unknown = f"step {move.removeprefix('skip>')!r}" if move.startswith("skip>") else f"user {job[1] if job else move!r}"

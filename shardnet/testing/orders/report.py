@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from shardnet.testing.orders.cautions import failing_messages
+from shardnet.testing.orders.cautions import every_order, failing_messages
 from shardnet.testing.orders.count import describe_estimate, estimate_orders
 from shardnet.testing.orders.records import Order, Step
 from shardnet.testing.orders.replays import replay_of, skipped_steps
@@ -20,6 +20,8 @@ _COVERAGE = (
     "Covered every order with at most 2 delayed messages and the steps in their listed sequence. Others were at most sampled.",
 )
 """The claim for each bound."""
+_SCOPES = ("the serial order", "every order with at most 1 delayed message", "every order with at most 2 delayed messages")
+_NONE_COULD_FAIL = "No message could fail, so no failure was tested: only calls, callbacks and jobs can."
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +36,8 @@ class Exploration:
     orders_estimate: int | None = None
     """If `orders_max` ended a random search after ten orders or more, a rough estimate of the number of distinct orders."""
     delay_bound: int | None = None
-    """After an incomplete `search="delays"`: every order ran that has the steps as listed, and at most this many delayed messages."""
+    """After an incomplete `search="delays"`: every order ran that has the steps as listed, and at most this many delayed messages.
+    That leaves out orders with forced failures, whose coverage is in the summary."""
 
 
 class OrderFailed(AssertionError):
@@ -51,7 +54,8 @@ class OrderFailed(AssertionError):
         self.lines = order.lines
         self.left_out = tuple(f"{user} {users[user][index].name}" for user, index in skipped)
         self.replay = replay_of(order, users)
-        heading = "Shortest failing order:" if exploration.is_complete else "Shortest failing order found:"
+        forced = f", with {_counted(len(order.forced), 'forced failure')}" if order.forced else ""
+        heading = f"Shortest failing order{'' if exploration.is_complete else ' found'}{forced}:"
         outcome = f"Then: {_error_line(order)}"
         total = sum(map(len, users.values()))
         omission = [f"Left out {len(skipped)} of {total} steps: {', '.join(self.left_out)}."] if skipped else []
@@ -71,7 +75,8 @@ def describe_interruption(run: OrderRun, users: Mapping[str, Sequence[Step]], or
     further = []
     if run.running:
         name, line = run.running
-        further.append(name)
+        if run.order.recovery is None:
+            further.append(name)
         lines.append(f"  {len(lines) + 1}. {line}")
     if lines:
         lines = ["explore() stopped in this order:", *lines, f"Repeat it with replay={replay_of(run.order, users, *further)!r}"]
@@ -94,8 +99,16 @@ def other_failures(found: Sequence[tuple[Order, int]], unnamed: int, users: Mapp
     return [*lines, f"  And {unnamed} more."] if unnamed else lines
 
 
-def summarize(run: OrderRun, orders: Sequence[Order], ending: Ending, seed: int, bound: int | None, cautions: Sequence[str]) -> Exploration:
-    """Return the outcome of a search. `bound` is its `delay_bound`."""
+def summarize(
+    run: OrderRun,
+    orders: Sequence[Order],
+    ending: Ending,
+    seed: int,
+    bound: int | None,
+    cautions: Sequence[str],
+    failure_bounds: Sequence[int] = (),
+) -> Exploration:
+    """Return the outcome of a search. `bound` is its `delay_bound`, and `failure_bounds` is that of a `DelaySearch`."""
     count = len(orders)
     scopes = {
         "complete": "all that are distinct",
@@ -105,20 +118,46 @@ def summarize(run: OrderRun, orders: Sequence[Order], ending: Ending, seed: int,
     }
     failed = sum(order.failure is not None for order in orders)
     lines = [f"Ran {_counted(count, 'order')} ({scopes[ending]}), and {failed or 'none'} failed."]
+    tries_failures = run.failures_max > 0 and ending != "replay"
+    if tries_failures and run.could_fail:
+        lines[0] += f" {_forced_count(orders)}"
     estimate = estimate_orders([order.choices for order in orders]) if ending == "sample" and bound is None else None
     if estimate is not None:
         lines.append(describe_estimate(estimate, count))
-    if ending == "sample":
+    if ending == "sample" and bound is not None and tries_failures and run.could_fail:
+        lines += _coverage_with_failures(bound, failure_bounds)
+    elif ending == "sample":
         lines.append(_RECOMMENDATION if bound is None else _COVERAGE[bound])
     if ending != "replay":
         lines += failing_messages(orders)
-    futile = [*run.blocked_jobs(orders), *run.reverts.values(), *run.idle.values()]
+    if tries_failures and not run.could_fail:
+        lines.append(_NONE_COULD_FAIL)
+    blocked = run.blocked_jobs([order for order in orders if not order.forced])
+    lines += [f"{every_order(orders)}, {line}" for line in dict.fromkeys(blocked)]
+    futile = [*run.reverts.values(), *run.idle.values()]
     lines += [f"In every order, {line}" for line in dict.fromkeys(futile) if line]
     lines += [run.gas_hint] if run.gas_hint else []
     lines += [*cautions, *run.mistakes]
     return Exploration(
         orders=count, is_complete=ending == "complete", summary="\n".join(lines), orders_estimate=estimate, delay_bound=bound
     )
+
+
+def _forced_count(orders: Sequence[Order]) -> str:
+    counts = [len(order.forced) for order in orders if order.forced]
+    most = max(counts, default=1)
+    return f"{len(counts) or 'None'} had {'a forced failure' if most == 1 else f'up to {most} forced failures'}."
+
+
+def _coverage_with_failures(bound: int, failure_bounds: Sequence[int]) -> list[str]:
+    """Return a claim for each number of delays that has covered more forced failures than the next higher one."""
+    lines = []
+    for delays in range(bound + 1):
+        failures = failure_bounds[delays]
+        if delays == bound or failures > failure_bounds[delays + 1]:
+            budget = f"With at most {_counted(failures, 'forced failure')}" if failures else "Without forced failures"
+            lines.append(f"{budget}, covered {_SCOPES[delays]}{' and the steps in their listed sequence' if delays else ''}.")
+    return [*lines, "Other orders were at most sampled."]
 
 
 def _counted(count: int, noun: str) -> str:

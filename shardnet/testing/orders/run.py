@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any
 
@@ -13,6 +14,8 @@ from shardnet.client.adapters.relayer_gas import needs_hint, relayer_gas_hint
 from shardnet.testing.messages import HeldMessage, delivered_message
 from shardnet.testing.orders.activity import Activity, StepWatch
 from shardnet.testing.orders.count import Choice
+from shardnet.testing.orders.forced import OUT_OF_GAS, SKIP, failure_of, plain, weighted
+from shardnet.testing.orders.forcing import lacking_gas, possible_failures
 from shardnet.testing.orders.jobs import Backlog, Origin, Scheduler
 from shardnet.testing.orders.mistakes import broken_promise, ignored_verdict, own_delivery, removed_asserts, unfinished_work
 from shardnet.testing.orders.records import Check, Delivery, Failure, Move, Order, Step, StepId, as_failure
@@ -23,6 +26,9 @@ MOVES_MAX = 200
 """Maximum number of steps and deliveries in one order. Contracts can send each other messages without end."""
 _SUCCESS_BYTE = 67
 """Position of the flag in a call of `onCrossShardResult(id, success, returnData)`."""
+_RECOVERY = ",recovery"
+"""Takes the place of a user's name for the steps of `recover`. No user has it."""
+_FORCED = {SKIP: "which is skipped (forced failure)", OUT_OF_GAS: "which runs out of gas (forced failure)"}
 
 
 class OrderRun:
@@ -36,9 +42,16 @@ class OrderRun:
         always: Check | None,
         *,
         retries: bool = True,
+        failures_max: int = 0,
+        recover: Sequence[Step] = (),
     ) -> None:
         self._shards = shards
         self._users = users
+        # The recovery has only one order, so its steps need not promise a shard.
+        self._steps = {**users, _RECOVERY: [replace(step, shard=None) for step in recover]}
+        self.failures_max = failures_max
+        self.could_fail = False
+        """Whether any message or job could have been forced to fail."""
         self._invariant = invariant
         self._always = always
         self._functions: dict[tuple[int, str, bytes], str | None] = {}
@@ -49,7 +62,7 @@ class OrderRun:
         self.running: tuple[str, str] | None = None
         """The name and report line of a move that has begun, but is not yet part of `order`."""
         self._scheduler = Scheduler(shards, self._note, retries=retries)
-        self.order = Order(backlog=self._scheduler.start())
+        self.order = self._with_forcible(Order(backlog=self._scheduler.start()))
         self.reverts: dict[StepId, str | None] = {}
         """Maps (user, step index) to the step's report line if it has reverted in every run so far, and otherwise to None."""
         self.idle: dict[StepId, str | None] = {}
@@ -58,15 +71,17 @@ class OrderRun:
     def ready(self) -> Moves:
         if self.order.failure is not None:
             return {}
-        steps = {user: own[index].shard for user, own in self._users.items() if (index := self._next_index(user)) < len(own)}
         backlog = self.order.backlog
+        actors = list(self._users) if self.order.recovery is None else [] if backlog.held or backlog.jobs else [_RECOVERY]
+        steps = {user: self._steps[user][at].shard for user in actors if (at := self._next_index(user)) < len(self._steps[user])}
         moves = steps | {f"{message.source}>{message.destination}": message.destination for message in backlog.held}
-        moves |= {name: job.shard for name, job in backlog.jobs.items()}
+        # Plain moves come first, so whoever takes the first ready move forces no failure.
+        moves |= {name: job.shard for name, job in backlog.jobs.items()} | self.order.forcible
         # `always` sees the state between two moves, so with it even the order of moves on different shards matters.
         return moves if self._always is None else dict.fromkeys(moves)
 
     def origin_of(self, move: str) -> str:
-        if move in self._users:
+        if move in self._steps:
             return f"{move}>{self._next_index(move) + 1}"
         backlog = self.order.backlog
         return move if move in backlog.jobs else backlog.origins[_id_of(move, backlog)].name
@@ -81,41 +96,45 @@ class OrderRun:
 
     def blocked_jobs(self, orders: Sequence[Order]) -> list[str]:
         """Return a line for each job that was still blocked at the end of all `orders`."""
-        first = orders[0]
         lines = []
-        for name, job in first.backlog.blocked.items():
+        for name, job in orders[0].backlog.blocked.items() if orders else ():
             if all(name in order.backlog.blocked and not order.failure for order in orders):
-                origin = self._describe(first.moves[job.origin.line - 1].cause if job.origin.line else None, job.record.source)
+                origin = self._describe(orders[0].all_moves[job.origin.line - 1].cause if job.origin.line else None, job.record.source)
                 lines.append(f"the job of {function_of(job.record)} from {origin} never runs, because an earlier message blocks it")
         return lines
 
     def run(self, move: str) -> frozenset[str]:
         """Run a move. Return the users with a step on a shard to which it has sent a job. Such a step could notice the arrival."""
         before = self.order
-        if len(before.moves) == MOVES_MAX:
+        if len(before.lines) == MOVES_MAX:
             raise UserError(f"a run of explore() exceeded {MOVES_MAX} steps and message deliveries: check the contracts for a message loop")
         ready = self.ready()
-        line = self._line_of(move)
+        line = self._line_of(plain(move))
         self.running = (move, line)
-        if move in self._users:
-            after = max((number for number, earlier in enumerate(before.moves, 1) if earlier.name == move), default=0)
+        if move in self._steps:
+            after = max((number for number, earlier in enumerate(before.all_moves, 1) if earlier.name == move), default=0)
             origin = Origin(self.origin_of(move), after)
             done, line, activity, failure = self._step(move, line)
             delivery = None
         else:
-            done, line, origin, delivery = self._run_job(move, line) if move in before.backlog.jobs else self._deliver(move, line)
-            activity = Activity(id=None if origin.line else _id_of(move, before.backlog))
+            done, line, origin, delivery = self._run_job(move, line) if plain(move) in before.backlog.jobs else self._deliver(move, line)
+            activity = Activity(id=None if origin.line else _id_of(plain(move), before.backlog))
             failure = None
         backlog = self._scheduler.collect(before.backlog, Origin(origin.name, len(before.lines) + 1), ready[move])
-        self.order = replace(
-            before,
-            moves=(*before.moves, done),
-            choices=(*before.choices, Choice(options=len(ready), shard=ready[move], after=origin.line)),
+        if before.recovery is None:
+            draws = weighted(list(ready))
+            choice = Choice(options=len(draws) / draws.count(move), shard=ready[move], after=origin.line)
+            order = replace(before, moves=(*before.moves, done), choices=(*before.choices, choice))
+        else:
+            order = replace(before, recovery=(*before.recovery, done))
+        order = replace(
+            order,
             lines=(*before.lines, line),
             deliveries=(*before.deliveries, delivery),
             activities=(*before.activities, activity),
             backlog=backlog,
         )
+        self.order = self._with_forcible(order)
         self.running = None
         self.order = replace(self.order, failure=failure or self._check(self._always, "always", done.cause))
         return frozenset(user for user, own in self._users.items() if any(step.shard in backlog.reached for step in own))
@@ -142,7 +161,10 @@ class OrderRun:
         return self.finish()
 
     def finish(self) -> Order:
-        """End the run: check the invariant, unless a step has already failed. Return the steps that ran and the failure, if any."""
+        """End the run: recover and check the invariant, unless the order has already failed. Return the order."""
+        self.order = replace(self.order, recovery=())
+        while ready := self.ready():
+            self.run(next(iter(ready)))
         return replace(self.order, failure=self.order.failure or self._check(self._invariant, "invariant"))
 
     def save(self) -> object:
@@ -154,6 +176,12 @@ class OrderRun:
             raise UserError("explore() cannot restore its snapshot: remove any evm_revert or network reset from the steps")
         self.order = order
         self.running = None
+
+    def _with_forcible(self, order: Order) -> Order:
+        has_budget = order.recovery is None and len(order.forced) < self.failures_max
+        forcible = possible_failures(self._shards, order.backlog) if has_budget else {}
+        self.could_fail |= bool(forcible)
+        return replace(order, forcible=forcible)
 
     def _note(self, subject: str, mistake: str | None) -> None:
         if mistake:
@@ -176,9 +204,8 @@ class OrderRun:
     def _line_of(self, move: str) -> str:
         """Return the report line of a ready move, without an outcome."""
         backlog = self.order.backlog
-        if move in self._users:
-            step = self._users[move][self._next_index(move)]
-            return f"{move} {step.name}"
+        if move in self._steps:
+            return self._words((move, self._next_index(move)))
         if job := backlog.jobs.get(move):
             verb = "retries" if job.record.failures else "runs"
             return f"shard {job.shard} {verb} the job from {_place(job.origin, job.record.source)}"
@@ -187,14 +214,16 @@ class OrderRun:
 
     def _next_index(self, user: str) -> int:
         """Return the index of the user's next step, or the number of the user's steps if none is left."""
-        past = self.order.left_out | {move.cause for move in self.order.moves}
-        count = len(self._users[user])
+        past = self.order.left_out | {move.cause for move in self.order.all_moves}
+        count = len(self._steps[user])
         return next((index for index in range(count) if (user, index) not in past), count)
 
     def _step(self, user: str, line: str) -> tuple[Move, str, Activity, Failure | None]:
         position = self._next_index(user)
         move = Move(user, (user, position), success=False)
-        step = self._users[user][position]
+        step = self._steps[user][position]
+        # There may be nothing to recover, so such a step gets no cautions.
+        reverts, idle = ({}, {}) if user == _RECOVERY else (self.reverts, self.idle)
         subject = f'The step "{line}"'
         watch = StepWatch(self._shards, may_move_clock=step.shard is None)
         try:
@@ -202,13 +231,13 @@ class OrderRun:
                 result = step.run()
         except Reverted as error:
             line += f", which reverts: {error.reason}"
-            self.reverts.setdefault((user, position), line)
+            reverts.setdefault((user, position), line)
         except Exception as error:
-            self.idle[user, position] = None
+            idle[user, position] = None
             return move, line, watch.finish(success=False), as_failure(error, "step", move.cause)
         else:
             move = replace(move, success=True)
-            self.reverts[user, position] = None
+            reverts[user, position] = None
             self._note(subject, unfinished_work(result))
         self._note(subject, own_delivery(requests))
         # With `always`, no order is skipped.
@@ -218,42 +247,55 @@ class OrderRun:
         if any(each.start != each.stop and step.shard not in (None, shard) for shard, each in enumerate(activity.blocks)):
             raise UserError(f'the step "{user} {step.name}" changed a shard other than {step.shard}: correct or omit its shard argument')
         if activity.is_idle:
-            self.idle.setdefault((user, position), f"{line}, which sends no transaction: check that the step calls its function")
+            idle.setdefault((user, position), f"{line}, which sends no transaction: check that the step calls its function")
         else:
-            self.idle[user, position] = None
+            idle[user, position] = None
         return move, line, activity, None
 
     def _deliver(self, name: str, line: str) -> tuple[Move, str, Origin, Delivery]:
         """Deliver a message. Return the move, its line, the message's origin, and further details."""
-        held = _head_of(name, self.order.backlog)
+        held = _head_of(plain(name), self.order.backlog)
         destination = self._shards[held.destination]
+        origin = self.order.backlog.origins[held.id]
+        if failure := failure_of(name):
+            destination.rpc("dev_failMessage", held.source, held.destination, failure)
+            move = Move(name, self._cause(origin), success=False)
+            return move, f"{line}, {_FORCED[failure]}", origin, self._details(held, move, failure)
         id = destination.rpc("dev_deliverMessage", held.source, held.destination)["id"]
         receipt = destination.rpc("eth_getTransactionReceipt", id)
         reason = None
         if receipt["status"] != "0x1" or carried_id(held.sender, held.to, held.data):
             reason = delivered_message(id, self._shards[held.source], destination, receipt).reason
-        origin = self.order.backlog.origins[held.id]
         move = Move(name, self._cause(origin), reason is None)
         return move, _with_reason(line, reason), origin, self._details(held, move, reason)
 
     def _run_job(self, name: str, line: str) -> tuple[Move, str, Origin, Delivery]:
         """Run or retry a job. Return the same as `_deliver`."""
-        job = self.order.backlog.jobs[name]
-        reason = self._scheduler.run(job)
-        if not self.gas_hint and needs_hint(client_of(self._shards[job.shard]), job.record.adapter, reason):
+        job = self.order.backlog.jobs[plain(name)]
+        shard = self._shards[job.shard]
+        with lacking_gas(shard, job.record) if failure_of(name) else nullcontext():
+            reason = self._scheduler.run(job)
+        # The adapter may end a job before it calls the application, for example if a security module rejects it.
+        is_forced = failure_of(name) and (reason or "").startswith("JobOutOfGas(")
+        if not self.gas_hint and not is_forced and needs_hint(client_of(shard), job.record.adapter, reason):
             self.gas_hint = "A job ran out of gas. " + relayer_gas_hint('adapter("hyperlane", strict=True, relayer_gas=True).')
         move = Move(name, self._cause(job.origin), reason is None)
         function = function_of(job.record)
         siblings = self.order.backlog.jobs_from(job.origin.line)
-        label = f"{function}, job {siblings.index(name) + 1} of {len(siblings)}" if len(siblings) > 1 else function
+        label = f"{function}, job {siblings.index(plain(name)) + 1} of {len(siblings)}" if len(siblings) > 1 else function
         caution = f"the job of {function} from {self._describe(move.cause, job.record.source)} fails on shard {job.shard}: {reason}"
-        return move, _with_reason(line, reason), job.origin, Delivery(name, label, None if move.success else caution)
+        line = f"{line}, {_FORCED[OUT_OF_GAS]}" if is_forced else _with_reason(line, reason)
+        return move, line, job.origin, Delivery(name, label, None if move.success else caution)
 
     def _cause(self, origin: Origin) -> StepId | None:
-        return self.order.moves[origin.line - 1].cause if origin.line else None
+        return self.order.all_moves[origin.line - 1].cause if origin.line else None
 
     def _describe(self, cause: StepId | None, source: int) -> str:
-        return f'"{cause[0]} {self._users[cause[0]][cause[1]].name}"' if cause else f"shard {source}"
+        return f'"{self._words(cause)}"' if cause else f"shard {source}"
+
+    def _words(self, step: StepId) -> str:
+        user, index = step
+        return f"{'recovery:' if user == _RECOVERY else user} {self._steps[user][index].name}"
 
     def _details(self, held: HeldMessage, move: Move, reason: str | None) -> Delivery:
         target = (held.destination, held.to, held.data[:4])

@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple, Protocol, TypeVar
 
 from primitives.hashing import keccak256
+from shardnet.testing.orders.forced import failure_of, plain
 from shardnet.testing.orders.tree import Moves, World
 
 Item = TypeVar("Item")
@@ -46,26 +47,26 @@ class PlayedMove(NamedTuple):
 def play(world: NamedWorld, move: str) -> PlayedMove:
     """Run a ready move, and return its record."""
     ready = world.ready()
-    origin = world.origin_of(move)
+    origin = world.origin_of(plain(move))
     return PlayedMove(move, origin, world.run(move) or frozenset(), ready)
 
 
 def serial_moves(world: NamedWorld, users: Sequence[str]) -> list[str]:
-    """Return the ready moves as the serial order has them: user by user, and each step's messages, oldest first, before the next step."""
+    """Return the plain moves as the serial order has them: user by user, and each step's messages, oldest first, before the next step."""
 
     def rank(move: str) -> tuple[int, ...]:
         user, _, numbers = world.origin_of(move).partition(">")
         step, *path = map(int, numbers.split("."))
         return users.index(user) if user else -1, step, len(path), *path
 
-    return sorted(world.ready(), key=rank)
+    return sorted((move for move in world.ready() if not failure_of(move)), key=rank)
 
 
 def fingerprint(order: Sequence[PlayedMove]) -> object:
     """Return a value that is equal for orders that differ only in the sequence of commuting moves."""
     # The number of edges into each node identifies an acyclic orientation of a graph.
     return frozenset(
-        (move.origin, move.shard, move.conflicts, sum(not move.commutes_with(earlier) for earlier in order[:at]))
+        (move.origin, failure_of(move.name), move.shard, move.conflicts, sum(not move.commutes_with(earlier) for earlier in order[:at]))
         for at, move in enumerate(order)
     )
 

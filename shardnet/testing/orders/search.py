@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from random import Random
 
-from shardnet.testing.orders.delays import DelayTree
+from shardnet.testing.orders.delays import DELAYS_MAX, DelayTree
 from shardnet.testing.orders.schedules import Chooser, NamedWorld, fingerprint
 from shardnet.testing.orders.tree import OrderTree
 from shardnet.testing.orders.varied import run_varied
@@ -61,6 +61,10 @@ class DelaySearch:
     def bound(self) -> int:
         return self._tree.bound
 
+    def failure_bounds(self, failures_max: int) -> list[int]:
+        """Return, for each number of delayed messages from 0, the number of forced failures up to which all orders have run."""
+        return [self._tree.failure_bound(delays, failures_max) for delays in range(DELAYS_MAX + 1)]
+
     @property
     def is_done(self) -> bool:
         return self._tree.is_done
@@ -71,7 +75,9 @@ class DelaySearch:
 
     def run_next(self, world: NamedWorld) -> bool:
         is_half_spent = 2 * len(self._seen) >= self._orders_max or 2 * self._repeats >= self._repeats_max
-        is_varied = is_half_spent and self._varied_repeats < max(_VARIED_REPEATS_MIN, self._varied_runs / 3)
+        # The serial order with each single failure may take more than half.
+        may_vary = is_half_spent and self._tree.failure_bound(0, 1) >= 1
+        is_varied = may_vary and self._varied_repeats < max(_VARIED_REPEATS_MIN, self._varied_runs / 3)
         moves = run_varied(world, self._step_counts, self._choose, self._varied_runs) if is_varied else self._tree.run_next(world)
         order = fingerprint(moves)
         is_repeat = order in self._seen

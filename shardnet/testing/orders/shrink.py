@@ -2,6 +2,7 @@
 
 An invariant such as `total() == 5` fails in any order once a step is missing. So steps are left out only if that changes nothing:
 the failing order still fails in the same way, and the control orders, which pass with all steps, still pass.
+A forced failure is dropped if the same assertion fails without it.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from functools import partial
 from itertools import combinations
 
 from primitives.errors import UserError
+from shardnet.testing.orders.forced import failure_of, plain
 from shardnet.testing.orders.progress import Show
 from shardnet.testing.orders.records import Order, Step, StepId
 from shardnet.testing.orders.run import OrderRun
@@ -28,6 +30,15 @@ class Shrinker:
         self._show = show
         self._runs = 0
 
+    def unforce(self, failing: Order) -> Order:
+        """Return `failing` without the forced failures that do not matter."""
+        names = [move.name for move in failing.moves]
+        for at in (at for at, name in enumerate(names) if failure_of(name)):
+            order = self._attempt(partial(self._run.follow, [*names[:at], plain(names[at]), *names[at + 1 :]], failing.left_out))
+            if order and order.failure and failing.failure and order.failure.assertion == failing.failure.assertion:
+                return self.unforce(order)
+        return failing
+
     def shrink(self, failing: Order, searched: Sequence[Order]) -> Order | None:
         """Return `failing` without the steps that do not matter, or None if neither a serial order nor one of `searched` passes."""
         if len({move.cause for move in failing.moves} - {None}) < 2:
@@ -37,6 +48,7 @@ class Shrinker:
         controls = list(passing.values()) or [order for order in searched if not order.failure][:1]
         if not controls:
             return None
+        controls += _surviving(failing, searched)
         tried: set[frozenset[StepId]] = set()
         before = None
         while failing is not before:
@@ -49,6 +61,8 @@ class Shrinker:
                 shorter = self._without(failing, left_out)
                 if shorter and _is_same_failure(failing, shorter) and all(self._passes(control, left_out) for control in controls):
                     failing = shorter
+            if failing is not before:
+                failing = self.unforce(failing)
         return failing
 
     def _groups(self, order: Order) -> list[frozenset[StepId]]:
@@ -85,6 +99,12 @@ class Shrinker:
             return None
         finally:
             self._run.restore(start)
+
+
+def _surviving(failing: Order, searched: Sequence[Order]) -> list[Order]:
+    """Return a control that passes despite forced failures, if possible the same ones. It keeps the steps that a recovery needs."""
+    passing = [order for order in searched if failing.forced and order.forced and not order.failure]
+    return ([order for order in passing if order.forced == failing.forced] or passing)[:1]
 
 
 def _is_same_failure(failing: Order, shorter: Order) -> bool:

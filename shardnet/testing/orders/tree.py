@@ -2,6 +2,9 @@
 
 A "move" is a user action or a message delivery. Moves on different shards commute, so equivalent interleavings are skipped (sleep-set
 partial-order reduction). Each run picks an untested interleaving at random, so stopping early tests a random sample.
+
+A delivery and its failing variants share a shard, so they never commute. Two failures on different shards may compete for the last of
+the budget. Then the one that sleeps is no longer ready, and an order that has both stays valid if they swap.
 """
 
 from __future__ import annotations
@@ -11,6 +14,7 @@ from random import Random
 from typing import Protocol
 
 from primitives.errors import UserError
+from shardnet.testing.orders.forced import weighted
 
 Moves = dict[str, int | None]
 """The shard of each move, by its name. None stands for a move that commutes with nothing."""
@@ -58,7 +62,7 @@ class OrderTree:
         self.ready = ready
         is_found = not ready
         while not is_found and (choices := self._choices()):
-            move = random.choice(choices)
+            move = random.choice(weighted(choices))
             # Only sleeping moves lead to a dead end, and none can follow a new node's first choice unless it sleeps already.
             saved = world.save() if len(choices) > 1 and (self.asleep or self.children) else None
             self.conflicts[move] = world.run(move) or frozenset()

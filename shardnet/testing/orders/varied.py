@@ -7,10 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from shardnet.testing.orders.forced import variants
 from shardnet.testing.orders.schedules import Chooser, NamedWorld, PlayedMove, play, serial_moves
 
 _MIXES = ((50, 0), (100, 100), (10, 0), (100, 0), (25, 25), (60, 100))
 """Successive orders use these percentages of delayed messages, and of hasty steps, which do not wait for their user's messages."""
+_FAILURE_PERCENTS = (20, 5, 40, 10, 0)
+"""Successive orders fail this share of the messages that can fail. Low shares let a failure reach the last messages."""
 _TICKS_PER_TURN = 4
 """A delay ends at one of several times between two steps, so that delayed messages also overtake each other."""
 
@@ -32,6 +35,8 @@ def run_varied(world: NamedWorld, step_counts: Mapping[str, int], choose: Choose
         due = {move: times[origin] for move, origin in origins.items() if move not in waiting or origin in hasty}
         move = min(due, key=due.__getitem__)
         now = max(now, due[move])
+        if (failing := variants(move, world.ready())) and choose(range(100)) < _FAILURE_PERCENTS[number % len(_FAILURE_PERCENTS)]:
+            move = choose(failing)
         order.append(play(world, move))
     return order
 

@@ -1,0 +1,69 @@
+"""Finds the failures that a real network could cause next, and makes a job run out of gas. Mirrors shardnet-kit's order-forcing.js.
+
+The adapters' own messages never fail. Their standards deliver every message in the end, and the search already delays each job.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
+from shardnet.client.adapters.jobs import JobRecord
+from shardnet.client.adapters.pending import function_of
+from shardnet.testing.orders.forced import OUT_OF_GAS, SKIP
+from shardnet.testing.orders.jobs import Backlog
+from shardnet.testing.orders.tree import Moves
+from shardnet.testing.shards import Shard
+
+_DELEGATION = "0xef0100"
+_PARKED = "0x000000000000000000000000000000000000a0b6"
+"""Holds an application's code while its job is forced to fail."""
+
+
+def possible_failures(shards: Sequence[Shard], backlog: Backlog) -> Moves:
+    """Return the failing variants of the ready deliveries and jobs. For messages, these are the ones that `dev_failMessage` accepts."""
+    moves: Moves = {}
+    channels = set()
+    for held in backlog.held:
+        channel = f"{held.source}>{held.destination}"
+        if channel not in channels and held.kind in ("call", "result"):
+            moves[f"{channel}>{SKIP}"] = held.destination
+            if _uses_gas(shards[held.destination], held.to):
+                moves[f"{channel}>{OUT_OF_GAS}"] = held.destination
+        channels.add(channel)
+    for name, job in backlog.jobs.items():
+        # A native drop pays coins, and calls no application.
+        if function_of(job.record) != "nativeDrop" and _uses_gas(shards[job.shard], job.record.app):
+            moves[f"{name}>{OUT_OF_GAS}"] = job.shard
+    return moves
+
+
+@contextmanager
+def lacking_gas(shard: Shard, job: JobRecord) -> Iterator[None]:
+    """Make a job's call of its application run out of gas during the `with` block. After an error, the caller must revert the network.
+
+    Strict adapters first call getters of the application, such as `nextNonce`. Those calls still run its own code.
+    """
+    code = shard.rpc("eth_getCode", job.app, "latest")
+    shard.rpc("anvil_setCode", _PARKED, code)
+    shard.rpc("anvil_setCode", job.app, _starving_code(job.selector))
+    yield
+    shard.rpc("anvil_setCode", job.app, code)
+    shard.rpc("anvil_setCode", _PARKED, "0x")
+
+
+def _starving_code(selector: bytes) -> str:
+    parts = (
+        f"5f3560e01c63{selector.hex()}14603a57",  # A call with this selector jumps to the last part.
+        f"365f5f375f5f365f73{_PARKED[2:]}5af4",  # Delegate any other call to the parked code.
+        "3d5f5f3e5f3d91603857fd5bf3",  # Revert or return with its output.
+        "5b63ffffffff51",  # Read more memory than any gas limit pays for.
+    )
+    return "0x" + "".join(parts)
+
+
+def _uses_gas(shard: Shard, address: str) -> bool:
+    code = shard.rpc("eth_getCode", address, "latest")
+    if code.startswith(_DELEGATION):
+        code = shard.rpc("eth_getCode", "0x" + code.removeprefix(_DELEGATION), "latest")
+    return code[2:4] not in ("", "00")
