@@ -4,7 +4,7 @@ import { OUT_OF_GAS, SKIP } from "./order-forced.js";
 import { rpc } from "./rpc.js";
 
 const DELEGATION = "0xef0100";
-/** Holds an application's code while its job is forced to fail. */
+/** Holds an application's code while its job is forced to fail. It keeps that code, so that call trees can name it. */
 const PARKED = "0x000000000000000000000000000000000000a0b6";
 
 /** Return the failing variants of the ready deliveries and jobs. For messages, these are the ones that `dev_failMessage` accepts. */
@@ -36,7 +36,6 @@ export async function lackingGas(client, { app, selector }, action) {
   await rpc(client, "anvil_setCode", app, starvingCode(selector));
   const result = await action();
   await rpc(client, "anvil_setCode", app, code);
-  await rpc(client, "anvil_setCode", PARKED, "0x");
   return result;
 }
 

@@ -14,7 +14,7 @@ export { OrderFailed };
 /** Maximum number of failed assertions that a report names. */
 const ASSERTIONS_MAX = 4;
 const NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order.";
-const FORCED_IN_TREES = "Call trees do not mark forced failures. A skip shows as a low fee, and a lack of gas shows no inner calls.";
+const FORCED_IN_TREES = "The call trees blame a low fee or gas limit for a forced failure. Raising those does not prevent it.";
 const NOT_REPEATED =
   "The order did not fail when it ran again, so it has no call trees: keep no state outside the chains in steps and checks.";
 

@@ -22,7 +22,7 @@ ORDERS_MAX = 100
 ASSERTIONS_MAX = 4
 """Maximum number of failed assertions that a report names."""
 _NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order."
-_FORCED_IN_TREES = "Call trees do not mark forced failures. A skip shows as a low fee, and a lack of gas shows no inner calls."
+_FORCED_IN_TREES = "The call trees blame a low fee or gas limit for a forced failure. Raising those does not prevent it."
 _NOT_REPEATED = "The order did not fail when it ran again, so it has no call trees: keep no state outside the chains in steps and checks."
 
 

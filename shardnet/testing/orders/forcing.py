@@ -17,7 +17,7 @@ from shardnet.testing.shards import Shard
 
 _DELEGATION = "0xef0100"
 _PARKED = "0x000000000000000000000000000000000000a0b6"
-"""Holds an application's code while its job is forced to fail."""
+"""Holds an application's code while its job is forced to fail. It keeps that code, so that call trees can name it."""
 
 
 def possible_failures(shards: Sequence[Shard], backlog: Backlog) -> Moves:
@@ -49,7 +49,6 @@ def lacking_gas(shard: Shard, job: JobRecord) -> Iterator[None]:
     shard.rpc("anvil_setCode", job.app, _starving_code(job.selector))
     yield
     shard.rpc("anvil_setCode", job.app, code)
-    shard.rpc("anvil_setCode", _PARKED, "0x")
 
 
 def _starving_code(selector: bytes) -> str:
