@@ -5,6 +5,7 @@ from random import Random
 from typing import NamedTuple
 from zlib import crc32
 
+from shardnet.testing.orders.forced import OUT_OF_GAS, SKIP, failure_of, plain
 from shardnet.testing.orders.search import DelaySearch
 
 
@@ -109,3 +110,37 @@ class DrawnWorld:
         while not (search.is_done or search.is_spent):
             yield search.run_next(self)
             self.restore(start)
+
+
+class FailingWorld(DrawnWorld):
+    """Messages and jobs can also fail. A failed message may send one back, and a failed job may wait for a retry."""
+
+    def __init__(self, seed: int, step_counts: dict[str, int], failures_max: int = 1) -> None:
+        self.failures_max = failures_max
+        super().__init__(seed, step_counts)
+
+    @property
+    def failures(self) -> int:
+        return sum("!" in event for seen in self.seen for event in seen)
+
+    def ready(self) -> dict[str, int | None]:
+        moves = super().ready()
+        for move, shard in list(moves.items()) if self.failures < self.failures_max else ():
+            # As with a contract that a step deploys, the possible failures depend on the destination's state.
+            count = 0 if move in self.step_counts else crc32(f"{self.seed} {self.seen[shard]} {self.origin_of(move)}".encode()) % 3
+            moves |= {f"{move}>{failure}": shard for failure in (SKIP, OUT_OF_GAS)[:count]}
+        return moves
+
+    def run(self, move: str) -> frozenset[str]:
+        if not failure_of(move):
+            return super().run(move)
+        item = next(each for each in self.pending if each.queue == plain(move))
+        self.history += (item.origin,)
+        self.seen = tuple((*seen, f"{item.origin}!{failure_of(move)}") if at == item.shard else seen for at, seen in enumerate(self.seen))
+        has_sequel = crc32(f"sequel {self.seed} {self.seen[item.shard]}".encode()) % 3 > 0
+        if item.queue != item.origin or not has_sequel:
+            self.pending = tuple(each for each in self.pending if each != item)
+        if item.queue != item.origin and has_sequel and item.origin.count(".") == 1:
+            to = (item.shard + 1) % self.shards
+            self.pending += (Pending(f"{item.shard}>{to}", f"{item.origin}.1", to),)
+        return frozenset()

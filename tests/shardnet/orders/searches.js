@@ -18,7 +18,7 @@ for (const { stepCounts, ordersMax, seed, states } of JSON.parse(readFileSync(pr
         return state().conflicts;
       },
     });
-    results.push([history, isNew, search.bound, search.isDone]);
+    results.push([history, isNew, search.bound, search.isDone, search.failureBounds(2)]);
   }
 }
 console.log(JSON.stringify(results));

@@ -1,5 +1,5 @@
 // The steps and checks that cases.json names. shop.py has the same ones, and has deployed the contracts.
-import { readArtifact } from "shardnet-kit";
+import { OUTBOX, outboxAbi, readArtifact } from "shardnet-kit";
 import { getContract, pad, parseEther } from "viem";
 
 const SINK = `0x${"a7".repeat(20)}`;
@@ -7,6 +7,7 @@ const COUNTING_SINK = `0x${"a8".repeat(20)}`;
 const REJECTING_SINK = `0x${"a9".repeat(20)}`;
 const OPTIONS = `0x000301001101${(200_000).toString(16).padStart(32, "0")}`;
 const ORDERED_OPTIONS = `${OPTIONS}01000104`;
+const TRANSFER = { address: OUTBOX, abi: outboxAbi, functionName: "transfer", args: [1, SINK] };
 
 const camelCase = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
 
@@ -24,6 +25,10 @@ export async function openShop(network, artifact, address) {
       endpoint.on[0].write.send([[endpoint.ids[1], pad(to), "0x", options, false], account.address], { value: parseEther("1") });
     function* buyLater() {
       yield buy();
+    }
+
+    async function buyAgain() {
+      for (const { args } of await on[0].getEvents.Completed({}, { fromBlock: 0n })) if (!args.success) await buy();
     }
 
     const [run, shard] = {
@@ -45,6 +50,9 @@ export async function openShop(network, artifact, address) {
       "sends in order": [() => send(SINK, ORDERED_OPTIONS), 0],
       "sends to nextNonce": [() => send(COUNTING_SINK, ORDERED_OPTIONS), 0],
       "is rejected in order": [() => send(REJECTING_SINK, ORDERED_OPTIONS), 0],
+      "buys again if refused": [buyAgain],
+      "buys again if bob has paid": [async () => (await network.shards[0].getTransactionCount(network.accounts[1])) && buyAgain()],
+      "sends coins": [() => network.shards[0].writeContract({ ...TRANSFER, value: 1n, account }), 0],
       "lowers the gas limit": [() => network.shards[1].setBlockGasLimit({ gasLimit: 3_000_000n })],
     }[name];
     return { name, run, shard };
@@ -58,6 +66,8 @@ export async function openShop(network, artifact, address) {
       passes: () => true,
       fails: () => false,
       "alice has tickets": aliceHasTickets,
+      "no job is left": async () => (await network.jobs()).length === 0,
+      "nothing is sold": async () => (await on[1].read.sold()) === 0n,
       "a value": true,
       "forgets to await": () => void strays.push(aliceHasTickets().catch(() => {})),
       "forgets to call": () => aliceHasTickets,
@@ -76,10 +86,12 @@ export async function openShop(network, artifact, address) {
     return name ? checks[name] : null;
   }
 
-  return async ({ users, invariant = "passes", always, options, third_argument: third }, further) => {
+  return async ({ users, invariant = "passes", always, options, recover = [], third_argument: third }, further) => {
     const strays = [];
     const steps = Object.entries(users).map(([user, names], at) => [user, names.map((name) => step(name, network.accounts[at], strays))]);
-    const given = Object.entries({ ...further, ...options }).map(([name, value]) => [camelCase(name), value]);
+    const given = Object.entries({ recover: recover.map((name) => step(name, network.accounts[0], strays)), ...further, ...options }).map(
+      ([name, value]) => [camelCase(name), value],
+    );
     const last = third ? await check(third) : { abi, always: await check(always, strays), ...Object.fromEntries(given) };
     return network.explore(Object.fromEntries(steps), await check(invariant, strays), last).finally(() => Promise.all(strays));
   };

@@ -5,10 +5,11 @@ from itertools import count
 from pathlib import Path
 
 from primitives.dev_accounts import COIN
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.testing import Network, Step
 from tests.e2e.harness import ROOT
 
-CASES = json.loads(Path(__file__).with_name("cases.json").read_text())
+CASES = [case for name in ("cases.json", "failure_cases.json") for case in json.loads(Path(__file__).with_name(name).read_text())]
 TICKETS = ROOT / "docs" / "examples" / "tickets" / "Tickets.json"
 SINK = "0x" + "a7" * 20
 """An application that returns 1, except from a call with two arguments, such as `nextNonce`."""
@@ -16,6 +17,8 @@ COUNTING_SINK = "0x" + "a8" * 20
 """An application that returns 1 from every call, including `nextNonce`."""
 REJECTING_SINK = "0x" + "a9" * 20
 ORDERED_OPTIONS = bytes.fromhex(f"000301001101{200_000:032x}01000104")
+_OUTBOX = "0x" + OUTBOX.hex()
+_TRANSFER = OUTBOX_CONTRACT.encode_call("transfer", 1, bytes.fromhex(SINK[2:]))
 
 
 class Shop:
@@ -38,6 +41,12 @@ class Shop:
 
         async def buy_later():
             buy()
+
+        def buy_again():
+            return [buy() for each in self.on[0].events("Completed") if not each.args["success"]]
+
+        def has_bob_paid():
+            return network.shards[0].rpc("eth_getTransactionCount", network.accounts[1], "latest") != "0x0"
 
         def pay(shard=0):
             return network.shards[shard].send(sender, value=1, sender=sender)
@@ -63,6 +72,9 @@ class Shop:
             "sends in order": (lambda: send(SINK, ORDERED_OPTIONS), 0),
             "sends to nextNonce": (lambda: send(COUNTING_SINK, ORDERED_OPTIONS), 0),
             "is rejected in order": (lambda: send(REJECTING_SINK, ORDERED_OPTIONS), 0),
+            "buys again if refused": (buy_again, None),
+            "buys again if bob has paid": (lambda: has_bob_paid() and buy_again(), None),
+            "sends coins": (lambda: network.shards[0].send(_OUTBOX, _TRANSFER, value=1, sender=sender), 0),
             "lowers the gas limit": (lambda: network.shards[1].rpc("evm_setBlockGasLimit", hex(3_000_000)), None),
         }
         return Step(name, *actions[name])
@@ -86,6 +98,8 @@ class Shop:
             "passes": lambda: True,
             "fails": lambda: False,
             "alice has tickets": alice_has_tickets,
+            "no job is left": lambda: not self.network.jobs(),
+            "nothing is sold": lambda: self.on[1].read.sold() == 0,
             "a value": True,
             "forgets to await": check_later,
             "forgets to call": lambda: alice_has_tickets,
@@ -98,4 +112,5 @@ class Shop:
     def explore(self, case: dict, **options):
         users = {user: [self.step(name, at) for name in names] for at, (user, names) in enumerate(case["users"].items())}
         invariant = self.check(case.get("invariant", "passes"))
+        options |= {"recover": [self.step(name, 0) for name in case.get("recover", ())]}
         return self.network.explore(users, invariant, always=self.check(case.get("always")), **options | case.get("options", {}))

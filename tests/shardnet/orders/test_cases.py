@@ -1,9 +1,9 @@
-"""Python and the kit run the cases of cases.json on one network, and must agree.
+"""Python and the kit run the cases of cases.json and failure_cases.json on one network, and must agree.
 
 A case names steps and checks of shop.py and shop.js. It expects the whole `summary`, or lines of a `failure` or an `error`. A `mistake` is
 a line of the summary by default, and of an error with `search="delays"`. `orders` lists the orders that run. Texts have Python's
 spelling. The keys `python` and `javascript` hold one language's differences, or are false if it cannot express the case.
-`passes` accepts any summary.
+`passes` accepts any summary. `recover` names steps of the first account.
 """
 
 import json
@@ -16,11 +16,12 @@ import pytest
 
 from primitives.errors import UserError
 from shardnet.testing import OrderFailed, start_network
+from shardnet.testing.orders.forced import failure_of
 from shardnet.testing.orders.run import OrderRun
 from shardnet.testing.orders.search import DelaySearch
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
-from tests.shardnet.orders.models import DrawnWorld
+from tests.shardnet.orders.models import FailingWorld
 from tests.shardnet.orders.shop import CASES, TICKETS, Shop
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -93,34 +94,39 @@ def test_cases_in_the_kit(shop, tmp_path) -> None:
         assert_outcome(*run, *outcome)
 
 
-class RecordedWorld(DrawnWorld):
+class RecordedWorld(FailingWorld):
     """Records each state that it reaches, for searches.js."""
 
-    def __init__(self, seed: int, step_counts: dict[str, int]) -> None:
-        super().__init__(seed, step_counts)
+    def __init__(self, seed: int, step_counts: dict[str, int], failures_max: int) -> None:
+        super().__init__(seed, step_counts, failures_max)
         self.states = {}
         self.record(frozenset())
 
+    @property
+    def key(self) -> str:
+        return ",".join([*self.history, *(f"{at} {event}" for seen in self.seen for at, event in enumerate(seen) if "!" in event)])
+
     def run(self, move: str) -> frozenset[str]:
-        before = self.states[",".join(self.history)]
+        before = self.states[self.key]
         conflicts = super().run(move)
-        before["next"][move] = ",".join(self.history)
+        before["next"][move] = self.key
         self.record(conflicts)
         return conflicts
 
     def record(self, conflicts: frozenset[str]) -> None:
-        origins = {move: self.origin_of(move) for move in self.ready()}
+        origins = {move: self.origin_of(move) for move in self.ready() if not failure_of(move)}
         state = {"ready": self.ready(), "origins": origins, "waiting": list(self.waiting_users()), "conflicts": sorted(conflicts)}
-        self.states.setdefault(",".join(self.history), state | {"next": {}})
+        self.states.setdefault(self.key, state | {"next": {}})
 
 
-def test_the_kit_runs_the_same_orders_with_the_same_claims_on_drawn_models(tmp_path) -> None:
+@pytest.mark.parametrize("failures_max", [0, 2])
+def test_the_kit_runs_the_same_orders_with_the_same_claims_on_drawn_models(tmp_path, failures_max) -> None:
     worlds = []
     expected = []
     for seed in range(15):
         step_counts = {"a": 2, "b": 1} if seed % 6 else {"a": 3, "b": 3, "c": 2}
-        world = RecordedWorld(seed, step_counts)
+        world = RecordedWorld(seed, step_counts, failures_max)
         search = DelaySearch(step_counts, 30, seed)
-        expected += [[",".join(world.history), is_new, search.bound, search.is_done] for is_new in world.search(search)]
+        expected += [[world.key, is_new, search.bound, search.is_done, search.failure_bounds(2)] for is_new in world.search(search)]
         worlds.append({"stepCounts": step_counts, "ordersMax": 30, "seed": seed, "states": world.states})
     assert run_in_kit(tmp_path, "searches.js", worlds) == expected
