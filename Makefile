@@ -175,7 +175,7 @@ seeds: setup ## Simulate networks drawn from SEEDS=1000 seeds on all cores; resu
 mutations: setup ## Break rules on purpose and count the seeds until a simulation detects it
 	$(PYTHON) -m tests.simulation.mutations $(ARGS)
 
-planted-bugs: setup ## Count the orders that each search of explore needs for eight ordering bugs; needs make clients; ARGS="--help"
+planted-bugs: setup ## Count the orders that each search of explore needs for fourteen planted bugs; needs make clients; ARGS="--help"
 	$(PYTHON) -m tests.shardnet.planted $(ARGS)
 
 receipts: setup ## Run random cross-shard programs on the real EVM, with crashes; STEPS=10000 SEED=1

@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from shardnet.testing import Step
+from tests.shardnet.planted.failures import FAILURE_BUGS
 
 ROOT = Path(__file__).parents[3]
 KIT = ROOT / "shardnet" / "kit"
@@ -93,7 +94,7 @@ BUGS = {
 
 def compile_into(folder):
     """Write an artifact for each application."""
-    paths = [Path(__file__).with_name("Applications.sol"), *KIT.glob("contracts/I*box.sol")]
+    paths = [*Path(__file__).parent.glob("*.sol"), *KIT.glob("contracts/I*box.sol")]
     request = {
         "language": "Solidity",
         "sources": {path.name: {"content": path.read_text()} for path in paths},
@@ -102,8 +103,8 @@ def compile_into(folder):
     command = ["node", KIT / "solc.cjs", "--standard-json"]
     output = json.loads(subprocess.check_output(command, input=json.dumps(request), cwd=ROOT, text=True))
     assert "contracts" in output, output
-    for name in BUGS:
-        contract = output["contracts"]["Applications.sol"][name]
+    for name in BUGS | FAILURE_BUGS:
+        contract = output["contracts"]["Applications.sol" if name in BUGS else "Failures.sol"][name]
         artifact = {"contractName": name, "abi": contract["abi"], "bytecode": "0x" + contract["evm"]["bytecode"]["object"]}
         (folder / f"{name}.json").write_text(json.dumps(artifact))
 

@@ -1,10 +1,14 @@
-"""Each planted bug is real, and depends on the order."""
+"""Each planted bug is real, and depends on the order or on a failed message."""
+
+import textwrap
+from pathlib import Path
 
 import pytest
 
 from shardnet.testing import OrderFailed, start_network
 from tests.e2e.clients import PACKAGES, require_installed
-from tests.shardnet.planted.bugs import BUGS, compile_into, deploy
+from tests.shardnet.planted.bugs import BUGS, ROOT, compile_into, deploy
+from tests.shardnet.planted.failures import FAILURE_BUGS, deploy_mendable
 
 pytestmark = [pytest.mark.release, pytest.mark.network]
 
@@ -32,3 +36,23 @@ def test_one_order_fails_and_the_serial_order_passes(network, folder, name):
         for step in steps:
             assert all(message.success for message in network.wait_for_messages(step.run()))
     assert invariant()
+
+
+@pytest.mark.parametrize("name", FAILURE_BUGS)
+def test_only_a_forced_failure_reveals_the_bug_and_the_mended_application_passes(network, folder, name):
+    failures = FAILURE_BUGS[name].failures
+    explore = deploy_mendable(network, folder, name)
+    assert explore(search="delays").is_complete
+    with pytest.raises(OrderFailed, match=f"found, with {failures} forced failure") as found:
+        explore(search="delays", failures_max=failures, fail_fast=True)
+    with pytest.raises(OrderFailed) as replayed:
+        explore(replay=found.value.replay)
+    assert replayed.value.lines == found.value.lines
+    mended = deploy_mendable(network, folder, name, is_mended=True)
+    # The bug shows within the same budget.
+    mended(search="delays", failures_max=failures, orders_max=max(30, 2 * found.value.exploration.orders))
+
+
+def test_the_guide_shows_the_recovery_of_these_applications():
+    quoted = (ROOT / "docs/guide/message-orders.md").read_text().partition("### Recover")[2].split("```")[1].removeprefix("python\n")
+    assert textwrap.indent(quoted, "    ") in Path(__file__).with_name("failures.py").read_text()
