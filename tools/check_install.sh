@@ -157,13 +157,13 @@ check_project() {
         export PATH=$work/bin:${uv%/*}:$PATH npm_config_audit=false npm_config_fund=false npm_config_prefer_offline=true
         "$uv" tool install --quiet --python "$python" --overrides "$root/requirements/overrides.txt" \
             --constraints "$root/requirements/runtime.lock" "$work"/dist/*.whl
-        check_template counter 2
-        check_template layerzero 3
+        check_template counter 2 4
+        check_template layerzero 3 3
     )
     say "the forge, viem and pytest tests of shardnet init pass from an installed wheel"
 }
 
-# Create a project from the template $1, which has $2 forge tests, and run the commands that init prints.
+# Create a project from the template $1, which has $2 forge tests and $3 in each other runner. Run the commands that init prints.
 check_template() {
     local commands passed
     mkdir "$work/$1"
@@ -173,7 +173,7 @@ check_template() {
     [ -f .github/workflows/shardnet.yml ] || { echo "install: the wheel lacks the workflow: check package-data in pyproject.toml" >&2; exit 1; }
     bash -exc "$commands" 2>&1 | tee "$work/$1.log"
     # A runner that finds no tests may also succeed.
-    for passed in "$2 tests passed, 0 failed" 'pass 3$' '= 3 passed in'; do
+    for passed in "$2 tests passed, 0 failed" "pass $3\$" "= $3 passed in"; do
         grep -q "$passed" "$work/$1.log" || { echo "install: the tests of the template $1 did not report '$passed'" >&2; exit 1; }
     done
 }

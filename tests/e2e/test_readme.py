@@ -80,5 +80,5 @@ def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_pa
         lines = printed.splitlines()
         assert len(lines) == len(shown.splitlines()), printed
         assert [line for line, own in zip(shown.splitlines(), lines, strict=True) if not re.fullmatch(pattern_of(line), own)] == [], printed
-    assert "= 3 passed in" in done.stdout
+    assert "= 4 passed in" in done.stdout
     assert "\nready at http://127.0.0.1:" in done.stdout

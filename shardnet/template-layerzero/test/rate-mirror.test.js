@@ -38,5 +38,6 @@ test("retries a message after a pause", async () => {
 test("keeps the newest rate in any order", async () => {
   const publishes = (rate) => ({ name: `publishes ${rate}`, run: () => publish(rate), shard: 0 });
   const newestRateWins = async () => assert.equal(await mirroredRate(), 6n);
-  await network.explore({ owner: [publishes(5n), publishes(6n)] }, newestRateWins, { search: "delays" });
+  // One job per order may also run out of gas, and is then retried.
+  await network.explore({ owner: [publishes(5n), publishes(6n)] }, newestRateWins, { search: "delays", failuresMax: 1 });
 });

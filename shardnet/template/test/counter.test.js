@@ -28,3 +28,13 @@ test("loses no addition in any order", async () => {
   const nothingIsLost = async () => assert.equal(await counter.on[1].read.total(), 5n);
   await network.explore({ alice: [adds(2n)], bob: [adds(3n)] }, nothingIsLost, { search: "delays" });
 });
+
+test("reports an addition that fails", async () => {
+  const adds = { name: "adds 2", run: () => counter.on[0].write.addOn([1, 2n], fee), shard: 0 };
+  async function isAddedOrRejected() {
+    const added = await counter.on[1].getEvents.Added({}, { fromBlock: 0n });
+    const rejected = await counter.on[0].getEvents.Rejected({}, { fromBlock: 0n });
+    assert.equal(added.length + rejected.length, 1);
+  }
+  await network.explore({ alice: [adds] }, isAddedOrRejected, { search: "delays", failuresMax: 1 });
+});

@@ -36,7 +36,7 @@ def test_the_workflow_runs_all_tests_and_fails_on_a_bug(project: Project) -> Non
     (project.folder / "artifacts").mkdir()  # As in a Hardhat project. forge must still write to out/.
     install, *tests = [step["run"] for step in STEPS if "run" in step and "name" not in step]
     output = project.run("\n".join([install, *tests]))
-    assert [text for text in ("2 tests passed, 0 failed", "pass 3\n", "= 3 passed in") if text not in output] == []
+    assert [text for text in ("2 tests passed, 0 failed", "pass 4\n", "= 4 passed in") if text not in output] == []
     source = project.folder / "src/Counter.sol"
     source.write_text(source.read_text().replace("total += amount", "total += amount + 1"))
     for command in tests:

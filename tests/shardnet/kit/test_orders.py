@@ -23,6 +23,8 @@ pytestmark = [pytest.mark.long, pytest.mark.e2e]
 FEE, DAY = 10**16, 86_400
 LOST_UPDATE = {"(amount))": "(totalOn[shard] + amount))", "total += amount": "total = amount"}
 """The edits that the guide makes to the counter."""
+KNOWN_ERROR_ONLY = {"} else {": "} else if (bytes4(data) == OverLimit.selector) {"}
+"""The guide's edit for a bug that needs a failure."""
 Case = tuple[dict[str, list[Step]], Callable[[], bool]]
 
 
@@ -36,11 +38,12 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     shutil.copy(planted / "planted.test.js", folder / "test")
     shutil.copy(planted / "ledger.test.js", folder / "test")
     shutil.copy(planted / "reports.js", folder)
-    source = (folder / "src" / "Counter.sol").read_text()
-    for right, wrong in LOST_UPDATE.items():
-        assert source.count(right) == 1
-        source = source.replace(right, wrong)
-    (folder / "src" / "Losing.sol").write_text(source)
+    for name, edits in {"Losing": LOST_UPDATE, "Silent": KNOWN_ERROR_ONLY}.items():
+        source = (folder / "src" / "Counter.sol").read_text()
+        for right, wrong in edits.items():
+            assert source.count(right) == 1
+            source = source.replace(right, wrong)
+        (folder / "src" / f"{name}.sol").write_text(source)
     (folder / "node_modules").mkdir()
     for name, target in {"solc": PACKAGES / "solc", "viem": PACKAGES / "viem", "shardnet-kit": folder / "lib" / "shardnet-kit"}.items():
         (folder / "node_modules" / name).symlink_to(target)
@@ -170,23 +173,27 @@ def test_python_api_can_hold_list_deliver_and_release_messages(network: Network)
 
 @pytest.mark.release
 def test_viem_tests_that_explore_message_orders_pass(project: Path) -> None:
-    assert "# pass 9\n" in run(project, "node", "--test", "--test-reporter=tap", "test/planted.test.js", "test/counter.test.js")
+    assert "# pass 10\n" in run(project, "node", "--test", "--test-reporter=tap", "test/planted.test.js", "test/counter.test.js")
 
 
-def test_guide_example_of_a_failing_message_order_matches_the_real_output(project: Path) -> None:
+def test_guide_examples_of_failing_orders_match_the_real_output(project: Path) -> None:
     tests = (project / "test" / "test_counter.py").read_text()
-    for name in ("Counter", "Losing"):
+    names = ("Counter", "Losing", "Silent")
+    for name in names:
         (project / "test" / f"test_{name}_copy.py").write_text(tests.replace('"Counter"', f'"out/{name}.sol/Counter.json"'))
-    command = (sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", "test/test_Counter_copy.py", "test/test_Losing_copy.py")
+    command = (sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", *(f"test/test_{name}_copy.py" for name in names))
     output = run(project, *command, check=False, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
-    assert "1 failed, 5 passed" in output, output
+    assert "2 failed, 10 passed" in output, output
     assert "FAILED test/test_Losing_copy.py::test_loses_no_addition_in_any_order" in output
-    section = (ROOT / "docs" / "guide" / "message-orders.md").read_text().partition("## Find a bug")[2]
-    assert section.split("```js\n")[1].partition("```")[0] in (ROOT / "shardnet/template/test/counter.test.js").read_text()
-    assert section.partition("```python\n")[2].partition("```")[0] in tests
-    quoted = section.partition("```text\n")[2].partition("```")[0].splitlines()
-    assert quoted
-    assert [line for line in quoted if line != "…" and line not in output] == [], output
+    assert "FAILED test/test_Silent_copy.py::test_reports_an_addition_that_fails" in output
+    guide = (ROOT / "docs" / "guide" / "message-orders.md").read_text()
+    assert all(edit.strip("{} ") in guide for edit in KNOWN_ERROR_ONLY.values())
+    for section in (guide.partition(heading)[2] for heading in ("## Find a bug", "## Try failures")):
+        assert section.split("```js\n")[1].partition("```")[0] in (ROOT / "shardnet/template/test/counter.test.js").read_text()
+        assert section.partition("```python\n")[2].partition("```")[0] in tests
+        quoted = section.partition("```text\n")[2].partition("```")[0].splitlines()
+        assert quoted
+        assert [line for line in quoted if line != "…" and line not in output] == [], output
 
 
 @pytest.mark.parametrize("ahead", [0, 1])
