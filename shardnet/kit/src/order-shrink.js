@@ -6,6 +6,8 @@ import { failureOf, forcedIn, plain } from "./order-forced.js";
 import { stepIds } from "./order-run.js";
 
 const SHRINK_RUNS_MAX = 100;
+/** Maximum number of controls with forced failures. Each costs a run whenever steps could be left out. */
+const SURVIVING_MAX = 3;
 
 /** Reruns a failing order with fewer steps. The network must be at the start of an order, and is there again afterwards. */
 export class Shrinker {
@@ -87,11 +89,14 @@ export class Shrinker {
 
 const passes = (order) => order !== null && !order.failure;
 
-/** Return a control that passes despite forced failures, if possible the same ones. It keeps the steps that a recovery needs. */
+/** Return controls that pass despite forced failures, if possible some of those in `failing`. They keep the steps of a way back. */
 function surviving(failing, searched) {
-  const passing = searched.filter((order) => forcedIn(failing).length && forcedIn(order).length && passes(order));
-  const same = passing.filter((order) => JSON.stringify(forcedIn(order)) === JSON.stringify(forcedIn(failing)));
-  return (same.length ? same : passing).slice(0, 1);
+  const keys = (order) => forcedIn(order).map((move) => JSON.stringify(move));
+  const own = keys(failing);
+  const all = searched.filter((order) => own.length && keys(order).length && passes(order));
+  const passing = [...new Map(all.map((order) => [String(keys(order)), order])).values()];
+  const related = passing.filter((order) => keys(order).every((key) => own.includes(key)));
+  return (related.length ? related : passing).slice(0, SURVIVING_MAX);
 }
 
 const remaining = ({ moves }, leftOut) => moves.filter(({ cause }) => !leftOut.includes(cause));

@@ -19,6 +19,8 @@ from shardnet.testing.orders.run import OrderRun
 
 SHRINK_RUNS_MAX = 100
 """Maximum number of orders that run to shrink a failing one."""
+_SURVIVING_MAX = 3
+"""Maximum number of controls with forced failures. Each costs a run whenever steps could be left out."""
 
 
 class Shrinker:
@@ -102,9 +104,10 @@ class Shrinker:
 
 
 def _surviving(failing: Order, searched: Sequence[Order]) -> list[Order]:
-    """Return a control that passes despite forced failures, if possible the same ones. It keeps the steps that a recovery needs."""
-    passing = [order for order in searched if failing.forced and order.forced and not order.failure]
-    return ([order for order in passing if order.forced == failing.forced] or passing)[:1]
+    """Return controls that pass despite forced failures, if possible some of those in `failing`. They keep the steps of a way back."""
+    passing = {tuple(order.forced): order for order in searched if failing.forced and order.forced and not order.failure}
+    related = [order for forced, order in passing.items() if set(forced) <= set(failing.forced)]
+    return (related or list(passing.values()))[:_SURVIVING_MAX]
 
 
 def _is_same_failure(failing: Order, shorter: Order) -> bool:
