@@ -46,6 +46,7 @@ def cases(compiled: Artefact, probe: str) -> dict[str, Case]:
         "a contract gets its unused fee at home": direct(note, "call 0>1, refund 1>0", refund_to=probe),
         "a revert refunds the amount": direct(refuse, refunded, 2 * COIN),
         "out of gas": direct(call("spin"), refunded, 2 * COIN),
+        "a halt uses all gas": direct(call("returnBytes", 2**200), refunded),
         "too little gas for the work": direct(note, refunded, gas=45_000),
         "an address without code keeps the amount": direct(b"\1" * 2000, done, 2 * COIN, to=BOB),
         "coins paid to the alias": direct(call("payBack", COIN), done, 2 * COIN),

@@ -57,6 +57,11 @@ MISUSES = {
     "longSymbol": "the symbol is longer than 8 bytes",
     "wrongShard": "Revert",
     "assertion": "0 != 1",
+    "failNothing": "no message is pending: send one",
+    "failEmptyChannel": "no message is pending from this source",
+    "failTransfer": "a transfer or refund cannot fail",
+    "failRefund": "a transfer or refund cannot fail",
+    "failWithoutCode": "the recipient has no code",
 }
 
 

@@ -66,6 +66,14 @@ abstract contract AdapterTest is ShardTest {
         return run.close();
     }
 
+    /// Fail the oldest pending message of a channel, after delivering the adapters' own coins and refunds that precede it.
+    /// If it carries a part of an adapter's message, return the job, which is now `Undelivered`. That does not fail the test.
+    function failMessage(uint32 source, uint32 destination, MessageFailure failure) internal virtual override returns (Delivery memory outcome) {
+        Run memory run = JobRuns.open();
+        outcome = run.fail(source, destination, uint8(failure));
+        run.close();
+    }
+
     /// Choose whether failed jobs are returned, and do not fail the test. Then check `success` and `output` yourself.
     function allowFailedJobs(bool isAllowed) internal {
         Run memory run = JobRuns.open();

@@ -44,6 +44,7 @@ library Deliveries {
     address private constant SYSTEM = 0xffffFFFfFFffffffffffffffFfFFFfffFFFfFFfE;
     uint256 private constant BASE_GAS = 21_000;
     uint256 private constant STIPEND_GAS = 2300;
+    uint256 private constant VALUE_GAS = 9000;
     uint256 private constant PRICE_FLOOR_QUOTIENT = 8;
     uint256 private constant RETURN_DATA_BYTES_MAX = 1024;
     uint256 private constant OUTBOX_CALLERS_SLOT = 198;
@@ -54,9 +55,19 @@ library Deliveries {
 
     struct Call { address caller; bytes data; uint256 amount; uint256 gasLimit; uint256 intrinsicGas; }
 
+    /// The failure that a test forces on a delivery.
+    enum Forced { Skip, OutOfGas, None }
+
     /// Deliver a message in a block with this base fee, and return the outcome without its logs. Earlier logs must have been collected.
-    function deliver(Message memory message, uint256 baseFee) internal returns (Delivery memory delivery) {
+    function deliver(Message memory message, uint256 baseFee) internal returns (Delivery memory) {
+        return deliver(message, baseFee, Forced.None);
+    }
+
+    /// Deliver a message with a forced failure. Revert if a network could not fail it in that way.
+    function deliver(Message memory message, uint256 baseFee, Forced forced) internal returns (Delivery memory delivery) {
         Payload memory sent = message.payload;
+        require(forced == Forced.None || sent.kind != SentKind.Credit, "a transfer or refund cannot fail: deliver it with relay(1)");
+        require(forced != Forced.OutOfGas || runsCode(sent.to), "the recipient has no code, so it cannot run out of gas: use MessageFailure.Skip");
         (delivery.id, delivery.source, delivery.destination) = (message.id, message.source, message.destination);
         (delivery.sender, delivery.to, delivery.amount, delivery.gasUsed) = (sent.sender, sent.to, sent.amount, BASE_GAS);
         if (sent.kind == SentKind.Credit) {
@@ -66,11 +77,11 @@ library Deliveries {
             mint(sent.to, sent.amount);
         } else if (sent.kind == SentKind.Result) {
             delivery.kind = MessageKind.Result;
-            deliverResult(sent, delivery, baseFee);
+            deliverResult(sent, delivery, baseFee, forced);
         } else {
             delivery.kind = MessageKind.Call;
-            bool isRunnable = PRICE_FLOOR_QUOTIENT * (sent.fee / sent.gasLimit) >= baseFee;
-            sendBack(sent, delivery, isRunnable ? deliverCall(sent, delivery, baseFee) : sent.amount + sent.fee);
+            bool isRunnable = forced != Forced.Skip && PRICE_FLOOR_QUOTIENT * (sent.fee / sent.gasLimit) >= baseFee;
+            sendBack(sent, delivery, isRunnable ? deliverCall(sent, delivery, baseFee, forced) : sent.amount + sent.fee);
         }
         add(address(INBOX), bytes32(uint256(message.source)), 1 + ((sent.amount + sent.fee) << 64));
         bytes32 slot = bytes32(INBOX_ACCUMULATORS_SLOT + message.source);
@@ -78,12 +89,13 @@ library Deliveries {
     }
 
     /// Run a call as its sender's alias, and return the wei to refund.
-    function deliverCall(Payload memory sent, Delivery memory delivery, uint256 baseFee) private returns (uint256 refund) {
+    function deliverCall(Payload memory sent, Delivery memory delivery, uint256 baseFee, Forced forced) private returns (uint256 refund) {
         bytes memory data = Messages.slice(sent.data, sent.kind == SentKind.CallWithCallback ? 8 : 0, sent.data.length);
         uint256 tokens = tokensIn(data);
         address caller = INBOX.aliasOf(delivery.source, sent.sender);
         mint(caller, sent.amount);
-        run(delivery, Call(caller, data, sent.amount, sent.gasLimit, BASE_GAS + 4 * tokens));
+        if (forced == Forced.OutOfGas) delivery.gasUsed = sent.gasLimit;
+        else run(delivery, Call(caller, data, sent.amount, sent.gasLimit, BASE_GAS + 4 * tokens));
         if (delivery.gasUsed < BASE_GAS + 10 * tokens) delivery.gasUsed = BASE_GAS + 10 * tokens;
         uint256 fromAlias = delivery.success ? caller.balance : sent.amount;
         cheats.deal(caller, caller.balance - fromAlias);
@@ -103,17 +115,18 @@ library Deliveries {
     }
 
     /// Pay the refund that came with a result, run the callback, and refund its unused gas.
-    function deliverResult(Payload memory sent, Delivery memory delivery, uint256 baseFee) private {
+    function deliverResult(Payload memory sent, Delivery memory delivery, uint256 baseFee, Forced forced) private {
         bytes32 id = bytes32(sent.data);
         (,,, uint256 escrow,) = OUTBOX.awaitedCallback(id);
         asSystem(0).close(id);
         add(address(OUTBOX), keccak256(abi.encode(OUTBOX_CALLERS_SLOT, sent.to)), 1 << 64);
         mint(sent.refundTo, sent.amount);
         // With --isolate or --gas-report, forge runs calls at a base fee of zero, so Outbox takes no escrow.
-        if (escrow == 0 || PRICE_FLOOR_QUOTIENT * (escrow / sent.gasLimit) >= baseFee) {
+        if (forced != Forced.Skip && (escrow == 0 || PRICE_FLOOR_QUOTIENT * (escrow / sent.gasLimit) >= baseFee)) {
             bytes memory data = Messages.slice(sent.data, 33, sent.data.length);
             data = abi.encodeCall(ICrossShardCaller.onCrossShardResult, (id, sent.data[32] != 0, data));
-            run(delivery, Call(address(INBOX), data, 0, sent.gasLimit, BASE_GAS));
+            if (forced == Forced.OutOfGas) delivery.gasUsed = sent.gasLimit;
+            else run(delivery, Call(address(INBOX), data, 0, sent.gasLimit, BASE_GAS));
             escrow -= min(baseFee, escrow / sent.gasLimit) * delivery.gasUsed;
         }
         mint(sent.refundTo, escrow);
@@ -187,15 +200,28 @@ library Deliveries {
         cheats.prank(call.caller, call.caller);
         cheats.resumeGasMetering();
         Forge.showCalls(isShown);
+        uint256 spent = gasleft();
         (delivery.success, delivery.output) = delivery.to.call{value: call.amount, gas: available}(call.data);
+        spent -= gasleft();
         Forge.showCalls(false);
         gas = cheats.lastCallGas();
         cheats.pauseGasMetering();
+        // Forge reports only the gas up to an invalid opcode or memory access, although such a halt uses all of it.
+        bool isHalt = !delivery.success && delivery.output.length == 0 && spent >= available + (call.amount == 0 ? 0 : VALUE_GAS);
+        if (call.amount != 0) available += STIPEND_GAS;
+        if (isHalt && gas.gasTotalUsed != 0 && gas.gasTotalUsed < available) gas.gasTotalUsed = uint64(available);
     }
 
     /// Return the size of call data in the tokens of EIP-7623.
     function tokensIn(bytes memory data) private pure returns (uint256 tokens) {
         for (uint256 i; i < data.length; i++) tokens += data[i] == 0 ? 1 : 4;
+    }
+
+    /// Return whether a call of `account` runs any code. It may be that of a delegate (EIP-7702).
+    function runsCode(address account) private view returns (bool) {
+        bytes memory code = account.code;
+        if (code.length == 23 && bytes3(code) == 0xef0100) code = address(bytes20(bytes23(code) << 24)).code;
+        return code.length != 0;
     }
 
     function hasOtherContract(address[] memory accounts) private view returns (bool) {

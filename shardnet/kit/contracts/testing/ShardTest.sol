@@ -36,6 +36,10 @@ import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "./tokens/TokenCode.sol";
 abstract contract ShardTest {
     using Shards for Network;
 
+    /// The ways in which a network can fail any call or callback. A test inherits this name, so it needs no import.
+    /// `Skip`: it is not run, as after a rise of the base fee, and pays nothing. `OutOfGas`: it pays for its whole gas limit.
+    enum MessageFailure { Skip, OutOfGas }
+
     uint256 private constant DELIVERIES_MAX = 1000;
 
     /// Create `count` shards and select shard 0. Call it first in `setUp`. Contracts deployed earlier are copied to every shard.
@@ -130,6 +134,25 @@ abstract contract ShardTest {
             deliveries[done].logs = network.collect();
         }
         assembly ("memory-safe") { mstore(deliveries, done) }
+        network.select(selected);
+        network.close();
+    }
+
+    /// Deliver the oldest pending message, which must be a call or a result, and make its call or callback fail. Return the outcome.
+    /// The refund or result that follows from it stays pending.
+    function failMessage(MessageFailure failure) internal returns (Delivery memory delivery) {
+        return failMessage(Shards.ANY, Shards.ANY, failure);
+    }
+
+    /// Fail the oldest pending message from `source` to `destination`. Older messages of other channels stay pending.
+    function failMessage(uint32 source, uint32 destination, MessageFailure failure) internal virtual returns (Delivery memory delivery) {
+        Network memory network = Shards.open();
+        network.collect();
+        uint32 selected = network.selected;
+        uint256 index = network.oldest(source, destination);
+        network.select(network.queue[index].destination);
+        delivery = Deliveries.deliver(network.dequeue(index), network.shards[network.selected].baseFee, Deliveries.Forced(uint8(failure)));
+        delivery.logs = network.collect();
         network.select(selected);
         network.close();
     }

@@ -33,6 +33,8 @@ struct Network {
 /// Gives each shard a whole EVM state of its own, as a forge snapshot.
 /// Restoring a snapshot would also reset the test contract's variables, so they are copied across.
 library Shards {
+    /// Stands for every shard in `oldest`.
+    uint32 internal constant ANY = type(uint32).max;
     uint256 private constant SHARDS_MAX = 32;
     /// Slots that are always copied. Other slots are known from `record`, which forge-std's `deal` of tokens restarts.
     uint256 private constant PLAIN_SLOTS = 256;
@@ -95,10 +97,26 @@ library Shards {
         require(shard.queued == sent, "the log of a message is lost: use takeLogs instead of recordLogs and getRecordedLogs");
     }
 
+    /// Return the index in the queue of the oldest message from `source` to `destination`. Revert if there is none.
+    function oldest(Network memory network, uint32 source, uint32 destination) internal pure returns (uint256 index) {
+        require(network.queue.length != 0, "no message is pending: send one first, and call failMessage before relay");
+        if (source == ANY && destination == ANY) return 0;
+        for (; index < network.queue.length; index++) {
+            if (network.queue[index].source == source && network.queue[index].destination == destination) return index;
+        }
+        revert("no message is pending from this source to this destination: check the two shards and their order");
+    }
+
     /// Remove the oldest message from the queue and return it.
-    function dequeue(Network memory network) internal pure returns (Message memory oldest) {
+    function dequeue(Network memory network) internal pure returns (Message memory) {
+        return dequeue(network, 0);
+    }
+
+    /// Remove the message at `index` from the queue and return it.
+    function dequeue(Network memory network, uint256 index) internal pure returns (Message memory message) {
         Message[] memory queue = network.queue;
-        oldest = queue[0];
+        message = queue[index];
+        for (; index > 0; index--) queue[index] = queue[index - 1];
         // The array now starts one word later, so its length replaces the first element.
         assembly ("memory-safe") {
             mstore(add(queue, 32), sub(mload(queue), 1))

@@ -143,6 +143,21 @@ contract JobsTest is Support {
         cheats.assertTrue(count(new bytes(3000)) == 1 && count("next") == 1 && pendingJobs().length == 0);
     }
 
+    function testFuzz_aFailedCarrierGivesAnUndeliveredJob(bool isSkip, bool isLong, bool hasCoins) external {
+        bytes memory payload = new bytes(isLong ? 10_000 : 1);
+        OUTBOX.transfer{value: 9}(2, BOB);
+        bytes32 id = send(1, payload, options(200_000, hasCoins ? 5 : 0));
+        Delivery memory lost = failMessage(0, 1, isSkip ? MessageFailure.Skip : MessageFailure.OutOfGas);
+        cheats.assertTrue(lost.kind == MessageKind.Job && lost.id == id && !lost.success);
+        cheats.assertEq(lost.output, abi.encodeWithSelector(JobErrors.MessageUndelivered.selector, id, ""));
+        cheats.assertEq(relay().length, 1);
+        PendingJob[] memory jobs = pendingJobs();
+        cheats.assertTrue(jobs.length == 1 && jobs[0].status == JobStatus.Undelivered && count(payload) == 0);
+        resendJob(jobs[0]);
+        assertJob(relay(), "");
+        cheats.assertEq(count(payload), 1);
+    }
+
     function test_misuse_failedJob() external {
         setMode(Recorder.Mode.Revert);
         send(1, "a", options(200_000, 7));

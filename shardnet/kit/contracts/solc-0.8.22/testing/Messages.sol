@@ -58,6 +58,15 @@ library Messages {
         for (uint256 i; i < all.length; i++) all[i] = i < queue.length ? queue[i] : newestFirst[all.length - 1 - i];
     }
 
+    /// Return whether a message only brings coins: a transfer or a refund.
+    function isCredit(Message memory message) internal pure returns (bool) {
+        return message.payload.kind == SentKind.Credit;
+    }
+
+    function isRefund(Message memory message) internal pure returns (bool) {
+        return isCredit(message) && message.payload.sender == address(OUTBOX);
+    }
+
     /// Return the bytes of `data` from `start` up to `end`, or up to its end if it is shorter.
     function slice(bytes memory data, uint256 start, uint256 end) internal pure returns (bytes memory part) {
         part = new bytes((end < data.length ? end : data.length) - start);

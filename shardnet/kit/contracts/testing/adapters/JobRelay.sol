@@ -36,6 +36,26 @@ library JobRelay {
         }
     }
 
+    /// Deliver the oldest message of a channel, apart from the adapters' own coins, with a `Deliveries.Forced` failure.
+    /// Return its outcome, or that of its job. Neither is added to the outcomes, because the test expects this failure.
+    function fail(Run memory run, uint32 source, uint32 destination, uint8 failure) internal returns (Delivery memory delivery) {
+        Network memory network = run.network;
+        while (true) {
+            uint256 index = network.oldest(source, destination);
+            Message memory message = network.dequeue(index);
+            bool isOwnCredit = isAdaptersCredit(run, message, index);
+            network.select(message.destination);
+            Deliveries.Forced forced = isOwnCredit ? Deliveries.Forced.None : Deliveries.Forced(failure);
+            delivery = Deliveries.deliver(message, network.shards[message.destination].baseFee, forced);
+            delivery.logs = network.collect();
+            if (isOwnCredit) continue;
+            if (run.list.hasAdapter(delivery.sender) && bytes4(message.payload.data) == ARRIVE) notePart(run, delivery, message.payload.data);
+            if (run.outcomes.length != 0) delivery = run.outcomes[0];
+            delete run.outcomes;
+            break;
+        }
+    }
+
     /// Send all lost parts of a job's message again.
     function resend(Run memory run, PendingJob memory job) internal {
         uint256 index = run.list.find(job);
@@ -54,10 +74,11 @@ library JobRelay {
     function deliverNext(Run memory run) private returns (bool counts) {
         Network memory network = run.network;
         Message memory message = network.dequeue();
+        bool isOwnCredit = isAdaptersCredit(run, message, 0);
         network.select(message.destination);
         Delivery memory delivery = Deliveries.deliver(message, network.shards[message.destination].baseFee);
         delivery.logs = network.collect();
-        if (!isInternal(run, delivery)) {
+        if (Messages.isCredit(message) ? !isOwnCredit : !run.list.hasAdapter(delivery.sender)) {
             run.add(delivery);
             counts = true;
         } else if (bytes4(message.payload.data) == ARRIVE) {
@@ -102,15 +123,16 @@ library JobRelay {
         return part.index + 1 == part.count;
     }
 
-    /// Return whether a delivery is a call between two adapters, its refund, or the coins of a job. A native drop is none of these.
-    function isInternal(Run memory run, Delivery memory delivery) private pure returns (bool) {
-        if (delivery.kind == MessageKind.Refund) return run.list.hasAdapter(delivery.to);
-        if (!run.list.hasAdapter(delivery.sender)) return false;
-        if (delivery.kind != MessageKind.Transfer) return true;
+    /// Return whether `message` is an adapter's refund, or the coins of a job. A native drop is neither. It was at `index` in the queue.
+    function isAdaptersCredit(Run memory run, Message memory message, uint256 index) private pure returns (bool) {
+        if (!Messages.isCredit(message)) return false;
+        (address sender, address to) = (message.payload.sender, message.payload.to);
+        if (Messages.isRefund(message)) return run.list.hasAdapter(to);
         // The first part of a message directly follows its coins.
-        if (run.network.queue.length == 0 || bytes4(run.network.queue[0].payload.data) != ARRIVE) return false;
-        bytes32 id = partIn(run.network.queue[0].payload.data).id;
-        return delivery.to == address(uint160(uint256(keccak256(abi.encodePacked(hex"ff", delivery.sender, id, ESCROW_HASH)))));
+        Message[] memory queue = run.network.queue;
+        if (!run.list.hasAdapter(sender) || index == queue.length || bytes4(queue[index].payload.data) != ARRIVE) return false;
+        bytes32 id = partIn(queue[index].payload.data).id;
+        return to == address(uint160(uint256(keccak256(abi.encodePacked(hex"ff", sender, id, ESCROW_HASH)))));
     }
 
     function hasOutcome(Run memory run, PendingJob memory job) private pure returns (bool) {
