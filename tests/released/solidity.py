@@ -5,6 +5,8 @@
 
 import hashlib
 import json
+import posixpath
+import re
 import subprocess
 from collections.abc import Iterator
 from functools import cache
@@ -14,8 +16,9 @@ from typing import Any
 from tests.released.abis import signatures
 from tests.released.kept import ROOT
 
-BASES = ("ShardApp", "ShardTest", "AdapterTest", "StrictAdapterTest", "RelayerGasTest")
+BASES = ("ShardApp", "ShardTest", "AdapterTest", "StrictAdapterTest", "RelayerGasTest", "ShardERC20", "ShardERC20App", "ShardERC20Core")
 """Users inherit from these contracts, so their internal functions are part of the interface."""
+_PACKAGES = ROOT / "tests/shardnet/adapters/project/node_modules"
 
 
 def compile_sources(sources: dict[str, str], *outputs: str) -> dict[str, Any]:
@@ -35,7 +38,23 @@ def compile_sources(sources: dict[str, str], *outputs: str) -> dict[str, Any]:
 @cache
 def _compiled_kit(tree: Path) -> dict[str, Any]:
     folder = tree / "shardnet/kit/contracts"
-    return compile_sources({path.relative_to(folder).as_posix(): path.read_text() for path in folder.rglob("*.sol")})
+    own = {path.relative_to(folder).as_posix(): path.read_text() for path in folder.rglob("*.sol")}
+    compiled = compile_sources(own | _imported_packages(own))
+    return {part: {file: value for file, value in compiled[part].items() if file in own} for part in ("sources", "contracts")}
+
+
+def _imported_packages(sources: dict[str, str]) -> dict[str, str]:
+    """Return the files of npm packages that `sources` import, directly or not."""
+    found: dict[str, str] = {}
+    pending = list(sources.items())
+    while pending:
+        importer, text = pending.pop()
+        for path in re.findall(r'^import [^";]*"(.+)";', text, re.MULTILINE):
+            name = posixpath.normpath(posixpath.join(posixpath.dirname(importer), path)) if path.startswith(".") else path
+            if name.startswith("@") and name not in found:
+                found[name] = (_PACKAGES / name).read_text()
+                pending.append((name, found[name]))
+    return found
 
 
 def exports(tree: Path) -> dict[str, list[str]]:

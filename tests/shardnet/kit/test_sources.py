@@ -68,7 +68,7 @@ def test_the_copy_for_pinned_compilers_is_up_to_date_and_accepts_them() -> None:
     assert files == build_pinned_kit.generate(), "run `python -m tools.build_pinned_kit`"
     for path in KIT.glob("contracts/**/*.sol"):
         if path in files or "solidity ^0.8.22;" in path.read_text():
-            imports = [path.parent / name for name in re.findall(r'^import [^"]*"(.+)";', path.read_text(), re.MULTILINE)]
+            imports = [path.parent / name for name in re.findall(r'^import [^"]*"(\..+)";', path.read_text(), re.MULTILINE)]
             assert [each for each in (path, *imports) if "solidity ^0.8.22;" not in each.read_text()] == []
 
 

@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.22;
+
+// Generated from contracts/tokens/ShardERC20Core.sol by `python -m tools.build_pinned_kit`. Do not edit.
+
+import {INBOX} from "../IInbox.sol";
+import {MOVER} from "../IMover.sol";
+import {OUTBOX} from "../IOutbox.sol";
+import {ShardApp} from "../ShardApp.sol";
+import {IShardERC20Core, IShardERC20Receiver, IShardERC20Sender} from "./IShardERC20.sol";
+
+/// Moves an ERC-20 between shards, by burning here and minting in its twin. `ShardERC20` joins it to OpenZeppelin's ERC-20.
+/// For another implementation, inherit from this contract, and define `_burnDeparting` and `_mintArriving`.
+///
+/// `sendTo` has no callback and no record. Both twins keep a running total per owner, and `reclaim` compares them.
+/// `sendAndCall` and `sendWithNotice` have a record, which their callback or `settle` ends. They do not count in the owner's totals.
+abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
+    struct UnsettledTransfer { address sender; uint32 shard; bool wantsNotice; uint256 amount; }
+    /// `total` is the owner's `sentBy` when the request left.
+    struct PendingReclaim { address owner; uint32 shard; bool isPending; uint256 total; }
+    /// A twin from which tokens have arrived. One word both authenticates it and counts them, which saves the calls of Inbox.
+    struct KnownTwin { uint32 shard; uint224 total; }
+
+    /// The twin's response to a transfer with a record. Success alone proves nothing, because a call to an address without code succeeds.
+    bytes32 private constant TOKENS_ARRIVED = keccak256("shardnet.arrived");
+    uint64 private constant TOTAL_QUERY_GAS = 60_000;
+
+    mapping(uint32 shard => uint256) public sent;
+    mapping(uint32 shard => uint256) public returned;
+    mapping(uint32 shard => mapping(address owner => uint256)) public sentBy;
+    mapping(uint32 shard => mapping(address owner => uint256)) public arrivedFrom;
+    mapping(uint32 shard => mapping(address owner => uint256)) public returnedTo;
+    mapping(bytes32 id => UnsettledTransfer) public unsettled;
+    mapping(bytes32 id => PendingReclaim) private pendingReclaims;
+    mapping(address twinAlias => KnownTwin) private knownTwins;
+
+    /// Destroy exactly `amount` tokens of `from`, or revert.
+    function _burnDeparting(address from, uint256 amount) internal virtual;
+
+    /// Create exactly `amount` tokens for `to`, or revert. They have arrived from another shard, or have come back.
+    function _mintArriving(address to, uint256 amount) internal virtual;
+
+    /// Return the gas of a delivery or callback that mints. Raise it if your token writes more than `ERC20Votes` does.
+    function _mintGas() internal view virtual returns (uint64) {
+        return 250_000;
+    }
+
+    /// Handle the outcome of a `callShardWithCallback` of your own. This replaces `onResult`, which the token needs itself.
+    function _onOtherResult(bytes32 id, bool success, bytes calldata data) internal virtual {}
+
+    function sendTo(uint32 shard, address to, uint256 amount) external payable returns (bytes32 id) {
+        _requireRefundable(msg.sender);
+        _depart(shard, to, amount);
+        // No foreign code may run between this line and the send. A `reclaim` from there would overtake the transfer that it counts.
+        sentBy[shard][msg.sender] += amount;
+        bytes memory message = abi.encodeCall(this.receiveTransfer, (msg.sender, to, amount));
+        id = OUTBOX.send{value: msg.value}(shard, address(this), 0, _mintGas(), msg.sender, message);
+        emit SentTo(id, shard, msg.sender, to, amount);
+    }
+
+    function reclaim(uint32 shard, address owner) external payable returns (bytes32 id) {
+        bytes memory message = abi.encodeCall(this.arrivedFrom, (thisShard(), owner));
+        id = _callTwin(shard, message, TOTAL_QUERY_GAS, 0, msg.sender);
+        pendingReclaims[id] = PendingReclaim(owner, shard, true, sentBy[shard][owner]);
+    }
+
+    function sendAndCall(uint32 shard, address to, uint256 amount, bytes memory data, uint64 callGas, uint64 noticeGas, address refundTo)
+        external payable returns (bytes32 id)
+    {
+        _depart(shard, to, amount);
+        data = abi.encodeCall(this.receiveAndCall, (msg.sender, to, amount, data));
+        id = _callTwin(shard, data, _mintGas() + callGas, noticeGas, refundTo);
+        _recordTransfer(id, shard, to, amount, noticeGas);
+    }
+
+    function sendWithNotice(uint32 shard, address to, uint256 amount, uint64 noticeGas, address refundTo)
+        external payable returns (bytes32 id)
+    {
+        _depart(shard, to, amount);
+        id = _callTwin(shard, abi.encodeCall(this.receiveAndConfirm, (to, amount)), _mintGas(), noticeGas, refundTo);
+        _recordTransfer(id, shard, to, amount, noticeGas);
+    }
+
+    function settle(bytes32 id) external {
+        _endTransfer(id, _lateOutcome(id), "");
+    }
+
+    function settleWithoutNotice(bytes32 id) external {
+        bool hasArrived = _lateOutcome(id);
+        address sender = unsettled[id].sender;
+        // A contract that has moved can neither take the notice nor call this function. Mover's `follow` forwards its tokens.
+        if (msg.sender != sender && (address(MOVER).code.length == 0 || MOVER.places(sender).home == 0)) revert NotSender(msg.sender);
+        unsettled[id].wantsNotice = false;
+        _endTransfer(id, hasArrived, "");
+    }
+
+    function quoteTo(uint32 shard) external view returns (uint256) {
+        return OUTBOX.quote(shard, _mintGas());
+    }
+
+    function quoteReclaim(uint32 shard) external view returns (uint256) {
+        return OUTBOX.quoteWithCallback(shard, TOTAL_QUERY_GAS, _mintGas());
+    }
+
+    function quoteCall(uint32 shard, uint64 callGas, uint64 noticeGas) external view returns (uint256) {
+        return OUTBOX.quoteWithCallback(shard, _mintGas() + callGas, _mintGas() + noticeGas);
+    }
+
+    function arrived(uint32 shard) external view returns (uint256) {
+        return knownTwins[INBOX.aliasOf(shard, address(this))].total;
+    }
+
+    /// Deliver a `sendTo`. Only the twin can call this.
+    function receiveTransfer(address sender, address to, uint256 amount) external {
+        uint32 shard = _arrive(to, amount);
+        arrivedFrom[shard][sender] += amount;
+    }
+
+    /// Deliver a `sendWithNotice`. Only the twin can call this.
+    function receiveAndConfirm(address to, uint256 amount) external returns (bytes32) {
+        _arrive(to, amount);
+        return TOKENS_ARRIVED;
+    }
+
+    /// Deliver a `sendAndCall`, and pass on the receiver's revert data. Only the twin can call this.
+    function receiveAndCall(address sender, address to, uint256 amount, bytes calldata data) external returns (bytes32) {
+        uint32 shard = _arrive(to, amount);
+        (bool success, bytes memory output) = to.call(abi.encodeCall(IShardERC20Receiver.onTokensReceived, (shard, sender, amount, data)));
+        if (!success && output.length != 0) {
+            assembly ("memory-safe") { revert(add(output, 32), mload(output)) }
+        }
+        if (output.length != 32 || bytes32(output) != IShardERC20Receiver.onTokensReceived.selector) revert TokensRefused(to);
+        return TOKENS_ARRIVED;
+    }
+
+    /// Refuse Mover. The totals are about this shard, so on another one they would let `reclaim` return tokens that have arrived.
+    function mayMove(uint32, address) external pure returns (bool) {
+        return false;
+    }
+
+    /// This is not virtual: an override that dropped a result would strand its tokens.
+    function onResult(bytes32 id, bool success, bytes calldata data) internal override {
+        if (unsettled[id].amount != 0) {
+            if (success) _endTransfer(id, bytes32(data) == TOKENS_ARRIVED, "");
+            else _endTransfer(id, false, data);
+        } else if (pendingReclaims[id].isPending) {
+            _endReclaim(id, success, data);
+        } else {
+            _onOtherResult(id, success, data);
+        }
+    }
+
+    function _depart(uint32 shard, address to, uint256 amount) private {
+        if (to == address(0)) revert ZeroReceiver();
+        // With this bound, no total overflows before 2^96 transfers.
+        if (amount == 0 || amount > type(uint128).max) revert AmountOutOfRange(amount);
+        _burnDeparting(msg.sender, amount);
+        sent[shard] += amount;
+    }
+
+    /// Mint the tokens of a message from the twin, and return its shard. Reject any other caller.
+    function _arrive(address to, uint256 amount) private returns (uint32 shard) {
+        KnownTwin storage twin = knownTwins[msg.sender];
+        if (twin.total == 0) twin.shard = _twinShard();
+        if (amount > type(uint128).max) revert AmountOutOfRange(amount);
+        twin.total += uint128(amount);
+        shard = twin.shard;
+        _mintArriving(to, amount);
+    }
+
+    function _twinShard() private view onlyTwin returns (uint32 shard) {
+        (shard,) = INBOX.messageSender();
+    }
+
+    function _callTwin(uint32 shard, bytes memory message, uint64 gasLimit, uint64 noticeGas, address refundTo) private returns (bytes32) {
+        _requireRefundable(refundTo);
+        return OUTBOX.callWithCallback{value: msg.value}(shard, address(this), 0, gasLimit, _mintGas() + noticeGas, refundTo, message);
+    }
+
+    /// Revert if a refund to `account` would be lost. During a delivery, `tx.origin` is an alias or Inbox.
+    function _requireRefundable(address account) private view {
+        if (account == address(0) || account == address(this) || (account == tx.origin && INBOX.isDelivering())) {
+            revert NoRefundAddress(account);
+        }
+    }
+
+    function _recordTransfer(bytes32 id, uint32 shard, address to, uint256 amount, uint64 noticeGas) private {
+        unsettled[id] = UnsettledTransfer(msg.sender, shard, noticeGas != 0, amount);
+        emit SentTo(id, shard, msg.sender, to, amount);
+    }
+
+    /// Return whether a transfer whose callback failed has arrived. An arrival has only one possible result, so its hash tells.
+    function _lateOutcome(bytes32 id) private view returns (bool) {
+        if (unsettled[id].amount == 0) revert UnknownTransfer(id);
+        bytes32 result = OUTBOX.failedCallback(id);
+        if (result == 0) revert CallbackPending(id);
+        return result == keccak256(abi.encodePacked(id, true, TOKENS_ARRIVED));
+    }
+
+    /// End a transfer. A failed notice reverts all of this, so nobody can suppress it by choosing the gas.
+    function _endTransfer(bytes32 id, bool hasArrived, bytes memory reason) private {
+        UnsettledTransfer memory ended = unsettled[id];
+        delete unsettled[id];
+        if (!hasArrived) _restore(ended.shard, ended.sender, ended.amount);
+        emit Settled(id, hasArrived);
+        if (ended.wantsNotice && ended.sender.code.length != 0) {
+            IShardERC20Sender(ended.sender).onTokensSettled(id, hasArrived, ended.amount, reason);
+        }
+    }
+
+    /// Restore the owner's failed transfers. A channel delivers in order, so the twin's total covers exactly those before the request.
+    function _endReclaim(bytes32 id, bool success, bytes calldata data) private {
+        PendingReclaim memory ended = pendingReclaims[id];
+        delete pendingReclaims[id];
+        if (!success) return;
+        // An empty response comes from a shard without the token, where nothing has arrived.
+        uint256 failed = ended.total - (data.length == 0 ? 0 : abi.decode(data, (uint256)));
+        uint256 missing = failed - returnedTo[ended.shard][ended.owner];
+        returnedTo[ended.shard][ended.owner] = failed;
+        if (missing != 0) _restore(ended.shard, ended.owner, missing);
+        emit Reclaimed(id, ended.shard, ended.owner, missing);
+    }
+
+    function _restore(uint32 shard, address owner, uint256 amount) private {
+        returned[shard] += amount;
+        _mintArriving(owner, amount);
+    }
+}
