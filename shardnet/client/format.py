@@ -13,9 +13,14 @@ def counted(count: int, things: str) -> str:
 
 def show_coins(wei: int) -> str:
     """Format wei as coins, with all significant digits."""
-    whole, rest = divmod(abs(wei), COIN)
-    tail = f".{rest:018d}".rstrip("0") if rest else ""
-    return f"{'-' if wei < 0 else ''}{whole:,}{tail}"
+    return show_units(wei, 18)
+
+
+def show_units(units: int, decimals: int) -> str:
+    """Format a token's smallest units as whole tokens, with all significant digits."""
+    whole, rest = divmod(abs(units), 10**decimals)
+    tail = f".{rest:0{decimals}d}".rstrip("0") if rest else ""
+    return f"{'-' if units < 0 else ''}{whole:,}{tail}"
 
 
 def plain_coins(wei: int) -> str:

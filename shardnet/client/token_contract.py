@@ -1,18 +1,29 @@
-"""Client of `shard/contracts/token.vy` and `shard/contracts/nft.vy`, each deployed at the same address on every shard."""
+"""Clients of tokens that have the same address on every shard.
+
+`Token` serves `shard/contracts/token.vy` and `shard/contracts/nft.vy`. `OwnToken` serves a user's token on the kit's `ShardERC20Core`.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.client.format import show_coins
+from shardnet.client.abis.token_base import TOKEN_BASE
+from shardnet.client.abis.tokens import token_contract
+from shardnet.client.format import show_coins, show_units
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 
 ERC721 = bytes.fromhex("80ac58cd")
 """The ERC-165 interface id of ERC-721."""
 QUOTED_GAS_MAX = 5_000_000
 """A token may charge for this much gas in its message, and as much in its callback. The bundled NFTs use a tenth of it."""
+_PUSH1 = 0x60
+_PUSH32 = 0x7F
+_DECIMALS_MAX = 255
+_SHARED_VIEWS = ("balanceOf", "totalSupply", "decimals", "sent", "arrived", "returned")
+"""The functions of the standard token that such a token has too, besides those of `TOKEN_BASE`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +43,8 @@ class Holding:
 
 class Token:
     """Client of a deployed ERC-20 or ERC-721 contract. One class serves both, because their common functions have the same names."""
+
+    deploy_command = "token deploy"
 
     def __init__(self, client: Client, address: str, name: str = "token") -> None:
         from shard.contracts.artefacts import artefact
@@ -53,20 +66,32 @@ class Token:
             raise UserError(f"there is no token at {self.address} on shard {shard} yet: check the address, or wait for the next crosslink")
         return [int(result, 16) for result in results]
 
+    def show(self, units: int) -> str:
+        """Format an amount of units as whole tokens."""
+        return show_coins(units)
+
+    def units(self, amount: int) -> int:
+        """Return the units of an amount that is given in 10^-18 tokens."""
+        return amount
+
+    def comparable(self, code: str) -> bytes:
+        """Return the part of the token's code, given in hex, that must be equal on all shards."""
+        return bytes.fromhex(code[2:])
+
     def require_same_code(self, shards: list[int]) -> None:
         """Raise `UserError` unless the token has the same code on all `shards`. A tampered copy could mint tokens on the other shards."""
         codes = [ShardClient(self._client, shard).call("eth_getCode", self.address, "latest") for shard in shards]
         for shard, code in zip(shards, codes, strict=True):
             if code == "0x":
-                raise UserError(f"there is no token at {self.address} on shard {shard}: check the address, or run `token deploy`")
-            if code != codes[0]:
+                raise UserError(f"there is no token at {self.address} on shard {shard}: check the address, or run `{self.deploy_command}`")
+            if self.comparable(code) != self.comparable(codes[0]):
                 raise UserError(f"the code at {self.address} is not the same on shards {shards[0]} and {shard}: do not trust this token")
 
-    def quote(self, shard: int, to_shard: int) -> int:
-        """Return the wei that `sendTo` costs. Raise UserError if that is more than a message costs, because any contract can quote."""
+    def quote(self, shard: int, to_shard: int, function: str = "quoteTo") -> int:
+        """Return the fee in wei that `function` quotes. Raise UserError if it is more than a message costs: any contract can quote."""
         from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 
-        (price,) = self.read(shard, [("quoteTo", to_shard)])
+        (price,) = self.read(shard, [(function, to_shard)])
         data = OUTBOX_CONTRACT.encode_call("quoteWithCallback", to_shard, QUOTED_GAS_MAX, QUOTED_GAS_MAX)
         limit = ShardClient(self._client, shard).call("eth_call", {"to": "0x" + OUTBOX.hex(), "data": "0x" + data.hex()}, "latest")
         if price > int(limit, 16):
@@ -106,6 +131,73 @@ class Token:
         balance, supply, *counters = self.read(shard, calls, hex(block))
         sent, arrived, returned = (tuple(counters[i * shards : (i + 1) * shards]) for i in range(3))
         return Holding(shard=shard, block=block, balance=balance, supply=supply, sent=sent, arrived=arrived, returned=returned)
+
+
+class OwnToken(Token):
+    """A token with any decimals and a supply that may change. A failed `sendTo` comes back only through `reclaim`."""
+
+    deploy_command = "deploy"
+
+    def __init__(self, client: Client, address: str, shard: int) -> None:
+        """Create a client that reads the token's settings on `shard`."""
+        from shard.contracts.artefacts import Artefact
+
+        super().__init__(client, address)
+        views = [entry for entry in token_contract("token").abi if entry.get("name") in _SHARED_VIEWS]
+        self.interface = Artefact(TOKEN_BASE.name, {"abi": [*TOKEN_BASE.abi, *views], "bytecode": ""})
+        self._shard = shard
+
+    @cached_property
+    def decimals(self) -> int:
+        """The number of decimal places of a whole token."""
+        (decimals,) = self.read(self._shard, [("decimals",)])
+        if decimals > _DECIMALS_MAX:
+            raise UserError(f"the contract at {self.address} claims {decimals} decimals, so it is not a token: check the address")
+        return decimals
+
+    def show(self, units: int) -> str:
+        return show_units(units, self.decimals)
+
+    def units(self, amount: int) -> int:
+        units: int
+        units, rest = divmod(amount * 10**self.decimals, 10**18)
+        if rest:
+            raise UserError(f"the token has {self.decimals} decimals, so {show_units(amount, 18)} cannot be sent: round --amount")
+        return units
+
+    def is_nft(self) -> bool:
+        return False
+
+    def comparable(self, code: str) -> bytes:
+        """Return the code without the operands of PUSH32. They hold immutables, such as the chain id in `ERC20Permit`."""
+        masked = bytearray.fromhex(code[2:])
+        position = 0
+        while position < len(masked):
+            opcode = masked[position]
+            end = min(position + 1 + (opcode - _PUSH1 + 1 if _PUSH1 <= opcode <= _PUSH32 else 0), len(masked))
+            if opcode == _PUSH32:
+                masked[position + 1 : end] = bytes(end - position - 1)
+            position = end
+        return bytes(masked)
+
+    def missing(self, owner: str, shard: int, to_shard: int, blocks: tuple[str, str] = ("latest", "latest")) -> int:
+        """Return the units of `owner`'s `sendTo` that are in flight or have failed. `blocks` are those to read on both shards."""
+        has_code = ShardClient(self._client, to_shard).call("eth_getCode", self.address, blocks[1]) != "0x"
+        (arrived,) = self.read(to_shard, [("arrivedFrom", shard, owner)], blocks[1]) if has_code else (0,)
+        sent, returned = self.read(shard, [("sentBy", to_shard, owner), ("returnedTo", to_shard, owner)], blocks[0])
+        return sent - arrived - returned
+
+
+def open_token(client: Client, address: str, shard: int) -> Token:
+    """Return the client that fits the contract on `shard`: an `OwnToken`, or else that of the standard tokens."""
+    own = OwnToken(client, address, shard)
+    # The zero address never sends, so a contract that returns one value to every call is not mistaken for such a token.
+    query = {"to": address, "data": "0x" + own.interface.call("sentBy", (0, "0x" + "00" * 20)).hex()}
+    try:
+        is_own = ShardClient(client, shard).call("eth_call", query, "latest") == "0x" + "00" * 32
+    except CallRefused:
+        is_own = False  # The standard client's own requests report any other cause than a missing function.
+    return own if is_own else Token(client, address)
 
 
 def in_flight(holdings: list[Holding]) -> dict[tuple[int, int], int]:

@@ -1,8 +1,8 @@
-"""`shardnet token`: deploys tokens and NFTs, sends them between shards and checks their supply."""
+"""`shardnet token`: deploys tokens and NFTs, sends them between shards, reclaims them and checks their supply."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -17,8 +17,8 @@ from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
 from shardnet.client.rpc import Client, check_shards
-from shardnet.client.sender import load_account
-from shardnet.client.tracker import TransactionRequest, TransactionTracker
+from shardnet.client.sender import NotCompleted, load_account
+from shardnet.client.tracker import ADVICE, Step, TransactionRequest, TransactionTracker
 
 if TYPE_CHECKING:
     from shardnet.client.token_contract import Token
@@ -147,7 +147,7 @@ def send(
     as_json: bool,
 ) -> None:
     """Send tokens to an account on another shard, and print each step."""
-    from shardnet.client.token_contract import Token
+    from shardnet.client.token_contract import OwnToken, open_token
 
     if (amount is None) == (number is None):
         raise click.UsageError("--amount and --id are both given or both missing: give either --amount for a token or --id for an NFT")
@@ -158,24 +158,77 @@ def send(
         raise click.BadParameter(f"the tokens are on this shard already: {remedy}", param_hint="'--to-shard'")
     client = open_client(data_dir, node, rpc)
     check_shards(client, {"--shard": shard, "--to-shard": to_shard})
-    asset = Token(client, contract) if number is None else _nft_contract(client, contract)
+    asset = open_token(client, contract, shard) if number is None else _nft_contract(client, contract)
     asset.require_same_code([shard, to_shard])
     if number is None and asset.is_nft():
         raise UserError(f"{contract} is an NFT contract: name the NFT with --id")
     holder = str(load_account(key).address)
-    if number is None:
+    if amount is not None:
+        amount = asset.units(amount)
         (owned,) = asset.read(shard, [("balanceOf", holder)])
-        if owned < (amount or 1):
+        if owned < amount:
             command = client.place.command(f"token balance {contract} {holder}")
-            balance = show_coins(owned)
+            balance = asset.show(owned)
             raise UserError(f"{holder} has {balance} of the token on shard {shard}: send less, or check other shards with {command}")
-    else:
+    elif number is not None:
         asset.require_sendable(shard, number, holder)
     price = asset.quote(shard, to_shard)
     data = asset.interface.call("sendTo", (to_shard, to, amount if number is None else number))
     through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
     wanted = TransactionRequest(key=key, to=contract, value=0, shard=shard, to_shard=to_shard, data=b"", wait=wait, through=through)
-    print_steps(TransactionTracker(client, wanted, timeout).steps(), client.place, as_json)
+    steps = TransactionTracker(client, wanted, timeout).steps()
+    if isinstance(asset, OwnToken):
+        steps = _with_way_back(steps, _reclaim_command(client, contract, holder, shard, to_shard))
+    print_steps(steps, client.place, as_json)
+
+
+@token.command(epilog="Example: shardnet token reclaim 0x5FbDB2315678afecb367f032d93F642f64180aa3 --from 0 --to-shard 1")
+@click.argument("contract", metavar="TOKEN", type=CONTRACT)
+@click.option("--from", "key", type=SENDER, required=True, help="Secret key or number of the test account that pays the fee.")
+@click.option("--owner", type=ADDRESS, help="Account that sent the tokens, and gets them back. The default is that of --from.")
+@click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard that the tokens left.")
+@click.option("--to-shard", type=SHARD, required=True, help="Shard on which they failed to arrive.")
+@timeout_option
+@on_network
+def reclaim(
+    contract: str,
+    key: str,
+    owner: str | None,
+    shard: int,
+    to_shard: int,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
+    """Get back the tokens of failed transfers, for a token on the kit's ShardERC20."""
+    from shardnet.client.token_contract import OwnToken, open_token
+
+    if shard == to_shard:
+        raise click.BadParameter("this is the shard that the tokens left: name their destination", param_hint="'--to-shard'")
+    client = open_client(data_dir, node, rpc)
+    check_shards(client, {"--shard": shard, "--to-shard": to_shard})
+    asset = open_token(client, contract, shard)
+    if not isinstance(asset, OwnToken):
+        remedy = "check the address; a standard token returns failed transfers by itself"
+        raise UserError(f"there is no token with `reclaim` at {contract} on shard {shard}: {remedy}")
+    owner = owner or str(load_account(key).address)
+    (before,) = asset.read(shard, [("returnedTo", to_shard, owner)])
+    if asset.missing(owner, shard, to_shard):
+        fee = asset.quote(shard, to_shard, "quoteReclaim") * CALLBACK_QUOTE_PERCENT // 100
+        through = SourceTransaction(bytes.fromhex(contract[2:]), fee, asset.interface.call("reclaim", (to_shard, owner)))
+        wanted = TransactionRequest(
+            key=key, to=contract, value=0, shard=shard, to_shard=to_shard, data=b"", wait="finalized", through=through
+        )
+        print_steps(TransactionTracker(client, wanted, timeout).steps(), client.place, as_json)
+    amount = asset.read(shard, [("returnedTo", to_shard, owner)])[0] - before
+    if as_json:
+        print_json({"step": "reclaimed", "owner": owner, "shard": shard, "amount": str(amount)})
+    elif amount:
+        click.echo(f"{owner} has {asset.show(amount)} of the token back on shard {shard}")
+    else:
+        click.echo(f"nothing to reclaim: all that {owner} sent from shard {shard} to {to_shard} has arrived or come back")
 
 
 @token.command(epilog="Example: shardnet token balance 0x5FbDB2315678afecb367f032d93F642f64180aa3 0")
@@ -186,33 +239,65 @@ def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | N
     """Show the tokens of ACCOUNT on every shard, and check the total supply.
 
     For a consistent total, each shard is read at its latest crosslinked block. The exit code is 1 if the supply does not add up.
+    A token on the kit's ShardERC20 has no fixed supply. It fails the check only if more has arrived or returned than was sent.
     """
-    from shardnet.client.token_contract import Token, in_flight
+    from shardnet.client.token_contract import OwnToken, in_flight, open_token
 
     client = open_client(data_dir, node, rpc)
     blocks = [int(crosslink["number"], 16) for crosslink in client.call("beacon_getHead")["crosslinks"]]
-    asset = Token(client, contract)
+    asset = open_token(client, contract, 0)
     asset.require_same_code(list(range(len(blocks))))
     holdings = [asset.holding(shard, len(blocks), block, account) for shard, block in enumerate(blocks)]
-    everything, show = _expected_supply(client, asset, blocks)
     transfers = in_flight(holdings)
-    total = sum(each.supply for each in holdings)
-    in_transit = sum(transfers.values())
-    is_sound = total + in_transit == everything and all(amount >= 0 for amount in transfers.values())
+    total = sum(each.supply for each in holdings) + sum(transfers.values())
+    everything, show = (total, asset.show) if isinstance(asset, OwnToken) else _expected_supply(client, asset, blocks)
+    is_sound = total == everything and all(amount >= 0 for amount in transfers.values())
+    missing = {}
+    if isinstance(asset, OwnToken):
+        missing = {(a, b): own for a, b in transfers if (own := asset.missing(account, a, b, (hex(blocks[a]), hex(blocks[b]))))}
     if as_json:
         shown = [{"shard": e.shard, "block": e.block, "balance": str(e.balance), "supply": str(e.supply)} for e in holdings]
-        way = [{"from": a, "to": b, "amount": str(amount)} for (a, b), amount in transfers.items()]
-        sums = {"balance": str(sum(each.balance for each in holdings)), "total": str(total + in_transit), "supply": str(everything)}
-        print_json({"ok": is_sound, "token": contract, "account": account, "shards": shown, "inFlight": way, **sums})
+        sums: dict[str, object] = {"balance": str(sum(each.balance for each in holdings)), "total": str(total), "supply": str(everything)}
+        if isinstance(asset, OwnToken):
+            sums |= {"decimals": asset.decimals, "missing": _by_channel(missing)}
+        print_json({"ok": is_sound, "token": contract, "account": account, "shards": shown, "inFlight": _by_channel(transfers), **sums})
         return 0 if is_sound else 1
     for each in holdings:
         click.echo(f"shard {each.shard}, block {each.block}: {show(each.balance)} of {show(each.supply)} there")
     for (a, b), amount in transfers.items():
         click.echo(f"in flight from shard {a} to {b}: {show(amount)}")
+        if (a, b) in missing:
+            command = _reclaim_command(client, contract, account, a, b)
+            click.echo(f"  the account sent {show(missing[a, b])} of that; if its delivery has failed, run {command}")
     click.echo(f"account: {show(sum(each.balance for each in holdings))}")
-    verdict = "as expected" if is_sound else f"but expected {show(everything)}: do not trust this token"
-    click.echo(f"all accounts and transfers in flight: {show(total + in_transit)}, {verdict}")
+    verdict = ", as expected" if is_sound else f", but expected {show(everything)}: do not trust this token"
+    if isinstance(asset, OwnToken):
+        verdict = "" if is_sound else ", but more has arrived or returned than was sent: do not trust this token"
+    click.echo(f"all accounts and transfers in flight: {show(total)}{verdict}")
     return 0 if is_sound else 1
+
+
+def _by_channel(amounts: dict[tuple[int, int], int]) -> list[dict[str, object]]:
+    return [{"from": source, "to": destination, "amount": str(amount)} for (source, destination), amount in amounts.items()]
+
+
+def _reclaim_command(client: Client, contract: str, owner: str, shard: int, to_shard: int) -> str:
+    return client.place.command(f"token reclaim {contract} --from KEY --owner {owner} --shard {shard} --to-shard {to_shard}")
+
+
+def _with_way_back(steps: Iterator[Step], command: str) -> Iterator[Step]:
+    """Yield the steps of a `sendTo` without a callback. Unless it is seen to arrive, name the `command` that returns its tokens."""
+    seen = set()
+    try:
+        for step in steps:
+            seen.add(step.name)
+            yield step
+    except NotCompleted as error:
+        if "failed" not in seen:
+            raise
+        raise NotCompleted(f"{error}; get the tokens back with {command}") from error
+    if "called" not in seen:
+        yield Step(ADVICE, f"if the delivery fails, get the tokens back with {command}")
 
 
 def _nft_contract(client: Client, contract: str) -> Token:

@@ -13,6 +13,7 @@ from shardnet.client.abis.contracts import Contract, starts_with
 from shardnet.client.abis.files import read_contracts
 from shardnet.client.abis.namesakes import combined
 from shardnet.client.abis.system import STANDARD, Entry, system_contracts
+from shardnet.client.abis.token_base import TOKEN_BASE
 from shardnet.client.abis.tokens import token_contracts
 from shardnet.client.abis.values import Decoded, decode_values, shortened
 
@@ -142,7 +143,7 @@ class Abis:
     def index(self) -> dict[tuple[str, bytes], list[tuple[Contract, Entry]]]:
         """All functions and errors by selector, and all events by first topic."""
         index: dict[tuple[str, bytes], list[tuple[Contract, Entry]]] = {}
-        for contract in (STANDARD, *self.contracts, *system_contracts().values(), *kit_contracts(), *token_contracts()):
+        for contract in (STANDARD, *self.contracts, *system_contracts().values(), *kit_contracts(), *token_contracts(), TOKEN_BASE):
             for key, entries in contract.entries.items():
                 index.setdefault(key, []).extend((contract, entry) for entry in entries)
         return index

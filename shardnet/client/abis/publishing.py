@@ -21,6 +21,7 @@ from shardnet.client.abis.console import console_signatures
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.functions import Function
 from shardnet.client.abis.system import STANDARD, Entry, system_contracts
+from shardnet.client.abis.token_base import TOKEN_BASE
 from shardnet.client.abis.tokens import token_contracts
 
 _KINDS = ("function", "error", "event")
@@ -72,7 +73,8 @@ def _tables(abis: Abis) -> tuple[dict[str, Any], _Forms]:
 def _contracts(abis: Abis, forms: _Forms) -> list[dict[str, Any]]:
     """Return each distinct ABI, with the patterns of all its builds. Its `id` depends only on its name and entries."""
     addresses = {contract: "0x" + address.hex() for address, contract in system_contracts().items()}
-    origins = {"system": (STANDARD, *addresses), "project": abis.contracts, "kit": kit_contracts(), "token": token_contracts()}
+    built_in = (STANDARD, *addresses, TOKEN_BASE)
+    origins = {"system": built_in, "project": abis.contracts, "kit": kit_contracts(), "token": token_contracts()}
     described: dict[tuple[str, str], dict[str, Any]] = {}
     for origin, contracts in origins.items():
         for contract in contracts:
