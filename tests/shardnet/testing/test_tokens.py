@@ -136,8 +136,8 @@ def test_tools_know_every_version_without_a_project(network, name):
     code = code_at(network, network.shards[0].send(None, data).receipt["contractAddress"])
     known = Abis().identify(b"", code)
     assert known.name == Abis().creation(data)[0].name == TOKEN_NAMES[name]
-    query = artefact(name).encode_call("quoteTo", 1)
-    assert (Abis().call(query, [known]).name, Abis().call(query)) == ("quoteTo", None)
+    query = artefact(name).encode_call("homeShard")
+    assert (Abis().call(query, [known]).name, Abis().call(query)) == ("homeShard", None)
     assert is_standard_erc20(code) is name.startswith("token")
     assert not is_standard_erc20(code[:100] + bytes([code[100] ^ 1]) + code[101:])
     path = Path(shard.__file__).parent / "contracts" / f"{name}.json"

@@ -3,14 +3,19 @@
 import json
 import re
 import shlex
+import shutil
 
 import pytest
 
+from primitives.hashing import keccak256
 from shard.contracts.artefacts import artefact
 from shardnet.client.abis import Abis
 from shardnet.client.abis.publishing import abi_document
 from shardnet.client.abis.token_base import TOKEN_BASE
 from shardnet.testing import read_artifact
+from tests.e2e.clients import PACKAGES, require_installed
+from tests.e2e.harness import ROOT
+from tests.shardnet.adapters.forge_projects import output_of
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.tokens.world import FEE
 
@@ -98,7 +103,7 @@ def test_trace_decodes_the_base_without_an_artifact(world, shardnet):
     assert [name for name in names if name not in tree] == []
 
 
-def test_built_in_abi_is_that_of_the_contracts_and_reaches_the_explorer(project):
+def test_built_in_abi_is_that_of_the_contracts(project):
     def forms(contract):
         return {(each["type"], each.get("name"), shape(each.get("inputs", [])), shape(each.get("outputs", []))) for each in contract.abi}
 
@@ -109,5 +114,19 @@ def test_built_in_abi_is_that_of_the_contracts_and_reaches_the_explorer(project)
     assert forms(TOKEN_BASE) <= compiled["Gold"] | compiled["Auction"]
     views = {name for _, name, _, _ in compiled["IShardERC20Core"] - forms(TOKEN_BASE)}
     assert views == {"sent", "arrived", "returned", "unsettled"}
-    (published,) = (each for each in json.loads(abi_document(Abis()))["contracts"] if each["name"] == TOKEN_BASE.name)
-    assert (published["origin"], len(published["entries"])) == ("system", len(TOKEN_BASE.abi))
+
+
+def test_explorer_decodes_the_base_without_an_artifact(tmp_path):
+    (tmp_path / "abis.json").write_bytes(abi_document(Abis()))
+    call = TOKEN_BASE.artefact().encode_call("receiveAndCall", "0x" + "77" * 20, "0x" + "77" * 20, 5, b"")
+    script = f"""
+        import {{ readFileSync }} from "node:fs";
+        import {{ decodeCall, decodeError, refreshAbis }} from "./lib/abis.js";
+        globalThis.fetch = async () => new Response(readFileSync("abis.json"));
+        await refreshAbis();
+        console.log(decodeCall("0x{call.hex()}").name, decodeError("0x{keccak256(b"ZeroReceiver()")[:4].hex()}").name);
+    """
+    shutil.copytree(ROOT / "node/explorer/static/lib", tmp_path / "lib")
+    (tmp_path / "package.json").write_text('{"type": "module"}')
+    require_installed("node", PACKAGES / "solc")
+    assert output_of(tmp_path, "node", "--input-type=module", "--eval", script) == "receiveAndCall ZeroReceiver\n"

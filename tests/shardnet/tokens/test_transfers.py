@@ -86,6 +86,16 @@ def test_tokens_come_back_from_a_shard_without_the_token_also_after_its_deployme
     assert (token.read.balanceOf(alice), twin.read.balanceOf(alice)) == (84, 16)
 
 
+def test_tokens_come_back_if_the_token_allows_too_little_gas_for_its_mint(world):
+    alice = world.network.accounts[0]
+    for twin in world.token.on[:2]:
+        twin.write.wasteGas(500_000)
+    home = world.token.on[0]
+    assert not world.network.wait_for_messages(home.write.sendTo(1, alice, 5, value=FEE))[0].success
+    home.write.reclaim(1, alice, value=2 * home.read.quoteReclaim(1))
+    assert world.held(0, alice) == SUPPLY
+
+
 def test_reclaim_from_within_the_burn_does_not_count_that_transfer(world):
     alice, bob = world.network.accounts[:2]
     world.token.on[0].write.reclaimWhileBurning(value=FEE)

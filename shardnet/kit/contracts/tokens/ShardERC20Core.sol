@@ -22,6 +22,8 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
     /// The twin's response to a transfer with a record. Success alone proves nothing, because a call to an address without code succeeds.
     bytes32 private constant TOKENS_ARRIVED = keccak256("shardnet.arrived");
     uint64 private constant TOTAL_QUERY_GAS = 60_000;
+    /// A `reclaim` has no `settle`. So its callback must succeed even if a transfer failed because `_mintGas` is too low.
+    uint64 private constant RECLAIM_GAS_MIN = 750_000;
 
     mapping(uint32 shard => uint256) public sent;
     mapping(uint32 shard => uint256) public returned;
@@ -58,7 +60,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
 
     function reclaim(uint32 shard, address owner) external payable returns (bytes32 id) {
         bytes memory message = abi.encodeCall(this.arrivedFrom, (thisShard(), owner));
-        id = _callTwin(shard, message, TOTAL_QUERY_GAS, 0, msg.sender);
+        id = _callTwin(shard, message, TOTAL_QUERY_GAS, _reclaimGas(), msg.sender);
         pendingReclaims[id] = PendingReclaim(owner, shard, true, sentBy[shard][owner]);
     }
 
@@ -67,7 +69,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
     {
         _depart(shard, to, amount);
         data = abi.encodeCall(this.receiveAndCall, (msg.sender, to, amount, data));
-        id = _callTwin(shard, data, _mintGas() + callGas, noticeGas, refundTo);
+        id = _callTwin(shard, data, _mintGas() + callGas, _mintGas() + noticeGas, refundTo);
         _recordTransfer(id, shard, to, amount, noticeGas);
     }
 
@@ -75,7 +77,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
         external payable returns (bytes32 id)
     {
         _depart(shard, to, amount);
-        id = _callTwin(shard, abi.encodeCall(this.receiveAndConfirm, (to, amount)), _mintGas(), noticeGas, refundTo);
+        id = _callTwin(shard, abi.encodeCall(this.receiveAndConfirm, (to, amount)), _mintGas(), _mintGas() + noticeGas, refundTo);
         _recordTransfer(id, shard, to, amount, noticeGas);
     }
 
@@ -97,7 +99,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
     }
 
     function quoteReclaim(uint32 shard) external view returns (uint256) {
-        return OUTBOX.quoteWithCallback(shard, TOTAL_QUERY_GAS, _mintGas());
+        return OUTBOX.quoteWithCallback(shard, TOTAL_QUERY_GAS, _reclaimGas());
     }
 
     function quoteCall(uint32 shard, uint64 callGas, uint64 noticeGas) external view returns (uint256) {
@@ -170,9 +172,15 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
         (shard,) = INBOX.messageSender();
     }
 
-    function _callTwin(uint32 shard, bytes memory message, uint64 gasLimit, uint64 noticeGas, address refundTo) private returns (bytes32) {
+    function _callTwin(uint32 shard, bytes memory message, uint64 gasLimit, uint64 callbackGas, address refundTo)
+        private returns (bytes32)
+    {
         _requireRefundable(refundTo);
-        return OUTBOX.callWithCallback{value: msg.value}(shard, address(this), 0, gasLimit, _mintGas() + noticeGas, refundTo, message);
+        return OUTBOX.callWithCallback{value: msg.value}(shard, address(this), 0, gasLimit, callbackGas, refundTo, message);
+    }
+
+    function _reclaimGas() private view returns (uint64) {
+        return _mintGas() > RECLAIM_GAS_MIN ? _mintGas() : RECLAIM_GAS_MIN;
     }
 
     /// Revert if a refund to `account` would be lost. During a delivery, `tx.origin` is an alias or Inbox.

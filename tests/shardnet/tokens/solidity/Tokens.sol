@@ -10,6 +10,7 @@ import {ShardERC20App} from "shardnet-kit/contracts/tokens/ShardERC20App.sol";
 contract Open is ShardERC20 {
     bool public reclaimsWhileBurning;
     bytes public otherResult;
+    uint256 private wastedGas;
 
     constructor() ERC20("Open", "OPN") {}
 
@@ -19,6 +20,10 @@ contract Open is ShardERC20 {
 
     function reclaimWhileBurning() external payable {
         reclaimsWhileBurning = true;
+    }
+
+    function wasteGas(uint256 amount) external {
+        wastedGas = amount;
     }
 
     function querySupply(uint32 shard) external payable {
@@ -31,6 +36,8 @@ contract Open is ShardERC20 {
 
     function _update(address from, address to, uint256 value) internal override {
         super._update(from, to, value);
+        uint256 start = gasleft();
+        while (start - gasleft() < wastedGas) {}
         if (reclaimsWhileBurning && to == address(0)) new Reclaimer{value: 0.01 ether}(from);
     }
 }
