@@ -31,6 +31,7 @@ _DECLARATIONS = """
     error CallbackPending(bytes32 id)
     error NoRefundAddress(address caller)
     error NotSender(address caller)
+    error ShardSupplyTooLow(uint256 supply, uint256 amount)
     error TokensRefused(address receiver)
     error UnknownTransfer(bytes32 id)
     error UntrustedToken(address caller)

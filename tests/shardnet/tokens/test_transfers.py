@@ -139,3 +139,13 @@ def test_alias_cannot_be_its_own_refund_address(world, project):
 def test_token_gets_the_results_of_its_own_calls(world):
     world.token.on[1].write.querySupply(0, value=FEE)
     assert int.from_bytes(world.token.on[1].read.otherResult()) == 2 * SUPPLY
+
+
+def test_dealt_tokens_leave_only_up_to_the_supply_of_their_shard(world):
+    alice, bob = world.network.accounts[:2]
+    world.token.on[0].write.sendTo(1, bob, 10, value=FEE)
+    world.network.shards[1].rpc("anvil_dealERC20", alice, world.token.address, hex(50))
+    with pytest.raises(Reverted, match=r"ShardSupplyTooLow\(10, 11\)"):
+        world.token.on[1].write.sendTo(2, bob, 11, value=FEE)
+    world.network.wait_for_messages(world.token.on[1].write.sendTo(2, bob, 10, value=FEE))
+    assert [world.held(2, bob), world.token.on[1].read.totalSupply()] == [10, 0]

@@ -17,6 +17,8 @@ interface IShardERC20Core {
     error CallbackPending(bytes32 id);
     /// Only the transfer's sender can do without the notice.
     error NotSender(address caller);
+    /// More tokens would leave than this shard has. Only a test that deals a balance without raising `totalSupply` can cause that.
+    error ShardSupplyTooLow(uint256 supply, uint256 amount);
     /// The receiver did not accept the tokens, and gave no reason. It lacks `onTokensReceived`, or ran out of gas.
     error TokensRefused(address receiver);
     /// The transfer is settled already, or was no `sendAndCall` or `sendWithNotice` of this token on this shard.

@@ -11,6 +11,11 @@ import {ShardERC20Core} from "./ShardERC20Core.sol";
 abstract contract ShardERC20 is ERC20, ShardERC20Core {
     function _burnDeparting(address from, uint256 amount) internal virtual override {
         _burn(from, amount);
+        // OpenZeppelin lets the supply wrap around. Later arrivals would then overflow it.
+        unchecked {
+            uint256 supplyBefore = totalSupply() + amount;
+            if (supplyBefore < amount) revert ShardSupplyTooLow(supplyBefore, amount);
+        }
     }
 
     function _mintArriving(address to, uint256 amount) internal virtual override {

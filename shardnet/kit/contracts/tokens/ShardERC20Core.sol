@@ -155,7 +155,7 @@ abstract contract ShardERC20Core is ShardApp, IShardERC20Core {
         // With this bound, no total overflows before 2^96 transfers.
         if (amount == 0 || amount > type(uint128).max) revert AmountOutOfRange(amount);
         _burnDeparting(msg.sender, amount);
-        sent[shard] += amount;
+        unchecked { sent[shard] += amount; }
     }
 
     /// Mint the tokens of a message from the twin, and return its shard. Reject any other caller.
