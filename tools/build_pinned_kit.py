@@ -41,6 +41,7 @@ def _add_copy(source: Path, files: dict[Path, str]) -> Path:
         return f'{statement[1]}"{path if path.startswith(".") else "./" + path}";'
 
     if target not in files:
+        files[target] = ""  # Imports may form a cycle.
         notice = f"\n// Generated from contracts/{name} by `python -m tools.build_pinned_kit`. Do not edit.\n"
         files[target] = _IMPORT.sub(redirect, text).replace("pragma solidity ^0.8.24;\n", _PRAGMA + notice)
     return target

@@ -1,5 +1,7 @@
 """The cases that compare the forge relay with real delivery. Each is one transaction from ALICE on shard 0 of three."""
 
+import itertools
+import random
 from dataclasses import dataclass
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
@@ -11,6 +13,7 @@ BOB = "0x" + "b0" * 20
 SPIKE = 10**12
 """A base fee at which neither a call with `LOW_FEE` nor any callback runs."""
 LOW_FEE = COIN // 1000
+FAILURES = (None, "skip", "out-of-gas")
 
 
 @dataclass(frozen=True)
@@ -22,6 +25,8 @@ class Case:
     """Each delivery as `kind source>destination`, with `!` if it fails."""
     base_fees: tuple[int, int, int] = (0, 0, 0)
     """The base fees after the transaction, by shard. Zero changes nothing."""
+    failures: tuple[str | None, str | None] = (None, None)
+    """The forced failures of the message to shard 1, and of the one that returns."""
 
 
 def cases(compiled: Artefact, probe: str) -> dict[str, Case]:
@@ -77,3 +82,23 @@ def cases(compiled: Artefact, probe: str) -> dict[str, Case]:
         "a callback after a call that is not run": Case(probe, COIN + LOW_FEE, cheap_ask, refused, (0, SPIKE, 0)),
         "a callback that is not run": Case(probe, COIN + LOW_FEE, cheap_ask, returned + "!", (SPIKE, 0, 0)),
     }
+
+
+def drawn_failures(compiled: Artefact, probe: str, seed: int) -> dict[str, Case]:
+    """Return a case for each way to force failures on a call, or on a call and its callback. The rest of each is drawn."""
+    draw = random.Random(seed)
+    call = compiled.encode_call
+    found = {}
+    for first, second in list(itertools.product(FAILURES, FAILURES))[1:]:
+        amount = draw.choice([0, draw.randrange(COIN)])
+        is_refused = draw.random() < 0.3
+        data = (call("refuse", "no") if is_refused else call("note")) + draw.randbytes(draw.randrange(200))
+        value = amount + draw.choice([LOW_FEE, COIN])
+        expected = f"call 0>1{'!' if first or is_refused else ''}, result 1>0{'!' if second else ''}"
+        ask = call("ask", 1, probe, data, amount, draw.randrange(100_000, 200_000))
+        found[f"forced on a call and its callback: {first}, {second}"] = Case(probe, value, ask, expected, failures=(first, second))
+        if first and second:
+            send = OUTBOX_CONTRACT.encode_call("send", 1, probe, amount, draw.randrange(50_000, 300_000), draw.choice([BOB, probe]), data)
+            case = Case("0x" + OUTBOX.hex(), value, send, "call 0>1!, refund 1>0", failures=(first, None))
+            found[f"forced on a call: {first}, draw {FAILURES.index(second)}"] = case
+    return found

@@ -8,7 +8,7 @@ from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
 from shard.contracts import INBOX, INBOX_CONTRACT, OUTBOX, OUTBOX_CONTRACT
 from shardnet.testing import Network
-from tests.shardnet.kit.cases import ALICE, Case
+from tests.shardnet.kit.cases import ALICE, FAILURES, Case
 
 FORGE_BASE_FEE = 10**9
 _KINDS = ("transfer", "call", "refund", "result")
@@ -51,8 +51,8 @@ def _logs(logs: list[tuple[str, bytes, bytes]], success: bool) -> list[tuple[str
 
 def forge_input(watched: list[str], cases: list[Case]) -> str:
     """Return the variable CASES for Cases.t.sol. ALICE must be the first watched account."""
-    rows = [(case.to, case.value, case.data, case.base_fees) for case in cases]
-    return "0x" + encode(["address", "address[]", "(address,uint256,bytes,uint256[3])[]"], [ALICE, watched, rows]).hex()
+    rows = [(case.to, case.value, case.data, case.base_fees, [FAILURES.index(each) for each in case.failures]) for case in cases]
+    return "0x" + encode(["address", "address[]", "(address,uint256,bytes,uint256[3],uint8[2])[]"], [ALICE, watched, rows]).hex()
 
 
 def forge_run(log_data: str) -> Run:
@@ -77,10 +77,21 @@ def forge_run(log_data: str) -> Run:
     return Run(deliveries, [word for words in shards for word in words[:_COUNTERS]], gains)
 
 
+def _force_failures(network: Network, case: Case) -> None:
+    for source, failure in enumerate(case.failures):
+        if failure:
+            network.fail_message(source, 1 - source, failure)
+        else:
+            network.deliver_message(source, 1 - source)
+    network.release_messages()
+
+
 def network_run(network: Network, probe: str, watched: list[str], case: Case) -> Run:
     """Run one case on a development network, and return the network to its earlier state."""
     snapshot, home = network.snapshot(), network.shards[0]
     before = [shard.balance(account) for shard in network.shards for account in watched]
+    if any(case.failures):
+        network.hold_messages()
     home.rpc("evm_setAutomine", False)
     hash = home.rpc("eth_sendTransaction", {"from": ALICE, "to": case.to, "value": hex(case.value), "data": "0x" + case.data.hex()})
     home.rpc("evm_mine")
@@ -88,6 +99,8 @@ def network_run(network: Network, probe: str, watched: list[str], case: Case) ->
         if base_fee:
             shard.rpc("anvil_setNextBlockBaseFeePerGas", hex(base_fee))
     home.rpc("evm_setAutomine", True)
+    if any(case.failures):
+        _force_failures(network, case)
     deliveries = []
     for message in network.wait_for_messages(hash):
         shard = network.shards[message.destination]

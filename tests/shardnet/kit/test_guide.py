@@ -31,8 +31,8 @@ def test_guide_quotes_the_counter_of_the_template() -> None:
     [("ShardApp.sol", "cross-shard.md", "Calls from Solidity"), ("testing/ShardTest.sol", "developing.md", "forge")],
 )
 def test_guide_lists_the_members_and_errors_of_a_base_contract(file: str, page: str, heading: str) -> None:
-    # Only the kit overrides `relay` and `failMessage`.
-    source = re.sub(r"(function (?:relay|failMessage)\(.*) virtual", r"\1", (CONTRACTS / file).read_text())
+    # Only the kit overrides these.
+    source = re.sub(r"(function (?:relay|failMessage|canFailMessage)\(.*) virtual", r"\1", (CONTRACTS / file).read_text())
     text = section(page, heading)
     members = {each for each in signatures(source) if " internal" in each or each.startswith("modifier")}
     assert signatures(text) == members - {"modifier onlyInbox()"}  # Only the kit's own callback needs it.

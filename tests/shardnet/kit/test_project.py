@@ -23,7 +23,7 @@ from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.shardnet.dev.output.support import Dev, running_dev
 from tests.shardnet.dev.support import wait_until
-from tests.shardnet.kit.cases import ALICE, BOB, cases
+from tests.shardnet.kit.cases import ALICE, BOB, cases, drawn_failures
 from tests.shardnet.kit.runs import forge_input, forge_run, network_run
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -57,6 +57,7 @@ MISUSES = {
     "longSymbol": "the symbol is longer than 8 bytes",
     "wrongShard": "Revert",
     "assertion": "0 != 1",
+    "selectInAConstructor": "cannot select a shard in its constructor",
     "failNothing": "no message is pending: send one",
     "failEmptyChannel": "no message is pending from this source",
     "failTransfer": "a transfer or refund cannot fail",
@@ -136,7 +137,7 @@ def test_kit_interfaces_match_the_standard_tokens(project: Path) -> None:
 
 def test_a_contract_sends_the_standard_tokens_in_forge(project: Path) -> None:
     results = forge_test(project, "--match-contract", "Tokens").values()
-    assert [result["reason"] or result["status"] for result in results] == ["Success"] * 2
+    assert [result["reason"] or result["status"] for result in results] == ["Success"] * 3
 
 
 def test_forge_trace_names_a_standard_token_by_its_symbol(project: Path) -> None:
@@ -162,7 +163,7 @@ def test_stored_ticket_shop_artifact_is_up_to_date(project: Path) -> None:
     assert (SHOP / "Tickets.json").read_text() == wanted.read_text(), f"copy {wanted} to {SHOP}"
 
 
-@pytest.mark.parametrize("options", [(), ("--isolate",)], ids=["plain", "isolated"])
+@pytest.mark.parametrize("options", [(), ("--isolate", "--no-match-test", "notIsolated")], ids=["plain", "isolated"])
 def test_kit_forge_tests_pass(project: Path, options: tuple[str, ...]) -> None:
     results = forge_test(project, "--no-match-contract", "Cases", *options)
     failures = {name.removeprefix("test_misuse_"): result["reason"] for name, result in results.items() if result["status"] != "Success"}
@@ -222,7 +223,8 @@ def test_example_project_passes_under_pytest(project: Path) -> None:
 def test_forge_relay_delivers_messages_like_a_real_network(project: Path, rules: str) -> None:
     with start_network(shards=3, args=["--quiet", "--rules", rules], folder=project) as network:
         probe = network.deploy_everywhere("Probe").address
-        table = cases(Artefact("Probe", {"abi": compiled(project, "Probe")["abi"]}), probe)
+        contract = Artefact("Probe", {"abi": compiled(project, "Probe")["abi"]})
+        table = cases(contract, probe) | drawn_failures(contract, probe, seed=int(rules))
         watched = [ALICE, BOB, probe, *("0x" + alias_of(0, bytes.fromhex(sender[2:])).hex() for sender in (ALICE, probe))]
         results = forge_test(project, "--match-contract", "Cases", CASES=forge_input(watched, list(table.values())), RULES=rules)
         limits = network.shards[0].rpc("eth_getStorageAt", "0x" + OUTBOX.hex(), hex(OUTBOX_CONTRACT.slots["limits"]), "latest")

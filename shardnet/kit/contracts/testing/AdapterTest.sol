@@ -68,9 +68,20 @@ abstract contract AdapterTest is ShardTest {
 
     /// Fail the oldest pending message of a channel, after delivering the adapters' own coins and refunds that precede it.
     /// If it carries a part of an adapter's message, return the job, which is now `Undelivered`. That does not fail the test.
-    function failMessage(uint32 source, uint32 destination, MessageFailure failure) internal virtual override returns (Delivery memory outcome) {
+    function failMessage(uint32 source, uint32 destination, MessageFailure failure)
+        internal
+        virtual
+        override
+        returns (Delivery memory outcome)
+    {
         Run memory run = JobRuns.open();
         outcome = run.fail(source, destination, uint8(failure));
+        run.close();
+    }
+
+    function canFailMessage(uint32 source, uint32 destination, MessageFailure failure) internal virtual override returns (bool isPossible) {
+        Run memory run = JobRuns.open();
+        isPossible = run.canFail(source, destination, failure == MessageFailure.OutOfGas);
         run.close();
     }
 

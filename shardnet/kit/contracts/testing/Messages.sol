@@ -28,7 +28,6 @@ enum SentKind { Credit, Call, CallRefundThere, CallWithCallback, Result }
 
 /// Reads messages from forge's recorded logs.
 library Messages {
-    uint256 private constant CHANNELS = 64;
     uint256 private constant TOTALS_SLOT = 3;
 
     /// Return the number of messages that the selected shard has ever sent to `destination`.
@@ -36,24 +35,15 @@ library Messages {
         return uint64(uint256(cheats.load(address(OUTBOX), bytes32(TOTALS_SLOT + destination))));
     }
 
-    /// Return `queue` followed by the messages in `logs`, which the selected shard `source` emitted.
-    function append(Message[] memory queue, Log[] memory logs, uint32 source) internal view returns (Message[] memory all) {
-        // Forge also records the logs of reverted calls. Read backwards, a channel's real messages count down from its last nonce.
-        uint256[CHANNELS] memory found;
-        Message[] memory newestFirst = new Message[](logs.length);
-        uint256 count;
-        for (uint256 i = logs.length; i > 0; i--) {
-            Log memory log = logs[i - 1];
-            if (log.emitter != address(OUTBOX) || log.topics[0] != IOutbox.Sent.selector) continue;
-            uint32 destination = uint32(uint256(log.topics[2]));
-            if (uint256(log.topics[3]) + found[destination] + 1 != sentCount(destination)) continue;
-            found[destination]++;
-            Payload memory payload = abi.decode(bytes.concat(bytes32(uint256(32)), log.data), (Payload));
-            newestFirst[count++] = Message(log.topics[1], source, destination, payload);
+    /// Return `queue` followed by the messages of the `Sent` logs `logs` of the shard `source`.
+    function append(Message[] memory queue, Log[] memory logs, uint32 source) internal pure returns (Message[] memory all) {
+        if (logs.length == 0) return queue;
+        all = new Message[](queue.length + logs.length);
+        for (uint256 i; i < queue.length; i++) all[i] = queue[i];
+        for (uint256 i; i < logs.length; i++) {
+            Payload memory payload = abi.decode(bytes.concat(bytes32(uint256(32)), logs[i].data), (Payload));
+            all[queue.length + i] = Message(logs[i].topics[1], source, uint32(uint256(logs[i].topics[2])), payload);
         }
-        if (count == 0) return queue;
-        all = new Message[](queue.length + count);
-        for (uint256 i; i < all.length; i++) all[i] = i < queue.length ? queue[i] : newestFirst[all.length - 1 - i];
     }
 
     /// Return whether a message only brings coins: a transfer or a refund.
@@ -63,6 +53,13 @@ library Messages {
 
     function isRefund(Message memory message) internal pure returns (bool) {
         return isCredit(message) && message.payload.sender == address(OUTBOX);
+    }
+
+    /// Return whether a call of `account` runs any code. It may be that of a delegate (EIP-7702).
+    function runsCode(address account) internal view returns (bool) {
+        bytes memory code = account.code;
+        if (code.length == 23 && bytes3(code) == 0xef0100) code = address(bytes20(bytes23(code) << 24)).code;
+        return code.length != 0;
     }
 
     /// Return the bytes of `data` from `start` up to `end`, or up to its end if it is shorter.

@@ -147,6 +147,7 @@ contract JobsTest is Support {
         bytes memory payload = new bytes(isLong ? 10_000 : 1);
         OUTBOX.transfer{value: 9}(2, BOB);
         bytes32 id = send(1, payload, options(200_000, hasCoins ? 5 : 0));
+        cheats.assertTrue(canFailMessage(0, 1, MessageFailure.OutOfGas) && !canFailMessage(MessageFailure.Skip));
         Delivery memory lost = failMessage(0, 1, isSkip ? MessageFailure.Skip : MessageFailure.OutOfGas);
         cheats.assertTrue(lost.kind == MessageKind.Job && lost.id == id && !lost.success);
         cheats.assertEq(lost.output, abi.encodeWithSelector(JobErrors.MessageUndelivered.selector, id, ""));

@@ -6,7 +6,7 @@ pragma solidity ^0.8.22;
 import {INBOX} from "../IInbox.sol";
 import {ICrossShardCaller, OUTBOX} from "../IOutbox.sol";
 import {Cheats, Log, cheats} from "../../testing/Cheats.sol";
-import {Forge} from "../../testing/Forge.sol";
+import {Forge} from "./relay/Forge.sol";
 import {Message, Messages, Payload, SentKind} from "./Messages.sol";
 import {Warmth} from "../../testing/Warmth.sol";
 
@@ -69,7 +69,10 @@ library Deliveries {
     function deliver(Message memory message, uint256 baseFee, Forced forced) internal returns (Delivery memory delivery) {
         Payload memory sent = message.payload;
         require(forced == Forced.None || sent.kind != SentKind.Credit, "a transfer or refund cannot fail: deliver it with relay(1)");
-        require(forced != Forced.OutOfGas || runsCode(sent.to), "the recipient has no code, so it cannot run out of gas: use MessageFailure.Skip");
+        require(
+            forced != Forced.OutOfGas || Messages.runsCode(sent.to),
+            "the recipient has no code, so it cannot run out of gas: use MessageFailure.Skip"
+        );
         (delivery.id, delivery.source, delivery.destination) = (message.id, message.source, message.destination);
         (delivery.sender, delivery.to, delivery.amount, delivery.gasUsed) = (sent.sender, sent.to, sent.amount, BASE_GAS);
         if (sent.kind == SentKind.Credit) {
@@ -87,7 +90,7 @@ library Deliveries {
         }
         add(address(INBOX), bytes32(uint256(message.source)), 1 + ((sent.amount + sent.fee) << 64));
         bytes32 slot = bytes32(INBOX_ACCUMULATORS_SLOT + message.source);
-        cheats.store(address(INBOX), slot, keccak256(abi.encode(cheats.load(address(INBOX), slot), message.id)));
+        Forge.store(address(INBOX), slot, keccak256(abi.encode(cheats.load(address(INBOX), slot), message.id)));
     }
 
     /// Run a call as its sender's alias, and return the wei to refund.
@@ -160,9 +163,9 @@ library Deliveries {
         Warmth.cool(address(OUTBOX));
         Warmth.cool(address(INBOX));
         uint256 snapshot = cheats.snapshotState();
-        cheats.startStateDiffRecording();
+        Forge.recordAccesses();
         Cheats.Gas memory gas = attempt(delivery, call, available, true);
-        Cheats.AccountAccess[] memory accesses = cheats.stopAndReturnStateDiff();
+        Cheats.AccountAccess[] memory accesses = Forge.takeAccesses();
         address[] memory cold = Warmth.coldAccounts(accesses, call.caller, delivery.to);
         uint256 coldGas = cold.length * Warmth.COLD_ACCOUNT_GAS + Warmth.coldSlotsGas(accesses, address(INBOX), INBOX_MESSAGE_SLOT);
         // The sum is not reliable near the limit, of which inner calls get 63/64, or if a contract was not cooled: writing a slot
@@ -199,7 +202,7 @@ library Deliveries {
     function attempt(Delivery memory delivery, Call memory call, uint256 available, bool isShown) private returns (Cheats.Gas memory gas) {
         // A call with value adds a stipend, which a delivery does not get.
         if (call.amount != 0) available -= min(available, STIPEND_GAS);
-        cheats.prank(call.caller, call.caller);
+        Forge.prank(call.caller);
         cheats.resumeGasMetering();
         Forge.showCalls(isShown);
         uint256 spent = gasleft();
@@ -219,13 +222,6 @@ library Deliveries {
         for (uint256 i; i < data.length; i++) tokens += data[i] == 0 ? 1 : 4;
     }
 
-    /// Return whether a call of `account` runs any code. It may be that of a delegate (EIP-7702).
-    function runsCode(address account) private view returns (bool) {
-        bytes memory code = account.code;
-        if (code.length == 23 && bytes3(code) == 0xef0100) code = address(bytes20(bytes23(code) << 24)).code;
-        return code.length != 0;
-    }
-
     function hasOtherContract(address[] memory accounts) private view returns (bool) {
         for (uint256 i; i < accounts.length; i++) {
             if (accounts[i] != address(INBOX) && accounts[i] != address(OUTBOX) && accounts[i].code.length != 0) return true;
@@ -236,7 +232,7 @@ library Deliveries {
     /// Make the next call come from the system address, which gets `value` wei to attach. Return Outbox.
     function asSystem(uint256 value) private returns (IOutboxSystem) {
         mint(SYSTEM, value);
-        cheats.prank(SYSTEM, SYSTEM);
+        Forge.prank(SYSTEM);
         return IOutboxSystem(address(OUTBOX));
     }
 
@@ -245,7 +241,7 @@ library Deliveries {
     }
 
     function add(address account, bytes32 slot, uint256 increment) private {
-        cheats.store(account, slot, bytes32(uint256(cheats.load(account, slot)) + increment));
+        Forge.store(account, slot, bytes32(uint256(cheats.load(account, slot)) + increment));
     }
 
     function min(uint256 a, uint256 b) private pure returns (uint256) {

@@ -7,7 +7,7 @@ import {IShardNft} from "../IShardNft.sol";
 import {IShardToken} from "../IShardToken.sol";
 import {Log, cheats} from "../../testing/Cheats.sol";
 import {Deliveries, Delivery, MessageKind} from "./Deliveries.sol";
-import {Forge} from "../../testing/Forge.sol";
+import {Forge} from "./relay/Forge.sol";
 import {Genesis} from "./Genesis.sol";
 import {Network, Shards} from "./Shards.sol";
 import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "../../testing/tokens/TokenCode.sol";
@@ -21,6 +21,16 @@ import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "../../testing/tokens/TokenCode.s
 /// Call `selectShard` first. Nonces are per shard too, so the first `new` on each shard returns the same address, and such a call
 /// reaches the wrong contract. `new Vault{salt: 0}()` gives different contracts different addresses.
 ///
+/// Forge's snapshots hold all shards, the selected one, and the messages in flight.
+///
+/// Another contract that inherits from this one is a helper, such as the handler of an invariant test. It may use all functions but
+/// `startShards`. Its code and variables are on every shard, and a revert of its function is undone on every shard.
+/// - The fuzzer's call of a handler starts on the shard on which the last one ended. Invariants, and the fuzzer's calls of other contracts,
+///   start on the home shard, which `setUp` left selected. An error of the kit in a handler fails the test, though forge ignores reverts.
+/// - Outside the home shard, forge does not report what `deal`, `store` or `etch` change. That outlives the fuzzer's call only if the call
+///   also uses the account or slot, or if the address is its sender or an argument, or starts a slot of the handler. A read suffices.
+/// - A helper cannot call `selectShard` in its constructor, nor when a test function calls it under `--isolate` or `--gas-report`.
+///
 /// Differences from a network:
 /// - Each delivery pays for cold storage and accounts. Its gas is still an estimate, and transient storage outlives it, because forge
 ///   runs a test as one transaction. With `--isolate` or `--gas-report`, each delivery is a transaction, and callbacks cost no fee.
@@ -31,10 +41,10 @@ import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "../../testing/tokens/TokenCode.s
 /// - Staking and Mover are absent. Channels never close. A shard's block ends only with `roll`, and by default holds 500 messages,
 ///   or 4,096 under version 4 of the rules.
 /// - Under version 4, a network takes 20,400 gas off a transaction that sends messages. Forge's own gas figures lack that rebate.
-/// - Invariant tests cannot change the shard, and neither can calls from another contract.
 /// - The relay relies on `recordLogs`, so read logs with `takeLogs` or from a `Delivery`.
 /// - It also relies on `record`, which forge-std's `stdstore` and `deal` of tokens restart. Entries that the test added to its own
-///   arrays or mappings between the last call of the relay and such a restart stay on one shard.
+///   arrays or mappings between the last call of the relay and such a restart stay on one shard. The fuzzer's calls are exempt.
+/// - Snapshots and handlers rely on mocked calls. After `clearMockedCalls`, they fail if they need what it erased.
 abstract contract ShardTest {
     using Shards for Network;
 
@@ -43,6 +53,10 @@ abstract contract ShardTest {
     enum MessageFailure { Skip, OutOfGas }
 
     uint256 private constant DELIVERIES_MAX = 1000;
+
+    constructor() {
+        Forge.construct();
+    }
 
     /// Create `count` shards and select shard 0. Call it first in `setUp`. Contracts deployed earlier are copied to every shard.
     function startShards(uint32 count) internal {
@@ -63,6 +77,10 @@ abstract contract ShardTest {
     /// Run the following calls on `shard`.
     function selectShard(uint32 shard) internal {
         Network memory network = Shards.open();
+        require(
+            shard == network.selected || Forge.maySelect(),
+            "a helper cannot select a shard in its constructor, or when a test calls it under --isolate or --gas-report: select it in the test"
+        );
         network.collect();
         network.select(shard);
         network.close();
@@ -106,6 +124,7 @@ abstract contract ShardTest {
             (bool success,) = Genesis.DEPLOYER.call(bytes.concat(salt, creationCode));
             Forge.showCalls(false);
             if (!success) Genesis.revertLikeConstructor(creationCode, salt);
+            Forge.explainDealtTokens(created);
             network.collect();
         }
         network.select(selected);
@@ -116,7 +135,7 @@ abstract contract ShardTest {
     /// A failed delivery does not fail the test, so check `success`. The selected shard stays selected.
     function relay() internal virtual returns (Delivery[] memory deliveries) {
         deliveries = relay(DELIVERIES_MAX + 1);
-        require(deliveries.length <= DELIVERIES_MAX, "more than 1000 messages: if they are meant to go on, use relay(count)");
+        Forge.check(deliveries.length <= DELIVERIES_MAX, "more than 1000 messages: if they are meant to go on, use relay(count)");
     }
 
     /// Deliver at most `count` messages, to test the states in between. Return the outcomes.
@@ -156,6 +175,18 @@ abstract contract ShardTest {
         delivery = Deliveries.deliver(network.dequeue(index), network.shards[network.selected].baseFee, Deliveries.Forced(uint8(failure)));
         delivery.logs = network.collect();
         network.select(selected);
+        network.close();
+    }
+
+    /// Return whether `failMessage` would accept these arguments. A handler asks first, because an error of the kit fails the test.
+    function canFailMessage(MessageFailure failure) internal returns (bool) {
+        return canFailMessage(Shards.ANY, Shards.ANY, failure);
+    }
+
+    function canFailMessage(uint32 source, uint32 destination, MessageFailure failure) internal virtual returns (bool isPossible) {
+        Network memory network = Shards.open();
+        network.collect();
+        isPossible = network.canFail(network.find(source, destination, 0), failure == MessageFailure.OutOfGas);
         network.close();
     }
 

@@ -5,7 +5,7 @@ pragma solidity ^0.8.22;
 
 import {OUTBOX} from "../IOutbox.sol";
 import {Cheats, Log, cheats} from "../../testing/Cheats.sol";
-import {Forge} from "../../testing/Forge.sol";
+import {Forge} from "./relay/Forge.sol";
 import {Genesis} from "./Genesis.sol";
 import {Message, Messages} from "./Messages.sol";
 
@@ -22,7 +22,7 @@ struct Network {
     Shard[] shards;
     uint32 selected;
     Message[] queue;
-    /// The test contract's storage slots above `PLAIN_SLOTS` that were ever written.
+    /// The slots of arrays and mappings that the test contract or a helper has ever written.
     bytes32[] slots;
     /// The test's `startPrank`, which is suspended while the relay works.
     bool isPranking;
@@ -33,30 +33,30 @@ struct Network {
 }
 
 /// Gives each shard a whole EVM state of its own, as a forge snapshot.
-/// Restoring a snapshot would also reset the test contract's variables, so they are copied across.
+/// Restoring a snapshot would also reset the variables of the test contract and its helpers, so they are copied across.
 library Shards {
-    /// Stands for every shard in `oldest`.
+    /// Stands for every shard in `oldest` and `find`.
     uint32 internal constant ANY = type(uint32).max;
     uint256 private constant SHARDS_MAX = 32;
-    /// Slots that are always copied. Other slots are known from `record`, which forge-std's `deal` of tokens restarts.
-    uint256 private constant PLAIN_SLOTS = 256;
     bytes32 private constant NETWORK_SLOT = keccak256("shardnet-kit.network");
 
     struct Stored { bytes network; }
 
     /// Create `count` shards as copies of the present state, and select shard 0.
     function start(uint32 count, uint32 rules, uint256 messagesPerBlock) internal {
-        require(stored().network.length == 0, "startShards was already called: call it once, in setUp");
+        Forge.showCalls(false);
+        Forge.setBusy(true);
+        require(Forge.test() == address(0), "startShards was already called: call it once, in setUp");
         require(count >= 1 && count <= SHARDS_MAX, "startShards takes 1 to 32 shards");
         require(messagesPerBlock >= 1 && messagesPerBlock <= Genesis.MESSAGES_PER_BLOCK_MAX, "startShards takes 1 to 4096 messages per block");
-        Forge.showCalls(false);
         cheats.pauseGasMetering();
+        Forge.start(count);
         Network memory network;
         network.shards = new Shard[](count);
         for (uint32 left = count; left > 0; left--) {
             uint32 shard = left - 1;
             Genesis.install(shard, count, rules, messagesPerBlock);
-            network.shards[shard] = Shard(cheats.snapshotState(), Genesis.BASE_FEE, sentCount(count));
+            network.shards[shard] = Shard(Forge.firstSnapshot(), Genesis.BASE_FEE, sentCount(count));
         }
         cheats.recordLogs();
         close(network);
@@ -64,49 +64,76 @@ library Shards {
 
     /// Pause tracing, gas metering and any prank, and return the network. `close` must follow.
     function open() internal returns (Network memory network) {
-        // A snapshot also restores the call depth.
-        require(msg.sender.code.length == 0, "call the relay from the test function, not through an external call");
         Forge.showCalls(false);
         cheats.pauseGasMetering();
-        require(stored().network.length != 0, "there are no shards yet: call startShards in setUp");
-        network = abi.decode(stored().network, (Network));
-        Cheats.CallerMode mode;
-        (mode, network.prankSender, network.prankOrigin) = cheats.readCallers();
-        network.isPranking = mode == Cheats.CallerMode.RecurrentPrank;
+        (Cheats.CallerMode mode, address sender, address origin) = cheats.readCallers();
         cheats.stopPrank();
+        Forge.setBusy(true);
+        address test = Forge.test();
+        require(test != address(0), "there are no shards yet: call startShards in setUp");
+        Forge.checkCaller();
+        network = abi.decode(address(this) == test ? stored().network : Forge.loadNetwork(), (Network));
+        network.prankSender = sender;
+        network.prankOrigin = origin;
+        network.isPranking = mode == Cheats.CallerMode.RecurrentPrank && (address(this) == test || !isPrankOf(sender));
         // The optimizer may cache `block.basefee` across cheatcodes. Outbox quotes twice the base fee per unit of callback gas.
         network.shards[network.selected].baseFee = OUTBOX.quoteWithCallback(uint32(network.shards.length), 0, 1) / 2;
     }
 
     /// Store the network and return control to the test.
     function close(Network memory network) internal {
-        noteWrites(network);
-        stored().network = abi.encode(network);
+        closeUnseen(network);
+        Forge.showCalls(true);
+    }
+
+    /// Do what `close` does, but leave tracing paused.
+    function closeUnseen(Network memory network) internal {
+        network.slots = Forge.writtenSlots(network.slots);
+        if (address(this) == Forge.test()) stored().network = abi.encode(network);
+        else Forge.storeNetwork(abi.encode(network));
         cheats.record();
+        Forge.setBusy(false);
+        if (address(this) != Forge.test()) cheats.stopPrank();
         if (network.isPranking) cheats.startPrank(network.prankSender, network.prankOrigin);
         cheats.resumeGasMetering();
-        Forge.showCalls(true);
     }
 
     /// Queue the messages that the selected shard has sent since the last call. Return all logs since then.
     function collect(Network memory network) internal returns (Log[] memory logs) {
         logs = cheats.getRecordedLogs();
-        uint256 before = network.queue.length;
-        network.queue = Messages.append(network.queue, logs, network.selected);
         Shard memory shard = network.shards[network.selected];
-        shard.queued += network.queue.length - before;
         uint256 sent = sentCount(network.shards.length);
-        require(shard.queued == sent, "the log of a message is lost: use takeLogs instead of recordLogs and getRecordedLogs");
+        Log[] memory sentLogs = Forge.sentLogs(logs, network.shards.length, sent - shard.queued);
+        network.queue = Messages.append(network.queue, sentLogs, network.selected);
+        shard.queued = sent;
     }
 
     /// Return the index in the queue of the oldest message from `source` to `destination`. Revert if there is none.
     function oldest(Network memory network, uint32 source, uint32 destination) internal pure returns (uint256 index) {
         require(network.queue.length != 0, "no message is pending: send one first, and call failMessage before relay");
-        if (source == ANY && destination == ANY) return 0;
-        for (; index < network.queue.length; index++) {
-            if (network.queue[index].source == source && network.queue[index].destination == destination) return index;
+        index = find(network, source, destination, 0);
+        require(
+            index < network.queue.length,
+            "no message is pending from this source to this destination: check the two shards and their order"
+        );
+    }
+
+    /// Return the index of the first message from `source` to `destination` at or after `first`, or the length of the queue.
+    function find(Network memory network, uint32 source, uint32 destination, uint256 first) internal pure returns (uint256 index) {
+        if (source == ANY && destination == ANY) return first;
+        for (index = first; index < network.queue.length; index++) {
+            if (network.queue[index].source == source && network.queue[index].destination == destination) break;
         }
-        revert("no message is pending from this source to this destination: check the two shards and their order");
+    }
+
+    /// Return whether there is a message at `index` that can be skipped, or else run out of gas.
+    function canFail(Network memory network, uint256 index, bool isOutOfGas) internal returns (bool isPossible) {
+        if (index == network.queue.length || Messages.isCredit(network.queue[index])) return false;
+        if (!isOutOfGas) return true;
+        uint32 selected = network.selected;
+        select(network, network.queue[index].destination);
+        isPossible = Messages.runsCode(network.queue[index].payload.to);
+        select(network, selected);
     }
 
     /// Remove the oldest message from the queue and return it.
@@ -131,24 +158,18 @@ library Shards {
     function select(Network memory network, uint32 shard) internal {
         require(shard < network.shards.length, "no such shard: pass a larger count to startShards");
         if (shard == network.selected) return;
-        noteWrites(network);
-        bytes32[] memory values = new bytes32[](PLAIN_SLOTS + network.slots.length);
-        for (uint256 i; i < values.length; i++) {
-            bytes32 slot = i < PLAIN_SLOTS ? bytes32(i) : network.slots[i - PLAIN_SLOTS];
-            assembly ("memory-safe") { mstore(add(values, shl(5, add(i, 1))), sload(slot)) }
-        }
         uint256 timestamp = cheats.getBlockTimestamp();
-        network.shards[network.selected].snapshot = cheats.snapshotState();
-        require(cheats.revertToState(network.shards[shard].snapshot), "a shard's state is lost: do not delete forge's snapshots");
+        (network.shards[network.selected].snapshot, network.slots) = Forge.switchTo(shard, network.shards[shard].snapshot, network.slots);
         network.selected = shard;
-        for (uint256 i; i < values.length; i++) {
-            (bytes32 slot, bytes32 value) = (i < PLAIN_SLOTS ? bytes32(i) : network.slots[i - PLAIN_SLOTS], values[i]);
-            assembly ("memory-safe") { if iszero(eq(sload(slot), value)) { sstore(slot, value) } }
-        }
         cheats.record();
         cheats.warp(timestamp);
         cheats.chainId(Genesis.CHAIN_ID_BASE + shard);
         cheats.fee(network.shards[shard].baseFee);
+    }
+
+    /// Set a slot of the selected shard.
+    function store(address account, bytes32 slot, bytes32 value) internal {
+        Forge.store(account, slot, value);
     }
 
     /// Return the number of messages that the selected shard has ever sent to the first `count` shards.
@@ -156,22 +177,13 @@ library Shards {
         for (uint256 destination; destination < count; destination++) sent += Messages.sentCount(destination);
     }
 
-    /// Add the test contract's newly written slots to `network.slots`.
-    function noteWrites(Network memory network) private view {
-        (, bytes32[] memory writes) = cheats.accesses(address(this));
-        uint256 count = network.slots.length;
-        bytes32[] memory slots = new bytes32[](count + writes.length);
-        for (uint256 i; i < count; i++) slots[i] = network.slots[i];
-        for (uint256 i; i < writes.length; i++) {
-            bool isKnown = uint256(writes[i]) < PLAIN_SLOTS;
-            for (uint256 j; j < count && !isKnown; j++) isKnown = slots[j] == writes[i];
-            if (!isKnown) slots[count++] = writes[i];
-        }
-        assembly ("memory-safe") { mstore(slots, count) }
-        network.slots = slots;
+    /// Return whether a `startPrank` of `sender` is still active after `stopPrank`. It is then that of a helper's caller.
+    function isPrankOf(address sender) private view returns (bool) {
+        (Cheats.CallerMode mode, address pranked,) = cheats.readCallers();
+        return mode == Cheats.CallerMode.RecurrentPrank && pranked == sender;
     }
 
-    function stored() private pure returns (Stored storage place) {
+    function stored() internal pure returns (Stored storage place) {
         bytes32 slot = NETWORK_SLOT;
         assembly ("memory-safe") { place.slot := slot }
     }

@@ -56,6 +56,16 @@ library JobRelay {
         }
     }
 
+    /// Return whether `fail` would find a message that can be skipped, or else run out of gas.
+    function canFail(Run memory run, uint32 source, uint32 destination, bool isOutOfGas) internal returns (bool) {
+        Network memory network = run.network;
+        uint256 index = network.find(source, destination, 0);
+        while (index < network.queue.length && isAdaptersCredit(run, network.queue[index], index + 1)) {
+            index = network.find(source, destination, index + 1);
+        }
+        return network.canFail(index, isOutOfGas);
+    }
+
     /// Send all lost parts of a job's message again.
     function resend(Run memory run, PendingJob memory job) internal {
         uint256 index = run.list.find(job);
@@ -63,7 +73,7 @@ library JobRelay {
         require(isLost, "this job is not undelivered: call pendingJobs again, and use runJob for one that has arrived");
         run.network.select(job.source);
         for (; index < run.list.entries.length; index = run.list.find(job)) {
-            cheats.prank(JobRuns.RUNNER, JobRuns.RUNNER);
+            JobRuns.prankRunner();
             IAdapter(job.adapter).resend(job.destination, run.list.entries[index].part);
             run.list.remove(index);
         }
@@ -123,7 +133,8 @@ library JobRelay {
         return part.index + 1 == part.count;
     }
 
-    /// Return whether `message` is an adapter's refund, or the coins of a job. A native drop is neither. It was at `index` in the queue.
+    /// Return whether `message` is an adapter's refund, or the coins of a job. A native drop is neither.
+    /// The message that follows it is at `index` in the queue.
     function isAdaptersCredit(Run memory run, Message memory message, uint256 index) private pure returns (bool) {
         if (!Messages.isCredit(message)) return false;
         (address sender, address to) = (message.payload.sender, message.payload.to);

@@ -13,7 +13,7 @@ interface Environment {
 
 /// Runs the cases of cases.py, which arrive in a variable, and logs what happened in each.
 contract Cases is ShardTest {
-    struct Case { address to; uint256 value; bytes data; uint256[3] baseFees; }
+    struct Case { address to; uint256 value; bytes data; uint256[3] baseFees; uint8[2] failures; }
 
     event log_bytes(bytes);
 
@@ -32,12 +32,20 @@ contract Cases is ShardTest {
                 selectShard(shard);
                 if (cases[i].baseFees[shard] != 0) cheats.fee(cases[i].baseFees[shard]);
             }
-            Delivery[] memory deliveries = relay();
+            Delivery[] memory deliveries = deliver(cases[i].failures);
             emit log_bytes(abi.encode(deliveries, observe(0, probe, watched), observe(1, probe, watched), observe(2, probe, watched)));
             selectShard(0);
             cheats.revertToState(snapshot);
             cheats.fee(1 gwei);
         }
+    }
+
+    /// Deliver all messages. A failure for the first or second is one more than its `MessageFailure`.
+    function deliver(uint8[2] memory failures) private returns (Delivery[] memory all) {
+        if (failures[0] + failures[1] == 0) return relay();
+        all = new Delivery[](2);
+        for (uint256 i; i < 2; i++) all[i] = failures[i] == 0 ? relay(1)[0] : failMessage(MessageFailure(failures[i] - 1));
+        require(relay().length == 0, "a case with a failure has more than two messages");
     }
 
     /// Version 3 is the default.

@@ -3,7 +3,7 @@ pragma solidity ^0.8.24;
 
 import {IShardNft} from "shardnet-kit/contracts/IShardNft.sol";
 import {IShardToken} from "shardnet-kit/contracts/IShardToken.sol";
-import {Delivery, ShardTest} from "shardnet-kit/contracts/testing/ShardTest.sol";
+import {Delivery, ShardTest, cheats} from "shardnet-kit/contracts/testing/ShardTest.sol";
 import {Payer} from "../src/Payer.sol";
 
 contract TokensTest is ShardTest {
@@ -25,6 +25,28 @@ contract TokensTest is ShardTest {
         selectShard(1);
         require(token.balanceOf(BOB) == 300 && token.totalSupply() == 300, "wrong balance on shard 1");
     }
+
+    /// forge-std's `deal` sets the balance alone, or with `adjust` the supply too.
+    function test_dealtTokensCrossOrTheErrorNamesTheSupply() external {
+        IShardToken token = deployToken("Gold", "GLD", 1000, BOB);
+        selectShard(1);
+        cheats.record();
+        token.balanceOf(address(this));
+        (bytes32[] memory reads,) = cheats.accesses(address(token));
+        cheats.store(address(token), reads[0], bytes32(uint256(5)));
+        try token.sendTo{value: 1 ether}(2, BOB, 5) {
+            revert("sent more than the supply");
+        } catch Error(string memory reason) {
+            require(bytes32(bytes(reason)) == "the amount exceeds the token's s", reason);
+        }
+        cheats.store(address(token), bytes32(uint256(3)), bytes32(uint256(5)));
+        token.sendTo{value: 1 ether}(2, BOB, 5);
+        relay();
+        selectShard(2);
+        require(token.balanceOf(BOB) == 5, "the dealt tokens did not arrive");
+    }
+
+    receive() external payable {}
 
     function test_aContractSendsAnNftFromTheSelectedShard() external {
         selectShard(2);

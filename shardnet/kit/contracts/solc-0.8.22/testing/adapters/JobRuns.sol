@@ -8,7 +8,7 @@ import {IAdapter, Job, JobState} from "../../adapters/IAdapter.sol";
 import {console} from "../../console.sol";
 import {Log, cheats} from "../../../testing/Cheats.sol";
 import {Delivery, MessageKind} from "../Deliveries.sol";
-import {Forge} from "../../../testing/Forge.sol";
+import {Forge} from "../relay/Forge.sol";
 import {Network, Shards} from "../Shards.sol";
 import {Warmth} from "../../../testing/Warmth.sol";
 import {JobList, JobLists, JobStatus, PendingJob} from "./JobList.sol";
@@ -56,7 +56,7 @@ library JobRuns {
     function setHold(Run memory run, bool isOn) internal {
         for (uint32 shard; shard < run.network.shards.length; shard++) {
             run.network.select(shard);
-            if (address(DIRECTORY).code.length != 0) cheats.store(address(DIRECTORY), 0, bytes32(uint256(isOn ? 1 : 0)));
+            if (address(DIRECTORY).code.length != 0) Forge.store(address(DIRECTORY), 0, bytes32(uint256(isOn ? 1 : 0)));
         }
     }
 
@@ -76,7 +76,7 @@ library JobRuns {
         run.network.select(job.destination);
         Warmth.cool(job.app);
         bytes memory data = abi.encodeCall(IAdapter.execute, (job.id, gas));
-        cheats.prank(RUNNER, RUNNER);
+        prankRunner();
         cheats.resumeGasMetering();
         Forge.showCalls(true);
         (bool success,) = job.adapter.call(data);
@@ -106,6 +106,11 @@ library JobRuns {
             else addFailure(run, job, abi.decode(log.data, (bytes)));
             start = i + 1;
         }
+    }
+
+    /// Make the next call come from `RUNNER`.
+    function prankRunner() internal {
+        Forge.prank(RUNNER);
     }
 
     function addBlocked(Run memory run, PendingJob memory job) internal pure {
@@ -141,6 +146,7 @@ library JobRuns {
 
     /// Revert with the job's own revert data, which forge decodes. The log says which job it was.
     function failTest(Delivery memory job) private view {
+        Forge.setBusy(true);
         string memory text = job.to == address(0) ? "a job" : string.concat("a job of ", cheats.toString(job.to));
         text = string.concat(text, " failed on shard ", cheats.toString(job.destination));
         text = string.concat(text, ": if that is expected, call allowFailedJobs(true)");

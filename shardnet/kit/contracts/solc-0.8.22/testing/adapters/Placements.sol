@@ -69,7 +69,7 @@ library Placements {
         require(success, "the adapter's constructor reverted: set evm_version in foundry.toml to cancun or later");
         cheats.etch(at, runtimeCode);
         cheats.deal(at, POOL_WEI);
-        for (uint256 shard; shard < ids.length; shard++) cheats.store(at, bytes32(shard), bytes32(uint256(ids[shard])));
+        for (uint256 shard; shard < ids.length; shard++) Shards.store(at, bytes32(shard), bytes32(uint256(ids[shard])));
     }
 
     /// Revert unless `ids` are valid for the standard and the number of shards.

@@ -49,7 +49,7 @@ library StrictPlacements {
                 require(success, "the adapter's module cannot be created: set evm_version in foundry.toml to cancun or later");
             }
             if (!isCreatedBy(build.code, at)) Placements.create(build.code, at, ids);
-            cheats.store(at, Placements.STRICT_SLOT, bytes32(uint256(1)));
+            Shards.store(at, Placements.STRICT_SLOT, bytes32(uint256(1)));
             Placements.requireIds(at, ids);
         }
         for (uint256 i; i < build.roles.length; i++) cheats.label(satelliteAt(at, i), build.roles[i]);
@@ -63,7 +63,7 @@ library StrictPlacements {
         require(gas != 0 && gas <= JOB_GAS_MAX, "the gas of jobs must be from 1 to 10000000: correct it");
         for (uint32 shard; shard < network.shards.length; shard++) {
             network.select(shard);
-            cheats.store(gateway, JOB_GAS_SLOT, bytes32(uint256(gas)));
+            Shards.store(gateway, JOB_GAS_SLOT, bytes32(uint256(gas)));
         }
         close(network, home);
     }
@@ -96,7 +96,7 @@ library StrictPlacements {
             Placements.requireFree(at);
             cheats.etch(at, code);
             cheats.setNonce(at, 1);
-            cheats.store(at, 0, bytes32(uint256(uint160(adapter))));
+            Shards.store(at, 0, bytes32(uint256(uint160(adapter))));
         }
         cheats.label(at, role);
         close(network, home);

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.22;
+
+// Generated from contracts/testing/relay/Forge.sol by `python -m tools.build_pinned_kit`. Do not edit.
+
+import {Cheats, Log, cheats} from "../../../testing/Cheats.sol";
+import {RecordedAccesses} from "../../../testing/relay/RecordedAccesses.sol";
+import {DealtTokens} from "../../../testing/relay/DealtTokens.sol";
+import {HelperEntry} from "./HelperEntry.sol";
+import {RelayHelpers} from "./RelayHelpers.sol";
+import {ShardOverlays} from "./ShardOverlays.sol";
+import {SentLogs} from "./SentLogs.sol";
+import {ShardSwitches} from "./ShardSwitches.sol";
+
+/// Controls what forge's traces show, and tells how forge runs calls.
+/// It also leads to the other files of this folder. A released file cannot import them, because their names could collide with a user's.
+library Forge {
+    address private constant PROBE = address(uint160(uint256(keccak256("shardnet-kit.probe"))));
+    /// Returns the transient slot 0, and sets it to 1.
+    bytes private constant PROBE_RUNTIME = hex"5f5c5f5260015f5d60205ff3";
+
+    /// Choose whether traces show the following calls. A test runner that lacks these cheatcodes shows all calls.
+    function showCalls(bool isShown) internal view {
+        (bool isSupported,) = address(cheats).staticcall(abi.encodeWithSignature(isShown ? "resumeTracing()" : "pauseTracing()"));
+        isSupported; // Solidity warns of an unused result.
+    }
+
+    /// Make traces show `account` as `name`. Return `account`.
+    function labeled(address account, string memory name) internal returns (address) {
+        showCalls(false);
+        cheats.label(account, name);
+        showCalls(true);
+        return account;
+    }
+
+    /// Make `account` the sender and origin of the next call.
+    function prank(address account) internal {
+        // Under a `startPrank` of a helper's caller, forge accepts only another one. `Shards.close` ends it.
+        try cheats.prank(account, account) {} catch { cheats.startPrank(account, account); }
+    }
+
+    /// Return whether each call of the test is a transaction of its own, as with `--isolate` or `--gas-report`.
+    function isolatesCalls() internal returns (bool) {
+        cheats.etch(PROBE, PROBE_RUNTIME);
+        bool success;
+        bytes memory output;
+        for (uint256 i; i < 2; i++) {
+            prank(PROBE); // A transaction would raise the test's own nonce.
+            (success, output) = PROBE.call("");
+        }
+        return success && bytes32(output) == 0;
+    }
+
+    /// Make the contract under construction a helper, unless it is the test.
+    function construct() internal {
+        showCalls(false);
+        RelayHelpers.construct();
+        showCalls(true);
+    }
+
+    /// Make the running contract the test of `shardCount` shards.
+    function start(uint256 shardCount) internal {
+        RelayHelpers.start();
+        ShardSwitches.start();
+        SentLogs.skip(shardCount);
+    }
+
+    /// Return the test contract, or zero before `startShards`.
+    function test() internal view returns (address) {
+        return RelayHelpers.test();
+    }
+
+    /// Record whether a revert from now on is an error of the kit, which an invariant test must not ignore.
+    function setBusy(bool isOn) internal pure {
+        RelayHelpers.setBusy(isOn);
+    }
+
+    /// Revert with an error of the kit unless `condition` holds. Between `Shards.open` and `close`, `require` does the same.
+    function check(bool condition, string memory reason) internal pure {
+        if (condition) return;
+        RelayHelpers.setBusy(true);
+        revert(reason);
+    }
+
+    function checkCaller() internal {
+        RelayHelpers.checkCaller();
+    }
+
+    /// Return whether the running function may end on another shard than that on which it began.
+    function maySelect() internal view returns (bool) {
+        return address(this) == RelayHelpers.test() || address(this) == RelayHelpers.running();
+    }
+
+    /// Return the encoded `Network` that the test contract stores.
+    function loadNetwork() internal view returns (bytes memory) {
+        (bool success, bytes memory output) = RelayHelpers.test().staticcall(abi.encodeCall(HelperEntry.shardnetNetwork, ()));
+        require(success, "the constructor of this helper has not run: create it with new");
+        return abi.decode(output, (bytes));
+    }
+
+    /// Store the encoded `Network` in the test contract. Its slots are not among those that shards share.
+    function storeNetwork(bytes memory network) internal {
+        ShardOverlays.flush();
+        (bool success,) = RelayHelpers.test().call(abi.encodeCall(HelperEntry.shardnetSetNetwork, (network)));
+        require(success, "the relay cannot run in a static call: remove view from the caller's interface");
+        ShardOverlays.skip();
+    }
+
+    /// See `ShardSwitches.writtenSlots`.
+    function writtenSlots(bytes32[] memory known) internal view returns (bytes32[] memory) {
+        return ShardSwitches.writtenSlots(known);
+    }
+
+    /// Return a snapshot of the present state for `switchTo`. Only the test calls this.
+    function firstSnapshot() internal returns (uint256) {
+        return ShardSwitches.take(1);
+    }
+
+    /// Restore the snapshot `target` of `shard`. Return a snapshot of the present state, and the slots that are copied across.
+    function switchTo(uint32 shard, uint256 target, bytes32[] memory known) internal returns (uint256 snapshot, bytes32[] memory slots) {
+        uint256 depth = address(this) == RelayHelpers.test() ? 1 : ShardOverlays.depth();
+        slots = ShardSwitches.writtenSlots(known);
+        snapshot = ShardSwitches.restore(target, slots, depth);
+        ShardOverlays.arrive(shard, target);
+    }
+
+    /// See `SentLogs.take`.
+    function sentLogs(Log[] memory logs, uint256 shardCount, uint256 wanted) internal returns (Log[] memory) {
+        return SentLogs.take(logs, shardCount, wanted);
+    }
+
+    /// Set a slot so that an invariant test keeps it.
+    function store(address account, bytes32 slot, bytes32 value) internal {
+        ShardOverlays.store(account, slot, value);
+    }
+
+    /// See `DealtTokens.explain`.
+    function explainDealtTokens(address account) internal {
+        DealtTokens.explain(account);
+    }
+
+    /// Restart the recording of accesses. An invariant test keeps the earlier ones.
+    function recordAccesses() internal {
+        ShardOverlays.flush();
+        cheats.startStateDiffRecording();
+    }
+
+    /// Return the accesses since `recordAccesses`.
+    function takeAccesses() internal view returns (Cheats.AccountAccess[] memory accesses) {
+        bytes memory encoded = RecordedAccesses.take();
+        if (ShardOverlays.isTracking()) ShardOverlays.note(encoded);
+        accesses = abi.decode(encoded, (Cheats.AccountAccess[]));
+        for (uint256 i; i < accesses.length; i++) if (DealtTokens.isCopy(accesses[i].account)) accesses[i].account = accesses[i].accessor;
+    }
+}

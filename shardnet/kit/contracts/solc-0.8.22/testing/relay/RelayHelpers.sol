@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.22;
+
+// Generated from contracts/testing/relay/RelayHelpers.sol by `python -m tools.build_pinned_kit`. Do not edit.
+
+import {INBOX} from "../../IInbox.sol";
+import {cheats} from "../../../testing/Cheats.sol";
+import {HelperEntry} from "./HelperEntry.sol";
+import {RelayMemo, moreCheats} from "../../../testing/relay/RelayMemo.sol";
+import {ShardOverlays} from "./ShardOverlays.sol";
+
+/// Keeps track of the test contract and its helpers: the other contracts that inherit from `ShardTest`, such as an invariant's handler.
+library RelayHelpers {
+    /// Has the code of `HelperEntry` once there is a helper. Its slots hold the number of helpers, the running one, and then their addresses.
+    address internal constant ENTRY = address(uint160(uint256(keccak256("shardnet-kit.entry"))));
+    /// The sender with which forge calls invariants.
+    address private constant FORGE = 0x1804c8AB1F12E6bbf3894d4083f33e07309d1f38;
+    bytes32 private constant RUNNING_SLOT = bytes32(uint256(1));
+    /// Inbox's slot for the message that is being delivered.
+    bytes32 private constant MESSAGE_SLOT = bytes32(uint256(129));
+    /// Inbox does not use these slots. They hold the contract that forge has created, the caller of `startShards`, and its sender.
+    bytes32 private constant ROOT_SLOT = keccak256("shardnet-kit.root");
+    bytes32 private constant TEST_SLOT = keccak256("shardnet-kit.test");
+    bytes32 private constant SENDER_SLOT = keccak256("shardnet-kit.sender");
+    bytes32 private constant BUSY = "busy";
+
+    /// Record that the running contract is the test.
+    function start() internal {
+        address[] memory helpers = all();
+        for (uint256 i; i < helpers.length; i++) {
+            require(helpers[i] != address(this), "a helper has called startShards: call it in the test's setUp");
+        }
+        cheats.store(address(INBOX), TEST_SLOT, bytes32(uint256(uint160(address(this)))));
+        cheats.store(address(INBOX), SENDER_SLOT, bytes32(uint256(uint160(msg.sender))));
+        if (count() != 0) expose(address(this));
+    }
+
+    /// Return the test contract, or zero before `startShards`.
+    function test() internal view returns (address) {
+        return addressAt(address(INBOX), TEST_SLOT);
+    }
+
+    /// Note the contract under construction. Forge itself creates the test. The calls of any other are routed through `HelperEntry`.
+    function construct() internal {
+        address root = addressAt(address(INBOX), ROOT_SLOT);
+        bool isTest = msg.sender == tx.origin && test() == address(0) && (root == address(0) || root == address(this));
+        if (root == address(0)) cheats.store(address(INBOX), ROOT_SLOT, bytes32(uint256(uint160(isTest ? address(this) : msg.sender))));
+        if (isTest) return;
+        if (ENTRY.code.length == 0) cheats.etch(ENTRY, type(HelperEntry).runtimeCode);
+        uint256 index = count();
+        cheats.store(ENTRY, 0, bytes32(index + 1));
+        cheats.store(ENTRY, bytes32(index + 2), bytes32(uint256(uint160(address(this)))));
+        expose(address(this));
+        if (test() != address(0)) expose(test());
+        for (uint256 offset = nextSelector(0); offset != 0; offset = nextSelector(offset)) {
+            moreCheats.mockFunction(address(this), ENTRY, bytes.concat(selectorAt(offset)));
+        }
+    }
+
+    function count() internal view returns (uint256) {
+        return uint256(cheats.load(ENTRY, 0));
+    }
+
+    /// Return the test contract and then all helpers.
+    function all() internal view returns (address[] memory accounts) {
+        accounts = new address[](count() + 1);
+        accounts[0] = test();
+        for (uint256 i = 1; i < accounts.length; i++) accounts[i] = addressAt(ENTRY, bytes32(i + 1));
+    }
+
+    /// Return the helper of the innermost call that has passed `HelperEntry`, or zero.
+    function running() internal view returns (address) {
+        return addressAt(ENTRY, RUNNING_SLOT);
+    }
+
+    function setRunning(address helper) internal view {
+        moreCheats.store(ENTRY, RUNNING_SLOT, bytes32(uint256(uint160(helper))));
+    }
+
+    /// Fail the test unless the running function can use the relay.
+    function checkCaller() internal {
+        if (address(this) == test()) {
+            require(
+                msg.sender.code.length == 0,
+                "call the relay from the test function or from a helper that inherits ShardTest, not through an external call"
+            );
+            bool isKnown = msg.sender == FORGE || msg.sender == addressAt(address(INBOX), SENDER_SLOT);
+            if (isKnown || !isCalledByForge()) return;
+            stop("the fuzzer has called the test contract, which loses the shards: move this function to a handler that inherits ShardTest");
+        } else if (running() != address(this) && isCalledByForge()) {
+            stop("the fuzzer has called a handler's fallback, where it would lose the shards: move its code to a named function");
+        }
+    }
+
+    function isDelivering() internal view returns (bool) {
+        return cheats.load(address(INBOX), MESSAGE_SLOT) != 0;
+    }
+
+    /// Return whether this is the outermost call.
+    function isCalledByForge() internal view returns (bool) {
+        return msg.sender == tx.origin && ShardOverlays.depth() == 1;
+    }
+
+    /// Record whether the kit's own code runs, so that `HelperEntry` can tell its errors from those of the application.
+    function setBusy(bool isOn) internal pure {
+        RelayMemo.setNumber(BUSY, isOn ? 1 : 0);
+    }
+
+    function isBusy() internal view returns (bool) {
+        return RelayMemo.number(BUSY) != 0;
+    }
+
+    /// Make every invariant revert with `reason`. Forge ignores a revert of the fuzzer's call, which must therefore succeed.
+    function breakInvariants(bytes memory reason) internal {
+        // The code copies all that follows its 14 bytes, and reverts with it.
+        cheats.etch(test() != address(0) ? test() : addressAt(address(INBOX), ROOT_SLOT), bytes.concat(hex"600e380380600e6000396000fd00", reason));
+    }
+
+    /// End the fuzzer's call, and fail the test.
+    function stop(string memory reason) private {
+        breakInvariants(abi.encodeWithSignature("Error(string)", reason));
+        cheats.resumeGasMetering();
+        assembly ("memory-safe") { return(0, 0) }
+    }
+
+    /// Let other contracts reach the storage of `account` through `HelperEntry`.
+    function expose(address account) private view {
+        moreCheats.mockFunction(account, ENTRY, bytes.concat(HelperEntry.shardnetSlots.selector));
+        moreCheats.mockFunction(account, ENTRY, bytes.concat(HelperEntry.shardnetNetwork.selector));
+        moreCheats.mockFunction(account, ENTRY, bytes.concat(HelperEntry.shardnetSetNetwork.selector));
+    }
+
+    /// Return the start of the next constant after `offset` that the running code compares as a dispatcher does, or zero.
+    /// That is PUSH4 or PUSH3, followed by EQ, SUB or DUP2. A constant that is no selector does no harm.
+    function nextSelector(uint256 offset) private pure returns (uint256 found) {
+        assembly ("memory-safe") {
+            for {} lt(offset, codesize()) { offset := add(offset, 1) } {
+                codecopy(0, offset, 32)
+                // Most words have neither opcode. Then no byte of `others` is zero.
+                let ones := div(not(0), 0xff)
+                let others := xor(or(mload(0), ones), mul(ones, 0x63))
+                if iszero(and(and(sub(others, ones), not(others)), shl(7, ones))) {
+                    offset := add(offset, 31)
+                    continue
+                }
+                let size := sub(byte(0, mload(0)), 0x5f)
+                if gt(sub(size, 3), 1) { continue }
+                let next := byte(add(size, 1), mload(0))
+                if or(eq(next, 0x14), or(eq(next, 0x03), eq(next, 0x81))) {
+                    found := add(offset, 1)
+                    break
+                }
+            }
+        }
+    }
+
+    /// Return the constant that starts at `offset`.
+    function selectorAt(uint256 offset) private pure returns (bytes4) {
+        bytes32 code;
+        assembly ("memory-safe") {
+            codecopy(0, sub(offset, 1), 32)
+            code := mload(0)
+        }
+        return code[0] == 0x63 ? bytes4(code << 8) : bytes4(code << 8) >> 8;
+    }
+
+    function addressAt(address account, bytes32 slot) private view returns (address) {
+        return address(uint160(uint256(cheats.load(account, slot))));
+    }
+}
