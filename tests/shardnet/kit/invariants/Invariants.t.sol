@@ -209,7 +209,11 @@ contract Spender {
     function pay() external { OUTBOX.transfer{value: 1}(1, BOB); sent++; }
 }
 
-/// With no target set, the fuzzer calls the contracts of the selected shard directly.
+contract Relayer is ShardTest {
+    function deliver() external { relay(1); }
+}
+
+/// With no target set, the fuzzer calls the contracts of the selected shard directly, but none of the kit's own.
 contract NoTarget is ShardTest {
     Spender payer;
 
@@ -217,6 +221,7 @@ contract NoTarget is ShardTest {
         startShards(2);
         payer = new Spender();
         cheats.deal(address(payer), 1 ether);
+        new Relayer();
     }
 
     function invariant_directCallsSendMessages() external {

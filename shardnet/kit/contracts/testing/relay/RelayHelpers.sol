@@ -44,7 +44,12 @@ library RelayHelpers {
         bool isTest = msg.sender == tx.origin && test() == address(0) && (root == address(0) || root == address(this));
         if (root == address(0)) cheats.store(address(INBOX), ROOT_SLOT, bytes32(uint256(uint160(isTest ? address(this) : msg.sender))));
         if (isTest) return;
-        if (ENTRY.code.length == 0) cheats.etch(ENTRY, type(HelperEntry).runtimeCode);
+        if (ENTRY.code.length == 0) {
+            bytes memory code = type(HelperEntry).runtimeCode;
+            // With the padding, forge does not recognize the code, so its fuzzer never makes it a target.
+            cheats.etch(ENTRY, bytes.concat(code, new bytes(code.length / 4)));
+            cheats.label(ENTRY, "HelperEntry");
+        }
         uint256 index = count();
         cheats.store(ENTRY, 0, bytes32(index + 1));
         cheats.store(ENTRY, bytes32(index + 2), bytes32(uint256(uint160(address(this)))));
