@@ -125,7 +125,11 @@ class Abis:
         if not tries_others or (own and kind == "function"):
             return
         unnamed = unnamed_contracts()
-        found = [(contract, entry) for contract, entry in self.index.get((kind, key), []) if contract not in unnamed]
+        found = [
+            (contract, entry)
+            for contract, entry in self.index.get((kind, key), [])
+            if contract not in unnamed and contract is not TOKEN_BASE
+        ]
         # Other contracts pass on the errors of adapters and tokens, but do not share their functions and events.
         bundled = (*kit_contracts(), *token_contracts())
         is_reserved = any(contract is STANDARD or (kind == "error" and contract in bundled) for contract, _ in found)
@@ -138,6 +142,8 @@ class Abis:
         yield "", list({repr(entry): entry for entry in others}.values())
         # Anybody can choose the names of a partial match, so it only decodes data that nothing else does.
         yield from () if is_reserved else of_owners("partial")
+        # No code is known to have this ABI, and other contracts may share its plain names.
+        yield "", TOKEN_BASE.entries.get((kind, key), [])
 
     @cached_property
     def index(self) -> dict[tuple[str, bytes], list[tuple[Contract, Entry]]]:

@@ -12,6 +12,7 @@ from primitives.hashing import keccak256
 from shard.contracts import OUTBOX
 from shardnet.client.abis import Abis, Contract, verified
 from shardnet.client.abis.functions import find_with_records
+from shardnet.client.abis.token_base import TOKEN_BASE
 from shardnet.client.abis.tokens import token_contract
 from shardnet.client.abis.verified import VerifiedAbis
 from shardnet.client.rpc import Client
@@ -133,3 +134,12 @@ def test_partial_record_of_a_proxy_hides_no_function_of_its_implementation(match
     own = Contract("Vault", (entry(),), match=match)
     owners, records = ([None], [proxy, own]) if match else ([None, own], [proxy])
     assert find_with_records("f", 1, owners, Abis(), lambda: records, needs_outputs=False).contract is own
+
+
+def test_token_base_decodes_only_what_no_other_abi_does():
+    call = TOKEN_BASE.artefact().encode_call("reclaim", 1, OUTBOX)
+    inputs = [{"name": "round", "type": "uint32"}, {"name": "winner", "type": "address"}]
+    own = {"type": "function", "name": "reclaim", "inputs": inputs, "outputs": [{"name": "prize", "type": "uint256"}]}
+    assert Abis().call(call).arguments[0].name == "shard"
+    assert Abis().call(call, [Contract("Lottery", (own,), match="partial")]).arguments[0].name == "round"
+    assert not Abis([Contract("Lottery", (own,))]).result(call, bytes(32)).is_ambiguous
