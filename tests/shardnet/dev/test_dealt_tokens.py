@@ -67,8 +67,9 @@ def test_contracts_second_transfer_names_the_supply_that_is_left(dev: Dev, token
         dev("eth_estimateGas", sending(APP, 0, 5), shard=1)
 
 
-def test_other_reverts_without_data_keep_their_message(dev: Dev) -> None:
-    dev("anvil_setCode", APP, "0x5f5ffd")
+@pytest.mark.parametrize("code", ["0x5f5ffd", "0x3460085760205ff35b5f5ffd"], ids=["no token", "another token"])
+def test_other_reverts_without_data_keep_their_message(dev: Dev, code: str) -> None:
+    dev("anvil_setCode", APP, code)  # The second code returns zero to every call without coins.
     with pytest.raises(CallRefused) as caught:
         dev("eth_call", sending(APP, 1, 5))
     assert caught.value.message == "execution reverted"

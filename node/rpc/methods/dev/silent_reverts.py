@@ -66,7 +66,9 @@ async def explain(context: Context, error: RpcError, trace: bytes, selector: Blo
     outermost = msgspec.json.decode(trace, type=Frame)
     frame = outermost
     while frame.error == _REVERTED and frame.output == "0x":
-        if frame.to is not None and (amount := frame.tokens_sent):
+        amount = frame.tokens_sent
+        # Only the standard token has this getter. Another contract with `sendTo` may revert for any reason.
+        if amount and frame.to is not None and await read_word(context, frame.to, "supplyEverywhere()", selector=selector):
             supply = await read_word(context, frame.to, "totalSupply()", selector=selector)
             if supply is not None and amount > (left := max(0, supply - _sent_by(outermost, frame.to))):
                 cause = f"the supply of token {frame.to} on shard {context.chain} is {left}, so {amount} cannot leave"
