@@ -13,7 +13,7 @@ from primitives.errors import UserError
 from shardnet.client.abis.token_base import TOKEN_BASE
 from shardnet.client.abis.tokens import token_contract
 from shardnet.client.format import show_coins, show_units
-from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
+from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient, suppress_unless_busy
 
 ERC721 = bytes.fromhex("80ac58cd")
 """The ERC-165 interface id of ERC-721."""
@@ -193,11 +193,11 @@ def open_token(client: Client, address: str, shard: int) -> Token:
     own = OwnToken(client, address, shard)
     # The zero address never sends, so a contract that returns one value to every call is not mistaken for such a token.
     query = {"to": address, "data": "0x" + own.interface.call("sentBy", (0, "0x" + "00" * 20)).hex()}
-    try:
-        is_own = ShardClient(client, shard).call("eth_call", query, "latest") == "0x" + "00" * 32
-    except CallRefused:
-        is_own = False  # The standard client's own requests report any other cause than a missing function.
-    return own if is_own else Token(client, address)
+    # The standard client's own requests report any lasting cause other than a missing function.
+    with suppress_unless_busy():
+        if ShardClient(client, shard).call("eth_call", query, "latest") == "0x" + "00" * 32:
+            return own
+    return Token(client, address)
 
 
 def in_flight(holdings: list[Holding]) -> dict[tuple[int, int], int]:

@@ -288,16 +288,17 @@ def _reclaim_command(client: Client, contract: str, owner: str, shard: int, to_s
 def _with_way_back(steps: Iterator[Step], command: str) -> Iterator[Step]:
     """Yield the steps of a `sendTo` without a callback. Unless it is seen to arrive, name the `command` that returns its tokens."""
     seen = set()
+    advice = f"get the tokens back with {command}"
     try:
         for step in steps:
             seen.add(step.name)
             yield step
     except NotCompleted as error:
-        if "failed" not in seen:
+        if "included" not in seen or "called" in seen:
             raise
-        raise NotCompleted(f"{error}; get the tokens back with {command}") from error
+        raise NotCompleted(f"{error}; {'' if 'failed' in seen else 'if the delivery fails, '}{advice}") from error
     if "called" not in seen:
-        yield Step(ADVICE, f"if the delivery fails, get the tokens back with {command}")
+        yield Step(ADVICE, f"if the delivery fails, {advice}")
 
 
 def _nft_contract(client: Client, contract: str) -> Token:

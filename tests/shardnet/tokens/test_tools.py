@@ -7,11 +7,15 @@ import shutil
 
 import pytest
 
+from node.rpc.errors import BUSY
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import artefact
 from shardnet.client.abis import Abis
 from shardnet.client.abis.publishing import abi_document
 from shardnet.client.abis.token_base import TOKEN_BASE
+from shardnet.client.rpc import CallRefused, ShardClient
+from shardnet.client.sender import NotCompleted
+from shardnet.client.tracker import TransactionTracker
 from shardnet.testing import read_artifact
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
@@ -66,6 +70,29 @@ def test_failed_send_names_the_command_that_returns_the_tokens(world, token, sha
     assert "has 2.5 of the token back" in shardnet(reclaim)
     assert shardnet(reclaim).startswith("nothing to reclaim")
     assert token.on[0].read.balanceOf(world.network.accounts[0]) == 100 * 10**6
+
+
+def test_send_that_times_out_names_the_way_back(held, shardnet, monkeypatch):
+    def time_out(self, transaction_hash):
+        raise NotCompleted("not delivered in time")
+
+    monkeypatch.setattr(TransactionTracker, "_follow_message", time_out)
+    output = shardnet(f"token send {held.token.address} --from 0 --to 1 --to-shard 1 --amount 1e-18", 1)
+    assert re.search("not delivered in time; if the delivery fails, get the tokens back with .*token reclaim", output)
+
+
+def test_a_busy_node_does_not_turn_the_token_into_a_standard_one(world, token, shardnet, monkeypatch):
+    probe = "0x" + TOKEN_BASE.artefact().encode_call("sentBy", 0, bytes(20)).hex()
+    call = ShardClient.call
+
+    def refuse_probe(self, method, *arguments):
+        if method == "eth_call" and arguments[0]["data"] == probe:
+            raise CallRefused(method, BUSY, "busy")
+        return call(self, method, *arguments)
+
+    monkeypatch.setattr(ShardClient, "call", refuse_probe)
+    assert "busy" in shardnet(f"token send {token.address} --from 0 --to 1 --to-shard 1 --amount 1", 1)
+    assert token.on[1].read.totalSupply() == 0
 
 
 def test_send_needs_the_token_on_the_destination_but_reclaim_does_not(world, shardnet):
