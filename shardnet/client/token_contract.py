@@ -10,15 +10,22 @@ from functools import cached_property
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.client.abis.token_base import TOKEN_BASE
+from primitives.hashing import keccak256
+from shardnet.client.abis.token_base import SENT_TO, TOKEN_BASE
 from shardnet.client.abis.tokens import token_contract
 from shardnet.client.format import show_coins, show_units
+from shardnet.client.logs import HistoryMissing, read_logs
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient, suppress_unless_busy
+from shardnet.client.sender import BATCH_MAX
 
 ERC721 = bytes.fromhex("80ac58cd")
 """The ERC-165 interface id of ERC-721."""
 QUOTED_GAS_MAX = 5_000_000
 """A token may charge for this much gas in its message, and as much in its callback. The bundled NFTs use a tenth of it."""
+SEARCHED_BLOCKS_MAX = 100_000
+SEARCHED_TRANSFERS_MAX = 1_000
+"""A search for unsettled transfers covers this many of an owner's latest transfers to a shard, within `SEARCHED_BLOCKS_MAX`."""
+_TOKENS_ARRIVED = keccak256(b"shardnet.arrived")
 _PUSH1 = 0x60
 _PUSH32 = 0x7F
 _DECIMALS_MAX = 255
@@ -39,6 +46,16 @@ class Holding:
     arrived: tuple[int, ...]
     """Total tokens that this shard has received, indexed by source shard."""
     returned: tuple[int, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Unsettled:
+    """A `sendAndCall` or `sendWithNotice` whose callback has not succeeded yet."""
+
+    id: str
+    amount: int
+    has_arrived: bool | None
+    """The outcome if the callback has failed, so that the transfer waits for `settle`. None while the callback is still to come."""
 
 
 class Token:
@@ -119,6 +136,9 @@ class Token:
             nft = f"NFT number {number} on shard {shard}"
             raise UserError(f"{nft} belongs to {owner}, who has not approved {holder} to send it: pass the owner's key with --from")
 
+    def has_code(self, shard: int, block: str = "latest") -> bool:
+        return bool(ShardClient(self._client, shard).call("eth_getCode", self.address, block) != "0x")
+
     def is_nft(self) -> bool:
         """Return whether the contract declares the ERC-721 interface."""
         return self.read(0, [("supportsInterface", ERC721)]) == [1]
@@ -182,10 +202,58 @@ class OwnToken(Token):
 
     def missing(self, owner: str, shard: int, to_shard: int, blocks: tuple[str, str] = ("latest", "latest")) -> int:
         """Return the units of `owner`'s `sendTo` that are in flight or have failed. `blocks` are those to read on both shards."""
-        has_code = ShardClient(self._client, to_shard).call("eth_getCode", self.address, blocks[1]) != "0x"
+        has_code = self.has_code(to_shard, blocks[1])
         (arrived,) = self.read(to_shard, [("arrivedFrom", shard, owner)], blocks[1]) if has_code else (0,)
         sent, returned = self.read(shard, [("sentBy", to_shard, owner), ("returnedTo", to_shard, owner)], blocks[0])
         return sent - arrived - returned
+
+    def under_way(self, shard: int, to_shard: int) -> int:
+        """Return the units of all owners that have left `shard` for `to_shard`, and have neither arrived nor come back."""
+        (arrived,) = self.read(to_shard, [("arrived", shard)]) if self.has_code(to_shard) else (0,)
+        sent, returned = self.read(shard, [("sent", to_shard), ("returned", to_shard)])
+        return sent - arrived - returned
+
+    def is_hooked(self, shard: int, account: str) -> bool:
+        """Return whether `account` seems to be a receiver of `sendAndCall`. The token has the hook's selector too, as its caller."""
+        code = bytes.fromhex(ShardClient(self._client, shard).call("eth_getCode", account, "latest")[2:])
+        selector = self.interface.call("onTokensReceived", (0, account, 0, b""))[:4]
+        return selector in code and account.lower() != self.address.lower()
+
+    def unsettled(self, owner: str, shard: int, to_shard: int, block: int | None = None) -> tuple[list[Unsettled], bool]:
+        """Return `owner`'s unsettled transfers at `block` of `shard`, oldest first, and whether the search was complete."""
+        from shard.contracts import OUTBOX
+
+        rpc = ShardClient(self._client, shard)
+        last = int(rpc.call("eth_blockNumber"), 16) if block is None else block
+
+        def view(address: str, function: str, ids: list[str]) -> list[str]:
+            selector = "0x" + keccak256(f"{function}(bytes32)".encode())[:4].hex()
+            calls = [("eth_call", ({"to": address, "data": selector + each[2:]}, hex(last))) for each in ids]
+            return [result for at in range(0, len(calls), BATCH_MAX) for result in rpc.batch(calls[at : at + BATCH_MAX])]
+
+        ids, is_complete = self._sent_ids(rpc, owner, to_shard, last)
+        # The amount is the record's last word.
+        records = zip(ids, view(self.address, "unsettled", ids), strict=True)
+        amounts = {each: amount for each, record in records if (amount := int(record[2:][-64:] or "0", 16))}
+        found = []
+        for each, failure in zip(amounts, view("0x" + OUTBOX.hex(), "failedCallback", list(amounts)), strict=True):
+            arrival = "0x" + keccak256(bytes.fromhex(each[2:]) + b"\x01" + _TOKENS_ARRIVED).hex()
+            found.append(Unsettled(each, amounts[each], failure == arrival if int(failure, 16) else None))
+        return found, is_complete
+
+    def _sent_ids(self, rpc: ShardClient, owner: str, to_shard: int, last: int) -> tuple[list[str], bool]:
+        """Return the message ids of `owner`'s latest transfers up to block `last`, oldest first, and whether those are all."""
+        topics = [SENT_TO, None, f"0x{to_shard:064x}", f"0x{int(owner, 16):064x}"]
+        first = last + 1 - SEARCHED_BLOCKS_MAX
+        ids: list[str] = []
+        try:
+            for log in read_logs(rpc, self.address, topics, first, last, newest_first=True):
+                if len(ids) == SEARCHED_TRANSFERS_MAX:
+                    return ids[::-1], False
+                ids.append(log["topics"][1])
+        except HistoryMissing:
+            return ids[::-1], False
+        return ids[::-1], first <= 0
 
 
 def open_token(client: Client, address: str, shard: int) -> Token:

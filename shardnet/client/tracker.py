@@ -83,6 +83,8 @@ class TransactionRequest:
     """The priority fee in wei per gas."""
     follows_messages: bool = True
     """False if the caller follows the transaction's messages. `wait` then applies only to the transaction."""
+    revert_advice: str = ""
+    """Advice for the user if the contract of `through` reverts, unless its error has advice of its own."""
 
     @property
     def source(self) -> str:
@@ -396,7 +398,9 @@ class TransactionTracker:
                 raise NotCompleted(f"the deployment runs out of gas on {request.source}, nothing was sent: {advice}") from error
             refusal = f"{target} on {request.source} rejects this transaction, nothing was sent ({cause})"
             raised = self._abis().error(output, owners) if is_custom else None
-            raise Rejected(f"{refusal}: {self._advise(error_advice(raised.to_json() if raised else None))}", call) from error
+            specific = error_advice(raised.to_json() if raised else None)
+            advice = (specific or request.revert_advice) if request.revert_advice and error.is_revert else self._advise(specific)
+            raise Rejected(f"{refusal}: {advice}", call) from error
 
     def _deployment_advice(self, to: str, cause: str) -> str:
         """Return advice if the transaction is a deployment that does not fit in a block, or else an empty string."""

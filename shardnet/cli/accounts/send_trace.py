@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 from primitives.support.texts import printable
-from shardnet.cli.develop.trace import TreeFormat, print_tree
+from shardnet.cli.develop.trace import TreeFormat, print_token_advice, print_tree
 from shardnet.cli.options import print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.abis import Abis
@@ -69,6 +69,7 @@ def follow_and_trace(client: Client, request: TransactionRequest, timeout: float
     if tracker.receipt is not None:
         tree = mined.trace(client, abis, tracker.receipt["transactionHash"])
         _print(tree, form)
+        print_token_advice(tree, client.place)
         if failure is not None:
             print_advice(tree)
     if failure is not None:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -14,14 +16,17 @@ from shardnet.cli.accounts.send import WAIT_HELP, timeout_option
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, TOKENS, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
+from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.format import show_coins
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
 from shardnet.client.rpc import Client, check_shards
 from shardnet.client.sender import NotCompleted, load_account
-from shardnet.client.tracker import ADVICE, Step, TransactionRequest, TransactionTracker
+from shardnet.client.tracker import ADVICE, Rejected, Step, TransactionRequest, TransactionTracker
 
 if TYPE_CHECKING:
     from shardnet.client.token_contract import Token
+
+_REVERT_ADVICE = "the token's own code refused, so remove that cause, such as a pause, and try again"
 
 
 @click.group(epilog="Example: shardnet token deploy --from 0 --supply 1000000")
@@ -148,6 +153,7 @@ def send(
 ) -> None:
     """Send tokens to an account on another shard, and print each step."""
     from shardnet.client.token_contract import OwnToken, open_token
+    from shardnet.client.traces.token_advice import reclaim_command
 
     if (amount is None) == (number is None):
         raise click.UsageError("--amount and --id are both given or both missing: give either --amount for a token or --id for an NFT")
@@ -176,9 +182,12 @@ def send(
     data = asset.interface.call("sendTo", (to_shard, to, amount if number is None else number))
     through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
     wanted = TransactionRequest(key=key, to=contract, value=0, shard=shard, to_shard=to_shard, data=b"", wait=wait, through=through)
-    steps = TransactionTracker(client, wanted, timeout).steps()
+    steps = _steps(client, wanted, timeout)
     if isinstance(asset, OwnToken):
-        steps = _with_way_back(steps, _reclaim_command(client, contract, holder, shard, to_shard))
+        if asset.is_hooked(to_shard, to):
+            problem = f"{to} has a hook for tokens, but this command calls none, so the contract may never count or return them"
+            click.echo(f"warning: {problem}: to pay it, call the token's sendAndCall with `send`", err=True)
+        steps = _with_way_back(steps, reclaim_command(client.place, contract, holder, shard, to_shard))
     print_steps(steps, client.place, as_json)
 
 
@@ -202,7 +211,10 @@ def reclaim(
     rpc: str | None,
     as_json: bool,
 ) -> None:
-    """Get back the tokens of failed transfers, for a token on the kit's ShardERC20."""
+    """Get back the tokens of failed transfers, for a token on the kit's ShardERC20.
+
+    It also settles the owner's transfers whose callback has failed. The exit code is 1 if the token refuses that for one of them.
+    """
     from shardnet.client.token_contract import OwnToken, open_token
 
     if shard == to_shard:
@@ -214,6 +226,9 @@ def reclaim(
         remedy = "check the address; a standard token returns failed transfers by itself"
         raise UserError(f"there is no token with `reclaim` at {contract} on shard {shard}: {remedy}")
     owner = owner or str(load_account(key).address)
+    transfers, is_complete = asset.unsettled(owner, shard, to_shard)
+    waiting = [each for each in transfers if each.has_arrived is not None]
+    settled = [each for each in waiting if _settle(client, key, contract, shard, each.id, timeout, as_json)]
     (before,) = asset.read(shard, [("returnedTo", to_shard, owner)])
     if asset.missing(owner, shard, to_shard):
         fee = asset.quote(shard, to_shard, "quoteReclaim") * CALLBACK_QUOTE_PERCENT // 100
@@ -221,14 +236,25 @@ def reclaim(
         wanted = TransactionRequest(
             key=key, to=contract, value=0, shard=shard, to_shard=to_shard, data=b"", wait="finalized", through=through
         )
-        print_steps(TransactionTracker(client, wanted, timeout).steps(), client.place, as_json)
+        print_steps(_steps(client, wanted, timeout), client.place, as_json)
     amount = asset.read(shard, [("returnedTo", to_shard, owner)])[0] - before
+    amount += sum(each.amount for each in settled if not each.has_arrived)
+    pending = sum(each.amount for each in transfers if each.has_arrived is None)
+    # Transfers beyond the search hold no tokens if none are under way at all.
+    is_complete = is_complete or not asset.under_way(shard, to_shard)
     if as_json:
-        print_json({"step": "reclaimed", "owner": owner, "shard": shard, "amount": str(amount)})
-    elif amount:
-        click.echo(f"{owner} has {asset.show(amount)} of the token back on shard {shard}")
+        outcome = {"amount": str(amount), "settled": [each.id for each in settled], "pending": str(pending), "complete": is_complete}
+        print_json({"step": "reclaimed", "owner": owner, "shard": shard, **outcome})
     else:
-        click.echo(f"nothing to reclaim: all that {owner} sent from shard {shard} to {to_shard} has arrived or come back")
+        lines = [f"settled {each.id}, whose tokens had {'' if each.has_arrived else 'not '}arrived" for each in settled]
+        lines += [f"{owner} has {asset.show(amount)} of the token back on shard {shard}"] if amount else []
+        lines += [f"transfers of {asset.show(pending)} still wait for their callback: run this again if that fails"] if pending else []
+        lines += [] if is_complete else [_incomplete(client, contract, shard)]
+        if lines or not waiting:
+            nothing = f"nothing to reclaim: all that {owner} sent from shard {shard} to {to_shard} has arrived or come back"
+            click.echo("\n".join(lines) or nothing)
+    if len(settled) < len(waiting):
+        raise NotCompleted(f"{len(waiting) - len(settled)} of {len(waiting)} transfers could not be settled: the warnings show why")
 
 
 @token.command(epilog="Example: shardnet token balance 0x5FbDB2315678afecb367f032d93F642f64180aa3 0")
@@ -241,34 +267,48 @@ def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | N
     For a consistent total, each shard is read at its latest crosslinked block. The exit code is 1 if the supply does not add up.
     A token on the kit's ShardERC20 has no fixed supply. It fails the check only if more has arrived or returned than was sent.
     """
-    from shardnet.client.token_contract import OwnToken, in_flight, open_token
+    from shardnet.client.token_contract import Holding, OwnToken, in_flight
+    from shardnet.client.traces.token_advice import reclaim_command
 
     client = open_client(data_dir, node, rpc)
     blocks = [int(crosslink["number"], 16) for crosslink in client.call("beacon_getHead")["crosslinks"]]
-    asset = open_token(client, contract, 0)
-    asset.require_same_code(list(range(len(blocks))))
-    holdings = [asset.holding(shard, len(blocks), block, account) for shard, block in enumerate(blocks)]
+    asset, shards = _open_everywhere(client, contract, len(blocks))
+    zeros = (0,) * len(blocks)
+    holdings = [
+        asset.holding(shard, len(blocks), block, account) if shard in shards else Holding(shard, block, 0, 0, zeros, zeros, zeros)
+        for shard, block in enumerate(blocks)
+    ]
     transfers = in_flight(holdings)
     total = sum(each.supply for each in holdings) + sum(transfers.values())
     everything, show = (total, asset.show) if isinstance(asset, OwnToken) else _expected_supply(client, asset, blocks)
     is_sound = total == everything and all(amount >= 0 for amount in transfers.values())
     missing = {}
+    searches = {}
     if isinstance(asset, OwnToken):
         missing = {(a, b): own for a, b in transfers if (own := asset.missing(account, a, b, (hex(blocks[a]), hex(blocks[b]))))}
+        searches = {(a, b): asset.unsettled(account, a, b, blocks[a]) for a, b in transfers if transfers[a, b] > missing.get((a, b), 0)}
+    stranded = {ends: own for ends, (found, _) in searches.items() if (own := sum(e.amount for e in found if e.has_arrived is False))}
+    incomplete = [ends for ends, (_, is_complete) in searches.items() if not is_complete]
     if as_json:
         shown = [{"shard": e.shard, "block": e.block, "balance": str(e.balance), "supply": str(e.supply)} for e in holdings]
         sums: dict[str, object] = {"balance": str(sum(each.balance for each in holdings)), "total": str(total), "supply": str(everything)}
         if isinstance(asset, OwnToken):
-            sums |= {"decimals": asset.decimals, "missing": _by_channel(missing)}
+            sums |= {"decimals": asset.decimals, "missing": _by_channel(missing), "unsettled": _by_channel(stranded)}
+            sums |= {"complete": not incomplete, "deployed": shards}
         print_json({"ok": is_sound, "token": contract, "account": account, "shards": shown, "inFlight": _by_channel(transfers), **sums})
         return 0 if is_sound else 1
     for each in holdings:
-        click.echo(f"shard {each.shard}, block {each.block}: {show(each.balance)} of {show(each.supply)} there")
+        held = f"{show(each.balance)} of {show(each.supply)}" if each.shard in shards else "the token is not deployed"
+        click.echo(f"shard {each.shard}, block {each.block}: {held} there")
     for (a, b), amount in transfers.items():
         click.echo(f"in flight from shard {a} to {b}: {show(amount)}")
+        command = reclaim_command(client.place, contract, account, a, b)
         if (a, b) in missing:
-            command = _reclaim_command(client, contract, account, a, b)
             click.echo(f"  the account sent {show(missing[a, b])} of that; if its delivery has failed, run {command}")
+        if (a, b) in stranded:
+            click.echo(f"  the account sent {show(stranded[a, b])} of that in transfers that failed, as did their callback: run {command}")
+        if (a, b) in incomplete:
+            click.echo(f"  {_incomplete(client, contract, a)}")
     click.echo(f"account: {show(sum(each.balance for each in holdings))}")
     verdict = ", as expected" if is_sound else f", but expected {show(everything)}: do not trust this token"
     if isinstance(asset, OwnToken):
@@ -281,8 +321,44 @@ def _by_channel(amounts: dict[tuple[int, int], int]) -> list[dict[str, object]]:
     return [{"from": source, "to": destination, "amount": str(amount)} for (source, destination), amount in amounts.items()]
 
 
-def _reclaim_command(client: Client, contract: str, owner: str, shard: int, to_shard: int) -> str:
-    return client.place.command(f"token reclaim {contract} --from KEY --owner {owner} --shard {shard} --to-shard {to_shard}")
+def _open_everywhere(client: Client, contract: str, shard_count: int) -> tuple[Token, list[int]]:
+    """Return a token and the shards that have it. Raise `UserError` if their code differs, or if one lacks a standard token."""
+    from shardnet.client.token_contract import OwnToken, Token, open_token
+
+    everywhere = list(range(shard_count))
+    deployed = list(filter(Token(client, contract).has_code, everywhere))
+    asset = open_token(client, contract, min(deployed, default=0))
+    shards = deployed if isinstance(asset, OwnToken) else everywhere
+    asset.require_same_code(shards)
+    return asset, shards
+
+
+def _steps(client: Client, request: TransactionRequest, timeout: float, advice: str = _REVERT_ADVICE) -> Iterator[Step]:
+    """Send a token's transaction and yield its steps. Errors are decoded with the project's ABIs and the verified ones."""
+    abis = cache(lambda: with_verified(read_abis(()), client))
+    return TransactionTracker(client, replace(request, revert_advice=advice), timeout, abis).steps()
+
+
+def _settle(client: Client, key: str, contract: str, shard: int, message_id: str, timeout: float, as_json: bool) -> bool:
+    """Settle a transfer. If the token refuses, warn and return False, so that one transfer does not hold up the others."""
+    from shardnet.client.abis.token_base import TOKEN_BASE
+
+    through = SourceTransaction(bytes.fromhex(contract[2:]), 0, TOKEN_BASE.artefact().encode_call("settle", bytes.fromhex(message_id[2:])))
+    wanted = TransactionRequest(key=key, to=contract, value=0, shard=shard, to_shard=shard, data=b"", wait="finalized", through=through)
+    advice = "remove that cause and try again; if the sender's notice always reverts, the sender must call settleWithoutNotice"
+    try:
+        print_steps(_steps(client, wanted, timeout, advice), client.place, as_json)
+    except Rejected as error:
+        click.echo(f"warning: {message_id} is not settled: {error}", err=True)
+        return False
+    return True
+
+
+def _incomplete(client: Client, contract: str, shard: int) -> str:
+    from shardnet.client.traces.token_advice import settle_command
+
+    command = settle_command(client.place, contract, shard, "MESSAGE_ID")
+    return f"only the latest transfers were searched for failed callbacks: settle an older one with {command}"
 
 
 def _with_way_back(steps: Iterator[Step], command: str) -> Iterator[Step]:

@@ -8,8 +8,10 @@ from pathlib import Path
 
 import click
 
+from primitives.support.texts import printable
 from shardnet.cli.options import abi_paths, on_network, open_client, print_json
 from shardnet.cli.warnings import read_abis, with_verified
+from shardnet.client.hints import CommandTarget
 from shardnet.client.traces import mined
 from shardnet.client.traces.tree import Node
 
@@ -51,7 +53,17 @@ def trace(
     form = TreeFormat(as_json, full, fold_inbox)
     abis = read_abis(abi_paths)
     client = open_client(data_dir, node, rpc)
-    print_tree(mined.trace(client, with_verified(abis, client), name.lower()), form)
+    tree = mined.trace(client, with_verified(abis, client), name.lower())
+    print_tree(tree, form)
+    print_token_advice(tree, client.place)
+
+
+def print_token_advice(tree: Node, place: CommandTarget) -> None:
+    """Print the remedy for each failed transfer of a token in a mined tree."""
+    from shardnet.client.traces.token_advice import token_advice
+
+    for sentence in token_advice(tree, place):
+        click.echo(printable(sentence), err=True)
 
 
 def print_tree(tree: Node, form: TreeFormat) -> None:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from primitives.hashing import keccak256
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.system import Entry
 
+SENT_TO = "0x" + keccak256(b"SentTo(bytes32,uint32,address,address,uint256)").hex()
+"""The topic of the event that every transfer to another shard emits."""
 _DECLARATIONS = """
     function sendTo(uint32 shard, address to, uint256 amount) -> bytes32 id
     function reclaim(uint32 shard, address owner) -> bytes32 id

@@ -10,6 +10,7 @@ import pytest
 from node.rpc.errors import BUSY
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import artefact
+from shardnet.client import token_contract
 from shardnet.client.abis import Abis
 from shardnet.client.abis.publishing import abi_document
 from shardnet.client.abis.token_base import TOKEN_BASE
@@ -21,7 +22,9 @@ from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.shardnet.adapters.forge_projects import output_of
 from tests.shardnet.cli.test_commands import run
-from tests.shardnet.tokens.world import FEE
+from tests.shardnet.kit.test_message_pages import TOKENS, blocks
+from tests.shardnet.tokens.project import SOLIDITY
+from tests.shardnet.tokens.world import FEE, SUPPLY, id_of
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
@@ -47,6 +50,134 @@ def shardnet(world, capsys, tmp_path, monkeypatch):
         return output
 
     return command
+
+
+def strand(held, amount, delivery="0>1 skip"):
+    """Let the callback of a `sendAndCall` by the first account fail, after this delivery. Return the transaction."""
+    held.network.hold_messages()
+    sent = held.token.on[0].write.sendAndCall(1, held.receiver, amount, b"", 100_000, 0, held.network.accounts[0], value=FEE)
+    held.deliver(delivery, "1>0 skip")
+    held.network.release_messages()
+    return sent
+
+
+def advised(output):
+    """Return the one command that an output suggests, for the fourth account."""
+    (command,) = re.findall(r"shardnet (.* --from KEY .*) --rpc", output)
+    return command.replace("KEY", "3")
+
+
+def in_guide(word, **values):
+    """Return the guide's command that has this word, with values for its placeholders."""
+    (line,) = (line for block in blocks(TOKENS, "sh") for line in block.splitlines() if word in line)
+    return re.sub(r"0x…(\w+)…", lambda found: values[found[1]], line.removeprefix("shardnet "))
+
+
+def hex_id(sent):
+    return "0x" + bytes(id_of(sent)).hex()
+
+
+def test_balance_names_and_reclaim_settles_transfers_whose_callback_failed(world, shardnet):
+    alice = world.network.accounts[0]
+    strand(world, 5)
+    arrived = strand(world, 7, "0>1")
+    balance = f"token balance {world.token.address}"
+    assert "reclaim" not in shardnet(f"{balance} 1")
+    assert json.loads(shardnet(f"{balance} 0 --json"))["unsettled"] == [{"from": 0, "to": 1, "amount": "5"}]
+    reclaim = advised(shardnet(f"{balance} 0"))
+    output = shardnet(reclaim)
+    assert f"settled {hex_id(arrived)}, whose tokens had arrived" in output
+    assert "has 0.000000000000000005 of the token back" in output
+    assert world.held(0, alice) == SUPPLY - 7
+    assert shardnet(reclaim).startswith("nothing to reclaim")
+
+
+def test_reclaim_does_not_call_a_pending_transfer_arrived(held, shardnet):
+    held.token.on[0].write.sendWithNotice(1, held.receiver, 5, 0, held.network.accounts[0], value=FEE)
+    assert "still wait for their callback" in shardnet(in_guide("token reclaim", token=held.token.address))
+
+
+@pytest.mark.parametrize("limit", ["SEARCHED_TRANSFERS_MAX", "SEARCHED_BLOCKS_MAX"])
+def test_an_incomplete_search_says_so(world, shardnet, monkeypatch, limit):
+    monkeypatch.setattr(token_contract, limit, 1)
+    old = strand(world, 5)
+    strand(world, 7)
+    reclaim = in_guide("token reclaim", token=world.token.address)
+    for command in (reclaim, reclaim, f"token balance {world.token.address} 0"):
+        assert "only the latest transfers were searched" in shardnet(command)
+    shardnet(in_guide("settle(", token=world.token.address, id=hex_id(old)))
+    assert world.token.on[0].read.unsettled(id_of(old))[3] == 0
+
+
+def test_a_refused_settlement_does_not_hold_up_the_others(held, shardnet):
+    held.payer.write.rejectNotices(True)
+    for notice_gas in (100_000, 0):
+        held.payer.write.pay(1, held.receiver, 5, b"", notice_gas, value=FEE)
+        held.deliver("0>1 skip", "1>0 skip")
+    output = shardnet(f"token reclaim {held.token.address} --from 0 --owner {held.payer.address} --to-shard 1", 1)
+    assert re.search("no notices.*settleWithoutNotice.*1 of 2 transfers could not be settled", output, re.DOTALL)
+    assert held.held(0, held.payer) == SUPPLY - 5
+
+
+def test_reverts_are_decoded_and_not_blamed_on_the_node(world, token, shardnet, project, monkeypatch):
+    monkeypatch.chdir(project)
+    send = f"token send {token.address} --from 0 --to 1 --to-shard 1 --amount 1"
+    token.on[1].write.pause(True)
+    assert "failed on shard 1 (reverted: EnforcedPause())" in shardnet(send, 1)
+    token.on[0].write.pause(True)
+    output = shardnet(send, 1)
+    assert "EnforcedPause()): the token's own code refused" in output
+    assert "health" not in output
+    assert "EnforcedPause()" in shardnet(in_guide("token reclaim", token=token.address), 1)
+
+
+def test_send_warns_of_a_receiver_with_a_hook_and_the_guide_pays_it(world, shardnet, project, monkeypatch):
+    monkeypatch.chdir(project)
+    world.token.on[0].write.mint(world.network.accounts[0], 10**19)
+    send = f"token send {world.token.address} --from 0 --to-shard 1 --amount 1 --to"
+    assert "sendAndCall" in shardnet(f"{send} {world.receiver.address}")
+    assert "warning" not in shardnet(f"{send} {world.network.deploy('Sponge', shard=1).address}")
+    assert "onTokensReceived" in shardnet(in_guide("sendAndCall", token=world.token.address, receiver=world.receiver.address))
+    assert world.receiver.read.accepted() == 5 * 10**18
+
+
+@pytest.mark.parametrize(("home", "other"), [(0, 1), (1, 0)])
+def test_balance_and_trace_name_the_way_back_from_a_shard_without_the_token(world, shardnet, home, other):
+    alice = world.network.accounts[0]
+    token = world.network.deploy("Open", shard=home)
+    token.write.mint(alice, 9)
+    sent = token.write.sendTo(other, alice, 5, value=FEE)
+    output = shardnet(f"token balance {token.address} 0")
+    assert re.search(rf"shard {other}, block \d+: the token is not deployed there", output)
+    assert advised(shardnet(f"trace {sent.hash}")).lower() == advised(output).lower()
+    shardnet(advised(output))
+    assert token.read.balanceOf(alice) == 9
+
+
+def test_trace_names_the_remedy_of_a_failed_transfer(held, shardnet):
+    alice = held.network.accounts[0]
+    skipped, arrived = (held.token.on[0].write.sendTo(1, alice, amount, value=FEE) for amount in (3, 4))
+    held.deliver("0>1 skip", "0>1")
+    held.network.release_messages()
+    assert "KEY" not in shardnet(f"trace {arrived.hash}")
+    for failed, missing in ((strand(held, 5), 7), (skipped, 4)):
+        shardnet(advised(shardnet(f"trace {failed.hash}")))
+        assert held.held(0, alice) == SUPPLY - missing
+
+
+def test_trace_has_no_such_remedy_for_the_standard_token(world, shardnet):
+    token = world.network.deploy_token()
+    world.network.hold_messages()
+    sent = token.on[0].write.sendTo(1, world.network.accounts[0], 5, value=FEE)
+    world.deliver("0>1 skip", "1>0 skip")
+    output = shardnet(f"trace {sent.hash}")
+    assert "CallbackFailed" in output
+    assert "KEY" not in output
+
+
+def test_guides_override_is_the_compiled_one():
+    (example,) = (block for block in blocks(TOKENS, "solidity") if "_update" in block)
+    assert example in (SOLIDITY / "Extended.sol").read_text()
 
 
 def test_send_and_balance_count_in_the_tokens_decimals(world, token, shardnet):

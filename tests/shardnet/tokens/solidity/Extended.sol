@@ -35,3 +35,12 @@ contract Extended is ShardERC20, ERC20Burnable, ERC20Capped, ERC20Pausable, ERC2
         super._update(from, to, value);
     }
 }
+
+/// The guide's example of an override.
+contract Pausing is ShardERC20, ERC20Pausable {
+    constructor() ERC20("Pausing", "PAU") {}
+
+    function _update(address from, address to, uint256 value) internal override(ERC20, ERC20Pausable) {
+        super._update(from, to, value);
+    }
+}
