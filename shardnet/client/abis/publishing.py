@@ -80,7 +80,11 @@ def _contracts(abis: Abis, forms: _Forms) -> list[dict[str, Any]]:
         for contract in contracts:
             entries = forms.get(contract, {})
             abi_id = keccak256(json.dumps([contract.name, sorted(entries.values())]).encode())[:_ID_BYTES].hex()
-            fields = {"id": abi_id, "name": contract.name, "origin": origin, "address": addresses.get(contract), "entries": list(entries)}
+            fields: dict[str, Any] = {"id": abi_id, "name": contract.name, "origin": origin, "address": addresses.get(contract)}
+            fields["entries"] = list(entries)
+            if contract is TOKEN_BASE:
+                # No code is known to have this ABI, and other contracts may share its plain names.
+                fields["isFallback"] = True
             patterns = described.setdefault((origin, abi_id), fields).setdefault("patterns", [])
             patterns += [each for each in _patterns(contract, is_exact=origin == "kit") if each not in patterns]
     return list(described.values())

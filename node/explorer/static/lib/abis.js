@@ -83,14 +83,16 @@ function merged([first, ...others]) {
   return isSwapped ? { ...first, values: first.values.map((one) => ({ ...one, name: "" })) } : first;
 }
 
-/** Return the decoding by the first of `owners` whose entry for `key` fits, or else by `known` and all `others` together. */
-function bestFit(key, owners, decode, known = null, others = catalog.shared.get(key) ?? []) {
+/** Return the decoding by the first of `owners` whose entry for `key` fits, or else by `known` and `others` together, or else by the fallback. */
+function bestFit(key, owners, decode, known = null, others = catalog.shared) {
   for (const owner of byTrust(owners)) {
     const fitting = (owner.entries.get(key) ?? []).map(decode).filter(Boolean);
     if (fitting.length) return { ...merged(fitting), isUnproven: owner.match === "partial" };
   }
-  const fitting = [known, ...others.map(decode)].filter(Boolean);
-  return fitting.length ? merged(fitting) : null;
+  if (!others) return null;
+  const decodings = (entries) => (entries.get(key) ?? []).map(decode);
+  const fitting = [[known, ...decodings(others)], decodings(catalog.fallback)].map((all) => all.filter(Boolean)).find(({ length }) => length);
+  return fitting ? merged(fitting) : null;
 }
 
 function argumentsOf({ name, inputs }, hex) {
@@ -108,13 +110,13 @@ export function decodeResult({ input, output }, owners = []) {
     const values = entry.outputs.length && argumentsOf(entry, input) && decodeValues(entry.outputs, output);
     return values && { name: "", values };
   };
-  return owners.some((owner) => owner?.entries.has(key)) ? bestFit(key, owners, decode, null, []) : bestFit(key, owners, decode);
+  return owners.some((owner) => owner?.entries.has(key)) ? bestFit(key, owners, decode, null, null) : bestFit(key, owners, decode);
 }
 
 /** Decode revert data. Return the error's `name` and `values`, or null. Any contract may pass on the error of a standard token. */
 export function decodeError(output, owners = []) {
   const key = `error ${output.slice(0, 10)}`;
-  return bestFit(key, owners, (entry) => argumentsOf(entry, output), null, catalog.all.get(key) ?? []);
+  return bestFit(key, owners, (entry) => argumentsOf(entry, output), null, catalog.all);
 }
 
 /** Decode a log. The result `isStandard` if it equals that of `eventOf`. */

@@ -33,9 +33,14 @@ export class Catalog {
       name: visible(one.name),
       entries: grouped(one.entries.map((number) => numbered[number])),
     }));
-    this.all = grouped(numbered);
+    const preferred = this.abis.filter(({ isFallback }) => !isFallback);
+    const listed = new Set(preferred.flatMap((abi) => [...abi.entries.values()].flat()));
+    /** The entries that may describe an unknown contract's errors. */
+    this.all = grouped(numbered.filter(([, entry]) => listed.has(entry)));
     /** The entries that may describe an unknown contract's calls and events. */
-    this.shared = entriesOf(this.abis.filter(({ origin }) => origin !== "token"));
+    this.shared = entriesOf(preferred.filter(({ origin }) => origin !== "token"));
+    /** The entries that are tried only if no other fits. */
+    this.fallback = entriesOf(this.abis.filter(({ isFallback }) => isFallback));
     /** Return the ABIs that fit a runtime code best. */
     this.matches = memoized(CODES_CACHED_MAX, (code) => bestMatches(this.abis, code));
   }

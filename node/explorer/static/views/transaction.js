@@ -6,7 +6,7 @@ import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCal
 import { h, slot } from "../lib/dom.js";
 import { clock, coins, count, counted, int, sizeOf } from "../lib/format.js";
 import { kindName, sentOf } from "../lib/decode.js";
-import { failuresOf, messageStatuses, noCodeNotice, stateOf, statePill } from "../lib/progress.js";
+import { failuresOf, messageStatuses, noCodeNotice, stateOf, statePill, withRemedy } from "../lib/progress.js";
 import { gapBefore, gapNotice } from "../lib/gaps.js";
 import { jobNotices, jobsKey } from "../lib/job_parts.js";
 import { logs } from "../lib/logs.js";
@@ -72,8 +72,8 @@ export async function transactionView(app, shardText, hash) {
     sent = receipt.logs.map(sentOf).filter(Boolean);
     const time = int(transaction.blockTimestamp);
     body.set("done", () => [
-      receipt.status !== "0x1" && failureNotice(rpc, shard, hash, progress?.delivery, "It failed"),
-      account.lacksCode && expectsCode(transaction) && noCodeNotice(shard),
+      receipt.status !== "0x1" && withRemedy(rpc, progress, failureNotice(rpc, shard, hash, progress?.delivery, "It failed")),
+      account.lacksCode && expectsCode(transaction) && withRemedy(rpc, receipt.status === "0x1" ? progress : null, noCodeNotice(shard)),
       (transaction.input !== "0x" || transaction.receiptId || account.lacksCode === false) && tree.element,
       panel(null, facts([
         ["Block", [blockLink(shard, int(receipt.blockNumber)), `, place ${int(receipt.transactionIndex)}`]],
