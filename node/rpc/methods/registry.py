@@ -31,7 +31,7 @@ SCHEMAS: dict[str, Json] = {
     "beaconBlock": {"anyOf": [_QUANTITY, _TAG, _HASH]}, "numberOrTag": _NUMBER_OR_TAG, "blockNumber": _NUMBER_OR_TAG, "from": _COUNT,
     "count": _COUNT, "nonce": _COUNT, "number": _COUNT, "page": _COUNT, "size": _COUNT, "gas": _COUNT, "callbackGas": _COUNT,
     "epoch": _COUNT, "validator": _COUNT, "interval": _COUNT, "seconds": _COUNT, "timestamp": _COUNT, "timeout": _COUNT,
-    "failure": {"type": "string", "enum": list(FAILURES)},
+    "failure": {"type": "string", "enum": [*FAILURES]},
     "shard": _COUNT, "source": _COUNT, "destination": _COUNT, "full": {"type": "boolean"}, "enabled": {"type": "boolean"}, "word": _HASH,
     "call": _OBJECT, "overrides": _OBJECT, "blockOverrides": _OBJECT,
     "filter": _OBJECT, "config": _OBJECT, "simulation": _OBJECT, "slotsByAddress": _OBJECT, "options": _OBJECT,

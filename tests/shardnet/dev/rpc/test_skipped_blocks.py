@@ -22,7 +22,8 @@ SKIPPED = (1_000, 15_000)
 MINED = HEAD - 100
 BLOCK_ARGUMENTS = {"block", "numberOrTag", "blockNumber", "filter"}
 NOT_BLOCKS = {
-    "after", "amount", "assets", "beaconBlock", "callbackGas", "data", "depth", "destination", "enabled", "epoch", "from", "gas", "group",
+    "after", "amount", "assets", "beaconBlock", "callbackGas", "data", "depth", "destination", "enabled", "epoch", "failure", "from", "gas",
+    "group",
     "hash", "id", "input", "interval", "nonce", "number", "options", "output", "pairs", "refundTo", "seconds", "shard", "source", "spender",
     "stream", "timeout", "timestamp", "to", "token", "topic", "uses", "validator", "version", "word",
     "blockOverrides", "config", "overrides",
