@@ -42,10 +42,10 @@ def source_hash(*inputs: object) -> str:
     return hashlib.sha256(json.dumps([_SETTINGS, *inputs]).encode()).hexdigest()
 
 
-def compile_contracts(paths: list[str], sources: dict[str, str]) -> dict[str, Artifact]:
-    """Compile the contract after which each file is named, and return the artifacts by name. Exit on an error."""
+def compile_contracts(paths: list[str], sources: dict[str, str], **changes: object) -> dict[str, Artifact]:
+    """Compile the contract after which each file is named, and return the artifacts by name. `changes` are settings. Exit on an error."""
     names = {path: Path(path).stem for path in paths}
-    settings = _SETTINGS | {"outputSelection": {path: {name: _OUTPUTS} for path, name in names.items()}}
+    settings = _SETTINGS | changes | {"outputSelection": {path: {name: _OUTPUTS} for path, name in names.items()}}
     request = {"language": "Solidity", "sources": {path: {"content": text} for path, text in sources.items()}, "settings": settings}
     command = ["node", str(KIT / "solc.cjs"), "--standard-json"]
     output = json.loads(subprocess.run(command, input=json.dumps(request), cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout)

@@ -28,6 +28,9 @@ MISUSES = {
     "clearedMocks": "do not call clearMockedCalls",
     "handlerWithoutShards": "call startShards in setUp",
     "testAsTarget": "move this function to a handler",
+    "unhookedCheatcode": "let that contract inherit ShardTest",
+    "refusedCheatcode": "a recording of state diffs",
+    "plainHandler": "let the handler itself inherit ShardTest",
     "failedJob": "0x8ac5ff0b",  # Refused(), which forge does not decode here.
 }
 
@@ -58,4 +61,5 @@ def test_true_invariants_pass_and_all_others_fail_with_their_reason(project: Pat
     assert all(MISUSES[name] in reason for name, reason in failures.items()), failures
     reverts = dict(re.findall(r"^\[PASS\] invariant_(\w+)\(\) \(runs: 1, calls: 25, reverts: (\d+)\)", output, re.MULTILINE))
     assert 0 < int(reverts.pop("eachShardMatchesTheModel")) < 15
+    assert int(reverts.pop("oneTestGivesTheSameShards")) < 15
     assert reverts == {"directCallsSendMessages": "0", "noReportIsTooHigh": "0", "noJobIsLost": "0"}

@@ -14,7 +14,7 @@ from shard.contracts import INBOX_CONTRACT, OUTBOX_CODES, OUTBOX_CONTRACT
 from shard.prices import PRICE_FLOOR_QUOTIENT
 from shardnet.client.adapters.jobs import RUNNER
 from shardnet.client.adapters.placements import JOB_GAS_MAX, POOL_COINS
-from tools import build_pinned_kit
+from tools import build_helper_entry, build_pinned_kit
 
 ROOT = Path(__file__).parents[3]
 KIT = ROOT / "shardnet" / "kit"
@@ -61,6 +61,10 @@ def test_forge_adapters_use_the_values_of_the_client_and_the_errors_of_the_contr
     assert [error for error in re.findall(r"error (\w+\(.*\));", source) if error not in contracts] == [
         "MessageUndelivered(bytes32 id, bytes output)"
     ]
+
+
+def test_the_compiled_part_of_the_forge_relay_is_up_to_date() -> None:
+    assert build_helper_entry.TARGET.read_text().startswith(build_helper_entry.header()), "run `python -m tools.build_helper_entry`"
 
 
 def test_the_copy_for_pinned_compilers_is_up_to_date_and_accepts_them() -> None:

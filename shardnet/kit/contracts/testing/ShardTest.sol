@@ -25,8 +25,8 @@ import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "./tokens/TokenCode.sol";
 /// `startShards`. Its code and variables are on every shard, and a revert of its function is undone on every shard.
 /// - The fuzzer's call of a handler starts on the shard on which the last one ended. Invariants, and the fuzzer's calls of other contracts,
 ///   start on the home shard, which `setUp` left selected. An error of the kit in a handler fails the test, though forge ignores reverts.
-/// - Outside the home shard, forge does not report what `deal`, `store` or `etch` change. That outlives the fuzzer's call only if the call
-///   also uses the account or slot, or if the address is its sender or an argument, or starts a slot of the handler. A read suffices.
+/// - The handler must itself inherit from this contract. So must any contract that uses cheatcodes for it outside the home shard.
+///   A handler cannot use `cloneAccount`, `copyStorage`, `loadAllocs` or a recording of state diffs.
 /// - A helper cannot call `selectShard` in its constructor, nor when a test function calls it under `--isolate` or `--gas-report`.
 ///
 /// Differences from a network:

@@ -96,6 +96,27 @@ contract StrictTest is StrictAdapterTest {
         assertReceivedOn(1);
     }
 
+    function testFuzz_aFailedMessageArrivesAfterResendJob(uint8 standard, bool isSkip) external {
+        if (standard % 3 == 0) {
+            ILayerZeroEndpointV2 endpoint = ILayerZeroEndpointV2(deployStrictAdapter("layerzero", ids(30_101, 30_110)));
+            MessagingParams memory params = MessagingParams(30_110, recipient, "a", abi.encodePacked(hex"0003_01001101", uint128(200_000)), false);
+            endpoint.send{value: endpoint.quote(params, address(this)).nativeFee}(params, BOB);
+        } else if (standard % 3 == 1) {
+            ISender mailbox = ISender(deployStrictAdapter("hyperlane", ids(1, 10)));
+            mailbox.dispatch{value: mailbox.quoteDispatch(10, recipient, "a")}(10, recipient, "a");
+        } else {
+            address gateway = deployStrictAdapter("erc7786");
+            setJobGas(gateway, 2_000_000);
+            ISender(gateway).sendMessage(abi.encodePacked(hex"00010000_03", uint24(735_701), hex"14", receiver), "a", new bytes[](0));
+        }
+        Delivery memory lost = failMessage(isSkip ? MessageFailure.Skip : MessageFailure.OutOfGas);
+        cheats.assertTrue(lost.kind == MessageKind.Job && !lost.success && relay().length == 0);
+        cheats.assertTrue(pendingJobs()[0].status == JobStatus.Undelivered);
+        resendJob(pendingJobs()[0]);
+        relay();
+        assertReceivedOn(1);
+    }
+
     function test_aBasicAdaptersCodeCostsTheTestNoGas() external {
         uint256 before = gasleft();
         deployAdapter("layerzero", HARD_CODED);

@@ -188,6 +188,60 @@ contract ClearedMocks is Fuzzed {
     function invariant_misuse_clearedMocks() external {}
 }
 
+contract Faucet {
+    function fund() external { cheats.deal(BOB, 1); }
+}
+
+contract UsesAFaucet is ShardTest {
+    function act() external {
+        selectShard(1);
+        new Faucet().fund();
+    }
+}
+
+contract UnhookedCheatcode is Fuzzed {
+    function setUp() external {
+        startShards(2);
+        targets.push(address(new UsesAFaucet()));
+    }
+
+    function invariant_misuse_unhookedCheatcode() external {}
+}
+
+contract Recording is ShardTest {
+    function act() external { cheats.stopAndReturnStateDiff(); }
+}
+
+contract RefusedCheatcode is Fuzzed {
+    function setUp() external {
+        startShards(2);
+        targets.push(address(new Recording()));
+    }
+
+    function invariant_misuse_refusedCheatcode() external {}
+}
+
+contract PlainHandler {
+    Relayer immutable relayer;
+
+    constructor(Relayer relayer_) { relayer = relayer_; }
+
+    function act() external {
+        OUTBOX.transfer{value: 1}(1, BOB);
+        relayer.deliver();
+    }
+}
+
+contract PlainHandlerWithAHelper is Fuzzed {
+    function setUp() external {
+        startShards(2);
+        targets.push(address(new PlainHandler(new Relayer())));
+        cheats.deal(targets[0], 1 ether);
+    }
+
+    function invariant_misuse_plainHandler() external {}
+}
+
 contract NoShards is Fuzzed {
     function setUp() external { targets.push(address(new Stepper())); }
     function invariant_misuse_handlerWithoutShards() external {}

@@ -142,8 +142,9 @@ library Deliveries {
     function run(Delivery memory delivery, Call memory call) private {
         cheats.store(address(INBOX), INBOX_MESSAGE_SLOT, bytes32(abi.encodePacked(uint64(1), delivery.source, delivery.sender)));
         uint256 available = call.gasLimit - min(call.gasLimit, call.intrinsicGas);
-        if (Forge.isolatesCalls()) runIsolated(delivery, call, available);
-        else runCooled(delivery, call, available);
+        function(Delivery memory, Call memory, uint256) runOnce = Forge.isolatesCalls() ? runIsolated : runCooled;
+        runOnce(delivery, call, available);
+        if (!delivery.success && Forge.admitDealtTokens(delivery.to, delivery.output)) runOnce(delivery, call, available);
         cheats.store(address(INBOX), INBOX_MESSAGE_SLOT, 0);
     }
 

@@ -4,10 +4,11 @@ pragma solidity ^0.8.22;
 import {cheats} from "../Cheats.sol";
 import {moreCheats} from "./RelayMemo.sol";
 
-/// Explains why dealt standard tokens cannot leave their shard.
+/// Lets dealt standard tokens leave their shard, or explains why they cannot.
 ///
 /// forge-std's `deal` raises a balance but not the supply, so the token's `crosschainBurn` underflows, and reverts without data.
-/// The token's code cannot change. So that one function runs in a copy, which differs only in where the failed check jumps.
+/// With `adjust` it raises the supply too, but then `crosschainMint` may exceed `supplyEverywhere`, and the tokens would never arrive.
+/// The token's code cannot change. So these two functions run in a copy, in which the first check has a reason and the second no bound.
 library DealtTokens {
     /// `totalSupply -= amount` with its jump, and its place in the token's code.
     bytes16 private constant CHECK = 0x60035460243580820382811161152e57;
@@ -31,15 +32,29 @@ library DealtTokens {
         bytes memory code = bytes.concat(account.code, bytes32(0));
         bytes2 target = bytes2(uint16(code.length));
         (code[CHECK_OFFSET + 13], code[CHECK_OFFSET + 14]) = (target[0], target[1]);
+        // `supplyEverywhere` is the last word of the token's code.
+        for (uint256 i = code.length - 64; i < code.length - 32; i++) code[i] = 0xff;
         // These instructions copy the reason, which follows their 17 bytes, and revert with it.
         code = bytes.concat(code, hex"5b61", bytes2(uint16(reason.length)), hex"8061", bytes2(uint16(code.length + 17)), hex"6000396000fd000000", reason);
-        address copy = address(COPY_PREFIX << 96 | uint96(uint160(account)));
+        address copy = copyOf(account);
         if (copy.code.length == 0) cheats.etch(copy, code);
         moreCheats.mockFunction(account, copy, abi.encodeWithSignature("crosschainBurn(address,uint256)"));
     }
 
-    /// Return whether `account` is a copy, which a network would not access.
+    /// If `account` is a standard token that has reverted with `output` for its bound, lift that bound and return true.
+    /// Until then `crosschainMint` stays in the token, where a test's `mockCall` and `expectCall` find it.
+    function liftBound(address account, bytes memory output) internal view returns (bool isLifted) {
+        isLifted = keccak256(output) == keccak256(abi.encodeWithSignature("Error(string)", "more than there is"))
+            && copyOf(account).code.length != 0;
+        if (isLifted) moreCheats.mockFunction(account, copyOf(account), abi.encodeWithSignature("crosschainMint(address,uint256)"));
+    }
+
+    /// Return whether `account` is a copy.
     function isCopy(address account) internal pure returns (bool) {
         return uint160(account) >> 96 == COPY_PREFIX;
+    }
+
+    function copyOf(address account) private pure returns (address) {
+        return address(COPY_PREFIX << 96 | uint96(uint160(account)));
     }
 }

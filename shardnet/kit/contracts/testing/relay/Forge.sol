@@ -2,13 +2,12 @@
 pragma solidity ^0.8.24;
 
 import {Cheats, Log, cheats} from "../Cheats.sol";
-import {RecordedAccesses} from "./RecordedAccesses.sol";
 import {DealtTokens} from "./DealtTokens.sol";
-import {HelperEntry} from "./HelperEntry.sol";
+import {IHelperEntry} from "./IHelperEntry.sol";
+import {RecordedAccesses} from "./RecordedAccesses.sol";
 import {RelayHelpers} from "./RelayHelpers.sol";
+import {RelayMemo} from "./RelayMemo.sol";
 import {ShardOverlays} from "./ShardOverlays.sol";
-import {SentLogs} from "./SentLogs.sol";
-import {ShardSwitches} from "./ShardSwitches.sol";
 
 /// Controls what forge's traces show, and tells how forge runs calls.
 /// It also leads to the other files of this folder. A released file cannot import them, because their names could collide with a user's.
@@ -58,9 +57,7 @@ library Forge {
 
     /// Make the running contract the test of `shardCount` shards.
     function start(uint256 shardCount) internal {
-        RelayHelpers.start();
-        ShardSwitches.start();
-        SentLogs.skip(shardCount);
+        run(abi.encodeCall(IHelperEntry.shardnetStart, (shardCount)));
     }
 
     /// Return the test contract, or zero before `startShards`.
@@ -80,8 +77,13 @@ library Forge {
         revert(reason);
     }
 
+    /// Fail the test unless the running function can use the relay.
     function checkCaller() internal {
-        RelayHelpers.checkCaller();
+        if (bytes32(run(abi.encodeCall(IHelperEntry.shardnetCheckCaller, ()))) == 0) return;
+        cheats.resumeGasMetering();
+        // The next invariant fails. Forge would ignore a revert, also that of a caller that cannot decode the result.
+        bytes memory zeros = new bytes(1024);
+        assembly ("memory-safe") { return(add(zeros, 32), 1024) }
     }
 
     /// Return whether the running function may end on another shard than that on which it began.
@@ -91,63 +93,75 @@ library Forge {
 
     /// Return the encoded `Network` that the test contract stores.
     function loadNetwork() internal view returns (bytes memory) {
-        (bool success, bytes memory output) = RelayHelpers.test().staticcall(abi.encodeCall(HelperEntry.shardnetNetwork, ()));
+        (bool success, bytes memory output) = RelayHelpers.test().staticcall(abi.encodeCall(IHelperEntry.shardnetNetwork, ()));
         require(success, "the constructor of this helper has not run: create it with new");
         return abi.decode(output, (bytes));
     }
 
     /// Store the encoded `Network` in the test contract. Its slots are not among those that shards share.
     function storeNetwork(bytes memory network) internal {
-        ShardOverlays.flush();
-        (bool success,) = RelayHelpers.test().call(abi.encodeCall(HelperEntry.shardnetSetNetwork, (network)));
-        require(success, "the relay cannot run in a static call: remove view from the caller's interface");
-        ShardOverlays.skip();
+        run(abi.encodeCall(IHelperEntry.shardnetStoreNetwork, (network)));
     }
 
     /// See `ShardSwitches.writtenSlots`.
-    function writtenSlots(bytes32[] memory known) internal view returns (bytes32[] memory) {
-        return ShardSwitches.writtenSlots(known);
+    function writtenSlots(bytes32[] memory known) internal returns (bytes32[] memory) {
+        return abi.decode(run(abi.encodeCall(IHelperEntry.shardnetWrittenSlots, (known))), (bytes32[]));
     }
 
     /// Return a snapshot of the present state for `switchTo`. Only the test calls this.
     function firstSnapshot() internal returns (uint256) {
-        return ShardSwitches.take(1);
+        return uint256(bytes32(run(abi.encodeCall(IHelperEntry.shardnetFirstSnapshot, ()))));
     }
 
     /// Restore the snapshot `target` of `shard`. Return a snapshot of the present state, and the slots that are copied across.
     function switchTo(uint32 shard, uint256 target, bytes32[] memory known) internal returns (uint256 snapshot, bytes32[] memory slots) {
-        uint256 depth = address(this) == RelayHelpers.test() ? 1 : ShardOverlays.depth();
-        slots = ShardSwitches.writtenSlots(known);
-        snapshot = ShardSwitches.restore(target, slots, depth);
-        ShardOverlays.arrive(shard, target);
+        return abi.decode(run(abi.encodeCall(IHelperEntry.shardnetSwitchTo, (shard, target, known))), (uint256, bytes32[]));
     }
 
     /// See `SentLogs.take`.
     function sentLogs(Log[] memory logs, uint256 shardCount, uint256 wanted) internal returns (Log[] memory) {
-        return SentLogs.take(logs, shardCount, wanted);
+        return abi.decode(run(abi.encodeCall(IHelperEntry.shardnetSentLogs, (logs, shardCount, wanted))), (Log[]));
     }
 
     /// Set a slot so that an invariant test keeps it.
     function store(address account, bytes32 slot, bytes32 value) internal {
-        ShardOverlays.store(account, slot, value);
+        run(abi.encodeCall(IHelperEntry.shardnetStore, (account, slot, value)));
     }
 
     /// See `DealtTokens.explain`.
     function explainDealtTokens(address account) internal {
-        DealtTokens.explain(account);
+        run(abi.encodeCall(IHelperEntry.shardnetExplainDealtTokens, (account)));
+    }
+
+    /// See `DealtTokens.liftBound`.
+    function admitDealtTokens(address account, bytes memory output) internal view returns (bool) {
+        return DealtTokens.liftBound(account, output);
     }
 
     /// Restart the recording of accesses. An invariant test keeps the earlier ones.
     function recordAccesses() internal {
-        ShardOverlays.flush();
-        cheats.startStateDiffRecording();
+        if (ShardOverlays.isTracking()) run(abi.encodeCall(IHelperEntry.shardnetNote, (RecordedAccesses.take())));
+        RecordedAccesses.restart();
     }
 
     /// Return the accesses since `recordAccesses`.
-    function takeAccesses() internal view returns (Cheats.AccountAccess[] memory accesses) {
+    function takeAccesses() internal returns (Cheats.AccountAccess[] memory accesses) {
         bytes memory encoded = RecordedAccesses.take();
-        if (ShardOverlays.isTracking()) ShardOverlays.note(encoded);
+        if (ShardOverlays.isTracking()) run(abi.encodeCall(IHelperEntry.shardnetNote, (encoded)));
         accesses = abi.decode(encoded, (Cheats.AccountAccess[]));
-        for (uint256 i; i < accesses.length; i++) if (DealtTokens.isCopy(accesses[i].account)) accesses[i].account = accesses[i].accessor;
+        for (uint256 i; i < accesses.length; i++) if (isOwn(accesses[i].account)) accesses[i].account = accesses[i].accessor;
+    }
+
+    /// Return whether `account` is one of the kit's, which a delivery on a network would not access.
+    function isOwn(address account) private pure returns (bool) {
+        return account == RelayHelpers.ENTRY || account == RelayMemo.ACCOUNT || account == RecordedAccesses.COPY || DealtTokens.isCopy(account);
+    }
+
+    /// Run a function of `RelayServices` as the running contract, and return its result.
+    function run(bytes memory data) private returns (bytes memory output) {
+        require(RelayHelpers.ENTRY.code.length != 0, "the constructor of ShardTest has not run: create this contract with new");
+        bool success;
+        (success, output) = RelayHelpers.ENTRY.delegatecall(data);
+        if (!success) assembly ("memory-safe") { revert(add(output, 32), mload(output)) }
     }
 }

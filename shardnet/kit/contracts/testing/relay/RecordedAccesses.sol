@@ -10,6 +10,13 @@ import {RelayMemo, moreCheats} from "./RelayMemo.sol";
 library RecordedAccesses {
     /// A key is two words: an account, and a slot or this value.
     bytes32 internal constant WHOLE_ACCOUNT = keccak256("shardnet-kit.account");
+    /// The addresses of `CheatHooks`: a helper's copy, the mark before the account and slot of a `store`, and a refused cheatcode's callee.
+    address internal constant COPY = address(uint160(uint256(keccak256("shardnet-kit.copy"))));
+    address internal constant STORE = address(uint160(uint256(keccak256("shardnet-kit.store"))));
+    address internal constant REFUSED = address(uint160(uint256(keccak256("shardnet-kit.refused"))));
+    /// What `keysIn` may find: a refused cheatcode, and a cheatcode of a contract that has no hooks.
+    uint256 internal constant HAS_REFUSED = 1;
+    uint256 internal constant HAS_UNHOOKED = 2;
 
     /// Return the encoded `Cheats.AccountAccess[]` since the recording began, and restart it.
     function take() internal view returns (bytes memory encoded) {
@@ -35,12 +42,11 @@ library RecordedAccesses {
     }
 
     /// Return the keys of all accessed accounts and slots. Of the accounts `shared`, return the written slots as `writes` instead.
-    /// A read counts as an access, because forge-std's `deal` reads the slot that it then sets with a cheatcode.
-    function keysIn(bytes memory encoded, address[] memory shared) internal pure returns (bytes memory keys, bytes memory writes) {
+    function keysIn(bytes memory encoded, address[] memory shared) internal pure returns (bytes memory keys, bytes memory writes, uint256 flags) {
         keys = new bytes(encoded.length);
         writes = new bytes(encoded.length);
-        address[2] memory ignored = [address(cheats), RelayMemo.ACCOUNT];
-        bytes32 whole = WHOLE_ACCOUNT;
+        uint256[6] memory known =
+            [uint160(address(cheats)), uint160(RelayMemo.ACCOUNT), uint160(COPY), uint160(STORE), uint160(REFUSED), uint256(WHOLE_ACCOUNT)];
         assembly ("memory-safe") {
             function push(list, word) {
                 mstore(list, add(mload(list), 32))
@@ -51,16 +57,33 @@ library RecordedAccesses {
                     isFound := or(isFound, eq(mload(add(accounts, at)), account))
                 }
             }
+            function access(list, i) -> at { at := add(add(list, 96), mload(add(add(list, 96), shl(5, i)))) }
+            function accountOf(list, i) -> account { account := mload(add(access(list, i), 96)) }
             mstore(keys, 0)
             mstore(writes, 0)
             for { let i } lt(i, mload(add(encoded, 64))) { i := add(i, 1) } {
-                let at := add(add(encoded, 96), mload(add(add(encoded, 96), shl(5, i))))
-                if iszero(or(eq(mload(add(at, 96)), mload(ignored)), eq(mload(add(at, 96)), mload(add(ignored, 32))))) {
-                    push(keys, mload(add(at, 96)))
-                    push(keys, whole)
-                    push(keys, mload(add(at, 128)))
-                    push(keys, whole)
+                let at := accountOf(encoded, i)
+                if eq(at, mload(add(known, 96))) {
+                    at := or(accountOf(encoded, add(i, 2)), shl(160, accountOf(encoded, add(i, 3))))
+                    switch has(shared, accountOf(encoded, add(i, 1)))
+                    case 0 {
+                        push(keys, accountOf(encoded, add(i, 1)))
+                        push(keys, at)
+                    }
+                    default { push(writes, at) }
+                    i := add(i, 3)
+                    at := mload(add(known, 32))
                 }
+                if eq(at, mload(add(known, 128))) { flags := or(flags, HAS_REFUSED) }
+                // Solidity checks the size of the callee's code before it calls a cheatcode that returns nothing.
+                if eq(at, mload(known)) { if iszero(has(shared, mload(add(access(encoded, i), 128)))) { flags := or(flags, HAS_UNHOOKED) } }
+                if iszero(or(or(eq(at, mload(known)), eq(at, mload(add(known, 32)))), eq(at, mload(add(known, 64))))) {
+                    push(keys, at)
+                    push(keys, mload(add(known, 160)))
+                    push(keys, mload(add(access(encoded, i), 128)))
+                    push(keys, mload(add(known, 160)))
+                }
+                at := access(encoded, i)
                 at := add(at, mload(add(at, 384)))
                 for { let left := mload(at) } left { left := sub(left, 1) } {
                     switch has(shared, mload(add(at, 32)))

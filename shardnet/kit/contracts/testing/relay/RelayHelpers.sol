@@ -2,15 +2,18 @@
 pragma solidity ^0.8.24;
 
 import {INBOX} from "../../IInbox.sol";
-import {cheats} from "../Cheats.sol";
-import {HelperEntry} from "./HelperEntry.sol";
+import {Cheats, cheats} from "../Cheats.sol";
+import {helperEntryCode} from "./HelperEntryCode.sol";
+import {IHelperEntry} from "./IHelperEntry.sol";
 import {RelayMemo, moreCheats} from "./RelayMemo.sol";
 import {ShardOverlays} from "./ShardOverlays.sol";
 
 /// Keeps track of the test contract and its helpers: the other contracts that inherit from `ShardTest`, such as an invariant's handler.
 library RelayHelpers {
-    /// Has the code of `HelperEntry` once there is a helper. Its slots hold the number of helpers, the running one, and then their addresses.
+    /// Has the code of `HelperEntry`. Its slots hold the number of helpers, the running one, and then their addresses.
     address internal constant ENTRY = address(uint160(uint256(keccak256("shardnet-kit.entry"))));
+    /// The slot of `ENTRY` that is set once `RelayMemo` holds a part of the shards.
+    bytes32 internal constant FUZZED_SLOT = keccak256("shardnet-kit.fuzzed");
     /// The sender with which forge calls invariants.
     address private constant FORGE = 0x1804c8AB1F12E6bbf3894d4083f33e07309d1f38;
     bytes32 private constant RUNNING_SLOT = bytes32(uint256(1));
@@ -21,6 +24,7 @@ library RelayHelpers {
     bytes32 private constant TEST_SLOT = keccak256("shardnet-kit.test");
     bytes32 private constant SENDER_SLOT = keccak256("shardnet-kit.sender");
     bytes32 private constant BUSY = "busy";
+    bytes32 private constant ERROR = "error";
 
     /// Record that the running contract is the test.
     function start() internal {
@@ -43,13 +47,12 @@ library RelayHelpers {
         address root = addressAt(address(INBOX), ROOT_SLOT);
         bool isTest = msg.sender == tx.origin && test() == address(0) && (root == address(0) || root == address(this));
         if (root == address(0)) cheats.store(address(INBOX), ROOT_SLOT, bytes32(uint256(uint160(isTest ? address(this) : msg.sender))));
-        if (isTest) return;
         if (ENTRY.code.length == 0) {
-            bytes memory code = type(HelperEntry).runtimeCode;
-            // With the padding, forge does not recognize the code, so its fuzzer never makes it a target.
-            cheats.etch(ENTRY, bytes.concat(code, new bytes(code.length / 4)));
+            cheats.etch(ENTRY, helperEntryCode());
             cheats.label(ENTRY, "HelperEntry");
+            moreCheats.makePersistent(ENTRY); // The test may select a fork.
         }
+        if (isTest) return;
         uint256 index = count();
         cheats.store(ENTRY, 0, bytes32(index + 1));
         cheats.store(ENTRY, bytes32(index + 2), bytes32(uint256(uint160(address(this)))));
@@ -80,28 +83,40 @@ library RelayHelpers {
         moreCheats.store(ENTRY, RUNNING_SLOT, bytes32(uint256(uint160(helper))));
     }
 
-    /// Fail the test unless the running function can use the relay.
-    function checkCaller() internal {
+    /// Return why the fuzzer's call cannot use the relay, or nothing. Revert if another call cannot.
+    function objection() internal view returns (string memory reason) {
         if (address(this) == test()) {
             require(
                 msg.sender.code.length == 0,
                 "call the relay from the test function or from a helper that inherits ShardTest, not through an external call"
             );
-            bool isKnown = msg.sender == FORGE || msg.sender == addressAt(address(INBOX), SENDER_SLOT);
-            if (isKnown || !isCalledByForge()) return;
-            stop("the fuzzer has called the test contract, which loses the shards: move this function to a handler that inherits ShardTest");
-        } else if (running() != address(this) && isCalledByForge()) {
-            stop("the fuzzer has called a handler's fallback, where it would lose the shards: move its code to a named function");
+            if (callsTests(msg.sender) || !isCalledByForge(2)) return "";
+            return "the fuzzer has called the test contract, which loses the shards: move this function to a handler that inherits ShardTest";
+        } else if (running() != address(this) && isCalledByForge(2)) {
+            return "the fuzzer has called a handler's fallback, where it would lose the shards: move its code to a named function";
+        } else if (msg.sender != tx.origin && !callsTests(tx.origin) && !ShardOverlays.isTracking()) {
+            (Cheats.CallerMode mode,,) = cheats.readCallers();
+            if (mode != Cheats.CallerMode.None || isDelivering()) return "";
+            return "the fuzzer has reached the relay through a contract that loses the shards: let the handler itself inherit ShardTest";
         }
+    }
+
+    /// Return whether forge calls tests and invariants as `sender`. Its fuzzer uses other senders.
+    function callsTests(address sender) private view returns (bool) {
+        return sender == FORGE || sender == addressAt(address(INBOX), SENDER_SLOT);
+    }
+
+    function wasFuzzed() internal view returns (bool) {
+        return cheats.load(ENTRY, FUZZED_SLOT) != 0;
     }
 
     function isDelivering() internal view returns (bool) {
         return cheats.load(address(INBOX), MESSAGE_SLOT) != 0;
     }
 
-    /// Return whether this is the outermost call.
-    function isCalledByForge() internal view returns (bool) {
-        return msg.sender == tx.origin && ShardOverlays.depth() == 1;
+    /// Return whether forge itself has called the running contract. `depth` is 1 in that call, and one more in each delegate call.
+    function isCalledByForge(uint256 depth) internal view returns (bool) {
+        return msg.sender == tx.origin && ShardOverlays.depth() == depth;
     }
 
     /// Record whether the kit's own code runs, so that `HelperEntry` can tell its errors from those of the application.
@@ -113,24 +128,30 @@ library RelayHelpers {
         return RelayMemo.number(BUSY) != 0;
     }
 
+    /// Return the first error of the kit in the fuzzer's present call, encoded as `bytes`, or nothing.
+    function firstError() internal view returns (bytes memory) {
+        return RelayMemo.get(ERROR);
+    }
+
+    function noteError(bytes memory reason) internal view {
+        if (firstError().length == 0) RelayMemo.set(ERROR, abi.encode(reason));
+    }
+
+    function clearError() internal pure {
+        RelayMemo.set(ERROR, "");
+    }
+
     /// Make every invariant revert with `reason`. Forge ignores a revert of the fuzzer's call, which must therefore succeed.
     function breakInvariants(bytes memory reason) internal {
         // The code copies all that follows its 14 bytes, and reverts with it.
         cheats.etch(test() != address(0) ? test() : addressAt(address(INBOX), ROOT_SLOT), bytes.concat(hex"600e380380600e6000396000fd00", reason));
     }
 
-    /// End the fuzzer's call, and fail the test.
-    function stop(string memory reason) private {
-        breakInvariants(abi.encodeWithSignature("Error(string)", reason));
-        cheats.resumeGasMetering();
-        assembly ("memory-safe") { return(0, 0) }
-    }
-
     /// Let other contracts reach the storage of `account` through `HelperEntry`.
     function expose(address account) private view {
-        moreCheats.mockFunction(account, ENTRY, bytes.concat(HelperEntry.shardnetSlots.selector));
-        moreCheats.mockFunction(account, ENTRY, bytes.concat(HelperEntry.shardnetNetwork.selector));
-        moreCheats.mockFunction(account, ENTRY, bytes.concat(HelperEntry.shardnetSetNetwork.selector));
+        moreCheats.mockFunction(account, ENTRY, bytes.concat(IHelperEntry.shardnetSlots.selector));
+        moreCheats.mockFunction(account, ENTRY, bytes.concat(IHelperEntry.shardnetNetwork.selector));
+        moreCheats.mockFunction(account, ENTRY, bytes.concat(IHelperEntry.shardnetSetNetwork.selector));
     }
 
     /// Return the start of the next constant after `offset` that the running code compares as a dispatcher does, or zero.

@@ -8,10 +8,15 @@ MoreCheats constant moreCheats = MoreCheats(address(cheats));
 
 interface MoreCheats {
     function allowCheatcodes(address account) external;
+    function coinbase(address account) external;
     function deleteStateSnapshot(uint256 id) external view returns (bool);
+    function etch(address account, bytes calldata code) external view;
     function getBlockNumber() external view returns (uint256);
+    function makePersistent(address account) external;
     function mockCall(address callee, bytes calldata data, bytes calldata output) external pure;
     function mockFunction(address callee, address target, bytes calldata data) external view;
+    function pauseGasMetering() external view;
+    function prevrandao(bytes32 value) external;
     function resumeGasMetering() external view;
     function revertToState(uint256 id) external view returns (bool);
     function setNonceUnsafe(address account, uint64 nonce) external;

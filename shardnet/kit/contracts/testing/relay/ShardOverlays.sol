@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
+import {INBOX} from "../../IInbox.sol";
 import {cheats} from "../Cheats.sol";
 import {RecordedAccesses} from "./RecordedAccesses.sol";
 import {RelayHelpers} from "./RelayHelpers.sol";
 import {RelayMemo, moreCheats} from "./RelayMemo.sol";
-import {ShardSwitches} from "./ShardSwitches.sol";
 
 /// The differences between a shard and its snapshot from `setUp`.
 struct Overlay {
     uint256 blockNumber;
+    address coinbase;
+    uint256 prevrandao;
     AccountState[] accounts;
     SlotState[] slots;
 }
 
-struct AccountState { address account; uint256 balance; uint64 nonce; bytes code; }
+/// `code` counts only if `hasCode` is set. The kit copies its own contracts in other ways.
+struct AccountState { address account; uint256 balance; uint64 nonce; bool hasCode; bytes code; }
 
 struct SlotState { address account; bytes32 slot; bytes32 value; }
 
@@ -24,9 +27,11 @@ struct SlotState { address account; bytes32 slot; bytes32 value; }
 /// shard, which `setUp` left selected. Of every other shard, the accounts and slots that calls have accessed are saved as an overlay.
 /// Saving an account or slot that has not changed does no harm.
 library ShardOverlays {
-    /// The keys of `RelayMemo`. `TRACKED` is 1 during a call of the fuzzer while the home shard is selected, and else 2 plus the shard.
+    /// The keys of `RelayMemo`. `TRACKED` is 1 during a call of the fuzzer.
     bytes32 private constant TRACKED = "tracked";
     bytes32 private constant SHARED_WRITES = "shared writes";
+    /// Inbox does not use this slot. It holds the shard plus one, except on the home shard. So it follows reverts and snapshots.
+    bytes32 private constant AWAY_SLOT = keccak256("shardnet-kit.away");
 
     /// Start to record accesses, on the home shard.
     function begin() internal view {
@@ -55,7 +60,12 @@ library ShardOverlays {
 
     /// Note encoded accesses of the selected shard.
     function note(bytes memory accesses) internal view {
-        (bytes memory keys, bytes memory writes) = RecordedAccesses.keysIn(accesses, RelayHelpers.all());
+        (bytes memory keys, bytes memory writes, uint256 flags) = RecordedAccesses.keysIn(accesses, RelayHelpers.all());
+        if (flags & RecordedAccesses.HAS_REFUSED != 0) {
+            refuse("the shards cannot follow cloneAccount, copyStorage, loadAllocs or a recording of state diffs in a handler: move it to setUp");
+        } else if (flags != 0 && cheats.load(address(INBOX), AWAY_SLOT) != 0) {
+            refuse("a handler has called a contract that uses cheatcodes, whose changes would be lost: let that contract inherit ShardTest");
+        }
         noteKeys(keys);
         if (writes.length != 0) RelayMemo.set(SHARED_WRITES, bytes.concat(RelayMemo.get(SHARED_WRITES), writes));
     }
@@ -77,20 +87,10 @@ library ShardOverlays {
         noteKeys(abi.encode(account, slot));
     }
 
-    /// Note the address in the low bytes of each of `words`, because a handler may have dealt it coins without any access.
-    function noteAddresses(bytes32[] memory words) internal view {
-        bytes32[] memory keys = emptyList(2 * words.length);
-        bytes32[] memory zeros = new bytes32[](words.length);
-        for (uint256 i; (i = ShardSwitches.nextDifference(words, zeros, i)) < words.length; i++) {
-            pushKey(keys, address(uint160(uint256(words[i]))), RecordedAccesses.WHOLE_ACCOUNT);
-        }
-        noteKeys(abi.encodePacked(keys));
-    }
-
     /// Follow a change to `shard`, whose state was `snapshot`. If that is the one of `setUp`, apply the overlay.
     function arrive(uint32 shard, uint256 snapshot) internal {
         uint256 base = baseOf(shard);
-        if (isTracking()) RelayMemo.setNumber(TRACKED, base == 0 ? 1 : 2 + uint256(shard));
+        if (base != 0) cheats.store(address(INBOX), AWAY_SLOT, bytes32(uint256(shard) + 1));
         bytes memory saved = base == snapshot + 1 ? RelayMemo.get(keccak256(abi.encode("overlay", shard))) : bytes("");
         if (saved.length != 0) noteKeys(abi.encodePacked(applyOverlay(abi.decode(saved, (Overlay)))));
         skip();
@@ -114,7 +114,7 @@ library ShardOverlays {
             address account = address(uint160(uint256(keys[i])));
             bytes32 pointer;
             if (keys[i + 1] == RecordedAccesses.WHOLE_ACCOUNT) {
-                AccountState memory state = AccountState(account, account.balance, cheats.getNonce(account), ownCode(account, shared));
+                AccountState memory state = stateOf(account, shared);
                 assembly ("memory-safe") { pointer := state }
                 push(accounts, pointer);
             } else {
@@ -125,16 +125,18 @@ library ShardOverlays {
         }
         Overlay memory overlay;
         overlay.blockNumber = moreCheats.getBlockNumber();
+        overlay.coinbase = block.coinbase;
+        overlay.prevrandao = block.prevrandao;
         assembly ("memory-safe") {
-            mstore(add(overlay, 32), accounts)
-            mstore(add(overlay, 64), slots)
+            mstore(add(overlay, 96), accounts)
+            mstore(add(overlay, 128), slots)
         }
         RelayMemo.set(keccak256(abi.encode("overlay", shard)), abi.encode(overlay));
         RecordedAccesses.restart();
     }
 
     /// Return the whole words of `data`.
-    function wordsOf(bytes memory data) internal pure returns (bytes32[] memory words) {
+    function wordsOf(bytes memory data) private pure returns (bytes32[] memory words) {
         assembly ("memory-safe") {
             words := data
             mstore(words, shr(5, mload(data)))
@@ -144,10 +146,12 @@ library ShardOverlays {
     /// Write an overlay to the state, and return the keys that differed.
     function applyOverlay(Overlay memory overlay) private returns (bytes32[] memory keys) {
         cheats.roll(overlay.blockNumber);
+        moreCheats.coinbase(overlay.coinbase);
+        moreCheats.prevrandao(bytes32(overlay.prevrandao));
         keys = emptyList(2 * (overlay.accounts.length + overlay.slots.length));
         for (uint256 i; i < overlay.accounts.length; i++) {
             AccountState memory state = overlay.accounts[i];
-            bool isNew = state.code.length != 0 && state.account.codehash != keccak256(state.code);
+            bool isNew = state.hasCode && (state.code.length == 0 ? state.account.code.length != 0 : state.account.codehash != keccak256(state.code));
             if (isNew) cheats.etch(state.account, state.code);
             if (!isNew && state.account.balance == state.balance && cheats.getNonce(state.account) == state.nonce) continue;
             cheats.deal(state.account, state.balance);
@@ -162,19 +166,23 @@ library ShardOverlays {
         }
     }
 
-    /// Return the code of `account`, or none for the kit's own.
-    function ownCode(address account, address[] memory shared) private view returns (bytes memory code) {
-        if (account != RelayHelpers.ENTRY && !contains(shared, account)) code = account.code;
+    function stateOf(address account, address[] memory shared) private view returns (AccountState memory state) {
+        state = AccountState(account, account.balance, cheats.getNonce(account), account != RelayHelpers.ENTRY && !contains(shared, account), "");
+        if (state.hasCode) state.code = account.code;
+    }
+
+    function refuse(string memory reason) private view {
+        RelayHelpers.noteError(abi.encodeWithSignature("Error(string)", reason));
     }
 
     function noteKeys(bytes memory keys) private view {
-        uint256 tracked = RelayMemo.number(TRACKED);
-        if (tracked > 1) RelayMemo.set(keysOf(tracked - 2), bytes.concat(RelayMemo.get(keysOf(tracked - 2)), keys));
+        uint256 away = uint256(cheats.load(address(INBOX), AWAY_SLOT));
+        if (away != 0 && isTracking()) RelayMemo.set(keysOf(away - 1), bytes.concat(RelayMemo.get(keysOf(away - 1)), keys));
     }
 
     /// Return the snapshot of `setUp` plus one, or zero for the home shard and outside invariant tests.
     function baseOf(uint32 shard) private view returns (uint256) {
-        return RelayMemo.number(keccak256(abi.encode("base", shard)));
+        return RelayHelpers.wasFuzzed() ? RelayMemo.number(keccak256(abi.encode("base", shard))) : 0;
     }
 
     function keysOf(uint256 shard) private pure returns (bytes32) {

@@ -2,7 +2,7 @@
 pragma solidity ^0.8.24;
 
 import {cheats} from "../Cheats.sol";
-import {HelperEntry} from "./HelperEntry.sol";
+import {IHelperEntry} from "./IHelperEntry.sol";
 import {RelayHelpers} from "./RelayHelpers.sol";
 import {RelayMemo, moreCheats} from "./RelayMemo.sol";
 import {ShardOverlays} from "./ShardOverlays.sol";
@@ -13,9 +13,9 @@ library ShardSwitches {
     uint256 internal constant PLAIN_SLOTS = 256;
     bytes32 private constant SLOTS = "slots";
 
-    /// A snapshot also restores the depth of calls, so those of shards all have this one. A test function has the depth 1.
-    /// That would not do, because an isolated call gets no cheatcodes there.
-    uint256 private constant DEPTH = 2;
+    /// A snapshot also restores the depth of calls, so those of shards all have this one.
+    /// It is the depth of a test function's delegate call to `RelayServices`.
+    uint256 internal constant DEPTH = 2;
     address private constant FORWARDER = address(uint160(uint256(keccak256("shardnet-kit.forwarder"))));
 
     /// One contract that all shards share.
@@ -29,7 +29,7 @@ library ShardSwitches {
 
     /// Return a new snapshot for `restore`, from a call of this depth. A deeper call has the depth `DEPTH` afterwards.
     function take(uint256 depth) internal returns (uint256 snapshot) {
-        snapshot = depth == 1 ? callFromDeeper(abi.encodeCall(cheats.snapshotState, ())) : cheats.snapshotState();
+        snapshot = cheats.snapshotState();
         for (; depth > DEPTH; depth--) {
             callFromDeeper(abi.encodeCall(cheats.revertToState, (snapshot)));
             cheats.deleteStateSnapshot(snapshot);
@@ -54,20 +54,17 @@ library ShardSwitches {
 
     /// Restore the snapshot `target` in a call of this depth, and copy `slots` too. Return a snapshot of the present state.
     function restore(uint256 target, bytes32[] memory slots, uint256 depth) internal returns (uint256 snapshot) {
-        uint256 free;
-        assembly ("memory-safe") { free := mload(0x40) }
         address[] memory accounts = RelayHelpers.all();
         Shared[] memory shared = new Shared[](accounts.length);
         for (uint256 i; i < shared.length; i++) {
             shared[i] = Shared(accounts[i], i == 0 ? bytes("") : accounts[i].code, read(accounts[i], slots));
         }
-        bytes memory entry = RelayHelpers.ENTRY.code;
-        bytes32[] memory words = new bytes32[](entry.length == 0 ? 0 : accounts.length + 1);
+        bytes32[] memory words = new bytes32[](accounts.length + 1);
         for (uint256 i; i < words.length; i++) words[i] = cheats.load(RelayHelpers.ENTRY, bytes32(i));
+        bytes32 fuzzed = cheats.load(RelayHelpers.ENTRY, RelayHelpers.FUZZED_SLOT);
 
         snapshot = take(depth);
-        bool isRestored = depth == 1 ? callFromDeeper(abi.encodeCall(cheats.revertToState, (target))) != 0 : cheats.revertToState(target);
-        require(isRestored, "a shard's state is lost: do not delete forge's snapshots");
+        require(cheats.revertToState(target), "a shard's state is lost: do not delete forge's snapshots");
         // Forge's tracer stops the process if the depth rises by more than one at a time.
         for (uint256 level = DEPTH; level < depth; level++) {
             uint256 deeper = callFromDeeper(abi.encodeCall(cheats.snapshotState, ()));
@@ -75,10 +72,9 @@ library ShardSwitches {
             cheats.deleteStateSnapshot(deeper);
         }
 
-        if (RelayHelpers.ENTRY.code.length != entry.length) cheats.etch(RelayHelpers.ENTRY, entry);
         for (uint256 i; i < words.length; i++) cheats.store(RelayHelpers.ENTRY, bytes32(i), words[i]);
+        if (fuzzed != 0) cheats.store(RelayHelpers.ENTRY, RelayHelpers.FUZZED_SLOT, fuzzed);
         for (uint256 i; i < shared.length; i++) write(shared[i], slots);
-        assembly ("memory-safe") { mstore(0x40, free) }
     }
 
     /// Return the values of the running contract's plain slots, and then those of `slots`.
@@ -94,7 +90,7 @@ library ShardSwitches {
 
     function read(address account, bytes32[] memory slots) private view returns (bytes32[] memory values) {
         if (account == address(this)) return ownValues(slots);
-        (, bytes memory output) = account.staticcall(abi.encodeCall(HelperEntry.shardnetSlots, (slots)));
+        (, bytes memory output) = account.staticcall(abi.encodeCall(IHelperEntry.shardnetSlots, (slots)));
         assembly ("memory-safe") { values := add(output, 64) }
     }
 
@@ -112,7 +108,7 @@ library ShardSwitches {
     }
 
     /// Return the lowest index from `first` on at which two arrays of one length differ, or that length.
-    function nextDifference(bytes32[] memory left, bytes32[] memory right, uint256 first) internal pure returns (uint256 index) {
+    function nextDifference(bytes32[] memory left, bytes32[] memory right, uint256 first) private pure returns (uint256 index) {
         assembly ("memory-safe") {
             for { index := first } lt(index, mload(left)) { index := add(index, 1) } {
                 let at := shl(5, add(index, 1))

@@ -23,6 +23,8 @@ contract Helper is ShardTest {
         revert("undone");
     }
 
+    function nothing() external pure {}
+
     function refuse() external pure { revert("refused"); }
 
     function relayAndSend() external payable {
@@ -62,6 +64,12 @@ contract HelpersTest is ShardTest {
         relay();
         OUTBOX.send{value: 1 ether}(1, address(helper), 0, 100_000, BOB, abi.encodeCall(Helper.refuse, ()));
         cheats.assertEq(relay()[0].output, abi.encodeWithSignature("Error(string)", "refused"));
+    }
+
+    function test_aDeliveryPaysOnlyForTheHelpersOwnCode() external {
+        relay();
+        OUTBOX.send{value: 1 ether}(1, address(helper), 0, 100_000, BOB, abi.encodeCall(Helper.nothing, ()));
+        cheats.assertLt(relay()[0].gasUsed, 25_000);
     }
 
     function test_theTestsPrankStaysOutsideTheHelper() external {

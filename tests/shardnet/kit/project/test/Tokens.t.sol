@@ -28,7 +28,7 @@ contract TokensTest is ShardTest {
 
     /// forge-std's `deal` sets the balance alone, or with `adjust` the supply too.
     function test_dealtTokensCrossOrTheErrorNamesTheSupply() external {
-        IShardToken token = deployToken("Gold", "GLD", 1000, BOB);
+        IShardToken token = deployToken("Gold", "GLD", 1, BOB); // less than is dealt
         selectShard(1);
         cheats.record();
         token.balanceOf(address(this));
