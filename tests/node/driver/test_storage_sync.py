@@ -14,6 +14,7 @@ from node.executors.requests import work
 from p2p.messages import StateNodes, decode_request
 from primitives.errors import EncodingReason, ExecutorLost
 from primitives.headers import EMPTY_CODE_HASH
+from primitives.parameters import Parameters
 from shard.database import MemoryDatabase
 from shard.executor.store.stamps import is_whole
 from shard.results import Leaving, MovingStorage, RequiredStorage
@@ -32,7 +33,8 @@ class Executor:
 
     def __init__(self, contract):
         self.contract, self.database = contract, MemoryDatabase()
-        self.copies = StorageCopies(SimpleNamespace(store=SimpleNamespace(database=self.database, stamps=None)))
+        store = SimpleNamespace(database=self.database, stamps=None)
+        self.copies = StorageCopies(SimpleNamespace(store=store, parameters=Parameters(), shard=0))
         self.found, self.losses, self.asked = MovingStorage((), ()), 0, []
 
     async def request(self, request):

@@ -183,11 +183,15 @@ def test_developer_account_has_no_balance_when_developer_controls_are_disabled()
     assert Shard().balance(DEVELOPER) == 0
 
 
+CALLABLE_KINDS = [kind for kind in K if kind is not K.FAILURE]
+"""A failure exists only as an edit."""
+
+
 @settings(max_examples=300)
 @given(
     st.one_of(
         st.binary(max_size=200),
-        st.builds(lambda kind, rest: Operation(kind, NEW).encode()[:4] + rest, st.sampled_from(list(K)), st.binary(max_size=200)),
+        st.builds(lambda kind, rest: Operation(kind, NEW).encode()[:4] + rest, st.sampled_from(CALLABLE_KINDS), st.binary(max_size=200)),
     )
 )
 def test_any_operation_decoded_from_arbitrary_bytes_round_trips(data):
