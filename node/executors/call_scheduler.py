@@ -55,6 +55,8 @@ class ScheduledCall:
         """Monotonic time from which the call's meter must run `CallScheduler.check`."""
         self.meter: Callable[[], None] | None = None
         """The call's meter, once it has one."""
+        self.has_rebuilt = False
+        """Whether the call has rebuilt an old state of a compact database, or searched far back in its ring log."""
 
 
 class _Current(threading.local):

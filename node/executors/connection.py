@@ -14,6 +14,7 @@ import trio
 from node.executors import wire
 from node.executors.probes import Probes
 from node.executors.process import Child
+from node.executors.rebuild_time import count_rebuild_since
 from node.executors.requests.base import Lane, Request, Result, result_decoder
 from primitives.errors import ExecutorLost, InvalidEncoding, ShardnetError
 from primitives.support.log_events import LogEvent
@@ -104,6 +105,7 @@ class Connection:
             ExecutorLost: the child exited before responding.
             ShardnetError: see the request type.
         """
+        began = trio.current_time()
         number = next(self._ids)
         pending = _Pending(wire.request_frame(number, request))
         self._pending[number] = pending
@@ -120,6 +122,8 @@ class Connection:
             self._pending.pop(number, None)
         if pending.response is None:
             raise self._lost()
+        if pending.response.has_rebuilt:
+            count_rebuild_since(began)
         try:
             refusal = None if pending.response.failure is None else wire.error_of(pending.response.failure)
             if refusal is None:

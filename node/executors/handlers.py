@@ -186,6 +186,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     on(reads.OutgoingIn)(reader.outgoing_in)
     on(reads.AccountsPage)(accounts_page)
     on(calls.Proof)(lambda selector, address, slots: reader.proof(selector, address, [small(slot) for slot in slots], meter()))
+    on(calls.StorageWords)(lambda selector, address, slots: reader.words(selector, address, [small(slot) for slot in slots], meter()))
     on(calls.Logs)(lambda wanted: reader.logs(wanted, meter()))
     on(calls.ReceiptPath)(lambda receipt_id, count: reader.outgoing_path(receipt_id, count, meter()))
     on(calls.EncodedHeaders)(lambda first, end: reader.encoded_headers(first, end, meter()))

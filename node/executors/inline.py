@@ -15,6 +15,7 @@ import trio
 from node.executors.call_scheduler import CallScheduler
 from node.executors.executor import Executor
 from node.executors.gate import CALL_DEADLINE_MS
+from node.executors.rebuild_time import count_rebuild_since
 from node.executors.requests.base import QUEUE_MAX, Lane, Request, Result, queue_limit
 from node.executors.requests.work import Head
 from node.executors.service import Service
@@ -34,6 +35,7 @@ async def run_call(calls: CallScheduler, job: Callable[[], Result], block_second
 
     If the job can start at once, first wait synchronously for up to `block_seconds`. A quick job then needs no task switch.
     """
+    began = trio.current_time()
     is_busy = calls.is_busy
     call = calls.submit(job)
     with suppress(TimeoutError):
@@ -52,6 +54,8 @@ async def run_call(calls: CallScheduler, job: Callable[[], Result], block_second
         except trio.Cancelled:
             calls.withdraw(call)
             raise
+    if call.has_rebuilt:
+        count_rebuild_since(began)
     result: Result = call.future.result()
     return result
 

@@ -134,6 +134,8 @@ class Service:
         A call's rebuild pauses for blocks and has the call's deadline. A quick read is refused, because others wait behind it.
         """
         if self._running.lane is Lane.CALL:
+            if (call := self.calls.current.call) is not None:
+                call.has_rebuilt = True
             return self._gate.current_meter()
         if self._running.lane is Lane.BLOCK:
             return lambda: None

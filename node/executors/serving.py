@@ -160,8 +160,8 @@ class _Calls:
         self._service.calls.probe(partial(self._output.send, wire.success(frame.id, None)))
 
     def _respond(self, frame: wire.RequestFrame, future: Future[object]) -> None:
-        if self._calls.pop(frame.id, None) is not None:
-            self._output.send(_response(frame, Lane.CALL, future.result))
+        if (call := self._calls.pop(frame.id, None)) is not None:
+            self._output.send(_response(frame, Lane.CALL, future.result, has_rebuilt=call.has_rebuilt))
 
     def withdraw(self, request_id: int) -> None:
         if (call := self._calls.pop(request_id, None)) is not None:
@@ -181,10 +181,10 @@ def _perform(service: Service, frame: wire.RequestFrame, asked: int) -> object:
     return service.perform(request_decoder(REQUESTS[frame.kind]).decode(frame.request), asked)
 
 
-def _response(frame: wire.RequestFrame, lane: Lane, result: Callable[[], object]) -> bytes:
+def _response(frame: wire.RequestFrame, lane: Lane, result: Callable[[], object], *, has_rebuilt: bool = False) -> bytes:
     """Run a request and return the encoded result or error. An unexpected exception is caught only for client requests."""
     try:
-        return wire.success(frame.id, result())
+        return wire.success(frame.id, result(), has_rebuilt=has_rebuilt)
     except ShardnetError as error:
         return wire.failure(frame.id, error)
     except Exception as error:

@@ -92,6 +92,7 @@ class ResponseFrame(msgspec.Struct, frozen=True, array_like=True):
     id: int
     failure: Failure | None
     result: msgspec.Raw
+    has_rebuilt: bool = False
 
 
 WITHDRAW = "withdraw"
@@ -159,10 +160,10 @@ def decode_response(data: bytes) -> ResponseFrame:
         raise InvalidEncoding(EncodingReason.MALFORMED, f"an executor's response is invalid: {error}") from error
 
 
-def success(request_id: int, result: object) -> bytes:
+def success(request_id: int, result: object, *, has_rebuilt: bool = False) -> bytes:
     """Return the response frame for a result, or a failure frame if the result is too large."""
     try:
-        return frame(ResponseFrame(request_id, None, msgspec.Raw(encode(result))))
+        return frame(ResponseFrame(request_id, None, msgspec.Raw(encode(result)), has_rebuilt))
     except Interrupted as error:
         return failure(request_id, error)
 

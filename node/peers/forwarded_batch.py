@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Container, Sequence
 from dataclasses import dataclass, field
 
 from node.peers import lagging
-from node.rpc.errors import BUSY, TIMEOUT, RpcError
+from node.rpc.errors import BATCH_PAUSED, BUSY, TIMEOUT, RpcError
 
 PEERS_TRIED_MAX = 3
 """Maximum number of peers that have failed to serve a batch, or are serving it."""
@@ -76,7 +76,7 @@ class ForwardedBatch:
         if isinstance(result, RpcError):
             self.error = result
             return False
-        if result is None or (not is_last and any(map(_is_overload, result))):
+        if result is None or (not is_last and (is_paused(result[0]) or any(map(_is_overload, result)))):
             return False
         self.unserved -= 1
         self._merge(peer, result)
@@ -102,5 +102,10 @@ class ForwardedBatch:
         self.results = [lagging.better(old, new) for old, new in zip(results, found, strict=True)]
 
 
+def is_paused(result: object) -> bool:
+    """Return whether a peer has left a call for the next request, because it had to rebuild old states."""
+    return isinstance(result, RpcError) and result.code == TIMEOUT and result.message == BATCH_PAUSED
+
+
 def _is_overload(result: object) -> bool:
-    return isinstance(result, RpcError) and result.code in (BUSY, TIMEOUT)
+    return isinstance(result, RpcError) and result.code in (BUSY, TIMEOUT) and not is_paused(result)

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import math
 from collections import Counter, defaultdict
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Sequence
+from itertools import takewhile
 from typing import Annotated, Protocol
 
 import msgspec
@@ -19,8 +20,9 @@ from node.core.core import Core
 from node.core.sync.ranges import is_far
 from node.driver.failover import Failover
 from node.driver.runtime import TRIO
+from node.executors.rebuild_time import BatchDeadline, count_rebuild_since
 from node.peers import lagging
-from node.peers.forwarded_batch import PEERS_TRIED_MAX, ForwardedBatch, Outcome, Preferences
+from node.peers.forwarded_batch import PEERS_TRIED_MAX, ForwardedBatch, Outcome, Preferences, is_paused
 from node.rpc.dispatch import error_response
 from node.rpc.errors import BUSY, RESPONSE_TOO_LARGE, SERVER, TIMEOUT, InnerOutOfGas, RpcError, Unhosted, batch_too_slow
 from node.rpc.limits import BATCH_TIMEOUT_SECONDS
@@ -116,9 +118,11 @@ class Forwarder:
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]], *, is_pruned_here: bool = False) -> list[object]:
         results: list[object] = []
-        deadline = trio.current_time() + BATCH_TIMEOUT_SECONDS
-        for body, count in _bodies(shard, name, calls):
-            if trio.current_time() >= deadline:
+        deadline = BatchDeadline(BATCH_TIMEOUT_SECONDS)
+        while len(results) < len(calls):
+            began = trio.current_time()
+            body, count = _first_batch(shard, name, calls[len(results) :])
+            if deadline.has_passed:
                 self._observe("limit_hits", {"limit": "batch_seconds_max"}, 1)
                 results += [batch_too_slow()] * (len(calls) - len(results))
                 break
@@ -133,6 +137,10 @@ class Forwarder:
                 self._in_flight -= 1
             if is_repeated and name == "eth_sendRawTransaction":
                 found = [_accepted(arguments, result) for arguments, result in zip(calls[len(results) :], found, strict=False)]
+            started = list(takewhile(lambda result: not is_paused(result), found))
+            if 0 < len(started) < len(found):
+                count_rebuild_since(began)
+                found = started
             results += found
         return results
 
@@ -259,8 +267,8 @@ def _accepted(arguments: Sequence[object], result: object) -> object:
     return "0x" + keccak256(bytes.fromhex(raw.removeprefix("0x"))).hex()
 
 
-def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterator[tuple[bytes, int]]:
-    """Split calls into JSON-RPC batches. Yield each encoded batch with its share of `calls`. Call ids restart at 0 in every batch."""
+def _first_batch(shard: int, name: str, calls: Sequence[Sequence[object]]) -> tuple[bytes, int]:
+    """Encode as many of the first calls as fit into one JSON-RPC batch. Return it and their number. Call ids start at 0."""
     prefix = [lagging.HEAD_CALL] if lagging.is_search(name, calls) else []
     room = RPC_BODY_BYTES_MAX - 64 - sum(map(len, prefix))
     group = list(prefix)
@@ -273,13 +281,10 @@ def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterato
                 f"the call is too large to forward to a peer (limit {RPC_BODY_BYTES_MAX} bytes): use a node that hosts shard {shard}",
             )
         if size + len(call) > room or len(group) >= CALLS_PER_REQUEST_MAX:
-            yield b"[" + b",".join(group) + b"]", len(group) - len(prefix)
-            group = list(prefix)
-            size = 0
+            break
         group.append(b'{"id":%d,%b' % (len(group), call))
         size += len(group[-1]) + 1
-    if size:
-        yield b"[" + b",".join(group) + b"]", len(group) - len(prefix)
+    return b"[" + b",".join(group) + b"]", len(group) - len(prefix)
 
 
 async def decode_responses(body: bytes, count: int) -> list[object]:

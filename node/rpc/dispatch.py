@@ -11,15 +11,18 @@ from typing import Any, TypeVar
 import msgspec
 import trio
 
+from node.executors.rebuild_time import BatchDeadline
 from node.rpc.context import CLIENT_USAGE, USER_AGENT, Context, Method
 from node.rpc.dialects import DIALECT, Dialect, advise_on_code_size, choose_dialect, in_dialect
 from node.rpc.errors import (
+    BATCH_PAUSED,
     CODES,
     INTERNAL,
     INVALID_REQUEST,
     METHOD_NOT_FOUND,
     PARSE_ERROR,
     RESPONSE_TOO_LARGE,
+    TIMEOUT,
     NotFound,
     RpcError,
     batch_too_slow,
@@ -43,6 +46,7 @@ from node.rpc.limits import (
     HEAVY_CALL_COST,
     JSON_VALUES_MAX,
     NESTING_MAX,
+    PEER_BATCH_TIMEOUT_SECONDS,
     RESPONSE_BYTES_MAX,
     SINGLE_RESPONSE_BYTES_MAX,
 )
@@ -179,15 +183,11 @@ class Dispatcher:
     """Decodes the requests of one endpoint, runs their handlers and encodes the responses."""
 
     def __init__(
-        self,
-        context: Context,
-        methods: dict[str, Method],
-        response_bytes_max: int | None = None,
-        batch_timeout_seconds: float = BATCH_TIMEOUT_SECONDS,
+        self, context: Context, methods: dict[str, Method], response_bytes_max: int | None = None, *, is_for_peers: bool = False
     ) -> None:
         self._single_bytes_max = response_bytes_max or (DEV_TRACE_BYTES_MAX if context.is_dev else SINGLE_RESPONSE_BYTES_MAX)
         self._response_bytes_max = RESPONSE_BYTES_MAX if response_bytes_max is None else response_bytes_max
-        self._batch_timeout_seconds = batch_timeout_seconds
+        self._is_for_peers = is_for_peers
         self._context = context
         self._methods = methods
         self._observe = context.observe
@@ -266,13 +266,12 @@ class Dispatcher:
         room = self._response_bytes_max
         found: list[object] = []
         late: RpcError | None = None
-        deadline = trio.current_time() + self._batch_timeout_seconds
+        deadline = BatchDeadline(PEER_BATCH_TIMEOUT_SECONDS if self._is_for_peers else BATCH_TIMEOUT_SECONDS)
         for i, call in enumerate(calls):
             if i % BATCH_CALLS_PER_TURN == BATCH_CALLS_PER_TURN - 1:
                 await trio.lowlevel.checkpoint()
             if not found:
-                if late is None and trio.current_time() >= deadline:
-                    late = self._too_slow()
+                late = late or self._lateness(deadline)
                 found = [late] if late else await self._many(calls, i) if room > 0 else []
             result = found.pop() if found else _NOT_FOUND
             if isinstance(call, RpcError):
@@ -326,9 +325,12 @@ class Dispatcher:
             results[place] = self._to_rpc_error(str(name), result) if isinstance(result, Exception) else result
         return results[::-1]
 
-    def _too_slow(self) -> RpcError:
-        self._observe.limit_hit("batch_seconds_max")
-        return batch_too_slow()
+    def _lateness(self, deadline: BatchDeadline) -> RpcError | None:
+        """Return the error for the remaining calls of a batch, or None if they may still start."""
+        if deadline.has_passed:
+            self._observe.limit_hit("batch_seconds_max")
+            return batch_too_slow()
+        return RpcError(TIMEOUT, BATCH_PAUSED) if self._is_for_peers and deadline.has_passed_with_rebuilds else None
 
     def _refused(self, error: RpcError) -> bytes:
         self._observe.request("unknown", _outcome(error))

@@ -121,6 +121,10 @@ def invalid_params(message: str) -> RpcError:
     return RpcError(INVALID_PARAMS, message)
 
 
+BATCH_PAUSED = "batch too slow: old states had to be rebuilt, so send this call again"
+"""Tells a forwarding peer to send the rest of its batch again. That peer waits only a fixed time for each response."""
+
+
 def batch_too_slow() -> RpcError:
     """Return the error for a call that was not started because its batch had timed out."""
     return RpcError(TIMEOUT, "batch too slow: this call was not started in time, send it again in a smaller batch")

@@ -7,8 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-import trio
-
+from node.executors.rebuild_time import BatchDeadline
 from node.rpc import history
 from node.rpc.context import Context, Handler, ManyHandler, Method
 from node.rpc.declarations import DECLARED, Forwarding
@@ -101,11 +100,10 @@ def _local_or_forwarded(name: str, method: Method) -> Method:
 
 async def _one_by_one(method: Method, context: Context, calls: list[list[object]]) -> list[object]:
     """Run calls in sequence and return each result or error. Calls not started before the batch timeout get an error."""
-    deadline = trio.current_time() + BATCH_TIMEOUT_SECONDS
+    deadline = BatchDeadline(BATCH_TIMEOUT_SECONDS)
     outcomes: list[object] = []
     for arguments in calls:
-        is_late = trio.current_time() >= deadline
-        outcomes.append(batch_too_slow() if is_late else await history.outcome_of(method.handler(context, arguments)))
+        outcomes.append(batch_too_slow() if deadline.has_passed else await history.outcome_of(method.handler(context, arguments)))
     return outcomes
 
 

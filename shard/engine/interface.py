@@ -59,6 +59,15 @@ def reader_at(reader: NodeReader, state_root: bytes) -> NodeReader:
     return reader if at is None else at(state_root)
 
 
+RingWord = Callable[[bytes, bytes, int], bytes | None]
+"""Takes a ring's address, its storage root and a slot. Returns the encoded word, empty for zero, or None if the trie is to be read."""
+
+
+def ring_word_of(reader: NodeReader) -> RingWord | None:
+    """Return the function with which a reader from `reader_at` reads the rings of a compact database, or None for other readers."""
+    return getattr(reader, "ring_word", None)
+
+
 @dataclass(slots=True)
 class RingChanges:
     """The changes of one block to the ring buffers of EIP-4788 and EIP-2935."""

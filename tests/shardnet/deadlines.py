@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable
 
 NODE_DEADLINES = (
     "node.monitoring.http_metrics:HEAD_TIMEOUT_SECONDS",
-    "node.rpc.dispatch:Dispatcher.__init__:batch_timeout_seconds",
+    "node.rpc.dispatch:BATCH_TIMEOUT_SECONDS",
     "node.rpc.methods.shard.simulate_messages:SIMULATION_SECONDS_MAX",
     "node.rpc.transport.connection:BODY_TIMEOUT_SECONDS",
     "node.rpc.transport.connection:HEAD_TIMEOUT_SECONDS",

@@ -41,6 +41,14 @@ class Proof(ClientCall[AccountProof | None], frozen=True):
     slots: tuple[Big, ...]
 
 
+class StorageWords(ClientCall[tuple[bytes, ...] | None], frozen=True):
+    """Request for storage words that a quick read has refused, because they are far back in the ring log. None if the block is unknown."""
+
+    selector: BlockSelector
+    address: bytes
+    slots: tuple[Big, ...]
+
+
 class RebuildState(ClientCall[None], frozen=True):
     """Request to rebuild an old state of a compact database, so that a peer can download it."""
 

@@ -32,7 +32,6 @@ from node.rpc.limits import (
     DISCARD_TIMEOUT_SECONDS,
     HELD_BYTES_MAX,
     LOCAL_REQUESTS_IN_FLIGHT,
-    PEER_BATCH_TIMEOUT_SECONDS,
     REFUSAL_BYTES,
     REQUESTS_IN_FLIGHT_MAX,
     SHORT_PART_BYTES,
@@ -135,7 +134,7 @@ class RpcRouter:
             dispatcher = Dispatcher(context, adapt(table))
             for_peers = BEACON_PEER_METHODS if is_beacon else PEER_METHODS
             self._served[chain] = Dispatcher(
-                replace(context, remote=None), for_peers, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, PEER_BATCH_TIMEOUT_SECONDS
+                replace(context, remote=None), for_peers, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, is_for_peers=True
             )
             path = "/beacon" if is_beacon else f"/shard/{chain}"
             self._addresses[path] = dispatcher

@@ -13,7 +13,7 @@ from primitives.errors import OriginFailed
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT
 from shard.contracts import BEACON_ROOTS, BEACON_ROOTS_CODE, BLOCK_HASHES, BLOCK_HASHES_CODE, DEVELOPER, RINGS
-from shard.engine.interface import AccountState, NodeReader, RingChanges, reader_at
+from shard.engine.interface import AccountState, NodeReader, RingChanges, reader_at, ring_word_of
 from shard.engine.origin import HISTORY_SLOTS, RESERVE_WEI, Origin, origin_of
 from shard.engine.state.account import EMPTY_ACCOUNT, Account, decode_account, encode_account, is_delegation
 from shard.engine.state.storage import Storage
@@ -251,6 +251,8 @@ class Accounts:
         storage = self._storages.get(address)
         if storage is None:
             storage = self._stored_storage(address, (self.get(address) or EMPTY_ACCOUNT).storage_root)
+            if address in RINGS:
+                storage.ring_word = ring_word_of(self._reader)
             self._storages[address] = storage
         return storage
 

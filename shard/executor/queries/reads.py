@@ -215,6 +215,17 @@ class ShardReader:
         root = self.state_root(selector)
         return None if root is None else self._engine.storage(root, address, slot).to_bytes(32, "big")
 
+    def words(self, selector: BlockSelector, address: bytes, slots: Sequence[int], meter: Meter) -> tuple[bytes, ...] | None:
+        """Return several storage words at a block, or None if the block is unknown."""
+        root = self.state_root(selector)
+        if root is None:
+            return None
+        words = []
+        for slot in slots:
+            meter()
+            words.append(self._engine.storage(root, address, slot).to_bytes(32, "big"))
+        return tuple(words)
+
     def proof(self, selector: BlockSelector, address: bytes, slots: Sequence[int], meter: Meter) -> AccountProof | None:
         """Return an account and the given storage slots with their Merkle proofs, or None if the block is unknown."""
         root = self.state_root(selector)

@@ -81,6 +81,7 @@ def read_requests(root, logged, outgoing):
         reads.OutgoingById(outgoing.id),
         reads.AccountsPage(1, None, 3),
         calls.Proof(1, LOGGER, (big(2**255),)),
+        calls.StorageWords(1, LOGGER, (big(2**255), big(0))),
         *(calls.ReceiptPath(outgoing.id, count) for count in (1, 9, None)),
         calls.EncodedHeaders(0, 2),
         calls.Logs(LogFilter(0, "latest", addresses=(LOGGER,), topics=(None,))),

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 import trio
 
+from node.executors import rebuild_time
 from node.executors.gate import Gate
 from node.executors.inline import InlineExecutor
 from node.executors.link import ExecutorLink
@@ -20,6 +21,8 @@ from primitives.headers import ShardHeader
 from shard.contracts import BLOCK_HASHES
 from shard.database import LevelDatabase, MemoryDatabase
 from shard.executor.store import schema
+from shard.executor.store.rings import words as ring_words
+from shard.executor.store.rings.writer import RECENT_BLOCKS
 from shard.results import NEEDS_REBUILD
 from shard.sync.nodes import Kind, split
 from shard.views import big
@@ -49,11 +52,13 @@ async def aged(monkeypatch, call_deadline_ms=NEVER_MS):
         yield executor, await mine(executor, BLOCKS)
 
 
-async def test_quick_read_never_rebuilds_and_json_rpc_repeats_it_as_a_call(monkeypatch):
+async def test_quick_read_searches_only_near_entries_and_json_rpc_repeats_it_as_a_call(monkeypatch):
+    monkeypatch.setattr(ring_words, "ENTRIES_PER_STEP_MAX", 1)
     async with aged(monkeypatch) as (executor, headers):
         assert (await executor.request(reads.Account(5, address(0)))).nonce == 0
+        assert await executor.request(reads.Storage(9, BLOCK_HASHES, big(7))) == headers[7].hash()
         with pytest.raises(Busy) as refused:
-            await executor.request(reads.Storage(5, BLOCK_HASHES, big(3)))
+            await executor.request(reads.Storage(8, BLOCK_HASHES, big(3)))
         assert refused.value.limit == NEEDS_REBUILD
         executed = []
 
@@ -62,14 +67,29 @@ async def test_quick_read_never_rebuilds_and_json_rpc_repeats_it_as_a_call(monke
             return await executor.request(request)
 
         context = SimpleNamespace(shard=lambda: executor, execute=execute)
-        for height in (5, BLOCKS):
+        for height in (7, BLOCKS):
             word = await get_storage_at(context, ["0x" + BLOCK_HASHES.hex(), "0x3", hex(height)])
             assert word == "0x" + headers[3].hash().hex()
-        assert [request.selector for request in executed] == [5]
+        assert [request.selector for request in executed] == [7]
         ring = "0x" + BLOCK_HASHES.hex()
         words = await get_storage_values(context, [{ring: ["0x2", "0x3", "0x9"]}, "0x6"])
         assert words == {ring: ["0x" + word.hex() for word in (headers[2].hash(), headers[3].hash(), bytes(32))]}
-        assert [request.selector for request in executed] == [5, 6]
+        assert [request.selector for request in executed] == [7, 6]
+        _, block = await add_block(executor, view=BLOCKS + 1)
+        assert block.state_rebuilds == 0
+
+
+async def counts_as_rebuild(executor, request):
+    """Return whether the time of a request is left out of its batch's."""
+    before = rebuild_time._REBUILD_SECONDS.get()
+    await executor.request(request)
+    return rebuild_time._REBUILD_SECONDS.get() > before
+
+
+async def test_only_a_call_that_rebuilds_moves_the_deadline_of_its_batch(monkeypatch):
+    async with aged(monkeypatch) as (executor, _):
+        assert not await counts_as_rebuild(executor, calls.Proof(BLOCKS, BLOCK_HASHES, (big(1),)))
+        assert await counts_as_rebuild(executor, calls.Proof(5, BLOCK_HASHES, (big(1),)))
 
 
 async def test_rebuild_has_the_deadline_of_a_call(monkeypatch):
@@ -121,3 +141,11 @@ async def test_executor_process_writes_the_compact_format_and_saves_its_states_w
         assert await executor.request(reads.Storage(4, BLOCK_HASHES, big(3))) == headers[3].hash()
         _, block = await add_block(executor, view=5)
         assert block.state_rebuilds == 0
+
+
+@pytest.mark.long
+async def test_executor_process_reports_which_calls_have_rebuilt(tmp_path):
+    async with started(ExecutorLink(GENESIS, 0, tmp_path, is_compact=True)) as executor:
+        await mine(executor, RECENT_BLOCKS + 8)
+        assert not await counts_as_rebuild(executor, calls.Proof("latest", BLOCK_HASHES, (big(1),)))
+        assert await counts_as_rebuild(executor, calls.Proof(5, BLOCK_HASHES, (big(1),)))

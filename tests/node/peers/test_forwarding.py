@@ -10,6 +10,7 @@ import pytest
 import trio
 
 from node.core.sync.ranges import WALK_BLOCKS_MAX
+from node.executors.rebuild_time import count_rebuild_since
 from node.executors.requests.calls import Call
 from node.peers import forwarding
 from node.peers.forwarding import Forwarder, PeerRpc, decode_responses
@@ -298,6 +299,41 @@ async def test_peer_cuts_a_slow_forwarded_batch_short_to_respond_before_the_time
     answers = await guest.ask(*(call(i, "eth_call", {"to": ADDRESS}) for i in range(5)))
     assert [answer.get("error", {}).get("code") for answer in answers] == [None, None, -32002, -32002, -32002]  # type: ignore[attr-defined]
     assert trio.current_time() - began < forwarding.RESPONSE_TIMEOUT_SECONDS
+
+
+@pytest.mark.parametrize("path", ["/shard/0", "/shard/1"], ids=["local", "forwarded"])
+async def test_batch_is_not_cut_short_by_rebuilds_of_old_states(autojump_clock: trio.testing.MockClock, path: str) -> None:
+    node = FakeNode()
+    started = []
+
+    async def rebuilding(request: object) -> object:
+        started.append(trio.current_time())
+        await trio.sleep(1)
+        count_rebuild_since(started[-1])
+        return node.shards[1].outcome
+
+    guest = Guest(a=in_own_task(host(node)), b=in_own_task(host(node)))
+    node.shards[1].answers[Call] = rebuilding
+    guest.client.node.shards[0].answers[Call] = rebuilding
+    answers = await guest.ask(*(call(i, "eth_call", {"to": ADDRESS}) for i in range(30)), path=path)
+    assert [answer.get("error") for answer in answers] == [None] * 30
+    assert len(started) == 30
+
+
+def in_own_task(answer: Answer) -> Answer:
+    """Keep a peer's context variables from the node that asks it."""
+
+    async def separately(payload: bytes) -> bytes:
+        responses = []
+
+        async def respond() -> None:
+            responses.append(await answer(payload))
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(respond)
+        return responses[0]
+
+    return separately
 
 
 async def test_batch_forwarding_stops_at_the_batch_deadline(

@@ -14,7 +14,7 @@ from shard.executor.store.rings import recent, writer
 from shard.pruning import states
 from shard.results import NEEDS_REBUILD
 from shard.sync.nodes import Kind
-from shard.views import TraceConfig, big
+from shard.views import CallRequest, TraceConfig, big
 from tests.shard.compact.support import COPIER, GENESIS, SLOTS, Shard, shorten_memory, shorten_rings
 from tests.shard.executor.support import address, build, make_genesis, transfer
 from tests.shard.pruning.support import missing_nodes
@@ -104,7 +104,7 @@ def test_clean_restart_rebuilds_nothing_and_a_crash_rebuilds_once(short):
     assert short.rebuilds == 1
 
 
-def test_blocks_rollbacks_old_balances_and_old_traces_need_no_rebuild(monkeypatch):
+def test_blocks_rollbacks_old_balances_traces_and_ring_words_need_no_rebuild(monkeypatch):
     shorten_memory(monkeypatch)
     shard = Shard(is_compact=True)
     shard.mine(5)
@@ -118,8 +118,11 @@ def test_blocks_rollbacks_old_balances_and_old_traces_need_no_rebuild(monkeypatc
     assert shard.request(reads.Account(4, address(0))).nonce == 0
     assert shard.request(calls.Proof(8, address(0), ())).nonce == 1
     assert b"txHash" in shard.request(calls.TraceBlock(6, TraceConfig(tracer="callTracer")))
+    assert shard.request(reads.Storage(4, BLOCK_HASHES, big(1))) == shard.store.canonical(1)
+    lookup = CallRequest(address(0), BLOCK_HASHES, 100_000, big(0), big(0), (3).to_bytes(32, "big"))
+    assert shard.request(calls.Call(7, lookup)).output == shard.store.canonical(3)
     assert shard.rebuilds == 0
-    shard.request(reads.Storage(4, BLOCK_HASHES, big(1)))
+    shard.request(calls.Proof(4, BLOCK_HASHES, (big(1),)))
     assert shard.executor.finalize(build(shard.executor, timestamp=2000).result.hash)[-1].state_rebuilds == 1
 
 

@@ -8,7 +8,7 @@ import pytest
 from node.executors.requests import calls, reads, work
 from primitives.headers import ShardHeader
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES, RINGS
-from shard.executor.store.rings import log, rebuild, recent, writer
+from shard.executor.store.rings import log, rebuild, recent, words, writer
 from shard.pruning import states
 from shard.simulations import BlockToSimulate
 from shard.views import CallRequest, TraceConfig, big
@@ -35,7 +35,8 @@ def _requests(block):
         calls.Simulate(height, tuple(BlockToSimulate(height + i, block.timestamp + i) for i in (1, 2)), False, False),
     ]
     for account in (*RINGS, COPIER):
-        found += [reads.Storage(height, account, big(height % SLOTS)), calls.Proof(height, account, slots)]
+        found += [reads.Storage(height, account, big(height % SLOTS)), calls.StorageWords(height, account, slots)]
+        found.append(calls.Proof(height, account, slots))
     return found
 
 
@@ -160,7 +161,9 @@ class Twins:
         for height in self.rng.sample(heights, min(count or len(heights), len(heights))):
             block = self.full.executor.result(self.full.store.canonical(height))
             for request in _requests(block) + (_requests_of_content(block) if height >= max(1, begins) else []):
+                rebuilds = self.compact.rebuilds
                 assert self.compact.request(request) == self.full.request(request), request
+                assert self.compact.rebuilds == rebuilds or isinstance(request, calls.Proof | calls.Simulate), request
 
     def run(self, steps):
         weights = {
@@ -190,6 +193,7 @@ def _small_steps(monkeypatch):
     monkeypatch.setattr(states, "MARKED_PER_STEP_MAX", 48)
     monkeypatch.setattr(states, "SWEPT_PER_STEP_MAX", 48)
     monkeypatch.setattr(log, "KEYS_PER_STEP_MAX", 16)
+    monkeypatch.setattr(words, "ENTRIES_PER_STEP_MAX", 3)
     monkeypatch.setattr(rebuild, "REUSED_NODES_MAX", 120)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from node.executors.requests.calls import PendingAccounts, PendingStorage, Proof
+from node.executors.requests.calls import PendingAccounts, PendingStorage, Proof, StorageWords
 from node.executors.requests.reads import Account, Header, Storage
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, Forwarding, shard_method
@@ -15,7 +15,7 @@ from node.rpc.replays import replay_fields
 from primitives.errors import Busy, InvalidControl
 from primitives.headers import ShardHeader
 from shard.results import NEEDS_REBUILD
-from shard.views import BlockSelector, NextBlock, big, small
+from shard.views import BlockSelector, NextBlock, big
 
 _WORD_CHARACTERS = 66
 
@@ -133,14 +133,13 @@ async def get_storage_at(context: Context, arguments: list[object]) -> object:
 
 
 async def _read_words(context: Context, selector: BlockSelector, address: bytes, slots: list[int]) -> list[str]:
-    """Return storage words of one account. If they need a rebuild, read them all in one call, which has the limits of `eth_call`."""
+    """Return storage words of one account. If that is slow, read them all in one call, which has the limits of `eth_call`."""
     try:
         return [data(require_block(await context.shard().request(Storage(selector, address, big(slot))))) for slot in slots]
     except Busy as error:
         if error.limit != NEEDS_REBUILD:
             raise
-    proof = require_block(await context.execute(Proof(selector, address, tuple(map(big, slots)))))
-    return [data(small(slot.word).to_bytes(32, "big")) for slot in proof.slots]
+    return [data(word) for word in require_block(await context.execute(StorageWords(selector, address, tuple(map(big, slots)))))]
 
 
 async def _pending_words(context: Context, block: NextBlock, wanted: dict[bytes, list[int]]) -> dict[str, list[str]]:

@@ -4,8 +4,9 @@ Every block changes three words of the two rings, and so about 7 kB of trie node
 changes nothing else stores no nodes of the account trie either. The missing nodes stay in memory while their state is recent, and are
 rebuilt from the log for an older one. No block is ever executed again.
 
-The entry point is `shard.executor.store.rings.writer.RingWriter`. `log` has the records, `recent` the nodes in memory, and `rebuild`
-computes those of an old state. `reader` joins them with the database for the engine and for peers. `tries` has the trie operations.
+The entry point is `shard.executor.store.rings.writer.RingWriter`. `log` has the records, `recent` the nodes in memory, `words` finds
+an old state's words, and `rebuild` computes its nodes. `reader` joins them with the database for the engine and for peers. `tries` has the
+trie operations.
 
 Invariants:
 

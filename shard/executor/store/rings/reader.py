@@ -8,13 +8,15 @@ from dataclasses import dataclass
 from itertools import count
 
 from primitives.errors import Busy
+from shard.contracts import RINGS
 from shard.database import Database
 from shard.engine.interface import Meter, NodeReader
 from shard.engine.trie import MissingNodeError
 from shard.executor.store.rings.log import Logged, RingLog
 from shard.executor.store.rings.rebuild import Rebuilder
 from shard.executor.store.rings.recent import RecentStates
-from shard.executor.store.rings.tries import Nodes, replace_rings
+from shard.executor.store.rings.tries import Nodes, index_of, read_slot, replace_rings
+from shard.executor.store.rings.words import WordSearch
 from shard.executor.store.schema import StateReader
 from shard.results import NEEDS_REBUILD
 
@@ -37,7 +39,7 @@ class RingReader:
         self.stored = StateReader(database).get
         self.rebuilder = Rebuilder(self.log, self.stored)
         self.begin_rebuild: Callable[[], Meter] = lambda: lambda: None
-        """Returns the meter for a rebuild that a read on the calling thread needs. It may refuse by raising `Busy`."""
+        """Returns the meter for a rebuild or a long search of the log on the calling thread. It may refuse by raising `Busy`."""
         self.has_served = False
         """Set whenever a peer requests nodes. The writer resets it."""
         self._recent = recent
@@ -61,6 +63,22 @@ class RingReader:
         """Return the nodes of a state's rings that the database lacks, rebuilding them if necessary."""
         nodes = self.rebuilder.cached(logged)
         return self.rebuilder.rebuild(logged, self.begin_rebuild()) if nodes is None else nodes
+
+    def is_recent(self, key: bytes) -> bool:
+        """Return whether a trie node is in memory. All nodes below it can then be read too."""
+        return key in self._recent.nodes
+
+    def logged_word(self, search: WordSearch, ring: int, slot: int) -> bytes:
+        """Return a word of an old state's ring from the log. This is quick if a near ancestor has written it."""
+        index = index_of(ring, slot)
+        if index is not None:
+            if not search.knows(index):
+                search.step(index)
+            if not search.knows(index):
+                search.finish(index, self.begin_rebuild())
+            if index in search.words:
+                return search.words[index]
+        return read_slot(self.stored, search.logged.entry.origin[ring], slot)
 
     def for_peer(self, wanted: Sequence[tuple[int, bytes]]) -> Callable[[bytes], bytes | None]:
         """Return the function that reads nodes for a peer's request. It never rebuilds a state.
@@ -102,16 +120,27 @@ class RingReader:
 class _StateView:
     """Reads the nodes of one state. It rebuilds the account nodes at the first miss, and the rings only if that was not enough."""
 
-    __slots__ = ("_accounts", "_reader", "_rings", "_state_root")
+    __slots__ = ("_accounts", "_reader", "_rings", "_search", "_state_root")
 
     def __init__(self, reader: RingReader, state_root: bytes) -> None:
         self._reader = reader
         self._state_root = state_root
         self._accounts: Nodes | None = None
         self._rings: Nodes | None = None
+        self._search: WordSearch | None = None
 
     def get(self, key: bytes) -> bytes | None:
         return self._reader.get(key) or self._rebuilt(key)
+
+    def ring_word(self, address: bytes, storage_root: bytes, slot: int) -> bytes | None:
+        """Return an encoded word of a ring without its trie, or None if the trie is to be read."""
+        if self._search is None:
+            logged = None if self._reader.is_recent(storage_root) else self._reader.log.find(self._state_root)
+            if logged is None:
+                return None
+            self._search = self._reader.rebuilder.search(logged)
+        ring = RINGS.index(address)
+        return self._reader.logged_word(self._search, ring, slot) if self._search.logged.entry.roots[ring] == storage_root else None
 
     def _rebuilt(self, key: bytes) -> bytes | None:
         if self._accounts is None:

@@ -6,12 +6,11 @@ from typing import NamedTuple
 
 from shard.engine.interface import Meter
 from shard.executor.store.rings.log import Logged, RingLog
-from shard.executor.store.rings.tries import Nodes, Read, Words, apply_words, read_word, word_count
+from shard.executor.store.rings.tries import Nodes, Read, Words, apply_words, read_word
+from shard.executor.store.rings.words import WordSearch
 
 REUSED_NODES_MAX = 65_536
 """A rebuild starts from the previous one, and inherits its obsolete nodes, unless that has more nodes than this. Full rings have 33,000."""
-ENTRIES_PER_STEP_MAX = 512
-"""Number of log entries that a rebuild reads between two calls of its meter. They take about 3 ms."""
 
 
 class _Rebuilt(NamedTuple):
@@ -27,8 +26,17 @@ class Rebuilder:
         self._log = log
         self._stored = stored
         self._last: _Rebuilt | None = None
+        self._search: WordSearch | None = None
         self.rebuilds = 0
         """Number of rebuilds that have begun."""
+
+    def search(self, logged: Logged) -> WordSearch:
+        """Return the search for a state's words. It continues the previous one if possible."""
+        search = self._search
+        if search is None or search.logged != logged:
+            search = WordSearch(self._log, logged, search)
+            self._search = search
+        return search
 
     def cached(self, logged: Logged) -> Nodes | None:
         """Return the ring nodes of a state if it was the last one rebuilt."""
@@ -42,7 +50,9 @@ class Rebuilder:
         last = self._last
         if last is not None and last.logged.entry.origin != origin:
             last = None
-        words = self._words(logged, last, meter)
+        search = self.search(logged)
+        search.finish(None, meter)
+        words = search.words.copy()
         if last is None or len(last.nodes) > REUSED_NODES_MAX:
             nodes: Nodes = {}
             roots = apply_words(self._stored, origin, words, nodes, meter)
@@ -56,18 +66,3 @@ class Rebuilder:
         assert roots == logged.entry.roots, "the log gives the rings that it was written for"
         self._last = _Rebuilt(logged, words, nodes)
         return nodes
-
-    def _words(self, logged: Logged, last: _Rebuilt | None, meter: Meter) -> Words:
-        """Return the words that the log names for a state. All others are those of its origin."""
-        words: Words = {}
-        complete = word_count()
-        for count, (place, entry) in enumerate(self._log.ancestry(logged)):
-            if count % ENTRIES_PER_STEP_MAX == 0:
-                meter()
-            if last is not None and place == last.logged.place:
-                return last.words | words
-            for index, word in entry.words.items():
-                words.setdefault(index, word)
-            if len(words) == complete:
-                break
-        return words

@@ -36,12 +36,18 @@ def _locate(index: int) -> tuple[int, bytes]:
     return ring, keccak256(slot.to_bytes(32, "big"))
 
 
+def index_of(ring: int, slot: int) -> int | None:
+    """Return the index of a ring's slot, or None if the slot lies outside the ring."""
+    index = 2 * HISTORY_SLOTS * ring + slot
+    return index if slot < 2 * HISTORY_SLOTS and index < word_count() else None
+
+
 def index_words(written: Mapping[tuple[bytes, int], int]) -> Words | None:
     """Convert a block's writes, keyed by (address, slot), to `Words`. Return None if a slot lies outside its ring."""
     words: Words = {}
     for (address, slot), word in written.items():
-        index = 2 * HISTORY_SLOTS * RINGS.index(address) + slot
-        if slot >= 2 * HISTORY_SLOTS or index >= word_count():
+        index = index_of(RINGS.index(address), slot)
+        if index is None:
             return None
         words[index] = encode_number(word) if word else b""
     return words
@@ -56,6 +62,11 @@ def read_word(read: Read, roots: Roots, index: int) -> bytes:
     """Return one word of the rings at `roots`."""
     ring, key = _locate(index)
     return Trie(read, roots[ring]).get(key) or b""
+
+
+def read_slot(read: Read, root: bytes, slot: int) -> bytes:
+    """Return the word in any slot of the storage trie at `root`."""
+    return Trie(read, root).get(keccak256(slot.to_bytes(32, "big"))) or b""
 
 
 def apply_words(read: Read, roots: Roots, words: Words, nodes: Nodes, meter: Meter = lambda: None) -> Roots:
