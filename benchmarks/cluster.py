@@ -102,11 +102,14 @@ class BenchmarkNetwork:
             raise UserError(lines[-1].removeprefix("error: "))
         return time.monotonic() - began
 
-    def up(self) -> float:
-        """Start the network and return the seconds it took to become ready."""
+    def up(self, *flags: str) -> float:
+        """Start the network with any further `flags`, and return the seconds it took to become ready."""
         changed = {name: value for name, value in asdict(self.options).items() if value != getattr(Options(), name)}
         return self.run(
-            "up", "--detach", *(f"{flag(name)}={value / 1000 if name.endswith('_ms') else value}" for name, value in changed.items())
+            "up",
+            "--detach",
+            *flags,
+            *(f"{flag(name)}={value / 1000 if name.endswith('_ms') else value}" for name, value in changed.items()),
         )
 
     def down(self) -> None:
@@ -160,10 +163,10 @@ def temporary_cluster(options: Options, command: tuple[str, ...] = COMMAND) -> I
 
 
 @contextmanager
-def running_cluster(options: Options, command: tuple[str, ...] = COMMAND) -> Iterator[BenchmarkNetwork]:
+def running_cluster(options: Options, command: tuple[str, ...] = COMMAND, flags: Iterable[str] = ()) -> Iterator[BenchmarkNetwork]:
     """Run a fresh network for the duration of the block. Raise `UserError` if it does not start."""
     with temporary_cluster(options, command) as cluster:
-        cluster.up()
+        cluster.up(*flags)
         yield cluster
 
 

@@ -125,7 +125,8 @@ class NodeConfig(BaseModel):
     storage: Literal["full", "compact"] = "full"
     """The format of new records. `compact` needs a fifth of the disk while the network is idle, but 0.6.0 cannot open the folder again.
 
-    A folder that has compact records stays compact, whatever this setting says. Development chains ignore it.
+    `up` and `genesis` write `compact` for a new network. A folder that has compact records stays compact, whatever this setting says.
+    Development chains ignore it.
     """
     trusted_root: str | None = None
     """A beacon block that the node's chain must contain, as `shardnet status` prints it: `HEIGHT:0xROOT`."""

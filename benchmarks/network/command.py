@@ -28,6 +28,7 @@ from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import as_json
 from shardnet.cluster.fork_options import RULES_MIN
+from shardnet.cluster.generation.storage import COMPACT, FULL
 from shardnet.cluster.layout import Options
 
 NETWORK_ERRORS = (UserError, OSError, http.client.HTTPException, psutil.Error, subprocess.TimeoutExpired)
@@ -41,6 +42,8 @@ class Side(NamedTuple):
     command: tuple[str, ...]
     rules: int | None
     """The version of the rules, or None for that command's default."""
+    flags: tuple[str, ...] = ()
+    """Further options of `up`."""
 
 
 @click.command(
@@ -50,6 +53,7 @@ class Side(NamedTuple):
 @click.option("--against", type=PROGRAM, help="The shardnet command of another installation, which gets the same loads in turn.")
 @click.option("--rules", type=RULES, metavar="VERSION", show_default=str(DEFAULT), help="Version of the protocol rules.")
 @click.option("--against-rules", type=RULES, metavar="VERSION", help="Compare with a network that follows this version of the rules.")
+@click.option("--against-storage", type=click.Choice([FULL, COMPACT]), help="Compare with a network that has this storage format.")
 @click.option("--pairs", type=click.IntRange(1, PAIRS_MAX), show_default=f"{PAIRS} in a comparison, else 1", help="Runs of each side.")
 @click.option("--scale", type=FloatRange(0.01, 20), default=1, show_default=True, help="Factor for the length of every load.")
 @click.option(
@@ -66,6 +70,7 @@ def network(
     against: Path | None,
     rules: int | None,
     against_rules: int | None,
+    against_storage: str | None,
     pairs: int | None,
     scale: float,
     gap: float | None,
@@ -90,8 +95,9 @@ def network(
     if gap is not None and LATENCY not in names:
         raise InvalidConfig("--gap", f"this option applies only to latency samples: name the load {LATENCY}, or leave out --gap")
     sides = {OURS: Side(other_command(None), rules)}
-    if against is not None or against_rules is not None:
-        sides[OTHER] = Side(other_command(against), against_rules or rules)
+    if against is not None or against_rules is not None or against_storage is not None:
+        flags = () if against_storage is None else ("--storage", against_storage)
+        sides[OTHER] = Side(other_command(against), against_rules or rules, flags)
     loads = make_loads(names or DEFAULT_NAMES, scale, gap or GAP_SECONDS)
     results = {load.name: list[Pair]() for load in loads}
     try:
@@ -129,7 +135,7 @@ def _run_side(side: Side, loads: Sequence[Load], signed: Mapping[str, list[Signe
     while remaining:
         is_ready = False
         try:
-            with running_cluster(Options(block_time_ms=loads[0].block_time_ms, rules=side.rules), side.command) as cluster:
+            with running_cluster(Options(block_time_ms=loads[0].block_time_ms, rules=side.rules), side.command, side.flags) as cluster:
                 prepare(cluster, [stream for load in remaining for stream in signed[load.name]])
                 is_ready = True
                 run = Run()

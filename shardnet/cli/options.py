@@ -161,7 +161,7 @@ network_options = stacked(
         type=click.Choice(["full", "compact"]),
         envvar="SHARDNET_STORAGE",
         show_envvar=True,
-        show_default="full",
+        show_default="compact for a new network of several nodes",
         help="Format of new records. compact needs less disk. It is permanent, and 0.6.0 cannot read it. Saved for later runs.",
     ),
     click.option("--rpc-port", type=int, show_default="8545", help="JSON-RPC port; node i serves shard s on this + 100 i + s."),

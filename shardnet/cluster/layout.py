@@ -96,7 +96,7 @@ class Options:
     keep: str = KEEP_ALL
     """How much history the nodes store: a duration such as `24h`, or `all`."""
     storage: str = "full"
-    """The format in which the nodes write new records: `full` or `compact`."""
+    """The format in which the nodes write new records: `full` or `compact`. A file without the setting means `full`."""
     delivery_nonces: str = "wide"
     """The nonces that JSON-RPC shows for deliveries: `wide` or `short`."""
     allow_origin: str = ANY_ORIGIN

@@ -13,16 +13,12 @@ from click.core import ParameterSource
 from primitives.errors import InvalidConfig
 from primitives.settings.message_limit import SendingLimit
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts, new_alloc
+from shardnet.cli.operate.storage_option import new_storage
 from shardnet.cli.options import alloc_file, as_json, given_options, network_options, print_json
-from shardnet.cli.warnings import (
-    warn_if_unreachable,
-    warn_of_low_gas_limit,
-    warn_of_low_message_limit,
-    warn_of_open_access,
-    with_usable_storage,
-)
+from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, warn_of_low_message_limit, warn_of_open_access
 from shardnet.client.hints import node_command
 from shardnet.cluster.accounts.stored import Accounts
+from shardnet.cluster.generation.default_storage import mark_default_storage
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery, forgery_fields
 from shardnet.cluster.generation.growth import describe_growth, new_nodes
 from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
@@ -69,7 +65,7 @@ def genesis(
     given = given_options(values)
     names = None if hosts is None else parse_hosts(hosts)
     options = new_options(given if names is None else {"nodes": len(names)} | given)
-    options = with_usable_storage(options, options.nodes == 1)
+    options, is_default_storage = new_storage(options, given)
     if not is_host(options.listen_host):
         raise InvalidConfig("--listen-host", f"{options.listen_host!r} is not a host name or address: write one like 0.0.0.0")
     is_image_given = click.get_current_context().get_parameter_source("image") is not ParameterSource.DEFAULT
@@ -82,7 +78,7 @@ def genesis(
         _write_manifests(kubernetes, options, image, accounts, new_alloc(None, alloc, accounts), as_json)
     elif out is not None:
         accounts = new_accounts(Layout(out), mnemonic, funding)
-        _write_files(out, options, names, accounts, new_alloc(Layout(out), alloc, accounts), as_json)
+        _write_files(out, options, names, accounts, new_alloc(Layout(out), alloc, accounts), is_default_storage, as_json)
     else:
         raise click.UsageError("the output folder is missing: give --out or --kubernetes")
     warn_of_low_gas_limit(options)
@@ -133,7 +129,13 @@ def _print_outlook(options: Options) -> None:
 
 
 def _write_files(
-    out: Path, options: Options, names: Sequence[str] | None, accounts: Accounts | None, alloc: Sequence[GenesisAccount], as_json: bool
+    out: Path,
+    options: Options,
+    names: Sequence[str] | None,
+    accounts: Accounts | None,
+    alloc: Sequence[GenesisAccount],
+    is_default_storage: bool,
+    as_json: bool,
 ) -> None:
     from shardnet.cluster.generation.files import write_network
 
@@ -142,6 +144,8 @@ def _write_files(
         if path.exists() and not layout.genesis.exists():
             raise InvalidConfig("--out", f"{path} exists already: remove it, or name another folder")
     written = write_network(out, options, names, accounts=accounts, alloc=alloc)
+    if is_default_storage:
+        mark_default_storage(layout, options)
     warn_of_open_access(options, accounts is not None)
     warn_if_unreachable(options, names or [])
     machines = write_hosts(layout, names or [])

@@ -20,6 +20,7 @@ from primitives.support.collector import long_lived
 from primitives.support.texts import printable
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts, new_alloc
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, print_addresses, ready_after
+from shardnet.cli.operate.storage_option import keeps_compact, new_storage, resumed_storage
 from shardnet.cli.options import (
     alloc_file,
     as_json,
@@ -38,7 +39,6 @@ from shardnet.cli.warnings import (
     warn_of_low_gas_limit,
     warn_of_low_message_limit,
     warn_of_open_access,
-    with_usable_storage,
 )
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
@@ -49,19 +49,12 @@ from shardnet.cluster.environment import PREFIX
 from shardnet.cluster.fork_options import require_same_forks
 from shardnet.cluster.generation.access import allows_any_origin, store_settings, supply_faucet_keys
 from shardnet.cluster.generation.configs import update_configs
+from shardnet.cluster.generation.default_storage import mark_default_storage, unmark_default_storage
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery
 from shardnet.cluster.generation.growth import configured_nodes, describe_growth
 from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, store_keep
 from shardnet.cluster.generation.rebuild import rebuild_nodes
-from shardnet.cluster.generation.storage import (
-    COMPACT,
-    FULL,
-    STORAGE_VARIABLE,
-    configured_compact,
-    is_development_chain,
-    refuse_full,
-    restore_compact,
-)
+from shardnet.cluster.generation.storage import STORAGE_VARIABLE, is_development_chain, restore_compact
 from shardnet.cluster.generation.year import describe_year
 from shardnet.cluster.given import fresh_options, merge_options, new_options
 from shardnet.cluster.layout import NODE_OPTIONS, Layout, Options, how_to_start, is_same_place, read_hosts, read_options
@@ -134,7 +127,7 @@ def up(
         options = fresh_options(layout, given) if stored is None else merge_options(stored, given)
         options.check()
         _check_keep(layout, options, stored, "keep" in given)
-        options = _check_storage(layout, options, stored)
+        options, is_default_storage = new_storage(options, given, layout) if stored is None else (resumed_storage(layout, options), False)
         accounts, allocated = _check_accounts(layout, options, stored, mnemonic, funding, alloc)
         misbehaving = parse_personas(personas, options.nodes)
         for node in misbehaving:
@@ -144,11 +137,15 @@ def up(
 
             check_personas(misbehaving, options.nodes, slashed_nodes(layout, options))
         require_free_ports(options)
-        followers = [] if stored is None else _check_and_rebuild(layout, stored, given.get("storage"))
+        followers = [] if stored is None else _check_and_rebuild(layout, stored, given)
+        if stored is not None and "storage" not in given and not is_development_chain(layout):
+            options = replace(options, storage=stored.storage)
         if fresh:
             _clear(layout, yes)
         require_room(layout.folder)
         _write(layout, options, stored, accounts, allocated)
+        if is_default_storage:
+            mark_default_storage(layout, options)
         if stored is not None and "keep" in given:
             store_keep(layout, options)
         _apply_settings(layout, options, [name for name in NODE_OPTIONS if name in given], accounts)
@@ -207,15 +204,6 @@ def _check_keep(layout: Layout, options: Options, stored: Options | None, is_giv
         check_other_keeps(None if stored is None else layout, options, os.environ)
 
 
-def _check_storage(layout: Layout, options: Options, stored: Options | None) -> Options:
-    """Return the options with the storage format that the network can have. Warn if a development chain is set to another."""
-    if stored is None:
-        return with_usable_storage(options, options.nodes == 1)
-    if not is_development_chain(layout):
-        return options
-    return with_usable_storage(replace(options, storage=COMPACT) if configured_compact(layout, options) else options, True)
-
-
 def _check_accounts(
     layout: Layout, options: Options, stored: Options | None, mnemonic: str | None, funding: Path | None, alloc: Path | None
 ) -> tuple[Accounts | None, tuple[GenesisAccount, ...]]:
@@ -239,6 +227,8 @@ def _apply_settings(layout: Layout, options: Options, given: list[str], accounts
     """Save the `given` settings of the nodes, which override their environment variables. Restore missing faucet keys."""
     for name in given:
         os.environ.pop(PREFIX + name.upper(), None)
+    if "storage" in given:
+        unmark_default_storage(layout, options)
     if given:
         store_settings(layout, options, given)
     if accounts is not None:
@@ -256,12 +246,15 @@ def _warn_of_access(layout: Layout, options: Options, accounts: Accounts | None)
         click.echo("warning: any web page that you open can reset these chains: prevent that with --no-cors or --allow-origin", err=True)
 
 
-def _check_and_rebuild(layout: Layout, stored: Options, storage: str | None) -> list[int]:
-    """Check that an existing network can resume with the given `storage`, and repair its files. Return the nodes that lost their keys."""
+def _check_and_rebuild(layout: Layout, stored: Options, given: dict[str, Any]) -> list[int]:
+    """Check that an existing network can resume, and repair its files. Return the nodes that lost their keys.
+
+    A storage format that is ignored is removed from `given`.
+    """
     inventories = take_inventories(layout, stored)
     compact = [node for node, inventory in inventories.items() if inventory.is_compact]
-    if storage == FULL:
-        refuse_full(layout, compact)
+    if keeps_compact(layout, given, compact):
+        del given["storage"]
     _warn(require_intact_copies(layout, stored, list(inventories.values())))
     followers = rebuild_nodes(layout, stored)
     _warn(restore_compact(layout, stored, compact))

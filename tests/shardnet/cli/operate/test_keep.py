@@ -61,7 +61,8 @@ def test_up_announces_the_disk_growth_under_the_settings_that_each_node_gets(sta
 
     growing = "without --keep, idle chains add about {} of disk per day".format
     bounded = "with --keep, idle history levels off at about {} of disk".format
-    assert announced() == [growing("1.1 GB")]
+    assert announced() == [growing("190 MB")]
+    assert announced("--storage", "full") == [growing("1.1 GB")]
     assert announced("--json") == []
     assert announced("--keep", "24h") == [bounded("1.7 GB")]
     config = Layout(tmp_path / "net").config(0)
@@ -74,7 +75,7 @@ def test_up_announces_the_disk_growth_under_the_settings_that_each_node_gets(sta
 @pytest.mark.parametrize("target", ["--out", "--kubernetes"])
 def test_genesis_announces_the_disk_growth(target, tmp_path, capsys):
     assert run("genesis", target, tmp_path / "net", "--shards", 8) == 0
-    assert "about 4.3 GB of disk per day (4 nodes, up to 1.1 GB each)" in capsys.readouterr().out
+    assert "MB of disk per day (4 nodes, up to 170 MB each)" in capsys.readouterr().out
 
 
 def test_keep_flag_overrides_the_environment_variable(start, monkeypatch):

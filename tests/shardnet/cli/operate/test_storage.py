@@ -15,6 +15,7 @@ from node.hosting.genesis import load_genesis
 from node.hosting.names import STORE
 from shard.database import LevelDatabase
 from shardnet.cli.operate.display import print_addresses
+from shardnet.cluster.generation.default_storage import has_default_storage
 from shardnet.cluster.layout import Layout, require_options
 from tests.shardnet.cli.operate.test_keep import files
 from tests.shardnet.cli.operate.test_keep import start as start
@@ -36,8 +37,41 @@ def is_mentioned(folder):
     return any(b"storage" in content for path, content in files(folder).items() if path.name != "genesis.json")
 
 
+def write_compact_record(folder, node):
+    layout = Layout(folder)
+    genesis = load_genesis(layout.genesis)
+    with closing(LevelDatabase(layout.node(node) / STORE)) as database:
+        database.write_batch([(GENESIS_KEY, compact_marker(genesis.root, genesis.parameters.beacon))], sync=True)
+
+
+def test_new_networks_are_compact_and_development_chains_are_not(start, folder, tmp_path, capsys):
+    assert (start(), settings(folder)) == (0, [COMPACT] * 4)
+    assert (start("--fresh", "--yes", "--nodes", 1), is_mentioned(folder)) == (0, False)
+    assert (start("--fresh", "--yes", "--nodes", 2), settings(folder)) == (0, [COMPACT] * 2)
+    assert (start("--storage", "full"), is_mentioned(folder)) == (0, False)  # No node has written a record yet.
+    assert run("genesis", "--out", tmp_path / "one", "--nodes", 1) == 0
+    assert not is_mentioned(tmp_path / "one")
+    assert "compact" not in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("creation", ["up", "fresh", "genesis"])
+def test_network_that_is_compact_by_default_continues_with_full_until_compact_is_chosen(start, folder, capsys, creation):
+    assert (run("genesis", "--out", folder) if creation == "genesis" else start()) == 0
+    if creation == "fresh":
+        assert start("--fresh", "--yes") == 0
+    write_compact_record(folder, 2)
+    for _ in range(2):
+        capsys.readouterr()
+        assert (start("--storage", "full"), set(settings(folder))) == (0, {COMPACT})
+        assert "this network stays compact" in capsys.readouterr().err
+        assert require_options(Layout(folder)).storage == COMPACT
+    assert [start("--storage", COMPACT), start("--storage", "full")] == [0, 2]
+
+
 def test_compact_storage_is_saved_and_full_leaves_no_trace(start, folder, monkeypatch):
-    assert (start(), is_mentioned(folder)) == (0, False)
+    assert (start("--storage", "full"), is_mentioned(folder)) == (0, False)
+    assert (start(), is_mentioned(folder)) == (0, False)  # This is also the folder of an earlier release.
+    assert (start("--fresh", "--yes"), is_mentioned(folder)) == (0, False)
     assert (start("--storage", COMPACT), settings(folder)) == (0, [COMPACT] * 4)
     shutil.rmtree(folder / "node-3")
     assert (start(), settings(folder)) == (0, [COMPACT] * 4)
@@ -52,10 +86,8 @@ def test_compact_storage_is_saved_and_full_leaves_no_trace(start, folder, monkey
 
 def test_node_with_compact_records_stays_compact_until_the_chains_are_deleted(start, folder, capsys):
     layout = Layout(folder)
-    assert start() == 0
-    genesis = load_genesis(layout.genesis)
-    with closing(LevelDatabase(layout.node(2) / STORE)) as database:
-        database.write_batch([(GENESIS_KEY, compact_marker(genesis.root, genesis.parameters.beacon))], sync=True)
+    assert start("--storage", "full") == 0
+    write_compact_record(folder, 2)
     assert (start("--storage", "full"), settings(folder)) == (2, [None] * 4)
     assert "the databases of node 2 are compact, which is permanent: omit --storage full" in capsys.readouterr().err
     assert (start(), settings(folder)) == (0, [None, None, COMPACT, None])
@@ -75,16 +107,17 @@ def test_development_chain_warns_and_saves_nothing(start, folder, tmp_path, caps
 
 
 def test_machines_and_manifests_get_the_setting(folder, tmp_path):
-    assert run("genesis", "--out", folder, "--hosts", "a,b", "--storage", COMPACT) == 0
+    assert run("genesis", "--out", folder, "--hosts", "a,b") == 0
     assert settings(folder / "hosts" / "b") == [COMPACT]
     assert require_options(Layout(folder / "hosts" / "b")).storage == COMPACT
-    assert run("genesis", "--kubernetes", tmp_path / "k8s", "--nodes", 2, "--storage", COMPACT) == 0
+    assert has_default_storage(Layout(folder / "hosts" / "b"))
+    assert run("genesis", "--kubernetes", tmp_path / "k8s", "--nodes", 2) == 0
     data = next(yaml.safe_load_all((tmp_path / "k8s" / "network.yaml").read_text()))["data"]
     assert [tomllib.loads(data[f"shardnet-{node}.toml"])["storage"] for node in range(2)] == [COMPACT] * 2
 
 
 def test_one_machine_of_a_network_can_turn_it_on(start, folder):
-    assert start() == 0
+    assert start("--storage", "full") == 0
     Layout(folder).network.unlink()
     shutil.rmtree(folder / "node-0")
     assert (start("--storage", COMPACT), settings(folder)) == (0, [COMPACT] * 3)
