@@ -121,11 +121,12 @@ def test_statement_about_disk_growth_names_variables_in_place_of_options(genesis
 @pytest.mark.parametrize("is_new", [True, False])
 def test_compact_storage_is_saved_and_permanent(genesis, is_new):
     if not is_new:
-        assert "--" not in genesis(SHARDNET_STORAGE="")
+        assert "--" not in genesis(SHARDNET_STORAGE="full")
+        assert genesis(SHARDNET_STORAGE="") == ""
         assert genesis(SHARDNET_STORAGE="full") == ""
         assert "SHARDNET_STORAGE" in genesis(SHARDNET_STORAGE="small")
         assert settings_with().storage == "full"
-    assert "ignored" not in genesis(SHARDNET_STORAGE="compact")
+    assert "ignored" not in genesis(SHARDNET_STORAGE="" if is_new else "compact")
     before = files()
     assert genesis() == ""
     assert "compact storage is permanent" in genesis(SHARDNET_STORAGE="full")

@@ -19,7 +19,7 @@ KEEP = "16s"
 """The shortest that the network allows: 64 blocks."""
 BEACON = SHARDS
 MAJOR, MINOR = 0, 1
-"""Node 0 runs validators 0 to 4, so the chains continue without node 1."""
+"""Node 0 runs validators 0 to 4, so the chains continue without node 1. Node 0 has compact storage, and node 1 the full format."""
 MINOR_VALIDATOR = 5
 ROUND_POLL_SECONDS = 0.002
 """One chain's round of pruning takes only some tens of ms."""
@@ -88,6 +88,7 @@ def pruning_network(folder: Path) -> Iterator[NodeCluster]:
     for node, own in ((MAJOR, keys[:MINOR_VALIDATOR]), (MINOR, keys[MINOR_VALIDATOR:])):
         files[node].write_text(json.dumps(own))
         edit_config(cluster.layout.config(node), lambda text: add_setting(text, "keep", KEEP))
+    edit_config(cluster.layout.config(MAJOR), lambda text: add_setting(text, "storage", "compact"))
     try:
         cluster.start()
         cluster.wait_ready()
