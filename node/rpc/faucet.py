@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -13,15 +14,17 @@ from coincurve import PrivateKey
 from eth_utils.address import to_checksum_address
 
 from node.backend.call_gate import CallGate
+from node.backend.controls_interface import Mining
 from node.backend.interface import NetworkBackend, RpcObserver, ShardBackend
 from node.rpc.errors import BUSY, NOT_MINED, SERVER, RpcError
 from node.rpc.grants.promises import Promises
+from node.rpc.grants.recipients import RecipientCheck, require_success
 from node.rpc.grants.retries import OpenGrants
 from node.rpc.grants.transfers import Grant, Payer, Transfer, address_of
 from node.rpc.grants.waiting import GrantWaiter
 from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_GRANTS_PER_ADDRESS_MAX, FAUCET_WAIT_SECONDS_MAX, FAUCET_WINDOW_SECONDS
 from primitives.dev_accounts import FAUCET_ACCOUNT
-from primitives.errors import InvalidConfig
+from primitives.errors import Interrupted, InvalidConfig, InvalidControl, InvalidQuery, Unavailable
 from primitives.genesis import Genesis
 from primitives.support.texts import read_text
 
@@ -44,6 +47,14 @@ def load_faucet_key(is_on: bool, path: Path | None) -> PrivateKey | None:
     raise InvalidConfig("faucet_key", f"{path} is not a secret key (0x and 64 hex digits): restore it, or set faucet = false")
 
 
+def _is_held(backend: NetworkBackend) -> bool:
+    """Return whether transactions wait in the pool for manual or interval mining."""
+    try:
+        return backend.controls.mining is Mining.HELD
+    except InvalidControl:
+        return False
+
+
 @dataclass(frozen=True, slots=True)
 class _ShardFaucet:
     payer: Payer
@@ -64,9 +75,11 @@ class Faucet:
     _shards: dict[int, _ShardFaucet] = field(default_factory=dict)
     promises: Promises = field(init=False)
     """The grants that the node completes after their response. The server runs it."""
+    _recipients: RecipientCheck = field(init=False)
 
     def __post_init__(self) -> None:
         self.promises = Promises(self.observe)
+        self._recipients = RecipientCheck(self.observe)
 
     @property
     def payer(self) -> bytes | None:
@@ -78,7 +91,8 @@ class Faucet:
     ) -> Transfer:
         """Pay a grant to `address` on shard `number`, and return its transfer. While other nodes build blocks, wait until it is mined.
 
-        Raise `RpcError` if the faucet is off, rate-limited or empty, or the wait times out. Raise `InvalidTransaction` for the pool.
+        Raise `RpcError` if the faucet is off, rate-limited or empty, the recipient rejects the coins, or the wait times out.
+        Raise `InvalidTransaction` for the pool.
         """
         shard = backend.shard(number)
         if shard is None:
@@ -89,7 +103,7 @@ class Faucet:
             payer = Payer(self.key, self.genesis.parameters.chain_config(number), self._why_empty(address_of(self.key)))
             self._shards[number] = _ShardFaucet(payer, GrantWaiter(backend, number, payer, next_head, gate), OpenGrants(gate))
         if backend.runs_all_validators():
-            return await self._give_at_once(self._shards[number].payer, shard, address)
+            return await self._give_at_once(self._shards[number].payer, shard, address, is_held=_is_held(backend))
         with trio.move_on_after(FAUCET_WAIT_SECONDS_MAX):
             return await self._give_and_wait(self._shards[number], shard, address)
         self.observe.limit_hit("faucet_wait_seconds_max")
@@ -97,14 +111,21 @@ class Faucet:
             NOT_MINED, f"the grant is in no block after {FAUCET_WAIT_SECONDS_MAX:g} s: repeat the request at this node to wait longer"
         )
 
-    async def _give_at_once(self, payer: Payer, shard: ShardBackend, address: bytes) -> Transfer:
+    async def _give_at_once(self, payer: Payer, shard: ShardBackend, address: bytes, *, is_held: bool) -> Transfer:
         self._count(address)
+        grant = Grant(address)
         try:
-            return await payer.send(shard, Grant(address), is_salted=False)
+            await self._recipients.require_acceptance(shard, payer, grant, is_held=is_held)
+            transfer = await payer.send(shard, grant, is_salted=False)
         except Exception:
             # A cancelled request stays counted, because its transfer may have been sent.
             self._forget(address)
             raise
+        # With automine, the transfer is in a block already. A failed read must not hide the hash, or the client would be paid again.
+        with suppress(Interrupted, InvalidQuery, Unavailable):
+            await grant.read_outcome(shard)
+        require_success(grant)
+        return transfer
 
     async def _give_and_wait(self, faucet: _ShardFaucet, shard: ShardBackend, address: bytes) -> Transfer:
         await faucet.open_grants.wait_for_overdue(address)
@@ -114,13 +135,17 @@ class Faucet:
         grant = resumed or Grant(address)
         try:
             with faucet.open_grants.running(grant):
-                return await faucet.waiter.pay(grant, partial(self.promises.add, faucet.waiter, address))
+                if resumed is None:
+                    await self._recipients.require_acceptance(shard, faucet.payer, grant)
+                transfer = await faucet.waiter.pay(grant, partial(self.promises.add, faucet.waiter, address))
         except BaseException as error:
             if grant.promised is not None:
                 self.promises.follow(faucet.waiter, grant)
             elif resumed is None and grant.transfer is None and isinstance(error, Exception):
                 self._forget(address)
             raise
+        require_success(grant)
+        return transfer
 
     def _why_empty(self, payer: bytes) -> str:
         if self.key is PUBLIC_KEY and all(account.address != payer for account in self.genesis.accounts):

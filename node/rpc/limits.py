@@ -193,6 +193,8 @@ FAUCET_GRANTS_MAX = 120
 """Maximum number of faucet transfers within `FAUCET_WINDOW_SECONDS`, over all shards of a node. Further requests get error -32005."""
 FAUCET_GRANTS_PER_ADDRESS_MAX = 10
 """Maximum number of faucet transfers to one address within `FAUCET_WINDOW_SECONDS`, over all shards. Further requests get -32005."""
+FAUCET_SIMULATIONS_MAX = 2 * FAUCET_GRANTS_MAX
+"""Maximum number of simulated grants to contracts within `FAUCET_WINDOW_SECONDS`, refused ones included. Further requests get -32005."""
 FAUCET_WAIT_SECONDS_MAX = 50.0
 """Longest wait of dev_faucet for a block, after which it returns error 4. Proxies commonly give up after 60 s."""
 FAUCET_PROMISES_MAX = 1024

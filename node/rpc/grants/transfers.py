@@ -57,6 +57,15 @@ class Grant:
     """The only transaction that can still pay this grant, if there is one."""
     promised: Transfer | None = None
     """The transfer whose hash a client got before its block. The node must complete such a grant, even if no request waits for it."""
+    is_for_contract: bool = False
+    """True if the recipient was found to have code, which a pooled transaction may yet have to deploy."""
+    has_failed: bool = False
+    """True once a block is known to include `transfer` as a failure. The grant is not signed again."""
+
+    async def read_outcome(self, shard: ShardBackend) -> None:
+        """Set `has_failed` from the transfer's receipt, if it has one."""
+        receipt = None if self.transfer is None else await shard.receipt(self.transfer.hash)
+        self.has_failed = receipt is not None and not receipt.status
 
 
 class Payer:
@@ -74,9 +83,7 @@ class Payer:
 
         A salted transfer has a random fee cap. Otherwise two nodes could sign the same transaction for two grants to one address.
         """
-        code = await shard.request(Code("latest", grant.address))
-        prices = await _highest_prices(shard, self._chain)
-        gas = prices.enough_for(_CONTRACT_GAS) if code else prices.transfer_max
+        gas = await self.gas_limit(shard, grant)
         salt = 1 + secrets.randbelow(_SALT_WEI_MAX) if is_salted else 0
         async with self._lock:
             account = await shard.request(Account("latest", self.address))
@@ -93,6 +100,12 @@ class Payer:
                     if error.reason not in NONCE_TAKEN or left == 0:
                         raise
         raise AssertionError("unreachable: the retry loop ended without a result or an error")
+
+    async def gas_limit(self, shard: ShardBackend, grant: Grant) -> int:
+        """Return the gas limit of a transfer for `grant`."""
+        has_code = grant.is_for_contract or bool(await shard.request(Code("latest", grant.address)))
+        prices = await _highest_prices(shard, self._chain)
+        return prices.enough_for(_CONTRACT_GAS) if has_code else prices.transfer_max
 
     async def _sign(self, shard: ShardBackend, to: bytes, gas: int, balance: int, salt: int) -> Transfer:
         pending_nonce = await shard.pending_nonce(self.address)

@@ -54,7 +54,7 @@ class GrantWaiter:
         """The event of the next block, and the time at which a transfer first waited for it."""
 
     async def pay(self, grant: Grant, promise: Callable[[Transfer], bool] | None) -> Transfer:
-        """Return the transfer that pays `grant`, or raise `LostTrackError`. The caller limits the time.
+        """Return the mined transfer of `grant`, or raise `LostTrackError`. The caller limits the time, and checks `grant.has_failed`.
 
         If the client should not wait for a block, offer the transfer to `promise`. If that returns True, return the transfer unmined.
         """
@@ -66,7 +66,7 @@ class GrantWaiter:
         raise LostTrackError
 
     async def complete(self, grant: Grant) -> None:
-        """Wait until a grant whose client has its response is paid. Raise `RpcError` if the grant is given up."""
+        """Wait until a grant whose client has its response is mined. Raise `RpcError` if the grant is given up."""
         while True:
             with suppress(*_PASSING_ERRORS):
                 async with self._gate.passed():
@@ -115,6 +115,7 @@ class GrantWaiter:
                     grant.transfer = None
                     self._back_off()
                 if is_mined is not None:
+                    await grant.read_outcome(shard)
                     return is_mined
                 if await shard.pooled_transaction(transfer.hash) is None:
                     if promise is None and (dropped := shard.dropped_transaction(transfer.hash)) and dropped.reason in _WITHDRAWN:

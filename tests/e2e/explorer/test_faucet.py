@@ -1,10 +1,14 @@
-"""The faucet on a live network: the command, and concurrent grants."""
+"""The faucet on a live network: the command, concurrent grants, and the explorer's view of a failed one."""
 
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from primitives.dev_accounts import COIN
 from tests.e2e.accounts import new_account
+from tests.e2e.explorer.browser import Page
 from tests.e2e.harness import NodeCluster, balance, lines_of, wait_for
+from tests.shardnet.dev.output.support import running_dev
 
 
 def test_faucet_command_funds_an_account_and_tracks_the_transaction(cluster: NodeCluster) -> None:
@@ -22,3 +26,21 @@ def test_concurrent_faucet_grants_all_arrive(cluster: NodeCluster) -> None:
     assert len({grant["nonce"] for grant in grants}) == len(receivers)
     for receiver in receivers:
         wait_for("grant", lambda receiver=receiver: balance(cluster.client(), receiver) == 100 * COIN)
+
+
+def test_explorer_shows_no_coins_for_a_failed_or_refused_grant(clean_page: Page, tmp_path: Path) -> None:
+    page = clean_page
+    receiver = new_account().address
+    with running_dev(tmp_path, subprocess.DEVNULL) as dev:
+        dev.shards[0].call("evm_setAutomine", False)
+        page.open(f"{dev.description['url']}/explorer/#/faucet")
+        page.fill("#faucet-address", receiver)
+        page.click("button", "Give 100 coins")
+        page.wait_text("100 coins on", "in the pool")
+        dev.shards[0].call("anvil_setCode", receiver, "0x5f5ffd")
+        dev.shards[0].call("evm_mine")
+        page.wait_text("No coins on", "failed in block")
+        assert "100 coins on" not in page.text()
+        page.click("button", "Give 100 coins")
+        page.wait_text("The faucet sent nothing", "execution reverted")
+        page.open("about:blank")

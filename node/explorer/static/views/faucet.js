@@ -53,8 +53,9 @@ function faucet(app, grants) {
       const grant = await app.rpc.shard(shard, "dev_faucet", wanted);
       statusText.textContent = "";
       const place = h("span", { class: "quiet" }, "in the pool");
-      grants.push({ shard, hash: grant.transactionHash, place });
-      done.prepend(h("li", null, `${coins(grant.amount)} coins on `, chainName(shard), " by ", transactionLink(shard, grant.transactionHash), " ", place));
+      const amount = h("span", null, `${coins(grant.amount)} coins`);
+      grants.push({ shard, hash: grant.transactionHash, amount, place });
+      done.prepend(h("li", null, amount, " on ", chainName(shard), " by ", transactionLink(shard, grant.transactionHash), " ", place));
       while (done.children.length > GRANTS_SHOWN) done.lastChild.remove();
     } catch (error) {
       statusText.textContent = error.code === NOT_MINED_YET || error instanceof Unreachable
@@ -66,12 +67,14 @@ function faucet(app, grants) {
   return panel("100 coins for an address", [form, done]);
 }
 
-/** Show the block of each faucet payment once it is mined. */
+/** Show the block of each faucet payment once it is mined, and whether it failed there. */
 async function follow(app, grants) {
   await Promise.all(grants.filter((one) => !one.done).map(async (one) => {
     const receipt = await app.rpc.shard(one.shard, "eth_getTransactionReceipt", one.hash);
     if (!receipt) return;
     one.done = true;
-    one.place.replaceChildren("in block ", blockLink(one.shard, int(receipt.blockNumber)));
+    const hasFailed = int(receipt.status) === 0;
+    if (hasFailed) one.amount.textContent = "No coins";
+    one.place.replaceChildren(hasFailed ? "failed in block " : "in block ", blockLink(one.shard, int(receipt.blockNumber)));
   }));
 }

@@ -57,7 +57,8 @@ class PoolShard(FakeShard):
         return self.held.pending_nonce(address, len(self.network.mined))
 
     async def receipt(self, hash):
-        return self.network.mined.get(hash)
+        transaction = self.network.mined.get(hash)
+        return transaction and SimpleNamespace(status=int("0x" + transaction.to.hex() not in self.network.rejecting))
 
     async def pooled_transaction(self, hash):
         return self.held.get(hash)
@@ -80,6 +81,8 @@ class Network:
     def __init__(self, nursery, nodes=2, **parameters):
         self.nursery = nursery
         self.mined = {}
+        self.rejecting = set()
+        """The addresses to which a mined transfer fails."""
         self.mined_at = trio.current_time()
         self.base_fee = BASE_FEE
         self.responses = []
