@@ -8,11 +8,13 @@ from typing import Any
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, GRANT_WEI
 from primitives.errors import UserError
 from primitives.settings.message_limit import LIMIT_HINT
+from primitives.settings.public_phrases import is_public
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client, ShardClient
 
 WEI_LIKE_COINS_MIN = 10**9
 """Smallest amount of coins that is assumed to be a value in wei."""
+OWN_KEY_ADVICE = "use another account, because everybody knows this one's key: pass your own key with --from"
 
 _ADVICE = {
     "FeeShort(uint256)": "the message's fee is too small: attach at least {coins} coins for it, besides any coins that it carries",
@@ -60,10 +62,21 @@ def unit_advice(wei: int) -> str:
 
 
 def funding_advice(client: Client, address: str, shard: int) -> str:
-    """Return advice on how an account gets coins on a shard. It names the faucet only if the node has one that can pay."""
+    """Return advice on how an account gets coins on a shard. It names the faucet only if the node has one that can pay.
+
+    On a network with its own accounts, it never advises funding an account whose key is public, because strangers could spend the coins.
+    """
+    payer = None
+    is_open = False
+    can_pay = False
     with suppress(UserError):
         # A node without this field cannot turn its faucet off.
         payer = client.call("shard_getNetwork").get("faucet", FAUCET_ACCOUNT.address)
-        if payer is not None and int(ShardClient(client, shard).call("eth_getBalance", payer, "latest"), 16) > GRANT_WEI:
-            return f"get {show_coins(GRANT_WEI)} more with {client.place.command(f'faucet {address} --shard {shard}')}"
+        balance = ShardClient(client, shard).call("eth_getBalance", payer or FAUCET_ACCOUNT.address, "latest")
+        can_pay = int(balance, 16) > GRANT_WEI
+        is_open = can_pay and (payer is None or payer.lower() == FAUCET_ACCOUNT.address.lower())
+    if not is_open and is_public(address):
+        return f"{OWN_KEY_ADVICE}, or set SHARDNET_MNEMONIC to the network's mnemonic"
+    if payer is not None and can_pay:
+        return f"get {show_coins(GRANT_WEI)} more with {client.place.command(f'faucet {address} --shard {shard}')}"
     return "use a funded account, or request coins from the network's operator"

@@ -7,9 +7,11 @@ from pathlib import Path
 from typing import Any
 
 from primitives.errors import UserError
+from primitives.settings.public_phrases import is_public
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.apps.bridge.foreign import is_shardnet, require_suitable
 from shardnet.client import outbox
+from shardnet.client.advice import OWN_KEY_ADVICE
 from shardnet.client.calls import CALL_TRACER, OUT_OF_GAS, call_object
 from shardnet.client.format import show_coins
 from shardnet.client.gas import latest_rules
@@ -119,7 +121,8 @@ class BridgedChain:
         account = load_account(key)
         balance = int(self.rpc.call("eth_getBalance", account.address, "latest"), 16)
         if balance <= value:
-            raise UserError(f"account {account.address} has {show_coins(balance)} coins on {self.name}: fund it, or send less")
+            advice = f"send less, or {OWN_KEY_ADVICE}" if is_public(account.address) else "fund it, or send less"
+            raise UserError(f"account {account.address} has {show_coins(balance)} coins on {self.name}: {advice}")
         if action in DELIVERING and self._needs_delivery(call_object(key, to, value, data)):
             return self._send_from_another_shard(key, to, data, 0, action)
         if key not in self._submitters:

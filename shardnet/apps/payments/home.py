@@ -11,6 +11,7 @@ import msgspec
 
 from primitives.errors import UserError
 from primitives.prices import OSAKA_PRICES, Prices
+from primitives.settings.public_phrases import is_public
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.apps.payments.terms import Lock, Signed, Terms, close_digest, hash_locks, sign, split
 from shardnet.client.binding import ChainBinding, OtherChain
@@ -20,7 +21,7 @@ from shardnet.client.gas import rules_of
 from shardnet.client.logs import read_logs
 from shardnet.client.outbox import Call, SourceTransaction
 from shardnet.client.rpc import Client, ShardClient, protocol_tags
-from shardnet.client.sender import BATCH_MAX, NotCompleted
+from shardnet.client.sender import BATCH_MAX, NotCompleted, load_account
 from shardnet.client.submitter import Submitter
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
@@ -238,7 +239,11 @@ class Home:
         except NotCompleted as error:
             if "insufficient funds" not in str(error).lower():
                 raise
-            raise NotCompleted(f"the account cannot pay the gas for {action}: send coins to it") from error
+            # Only this account can act on its channels, so another key is no remedy.
+            advice = "send coins to it"
+            if is_public(load_account(key).address):
+                advice = "it needs coins, but everybody knows its key, so strangers can spend them"
+            raise NotCompleted(f"the account cannot pay the gas for {action}: {advice}") from error
         hash = pending.hashes[-1]
         yield Step("sent", f"sent to {where}: {hash}", {"hash": hash, "shard": self.shard, "nonce": pending.nonce})
         receipt = submitter.wait(pending, TRANSACTION_TIMEOUT_SECONDS, action)

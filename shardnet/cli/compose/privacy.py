@@ -8,8 +8,8 @@ from pathlib import Path
 import click
 
 from primitives.errors import InvalidConfig, StartupRefused
+from primitives.settings.public_phrases import known_addresses
 from shardnet.cluster.accounts.choosing import genesis_balances
-from shardnet.cluster.accounts.public import known_addresses
 from shardnet.cluster.layout import Layout
 
 VARIABLE = "PRIVATE_NETWORK"

@@ -8,8 +8,8 @@ from pathlib import Path
 from node.hosting.genesis import load_genesis
 from node.hosting.predeployed import genesis_accounts, has_accounts
 from primitives.genesis import GenesisAccount
+from primitives.settings.public_phrases import known_addresses
 from shardnet.cluster.accounts.alloc_file import read_alloc_file
-from shardnet.cluster.accounts.public import known_addresses
 from shardnet.cluster.accounts.stored import PUBLIC, Accounts, own_accounts
 from shardnet.cluster.layout import Layout
 

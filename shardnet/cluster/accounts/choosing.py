@@ -9,8 +9,8 @@ from pathlib import Path
 from primitives.dev_accounts import DERIVATION_PATH, TEST_ACCOUNTS, TEST_MNEMONIC, derive_accounts
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.settings.phrases import parse_phrase
+from primitives.settings.public_phrases import REFUSED_PHRASES
 from primitives.support.texts import read_text
-from shardnet.cluster.accounts.public import REFUSED_PHRASES
 from shardnet.cluster.accounts.stored import Accounts, is_funded, own_accounts, read_accounts, write_accounts
 from shardnet.cluster.layout import Layout
 

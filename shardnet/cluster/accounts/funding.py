@@ -11,11 +11,11 @@ from primitives.dev_accounts import COIN, TEST_ACCOUNT_COINS, TEST_MNEMONIC
 from primitives.errors import InvalidConfig
 from primitives.genesis import ACCOUNTS_MAX
 from primitives.settings.phrases import resembles_phrase
+from primitives.settings.public_phrases import public_addresses
 from primitives.support.texts import decode_leniently
 from shardnet.client.format import with_checksum
 from shardnet.cluster.accounts.alloc import read_alloc
 from shardnet.cluster.accounts.entries import FundingEntry, UnreadableEntry
-from shardnet.cluster.accounts.public import public_addresses
 from shardnet.cluster.accounts.table import read_table
 
 OPTION = "--funded-accounts"

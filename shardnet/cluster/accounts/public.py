@@ -1,47 +1,15 @@
-"""The phrases that everybody knows, and the warning for a new network that funds their accounts."""
+"""The warning for a new network that funds accounts whose keys everybody knows."""
 
 from __future__ import annotations
 
-from functools import cache
-
-from primitives.dev_accounts import DERIVATION_PATH, TEST_MNEMONIC, derive_accounts
-from shardnet.cluster.accounts.stored import PUBLIC, Accounts
-
-REFUSED_PHRASES = (TEST_MNEMONIC, "abandon " * 11 + "about")
-TOOL_PHRASES = (
-    "candy maple cake sugar pudding cream honey rich smooth crumble sweet treat",
-    "myth like bonus scare over problem client lizard pioneer submit female collect",
-    "bottom drive obey lake curtain smoke basket hold race lonely fit walk",
-    "giant issue aisle success illegal bike spike question tent bar rely arctic "
-    "volcano long crawl hungry vocal artwork sniff fantasy very lucky have athlete",
-)
-"""The defaults of Truffle, `ganache -d`, Substrate and Ethereum's devnet tools. They only get a warning, because releases accept them."""
-PUBLIC_ACCOUNTS = 20
-"""Number of a phrase's accounts that development tools print, with their keys."""
-
-
-def public_addresses(*phrases: str) -> set[str]:
-    """Return the first addresses of each phrase, in lower case."""
-    return {account.address.lower() for phrase in phrases for account in derive_accounts(phrase, DERIVATION_PATH, PUBLIC_ACCOUNTS)}
-
-
-@cache
-def known_addresses() -> frozenset[str]:
-    """Return the addresses of all public phrases and of the public faucet, in lower case."""
-    return frozenset(public_addresses(*REFUSED_PHRASES, *TOOL_PHRASES, *_example_phrases()).union(PUBLIC.balances))
+from primitives.settings.public_phrases import REFUSED_PHRASES, TOOL_PHRASES, example_phrases, public_addresses
+from shardnet.cluster.accounts.stored import Accounts
 
 
 def public_warning(accounts: Accounts) -> str | None:
     """Return a warning if strangers know the phrase, or the key of a funded account."""
-    if accounts.mnemonic in TOOL_PHRASES or accounts.mnemonic in _example_phrases():
+    if accounts.mnemonic in TOOL_PHRASES or accounts.mnemonic in example_phrases():
         return "everybody knows this mnemonic, so strangers can spend its coins: create the network with a secret one"
     if accounts.funded and (known := accounts.funded.keys() & public_addresses(*REFUSED_PHRASES, *TOOL_PHRASES)):
         return f"everybody knows the key of the funded account {min(known)}, so strangers can spend its coins: remove it from the list"
     return None
-
-
-def _example_phrases() -> set[str]:
-    """Return the phrases of one repeated byte, which BIP-39's test vectors have made common in examples."""
-    from eth_account.hdaccount.mnemonic import VALID_ENTROPY_SIZES, Mnemonic  # slow to import
-
-    return {Mnemonic().to_mnemonic(bytes([byte]) * size) for byte in (0x00, 0x7F, 0x80, 0xFF) for size in VALID_ENTROPY_SIZES}

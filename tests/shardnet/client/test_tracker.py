@@ -175,7 +175,7 @@ def test_insufficient_funds_error_shows_coins_and_suggests_the_faucet(value: int
 def test_faucet_is_not_suggested_if_it_cannot_pay(faucet: str | None, balance: str, start: str) -> None:
     fake = client(shard_getNetwork=lambda: {"shardCount": "0x2", "faucet": faucet}, eth_getBalance=lambda *a: balance)
     with pytest.raises(UserError, match=f": {start}use a funded account, or request coins from the network's operator$"):
-        names(fake, wanted())
+        names(fake, wanted(key="0x" + "17" * 32))
 
 
 def test_faucet_is_not_suggested_if_the_shortfall_exceeds_its_grant() -> None:

@@ -8,9 +8,9 @@ from eth_account.hdaccount import ETHEREUM_DEFAULT_PATH, key_from_seed, seed_fro
 from eth_account.hdaccount.mnemonic import Mnemonic
 
 from primitives.errors import InvalidConfig, StartupRefused
+from primitives.settings.public_phrases import REFUSED_PHRASES, TOOL_PHRASES
 from shardnet.cli.named_accounts import read_mnemonic
 from shardnet.cluster.accounts.choosing import accounts_of, choose_accounts
-from shardnet.cluster.accounts.public import REFUSED_PHRASES, TOOL_PHRASES
 from shardnet.dev.genesis import derive_accounts
 from shardnet.dev.settings import Settings
 from tests.shardnet.cli.test_commands import run
