@@ -39,6 +39,13 @@ def node_url(url: str) -> str:
     return f"{parts.scheme}://{parts.netloc}{_CHAIN_PATH.sub('', parts.path, count=1)}"
 
 
+def chain_path(url: str) -> str:
+    """Return the end of a valid URL's path that names a chain, which is `/shard/N` or `/beacon`. Return "" if there is none."""
+    found = _CHAIN_PATH.search(urlsplit(url.strip()).path)
+    assert found is not None, "every path matches"
+    return found[0].rstrip("/")
+
+
 def has_credentials(url: str) -> bool:
     """Return whether a URL has parts that may be secret, and so must not be displayed."""
     return public_url(url) != url

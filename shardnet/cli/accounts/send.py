@@ -14,7 +14,7 @@ from shardnet.cli.accounts.send_trace import follow_and_trace, print_advice
 from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, split_address
 from shardnet.cli.develop.trace import TreeFormat, fold_inbox_option, full_option, print_tree
 from shardnet.cli.option_types import FloatRange
-from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client
+from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client, shard_of_url
 from shardnet.cli.steps import print_steps
 from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis import Abis
@@ -59,7 +59,7 @@ class DataType(click.ParamType[bytes]):
 @click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 @click.option("--to", type=ADDRESS, help="Address, or number of a test account, in place of ADDRESS.")
 @click.option("--value", "--amount", type=COINS, default=0, show_default=True, help="Coins, like 1.5.")
-@click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of the sender.")
+@shard_of_url("Shard of the sender.")
 @click.option("--to-shard", type=SHARD, help="Shard of the receiver.  [default: that of the sender]")
 @click.option("--data", type=DataType(), default=b"", help="Call data in hexadecimal, in place of FUNCTION.")
 @click.option("--gas", type=click.IntRange(0, 2**63 - 1), help="Gas limit of a call on another shard.")
@@ -197,7 +197,7 @@ def follow(client: Client, wanted: TransactionRequest, seconds_max: float, as_js
 
 @click.command(epilog="Example: shardnet faucet 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --shard 1")
 @click.argument("address", type=ADDRESS)
-@click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard on which to receive the coins.")
+@shard_of_url("Shard on which to receive the coins.")
 @wait_option
 @timeout_option
 @on_network

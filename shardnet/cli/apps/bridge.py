@@ -14,7 +14,18 @@ from primitives.errors import InvalidConfig, UserError
 from primitives.support.texts import printable
 from shardnet.cli.apps.rollup_options import note_unprotected
 from shardnet.cli.option_types import FloatRange
-from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, reporter, url_or_file
+from shardnet.cli.options import (
+    ADDRESS,
+    AMOUNT,
+    CONTRACT,
+    SENDER,
+    on_network,
+    open_client,
+    print_json,
+    reporter,
+    shard_or_zero,
+    url_or_file,
+)
 from shardnet.cli.steps import print_steps
 from shardnet.client.clock import ChainClock
 from shardnet.client.format import counted, show_coins
@@ -111,7 +122,7 @@ def bridge() -> None:
 
 @bridge.command(epilog="Example: shardnet bridge up --to http://127.0.0.1:20100 --protect-aliases")
 @click.option("--to", "url", metavar="URL", required=True, callback=url_or_file, help="JSON-RPC address of the other chain, or @FILE.")
-@click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of this network that the bridge connects to.")
+@shard_or_zero("Shard of this network that the bridge connects to.")
 @click.option("--name", default="", help="Name that distinguishes several bridges between the same chains.")
 @click.option("--owner", type=ADDRESS, help="Account that deployed the bridge, if this relayer has another key.")
 @click.option("--holder", "holders", type=ADDRESS, multiple=True, help="Account that vouches for a chain that is not a shardnet network.")

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from shardnet.cli.option_types import Host
-from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json, reporter
+from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json, reporter, shard_or_zero
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins, with_checksum
 from shardnet.client.sender import NotCompleted
@@ -29,7 +29,7 @@ STOP_TIMEOUT_SECONDS = 5.0
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _PORT = click.option("--port", type=click.IntRange(0, 65_535), default=8700, show_default=True, help="Port for other parties; 0: any.")
 _HOST = click.option("--host", type=Host(), default="127.0.0.1", show_default=True, help="Address to listen on.")
-_SHARD = click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard where the account has its coins.")
+_SHARD = shard_or_zero("Shard where the account has its coins.")
 _TOWER = click.option("--tower", metavar="URL", default="", help="Watchtower that protects the payments while this command is not running.")
 
 

@@ -14,7 +14,7 @@ from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.cli.accounts.send import DataType
 from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, split_address
-from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client, print_json
+from shardnet.cli.options import ADDRESS, COINS, SENDER, abi_paths, on_network, open_client, print_json, shard_of_url
 from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis import Abis
 from shardnet.client.abis.catalog import Owners
@@ -47,7 +47,7 @@ def _caller(context: click.Context, parameter: click.Parameter, text: str | None
 @click.command(cls=CommandWithValues, epilog="Example: shardnet call --to 0x5FbD...0aa3 --shard 1 balanceOf 0")
 @click.argument("arguments", metavar="[ADDRESS] FUNCTION [ARGS]...", nargs=-1)
 @click.option("--to", type=ADDRESS, help="Address of the contract, in place of ADDRESS.")
-@click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard on which to call it.")
+@shard_of_url("Shard on which to call it.")
 @click.option("--from", "caller", metavar="ADDRESS", callback=_caller, help="Caller, or number of a test account.  [default: address 0]")
 @click.option("--value", "--amount", type=COINS, default=0, show_default=True, help="Coins for the call, like 1.5. None are moved.")
 @click.option("--block", metavar="BLOCK", default="latest", callback=_block, show_default=True, help="Number, hash, or tag like finalized.")

@@ -11,6 +11,7 @@ from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.develop.function_calls import CommandWithValues
 from shardnet.cli.options import ADDRESS, COINS, SENDER, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
+from shardnet.cli.url_shard import warn_of_url_shard
 from shardnet.cli.warnings import warn_if_stale
 from shardnet.client.tracker import ADVICE
 
@@ -27,7 +28,7 @@ def _salt(context: click.Context, parameter: click.Parameter, text: str) -> int:
 @click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account, that pays.")
 @click.option("--value", "--amount", type=COINS, default=0, show_default=True, help="Coins for the constructor on each shard, like 1.5.")
 @click.option("--salt", default="0", callback=_salt, show_default=True, help="Number or hex. Another salt gives another address.")
-@click.option("--shard", type=click.IntRange(min=0), help="Deploy only on this shard.")
+@click.option("--shard", type=click.IntRange(min=0), callback=warn_of_url_shard, help="Deploy only on this shard.")
 @click.option("--quiet", "-q", is_flag=True, help="Print only the address, for scripts. Warnings and errors go to stderr.")
 @click.option("--script", "is_script", is_flag=True, help="Run ARTIFACT as a forge script. It needs --shard and --chain-id.")
 @click.option("--chain-id", type=click.IntRange(1, 2**64 - 1), metavar="ID", help="Chain id that the script expects.")

@@ -10,7 +10,7 @@ import click
 
 from primitives.economy import BP, Policy
 from shardnet.cli.option_types import FloatRange
-from shardnet.cli.options import ADDRESS, COINS, SHARD, key_file, on_network, open_client, print_json
+from shardnet.cli.options import ADDRESS, COINS, key_file, on_network, open_client, print_json, shard_or_zero
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
@@ -61,7 +61,7 @@ def _as_text(proposal: dict[str, Any]) -> str:
 @click.option("--value", "--amount", type=click.IntRange(0), help="Its new value, in basis points: 10,000 is 100 %.")
 @click.option("--pay", type=COINS, help="Coins to pay from the treasury, in place of a parameter.")
 @click.option("--to", type=ADDRESS, help="Address that receives the payment.")
-@click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of that address.")
+@shard_or_zero("Shard of that address.", only_with="pay")
 @key_file
 @_TIMEOUT
 @on_network

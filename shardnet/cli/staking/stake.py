@@ -13,7 +13,7 @@ import click
 from node.emulation import Earlier, emulates
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.option_types import FloatRange
-from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, key_file, on_network, open_client, print_json, stacked
+from shardnet.cli.options import ADDRESS, COINS, SENDER, key_file, on_network, open_client, print_json, shard_or_zero, stacked
 from shardnet.cli.steps import print_steps
 from shardnet.client.files import create_file, replace_file
 from shardnet.client.format import plain_coins
@@ -27,7 +27,7 @@ Fields = tuple[str, dict[str, Any]]
 """An unsigned staking request, as a pair: (name of an `InstructionKind`, dict of the request's fields)."""
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _VALIDATOR = click.option("--validator", type=click.IntRange(0, 2**32 - 1), required=True, help="Number of the validator.")
-_SHARD = click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of the account.")
+_SHARD = shard_or_zero("Shard of the account.")
 _TIMEOUT = click.option("--timeout", type=FloatRange(0.1, 864_000), default=7200.0, show_default=True, help="Seconds to wait.")
 
 
@@ -220,7 +220,7 @@ def top_up(
 @stake.command(epilog="Example: shardnet stake leave --validator 3")
 @_VALIDATOR
 @click.option("--from", "key", type=SENDER, help="The owner, if the validator's key is lost. The validator has to be idle or slashed.")
-@_SHARD
+@shard_or_zero("Shard of the account.", only_with="key")
 @key_file
 @_TIMEOUT
 @on_network

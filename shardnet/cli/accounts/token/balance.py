@@ -1,0 +1,102 @@
+"""`shardnet token balance`: shows an account's tokens on every shard, and checks the supply."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from shardnet.cli.accounts.token.shared import incomplete_notice, nft_contract
+from shardnet.cli.options import ADDRESS, CONTRACT, on_network, open_client, print_json
+from shardnet.client.format import show_coins
+from shardnet.client.rpc import Client
+
+if TYPE_CHECKING:
+    from shardnet.client.token_contract import Token
+
+
+@click.command(epilog="Example: shardnet token balance 0x5FbDB2315678afecb367f032d93F642f64180aa3 0")
+@click.argument("contract", metavar="TOKEN", type=CONTRACT)
+@click.argument("account", type=ADDRESS)
+@on_network
+def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
+    """Show the tokens of ACCOUNT on every shard, and check the total supply.
+
+    For a consistent total, each shard is read at its latest crosslinked block. The exit code is 1 if the supply does not add up.
+    A token on the kit's ShardERC20 has no fixed supply. It fails the check only if more has arrived or returned than was sent.
+    """
+    from shardnet.client.token_contract import Holding, OwnToken, in_flight
+    from shardnet.client.traces.token_advice import reclaim_command
+
+    client = open_client(data_dir, node, rpc)
+    blocks = [int(crosslink["number"], 16) for crosslink in client.call("beacon_getHead")["crosslinks"]]
+    asset, shards = _open_everywhere(client, contract, len(blocks))
+    zeros = (0,) * len(blocks)
+    holdings = [
+        asset.holding(shard, len(blocks), block, account) if shard in shards else Holding(shard, block, 0, 0, zeros, zeros, zeros)
+        for shard, block in enumerate(blocks)
+    ]
+    transfers = in_flight(holdings)
+    total = sum(each.supply for each in holdings) + sum(transfers.values())
+    everything, show = (total, asset.show) if isinstance(asset, OwnToken) else _expected_supply(client, asset, blocks)
+    is_sound = total == everything and all(amount >= 0 for amount in transfers.values())
+    missing = {}
+    searches = {}
+    if isinstance(asset, OwnToken):
+        missing = {(a, b): own for a, b in transfers if (own := asset.missing(account, a, b, (hex(blocks[a]), hex(blocks[b]))))}
+        searches = {(a, b): asset.unsettled(account, a, b, blocks[a]) for a, b in transfers if transfers[a, b] > missing.get((a, b), 0)}
+    stranded = {ends: own for ends, (found, _) in searches.items() if (own := sum(e.amount for e in found if e.has_arrived is False))}
+    incomplete = [ends for ends, (_, is_complete) in searches.items() if not is_complete]
+    if as_json:
+        shown = [{"shard": e.shard, "block": e.block, "balance": str(e.balance), "supply": str(e.supply)} for e in holdings]
+        sums: dict[str, object] = {"balance": str(sum(each.balance for each in holdings)), "total": str(total), "supply": str(everything)}
+        if isinstance(asset, OwnToken):
+            sums |= {"decimals": asset.decimals, "missing": _by_channel(missing), "unsettled": _by_channel(stranded)}
+            sums |= {"complete": not incomplete, "deployed": shards}
+        print_json({"ok": is_sound, "token": contract, "account": account, "shards": shown, "inFlight": _by_channel(transfers), **sums})
+        return 0 if is_sound else 1
+    for each in holdings:
+        held = f"{show(each.balance)} of {show(each.supply)}" if each.shard in shards else "the token is not deployed"
+        click.echo(f"shard {each.shard}, block {each.block}: {held} there")
+    for (a, b), amount in transfers.items():
+        click.echo(f"in flight from shard {a} to {b}: {show(amount)}")
+        command = reclaim_command(client.place, contract, account, a, b)
+        if (a, b) in missing:
+            click.echo(f"  the account sent {show(missing[a, b])} of that; if its delivery has failed, run {command}")
+        if (a, b) in stranded:
+            click.echo(f"  the account sent {show(stranded[a, b])} of that in transfers that failed, as did their callback: run {command}")
+        if (a, b) in incomplete:
+            click.echo(f"  {incomplete_notice(client, contract, a)}")
+    click.echo(f"account: {show(sum(each.balance for each in holdings))}")
+    verdict = ", as expected" if is_sound else f", but expected {show(everything)}: do not trust this token"
+    if isinstance(asset, OwnToken):
+        verdict = "" if is_sound else ", but more has arrived or returned than was sent: do not trust this token"
+    click.echo(f"all accounts and transfers in flight: {show(total)}{verdict}")
+    return 0 if is_sound else 1
+
+
+def _by_channel(amounts: dict[tuple[int, int], int]) -> list[dict[str, object]]:
+    return [{"from": source, "to": destination, "amount": str(amount)} for (source, destination), amount in amounts.items()]
+
+
+def _open_everywhere(client: Client, contract: str, shard_count: int) -> tuple[Token, list[int]]:
+    """Return a token and the shards that have it. Raise `UserError` if their code differs, or if one lacks a standard token."""
+    from shardnet.client.token_contract import OwnToken, Token, open_token
+
+    everywhere = list(range(shard_count))
+    deployed = list(filter(Token(client, contract).has_code, everywhere))
+    asset = open_token(client, contract, min(deployed, default=0))
+    shards = deployed if isinstance(asset, OwnToken) else everywhere
+    asset.require_same_code(shards)
+    return asset, shards
+
+
+def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[int, Callable[[int], str]]:
+    """Return (a token's expected supply across all shards, a formatter for its amounts). `blocks` has the height to read per shard."""
+    if not asset.is_nft():
+        return asset.read(0, [("supplyEverywhere",)], hex(blocks[0]))[0], show_coins
+    nfts = nft_contract(client, asset.address)
+    (home,) = nfts.read(0, [("homeShard",)])
+    return nfts.read(home, [("created",)], hex(blocks[home]))[0], str

@@ -1,0 +1,104 @@
+"""`shardnet token send`: sends tokens or an NFT to another shard."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from primitives.errors import UserError
+from shardnet.cli.accounts.send import WAIT_HELP, timeout_option
+from shardnet.cli.accounts.token.shared import nft_contract, token_steps
+from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, TOKENS, on_network, open_client, shard_of_url
+from shardnet.cli.steps import print_steps
+from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
+from shardnet.client.rpc import check_shards
+from shardnet.client.sender import NotCompleted, load_account
+from shardnet.client.tracker import ADVICE, Step, TransactionRequest
+
+if TYPE_CHECKING:
+    pass
+
+
+@click.command(epilog="Example: shardnet token send 0x5FbDB2315678afecb367f032d93F642f64180aa3 --from 0 --to 1 --amount 2.5 --to-shard 1")
+@click.argument("contract", metavar="TOKEN", type=CONTRACT)
+@click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
+@click.option("--to", type=ADDRESS, required=True, help="Address, or number of a test account.")
+@click.option("--amount", "--value", type=TOKENS, metavar="TOKENS", help="Amount, like 1.5.")
+@click.option("--id", "number", type=click.IntRange(1, 2**256 - 1), help="Id of an NFT, in place of --amount.")
+@shard_of_url("Shard that the tokens leave.")
+@click.option("--to-shard", type=SHARD, required=True, help="Shard that the tokens arrive on.")
+@click.option("--wait", type=click.Choice(["included", "safe", "finalized"]), default="finalized", show_default=True, help=WAIT_HELP)
+@timeout_option
+@on_network
+def send(
+    contract: str,
+    key: str,
+    to: str,
+    amount: int | None,
+    number: int | None,
+    shard: int,
+    to_shard: int,
+    wait: str,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
+    """Send tokens to an account on another shard, and print each step."""
+    from shardnet.client.token_contract import OwnToken, open_token
+    from shardnet.client.traces.token_advice import reclaim_command
+
+    if (amount is None) == (number is None):
+        raise click.UsageError("--amount and --id are both given or both missing: give either --amount for a token or --id for an NFT")
+    if amount == 0:
+        raise click.BadParameter("the amount is 0: send more than 0", param_hint="'--amount'")
+    if shard == to_shard:
+        remedy = "name another shard, or use `send` to call the token's own transfer function"
+        raise click.BadParameter(f"the tokens are on this shard already: {remedy}", param_hint="'--to-shard'")
+    client = open_client(data_dir, node, rpc)
+    check_shards(client, {"--shard": shard, "--to-shard": to_shard})
+    asset = open_token(client, contract, shard) if number is None else nft_contract(client, contract)
+    asset.require_same_code([shard, to_shard])
+    if number is None and asset.is_nft():
+        raise UserError(f"{contract} is an NFT contract: name the NFT with --id")
+    holder = str(load_account(key).address)
+    if amount is not None:
+        amount = asset.units(amount)
+        (owned,) = asset.read(shard, [("balanceOf", holder)])
+        if owned < amount:
+            command = client.place.command(f"token balance {contract} {holder}")
+            balance = asset.show(owned)
+            raise UserError(f"{holder} has {balance} of the token on shard {shard}: send less, or check other shards with {command}")
+    elif number is not None:
+        asset.require_sendable(shard, number, holder)
+    price = asset.quote(shard, to_shard)
+    data = asset.interface.call("sendTo", (to_shard, to, amount if number is None else number))
+    through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
+    wanted = TransactionRequest(key=key, to=contract, value=0, shard=shard, to_shard=to_shard, data=b"", wait=wait, through=through)
+    steps = token_steps(client, wanted, timeout)
+    if isinstance(asset, OwnToken):
+        if asset.is_hooked(to_shard, to):
+            problem = f"{to} has a hook for tokens, but this command calls none, so the contract may never count or return them"
+            click.echo(f"warning: {problem}: to pay it, call the token's sendAndCall with `send`", err=True)
+        steps = _with_way_back(steps, reclaim_command(client.place, contract, holder, shard, to_shard))
+    print_steps(steps, client.place, as_json)
+
+
+def _with_way_back(steps: Iterator[Step], command: str) -> Iterator[Step]:
+    """Yield the steps of a `sendTo` without a callback. Unless it is seen to arrive, name the `command` that returns its tokens."""
+    seen = set()
+    advice = f"get the tokens back with {command}"
+    try:
+        for step in steps:
+            seen.add(step.name)
+            yield step
+    except NotCompleted as error:
+        if "included" not in seen or "called" in seen:
+            raise
+        raise NotCompleted(f"{error}; {'' if 'failed' in seen else 'if the delivery fails, '}{advice}") from error
+    if "called" not in seen:
+        yield Step(ADVICE, f"if the delivery fails, {advice}")

@@ -1,0 +1,84 @@
+"""Relates a command's shard option to the shard that its --rpc URL names (docs/guide/running.md#endpoints).
+
+A URL names a shard by its path, or by being that shard's port. Only the node knows its ports, and a proxy may forward any address to
+one. So without such a path, the chain id at the URL decides. These callbacks rely on --rpc being eager, and on click processing the
+given options before the omitted ones.
+"""
+
+from __future__ import annotations
+
+from contextlib import closing, suppress
+
+import click
+from click.core import ParameterSource
+
+from primitives.errors import UserError
+from shardnet.client.endpoints import chain_path
+from shardnet.client.rpc import CallRefused, Client, Unreachable
+from shardnet.client.sender import UNSUPPORTED_CODES
+
+_FAILURE_KEY = "shardnet.url_shard_failure"
+_SHARD_DIGITS_MAX = 9
+
+
+def take_url_shard(context: click.Context, option: click.Parameter, shard: int) -> int:
+    """Return the given shard, or else that of the --rpc URL, or else the default."""
+    url = context.params.get("rpc")
+    if not isinstance(url, str) or _is_given(context, option.name):
+        return shard
+    try:
+        named = _find_shard(url)
+    except UserError as error:
+        # Mistakes in the other options are reported first.
+        context.meta[_FAILURE_KEY] = error
+        return shard
+    return shard if named is None else named
+
+
+def require_known_shard() -> None:
+    """Raise the error that kept `take_url_shard` from finding the shard. Otherwise a node that is back would get the default."""
+    if (error := click.get_current_context().meta.get(_FAILURE_KEY)) is not None:
+        raise error
+
+
+def warn_of_url_shard(context: click.Context, option: click.Parameter, shard: int | None, only_with: str | None = None) -> int | None:
+    """Return `shard`. Warn if it is a default that differs from the shard of the --rpc URL. None stands for every shard.
+
+    --json gets no warning, because programs of earlier releases may parse both output streams together.
+    """
+    url = context.params.get("rpc")
+    is_unused = _is_given(context, "is_script") or (only_with is not None and not _is_given(context, only_with))
+    if not isinstance(url, str) or is_unused or _is_given(context, option.name) or _is_given(context, "as_json"):
+        return shard
+    with suppress(UserError):  # The command's own requests report a node that fails.
+        named = _find_shard(url)
+        # The port of shard 0 is the usual address of a whole node.
+        if named not in (None, shard) and (named or chain_path(url)):
+            flag = option.opts[0]
+            used = "every shard" if shard is None else f"shard {shard}"
+            problem = f"--rpc names shard {named}, but without {flag} this command uses {used}"
+            click.echo(f"warning: {problem}: add {flag} {named} to use {'only ' if shard is None else ''}that one", err=True)
+    return shard
+
+
+def _is_given(context: click.Context, name: str | None) -> bool:
+    return context.get_parameter_source(name or "") == ParameterSource.COMMANDLINE
+
+
+def _find_shard(url: str) -> int | None:
+    """Return the shard that a URL names, or None if it is the beacon chain's or no shardnet node's. Raise `UserError` if unknown."""
+    with closing(Client(url)) as client:
+        path = chain_path(url)
+        if path == "/beacon":
+            return None
+        if 0 < len(digits := path.rpartition("/")[2]) <= _SHARD_DIGITS_MAX:
+            return int(digits)
+        try:
+            network, chain_id = client.batch([("shard_getNetwork", ()), ("eth_chainId", ())])
+            return next((int(each["shard"], 16) for each in network["shards"] if each["chainId"] == chain_id), None)
+        except CallRefused as error:
+            if error.code not in UNSUPPORTED_CODES:
+                raise
+            return None
+        except (KeyError, TypeError, ValueError):
+            raise Unreachable(f"{client.url} does not say which shard it serves: name one with --shard") from None
