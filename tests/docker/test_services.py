@@ -113,7 +113,7 @@ def test_rules_and_message_limit_of_an_existing_volume_name_the_upgrade(genesis)
 
 
 def test_statement_about_disk_growth_names_variables_in_place_of_options(genesis):
-    (line,) = (line for line in genesis(GENESIS_IDLE_BLOCK_TIME="60").splitlines() if "90 MB of disk per day" in line)
+    (line,) = (line for line in genesis(GENESIS_IDLE_BLOCK_TIME="60").splitlines() if "15 MB of disk per day" in line)
     assert line.startswith("without SHARDNET_KEEP,")
     assert line.endswith("GENESIS_IDLE_BLOCK_TIME")
 

@@ -35,6 +35,11 @@ DATA = Path(__file__).parent / "data"
 """Holds archives of the data that releases stored."""
 CHANGES = "changes.txt"
 """The accepted differences from a release, in its folder. See `tests.released.changes`."""
+STORAGE_DEFAULT = frozenset(
+    f'commands > shardnet {command} > --storage > default: was "full" and is "compact for a new network of several nodes"'
+    for command in ("genesis", "up")
+)
+"""The only default that has changed. It selects a format on disk, and no result (docs/decisions/0052-earlier-behaviour.md)."""
 LOWER_LIMITS = frozenset({"minimum", "exclusiveMinimum", "minLength", "minItems"})
 UPPER_LIMITS = frozenset({"maximum", "exclusiveMaximum", "maxLength", "maxItems"})
 RESTRICTIONS = LOWER_LIMITS | UPPER_LIMITS | {"required", "pattern"}
@@ -101,7 +106,7 @@ def require_kept(release: str, kind: str, breaks: Iterable[Break]) -> None:
     """Fail for each break that `CHANGES` does not list, and for each correction that did not happen."""
     found = list(breaks)
     text = (RECORDS / release / CHANGES).read_text()
-    listed = changes.frozen_places(text) | changes.corrections(text)
+    listed = changes.frozen_places(text) | changes.corrections(text) | STORAGE_DEFAULT
     problems = [str(one) for one in found if not listed & {one.place, str(one)}]
     unused = changes.corrections(text) - set(map(str, found))
     problems += [f"{line}: {CHANGES} lists this, but it did not happen" for line in sorted(unused) if line.startswith(f"{kind} > ")]
