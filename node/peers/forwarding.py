@@ -73,6 +73,7 @@ class _Error(msgspec.Struct):
     message: str
     data: str | None = None
     is_inner_out_of_gas: bool = msgspec.field(default=False, name="innerOutOfGas")
+    advice: str | None = None
 
 
 class _Response(msgspec.Struct, forbid_unknown_fields=True):
@@ -311,7 +312,8 @@ async def decode_responses(body: bytes, count: int) -> list[object]:
 
 
 def _error(told: _Error) -> RpcError:
-    return (InnerOutOfGas if told.is_inner_out_of_gas else RpcError)(told.code, told.message[:MESSAGE_CHARACTERS_MAX], told.data)
+    advice = told.advice and told.advice[:MESSAGE_CHARACTERS_MAX]
+    return (InnerOutOfGas if told.is_inner_out_of_gas else RpcError)(told.code, told.message[:MESSAGE_CHARACTERS_MAX], told.data, advice)
 
 
 class PeerRpc:

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import logging
 from contextvars import ContextVar
 from enum import Enum, auto
+from functools import cache
 
 from node.rpc.errors import INTERNAL, INVALID_PARAMS, REVERTED, SERVER, Halted, NotFound, Rejected, RpcError
 from primitives.support.code_size import CODE_SIZE_ADVICE, CODE_SIZE_ERRORS
+from primitives.support.log_events import LogEvent
 
+_LOG = logging.getLogger(__name__)
 UNKNOWN_RESOURCE = -32001
 """Error code of EIP-1474 that anvil uses for a missing resource."""
 TRANSACTION_REJECTED = -32003
@@ -39,12 +43,17 @@ def choose_dialect(user_agent: bytes, *, is_anvil: bool) -> Dialect:
 
 
 def advise_on_code_size(error: RpcError) -> None:
-    """If an error says that a contract is too large, append the flags that raise the limit. The calls of a batch may share the error."""
-    cause = error.message.removeprefix("err: ")
-    if error.data in (None, "0x"):  # Otherwise the words are a contract's own.
-        cause = cause.removeprefix("execution reverted: ")
-    if cause.startswith(CODE_SIZE_ERRORS) and not cause.endswith(CODE_SIZE_ADVICE):
-        error.message += f": {CODE_SIZE_ADVICE}"
+    """If an error says that a contract is too large, give it the flags that raise the limit as its advice."""
+    if error.message.removeprefix("err: ").startswith(CODE_SIZE_ERRORS):
+        error.advice = CODE_SIZE_ADVICE
+    if (error.advice or "").endswith(CODE_SIZE_ADVICE):
+        _warn_of_code_size()
+
+
+@cache
+def _warn_of_code_size() -> None:
+    """Log the flags once per process, because most clients show only an error's message."""
+    _LOG.warning(LogEvent("contract_too_large", "a contract is too large: {advice}", advice=CODE_SIZE_ADVICE))
 
 
 def in_dialect(error: RpcError, method: str, params: object) -> RpcError:
@@ -54,12 +63,12 @@ def in_dialect(error: RpcError, method: str, params: object) -> RpcError:
     if dialect is Dialect.GETH or error.code != SERVER:
         return error
     if dialect is Dialect.HARDHAT and isinstance(error, Halted) and not message.startswith("gas required"):
-        return RpcError(REVERTED, message, "0x")  # Hardhat's matchers rethrow an error without data.
+        return RpcError(REVERTED, message, "0x", error.advice)  # Hardhat's matchers rethrow an error without data.
     code = _anvil_code(error, method, params) if dialect is Dialect.ANVIL else _hardhat_code(method)
     if code == SERVER and message.startswith(_INVALID_PARAMS[dialect]):
         code = INVALID_PARAMS
     # Clients would decode any other data, such as a reason's name, as revert data.
-    return RpcError(code, message, error.data if (error.data or "").startswith("0x") else None)
+    return RpcError(code, message, error.data if (error.data or "").startswith("0x") else None, error.advice)
 
 
 def _anvil_code(error: RpcError, method: str, params: object) -> int:

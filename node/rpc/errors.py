@@ -67,16 +67,20 @@ CODES = frozenset(
 class RpcError(Exception):
     """A JSON-RPC error: `code`, `message` and, where clients expect it, `data`."""
 
-    def __init__(self, code: int, message: str, data: str | None = None) -> None:
+    def __init__(self, code: int, message: str, data: str | None = None, advice: str | None = None) -> None:
         super().__init__(message)
         self.code = code
         self.message = message
         self.data = data
+        self.advice = advice
+        """A remedy. It has a field of its own, because released programs match the end of `message`."""
 
     def body(self) -> dict[str, object]:
         body: dict[str, object] = {"code": self.code, "message": self.message}
         if self.data is not None:
             body["data"] = self.data
+        if self.advice is not None:
+            body["advice"] = self.advice
         return body
 
 

@@ -50,14 +50,13 @@ BACKOFF_SECONDS_MAX = 4.0
 _RATE_LIMIT = re.compile(r"rate.?limit|too many requests|request (rate|limit|count)|(requests|calls|units) (per|a) second", re.IGNORECASE)
 """Providers share no error code for their rate limits, but their messages are alike."""
 _REVERT = re.compile(
-    r"revert|invalid (opcode|jump|instruction)|evm error|vm execution error|out of gas|stack underflow|code size exceeded($|: shardnet)",
-    re.IGNORECASE,
+    r"revert|invalid (opcode|jump|instruction)|evm error|vm execution error|out of gas|stack underflow|code size exceeded$", re.IGNORECASE
 )
 _NO_SUCH_SHARD = re.compile(rb"no such shard: (this network has shards 0 to \d{1,9})\n")
 """The body of a node's response to `/shard/N` if its network has no shard N."""
 
-_Answer = tuple[Any, tuple[int, str, object, bool] | None]
-"""The result of a call, and its error (code, message, data, innerOutOfGas) if it failed."""
+_Answer = tuple[Any, tuple[int, str, object, bool, str] | None]
+"""The result of a call, and its error (code, message, data, innerOutOfGas, advice) if it failed."""
 _CERTIFICATE_HINTS = (
     ((2, 7, 18, 19, 20, 21), "set SSL_CERT_FILE to the certificate of the authority that issued it"),
     ((9, 10), "renew the certificate, or correct this machine's clock"),
@@ -94,14 +93,22 @@ class _TooManyRequests(Exception):
 class CallRefused(UserError):
     """Raised when the node responds to a call with a JSON-RPC error."""
 
-    def __init__(self, method: str, code: int, message: str, data: object = None, is_inner_out_of_gas: bool = False) -> None:
+    def __init__(
+        self, method: str, code: int, message: str, data: object = None, is_inner_out_of_gas: bool = False, advice: str = ""
+    ) -> None:
         self.method = method
         self.code = code
         self.message = printable(message)
         self.data = data
         self.is_inner_out_of_gas = is_inner_out_of_gas
-        advice = f": {ERROR_HINTS[self.code]}" if self.code in ERROR_HINTS else ""
-        super().__init__(f"{method} was refused: {self.message} ({self.code}){advice}")
+        self.advice = printable(advice)
+        hint = self.advice or ERROR_HINTS.get(self.code)
+        super().__init__(f"{method} was refused: {self.message} ({self.code}){f': {hint}' if hint else ''}")
+
+    @property
+    def advised_message(self) -> str:
+        """The message, followed by the node's advice if it has given any."""
+        return f"{self.message}: {self.advice}" if self.advice else self.message
 
     @property
     def is_busy(self) -> bool:
@@ -205,7 +212,7 @@ class Client:
             pause = min(2 * pause, BACKOFF_SECONDS_MAX)
         for i, (method, _) in enumerate(calls):
             if (failure := answers[i][1]) is not None:
-                raise CallRefused(method, failure[0], self._endpoint.hide(failure[1]), *failure[2:])
+                raise CallRefused(method, failure[0], self._endpoint.hide(failure[1]), *failure[2:4], self._endpoint.hide(failure[4]))
         return [answers[i][0] for i in range(len(calls))]
 
     def _ask(self, calls: dict[int, tuple[str, Sequence[object]]], path: str | None) -> dict[int, _Answer]:
@@ -331,7 +338,8 @@ def _parse_entry(entry: dict[str, Any]) -> _Answer:
     if "error" not in entry:
         return entry["result"], None
     error = entry["error"]
-    return None, (int(error["code"]), str(error["message"]), error.get("data"), error.get("innerOutOfGas") is True)
+    advice = str(error["advice"]) if "advice" in error else ""
+    return None, (int(error["code"]), str(error["message"]), error.get("data"), error.get("innerOutOfGas") is True, advice)
 
 
 def _is_rate_limit(method: str, failure: tuple[int, str, object, bool] | None) -> bool:

@@ -273,7 +273,7 @@ class Submitter:
         try:
             return int(self._rpc.call("eth_estimateGas", request, *block), 16) * GAS_PERCENT // 100
         except CallRefused as error:
-            raise NotCompleted(f"{action} was rejected: {error.message}") from error
+            raise NotCompleted(f"{action} was rejected: {error.advised_message}") from error
 
     def _replace(self, entry: Pending, call: Call, gas: int, market: _Market, action: str) -> None:
         fees = replacement(Fees(entry.max_fee, entry.tip), market.base_fee, self._cap)
@@ -337,7 +337,7 @@ class Submitter:
                 entry.hashes = entry.hashes[:-1]
             if not self._is_known(entry):
                 self._forget(entry)
-            raise NotCompleted(f"{action} was rejected: {error.message}") from error
+            raise NotCompleted(f"{action} was rejected: {error.advised_message}") from error
 
     def _tend(self, entry: Pending, market: _Market, action: str) -> None:
         """Unblock a stuck transaction. Fill a nonce gap before it, then resend it and earlier pending ones, with higher fees if needed."""

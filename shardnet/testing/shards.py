@@ -211,7 +211,10 @@ class Shard:
             if error.code != REVERTED_CODE and not error.message.startswith("execution reverted"):
                 raise
             output = bytes.fromhex(error.data[2:]) if isinstance(error.data, str) else b""
-            raise self.reverted(output, cause_of(error), call.get("to")) from None
+            failure = self.reverted(output, cause_of(error), call.get("to"))
+            if error.advice:
+                failure.add_note(error.advice)
+            raise failure from None
 
     def reverted(self, output: bytes, fallback: str, address: str | None = None) -> Reverted:
         """Build the exception for a reverted call. Decode the revert reason from `output`, or use `fallback` if it has none."""

@@ -127,7 +127,7 @@ def _print_failure(subject: str, error: CallRefused, abis: Abis, owners: Owners,
     output = from_hex(str(error.data)) if _is_hex(error.data) else b""
     sentence = f"{subject} ({describe_failure(abis, REVERTED if output else cause_of(error), output, owners)})"
     raised = abis.error(output, owners)
-    if advice := error_advice(raised.to_json() if raised else None):
+    if advice := error_advice(raised.to_json() if raised else None) or error.advice:
         sentence += f": {advice}"
     click.echo(f"error: {printable(sentence)}", err=True)
     if as_json:

@@ -71,7 +71,8 @@ def _send(rpc: ShardClient, entry: dict[str, Any], keys: Mapping[str, str], abis
         # The node's estimate also holds under gas prices that forge does not know, such as Amsterdam's.
         gas = planned["gas"] if entry.get("isFixedGasLimit") else rpc.call("eth_estimateGas", call)
     except CallRefused as error:
-        raise _reverted(abis, bytes.fromhex(error.data[2:]) if isinstance(error.data, str) else b"", cause_of(error)) from None
+        output = bytes.fromhex(error.data[2:]) if isinstance(error.data, str) else b""
+        raise _reverted(abis, output, cause_of(error), error.advice) from None
     try:
         if not int(balance, 16):
             rpc.call("anvil_setBalance", sender, hex(GRANT_WEI))
@@ -79,7 +80,8 @@ def _send(rpc: ShardClient, entry: dict[str, Any], keys: Mapping[str, str], abis
             return submit(rpc, keys[sender], call, int(gas, 16))
         return str(rpc.call("eth_sendUnsignedTransaction", call | {"gas": gas}))
     except CallRefused as error:
-        raise ScriptFailed(f"cannot be sent from {sender} ({error.message}): use a funded test account, or `shardnet dev`") from None
+        remedy = error.advice or "use a funded test account, or `shardnet dev`"
+        raise ScriptFailed(f"cannot be sent from {sender} ({error.message}): {remedy}") from None
 
 
 def _confirm(rpc: ShardClient, entry: dict[str, Any], hash: str, abis: Abis, deadline: float) -> dict[str, bytes]:
@@ -107,6 +109,6 @@ def _is_as_simulated(entry: dict[str, Any], created: Mapping[str, bytes], undone
     return all(artifacts_for(abis, code) == artifacts_for(abis, created[address]) for address, code in simulated.items())
 
 
-def _reverted(abis: Abis, output: bytes, fallback: str) -> ScriptFailed:
-    remedy = "check whether it needs the script's chain id, or state that only a cheatcode has changed"
+def _reverted(abis: Abis, output: bytes, fallback: str, advice: str = "") -> ScriptFailed:
+    remedy = advice or "check whether it needs the script's chain id, or state that only a cheatcode has changed"
     return ScriptFailed(f"passes in forge but fails on the shard ({abis.reason(output) or fallback}): {remedy}")

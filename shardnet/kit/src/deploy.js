@@ -114,6 +114,8 @@ async function constructorError(client, abi, passedOn, data, value, sender) {
     await call(client, { account: sender, data, value, stateOverride: value ? [{ address: sender, balance: value }] : undefined });
     return null;
   } catch (failure) {
+    const advice = failure.walk?.((each) => each?.advice)?.advice;
+    if (advice) return `${failure.details}: ${advice}`;
     if (/^max (init)?code size exceeded/.test(failure.details)) return failure.details;
     const output = failure.walk?.((each) => isHex(each.data))?.data;
     const error = decodeError(abi, output) ?? decodeError(passedOn, output);

@@ -257,8 +257,8 @@ async def test_peer_is_not_penalized_for_returning_an_error_to_a_forwarded_reque
     assert [(error.code, error.message) for error in refused if isinstance(error, RpcError)] == [(-32700, "no")] * 2
 
 
-@pytest.mark.parametrize("extra", [{}, {"innerOutOfGas": True}])
-async def test_forwarded_error_is_returned_unchanged(extra: dict[str, bool]) -> None:
+@pytest.mark.parametrize("extra", [{}, {"innerOutOfGas": True}, {"advice": "send less"}])
+async def test_forwarded_error_is_returned_unchanged(extra: dict[str, object]) -> None:
     error = {"code": 3, "message": "execution reverted: no", "data": "0x08", **extra}
     guest = Guest(a=saying(json.dumps([{"jsonrpc": "2.0", "id": 0, "error": error}]).encode()))
     assert (await guest.ask(call("x", "eth_call", {}, "latest")))[0] == {"jsonrpc": "2.0", "id": "x", "error": error}

@@ -13,6 +13,7 @@ from shard.contracts.artefacts import DEPLOYER
 from shard.operations import FREE_CODE_BYTES_MAX
 from shardnet.client.rpc import CallRefused, Client
 from shardnet.dev.files import state_file
+from shardnet.testing import Reverted, connect
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.real_anvil import running_real_anvil
 from tests.shardnet.dev.support import SENDER, Dev, running, running_anvil
@@ -104,16 +105,31 @@ def test_largest_contract_is_deployed_and_runs(hardfork: str) -> None:
     [
         ({"data": returning(24_577)}, "max code size exceeded"),
         ({"data": returning(1, 49_153)}, "max initcode size exceeded: code size 49153, limit 49152"),
-        ({"to": DEPLOYER, "data": "0x" + "00" * 32 + returning(24_577)[2:]}, "execution reverted: max code size exceeded"),
+        ({"to": DEPLOYER, "data": "0x" + "00" * 32 + returning(24_577)[2:]}, "execution reverted"),
     ],
     ids=["code", "init code", "factory"],
 )
-def test_error_for_a_large_contract_names_the_flags(shared: Dev, call: dict[str, str], released_text: str) -> None:
+@pytest.mark.parametrize("agent", ["viem", "hardhat 2.26.0", "hardhat 3.0.0"])
+def test_error_for_a_large_contract_keeps_its_message_and_names_the_flags(
+    dev: Dev, call: dict[str, str], released_text: str, agent: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(dev.client.headers, "User-Agent", agent)
     for method in ("eth_call", "eth_estimateGas", "eth_sendTransaction"):
         with pytest.raises(CallRefused) as caught:
-            shared(method, call | {"from": SENDER})
-        assert caught.value.message == f"{released_text}: {CODE_SIZE_ADVICE}"
+            dev(method, call | {"from": SENDER})
+        assert caught.value.message == released_text
         assert caught.value.is_revert == ("limit" not in released_text)
+        assert str(caught.value).endswith(CODE_SIZE_ADVICE)
+
+
+def test_log_and_testing_library_name_the_flags(capfd: pytest.CaptureFixture[str]) -> None:
+    with running() as dev, connect(dev.url) as network:
+        for _ in range(2):
+            with pytest.raises(Reverted) as caught:
+                network.shards[0].call(DEPLOYER, bytes(32) + bytes.fromhex(returning(24_577)[2:]))
+    assert caught.value.reason == "execution reverted"
+    assert caught.value.__notes__ == [f"max code size exceeded in an inner creation: {CODE_SIZE_ADVICE}"]
+    assert capfd.readouterr().err.count(CODE_SIZE_ADVICE) == 1
 
 
 def test_deploy_command_follows_the_limit(raised: Dev, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

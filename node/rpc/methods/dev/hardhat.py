@@ -29,7 +29,7 @@ class _FailedSend(RpcError):
     """Hardhat 2's error for a transaction that was mined and has failed. Its `data` is an object that also names the transaction."""
 
     def __init__(self, failure: RpcError, transaction_hash: bytes) -> None:
-        super().__init__(REVERTED, failure.message, failure.data or "0x")
+        super().__init__(REVERTED, failure.message, failure.data or "0x", failure.advice)
         self._hash = transaction_hash
 
     def body(self) -> dict[str, object]:

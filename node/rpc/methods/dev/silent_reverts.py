@@ -1,7 +1,8 @@
 """Explains two reverts that carry no data, on development chains (docs/decisions/0085-anvils-flags.md).
 
 A factory drops the reason why a creation has failed. And the standard token cannot send more than its supply on a shard, which only a
-dealt balance exceeds. The cause is read from the call's trace and appended to the error's message. The code and the data stay.
+dealt balance exceeds. The cause is read from the call's trace. The first becomes the error's advice, and the second is appended to
+its message. The code and the data stay.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from node.rpc.params.calls import parse_call
 from node.rpc.params.forms import data
 from primitives.errors import ShardnetError
 from primitives.hashing import keccak256
-from primitives.support.code_size import CODE_SIZE_ERRORS
+from primitives.support.code_size import CODE_SIZE_ADVICE, CODE_SIZE_ERRORS
 from shard.views import BlockSelector, CallOutcome, CallRequest, NextBlock, TraceConfig
 
 CALL_TRACER = TraceConfig(tracer="callTracer")
@@ -62,7 +63,7 @@ def is_silent(outcome: CallOutcome) -> bool:
 
 
 async def explain(context: Context, error: RpcError, trace: bytes, selector: BlockSelector) -> None:
-    """Append the cause of a silent revert to the message of its error, if the call's trace shows a known one."""
+    """Add the cause of a silent revert to its error, if the call's trace shows a known one."""
     outermost = msgspec.json.decode(trace, type=Frame)
     frame = outermost
     while frame.error == _REVERTED and frame.output == "0x":
@@ -78,7 +79,7 @@ async def explain(context: Context, error: RpcError, trace: bytes, selector: Blo
             return
         frame = frame.calls[-1]
     if frame.error.startswith(CODE_SIZE_ERRORS):
-        error.message += f": {frame.error}"
+        error.advice = f"{frame.error} in an inner creation: {CODE_SIZE_ADVICE}"
 
 
 def _sent_by(outermost: Frame, token: str) -> int:
