@@ -137,7 +137,13 @@ def test_kit_interfaces_match_the_standard_tokens(project: Path) -> None:
 
 def test_a_contract_sends_the_standard_tokens_in_forge(project: Path) -> None:
     results = forge_test(project, "--match-contract", "Tokens").values()
-    assert [result["reason"] or result["status"] for result in results] == ["Success"] * 3
+    assert [result["reason"] or result["status"] for result in results] == ["Success"] * 6
+
+
+def test_forge_size_check_skips_a_helper_without_a_mark(project: Path) -> None:
+    sizes = json.loads(run(project, "forge", "build", "--sizes", "--json", check=False, FOUNDRY_LINT_LINT_ON_BUILD="false"))
+    assert "Probe" in sizes
+    assert [name for name, size in sizes.items() if min(size["runtime_margin"], size["init_margin"]) < 0] == []
 
 
 def test_forge_trace_names_a_standard_token_by_its_symbol(project: Path) -> None:

@@ -56,6 +56,10 @@ abstract contract ShardTest {
         Forge.construct();
     }
 
+    /// Mark this contract as test code, which `forge build --sizes` does not check. Forge takes the prefix "fixture" for such a mark.
+    /// The usual `IS_TEST` would collide with that of forge-std.
+    function fixtureShardnetKit() external pure returns (bool[] memory none) {}
+
     /// Create `count` shards and select shard 0. Call it first in `setUp`. Contracts deployed earlier are copied to every shard.
     function startShards(uint32 count) internal {
         startShards(count, Genesis.DEFAULT_RULES);

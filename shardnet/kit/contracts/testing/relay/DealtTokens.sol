@@ -8,37 +8,30 @@ import {moreCheats} from "./RelayMemo.sol";
 ///
 /// forge-std's `deal` raises a balance but not the supply, so the token's `crosschainBurn` underflows, and reverts without data.
 /// With `adjust` it raises the supply too, but then `crosschainMint` may exceed `supplyEverywhere`, and the tokens would never arrive.
-/// The token's code cannot change. So these two functions run in a copy, in which the first check has a reason and the second no bound.
+/// The token's code cannot change. So the first function passes through `TokenBurn`, and the second runs in a copy without the bound.
 library DealtTokens {
     /// `totalSupply -= amount` with its jump, and its place in the token's code.
     bytes16 private constant CHECK = 0x60035460243580820382811161152e57;
     uint256 private constant CHECK_OFFSET = 2202;
-    /// The address of a copy is that of its token with these first bytes.
+    /// The address of a copy is that of its token with these first bytes. `TokenBurn` is at that of the zero address.
     uint160 private constant COPY_PREFIX = 0xc0b1dea17c0b1dea;
 
-    /// If `account` is a standard token, give the error its reason on the selected shard.
-    function explain(address account) internal {
+    /// If `account` is a standard token, give the error its reason on the selected shard. `burnCode` is that of `TokenBurn`.
+    function explain(address account, bytes memory burnCode) internal {
         bytes16 found;
         assembly ("memory-safe") {
             extcodecopy(account, 0, CHECK_OFFSET, 32)
             found := and(mload(0), shl(128, not(0)))
         }
         if (found != CHECK) return;
-        bytes memory reason = abi.encodeWithSignature(
-            "Error(string)",
-            "the amount exceeds the token's supply on this shard: after deal, raise it too, with deal(token, to, amount, true)"
-        );
-        // The padding ends any PUSH that the token's data seem to begin.
-        bytes memory code = bytes.concat(account.code, bytes32(0));
-        bytes2 target = bytes2(uint16(code.length));
-        (code[CHECK_OFFSET + 13], code[CHECK_OFFSET + 14]) = (target[0], target[1]);
+        bytes memory code = account.code;
         // `supplyEverywhere` is the last word of the token's code.
-        for (uint256 i = code.length - 64; i < code.length - 32; i++) code[i] = 0xff;
-        // These instructions copy the reason, which follows their 17 bytes, and revert with it.
-        code = bytes.concat(code, hex"5b61", bytes2(uint16(reason.length)), hex"8061", bytes2(uint16(code.length + 17)), hex"6000396000fd000000", reason);
-        address copy = copyOf(account);
-        if (copy.code.length == 0) cheats.etch(copy, code);
-        moreCheats.mockFunction(account, copy, abi.encodeWithSignature("crosschainBurn(address,uint256)"));
+        for (uint256 i = code.length - 32; i < code.length; i++) code[i] = 0xff;
+        if (copyOf(account).code.length == 0) cheats.etch(copyOf(account), code);
+        address burn = copyOf(address(0));
+        if (burn.code.length == 0) cheats.etch(burn, burnCode);
+        moreCheats.allowCheatcodes(account);
+        moreCheats.mockFunction(account, burn, abi.encodeWithSignature("crosschainBurn(address,uint256)"));
     }
 
     /// If `account` is a standard token that has reverted with `output` for its bound, lift that bound and return true.

@@ -9,6 +9,7 @@ import {RelayHelpers} from "./RelayHelpers.sol";
 import {SentLogs} from "./SentLogs.sol";
 import {ShardOverlays} from "./ShardOverlays.sol";
 import {ShardSwitches} from "./ShardSwitches.sol";
+import {TokenBurn} from "./TokenBurn.sol";
 
 /// The part of `HelperEntry` that the library `Forge` calls. Inlined, this code would enlarge every test contract by half.
 abstract contract RelayServices is IHelperEntry {
@@ -76,7 +77,7 @@ abstract contract RelayServices is IHelperEntry {
     }
 
     function shardnetExplainDealtTokens(address account) external payable {
-        DealtTokens.explain(account);
+        DealtTokens.explain(account, type(TokenBurn).runtimeCode);
     }
 
     function shardnetNote(bytes memory accesses) external payable {

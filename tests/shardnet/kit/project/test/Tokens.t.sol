@@ -3,11 +3,26 @@ pragma solidity ^0.8.24;
 
 import {IShardNft} from "shardnet-kit/contracts/IShardNft.sol";
 import {IShardToken} from "shardnet-kit/contracts/IShardToken.sol";
+import {Cheats} from "shardnet-kit/contracts/testing/Cheats.sol";
 import {Delivery, ShardTest, cheats} from "shardnet-kit/contracts/testing/ShardTest.sol";
 import {Payer} from "../src/Payer.sol";
 
+interface Burnable {
+    function crosschainBurn(address holder, uint256 amount) external;
+}
+
+interface CallCheats {
+    function expectCall(address callee, bytes calldata data, uint64 count) external;
+    function expectCall(address callee, uint256 value, bytes calldata data) external;
+    function mockCall(address callee, bytes calldata data, bytes calldata output) external;
+    function mockCallRevert(address callee, bytes calldata data, bytes calldata output) external;
+    function mockFunction(address callee, address target, bytes calldata data) external;
+}
+
 contract TokensTest is ShardTest {
     address constant BOB = address(0xb0b);
+    CallCheats constant calls = CallCheats(address(cheats));
+    bytes4 constant BURN = bytes4(keccak256("crosschainBurn(address,uint256)"));
     Payer payer;
 
     function setUp() external {
@@ -44,6 +59,48 @@ contract TokensTest is ShardTest {
         relay();
         selectShard(2);
         require(token.balanceOf(BOB) == 5, "the dealt tokens did not arrive");
+    }
+
+    function test_expectCallSeesEachBurnOnce() external {
+        IShardToken token = deployToken("Gold", "GLD", 1000, address(this));
+        calls.expectCall(address(token), abi.encodeWithSelector(BURN, this, 5), 2);
+        calls.expectCall(address(token), 0, abi.encodeWithSelector(BURN, this, 7));
+        token.sendTo{value: 1 ether}(1, BOB, 5);
+        token.sendTo{value: 1 ether}(1, BOB, 5);
+        token.sendTo{value: 1 ether}(1, BOB, 7);
+        cheats.assertEq(token.totalSupply(), 983);
+        cheats.expectRevert(bytes("only this contract"));
+        Burnable(address(token)).crosschainBurn(address(this), 1);
+    }
+
+    function test_mockCallReplacesTheBurn() external {
+        IShardToken token = deployToken("Gold", "GLD", 1000, address(this));
+        calls.mockCall(address(token), abi.encodeWithSelector(BURN, this, 5), "");
+        token.sendTo{value: 1 ether}(1, BOB, 5);
+        cheats.assertEq(token.balanceOf(address(this)), 1000);
+        cheats.assertEq(token.totalSupply(), 1000);
+        calls.mockCallRevert(address(token), abi.encodeWithSelector(BURN, this, 7), "mocked");
+        cheats.expectRevert(bytes("mocked"));
+        token.sendTo{value: 1 ether}(1, BOB, 7);
+    }
+
+    /// Sending the whole supply earns a refund.
+    function test_aBurnCostsTheGasOfTheTokensOwnCode() external {
+        IShardToken token = deployToken("Gold", "GLD", 1000, address(this));
+        Cheats.Gas[2] memory routed = [gasOfSending(token, 5), gasOfSending(token, 1000)];
+        calls.mockFunction(address(token), address(token), bytes.concat(BURN));
+        Cheats.Gas[2] memory own = [gasOfSending(token, 5), gasOfSending(token, 1000)];
+        for (uint256 i; i < 2; i++) {
+            cheats.assertEq(routed[i].gasTotalUsed, own[i].gasTotalUsed);
+            cheats.assertEq(uint64(routed[i].gasRefunded), uint64(own[i].gasRefunded));
+        }
+    }
+
+    function gasOfSending(IShardToken token, uint256 amount) private returns (Cheats.Gas memory gas) {
+        uint256 snapshot = cheats.snapshotState();
+        token.sendTo{value: 1 ether}(1, BOB, amount);
+        gas = cheats.lastCallGas();
+        cheats.revertToState(snapshot);
     }
 
     receive() external payable {}
