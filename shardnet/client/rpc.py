@@ -342,7 +342,7 @@ def _parse_entry(entry: dict[str, Any]) -> _Answer:
     return None, (int(error["code"]), str(error["message"]), error.get("data"), error.get("innerOutOfGas") is True, advice)
 
 
-def _is_rate_limit(method: str, failure: tuple[int, str, object, bool] | None) -> bool:
+def _is_rate_limit(method: str, failure: tuple[int, str, object, bool, str] | None) -> bool:
     if failure is None:
         return False
     code, message, *_ = failure

@@ -8,6 +8,11 @@ contract UnmarkedHelper is ShardTest {
     function fund(address account) external {
         cheats.deal(account, 1 ether);
     }
+
+    /// Adds enough code to exceed the limit on init code.
+    function countLogs() external returns (uint256) {
+        return takeLogs().length;
+    }
 }
 
 /// Has the mark of forge-std's `Test`, with which that of the kit must not collide.
