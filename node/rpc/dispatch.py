@@ -192,6 +192,11 @@ class Dispatcher:
         self._methods = methods
         self._observe = context.observe
 
+    @property
+    def chain(self) -> int:
+        """The number of the endpoint's shard, or that of the beacon chain."""
+        return self._context.chain
+
     def with_notifier(self, notifier: Notifier) -> Dispatcher:
         """Return a copy of this dispatcher that supports subscriptions, for handling one WebSocket message."""
         return Dispatcher(replace(self._context, notifier=notifier), self._methods)

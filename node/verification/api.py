@@ -7,7 +7,6 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import msgspec
-import trio
 
 from node.rpc.context import CLIENT_USAGE
 from node.rpc.dispatch import Charge, Dispatcher
@@ -17,6 +16,7 @@ from node.verification.chain import Chain
 from node.verification.form import ADDRESS, Form
 from node.verification.jobs import Jobs, Metrics
 from node.verification.limits import CREATIONS_MAX
+from node.verification.lookup import Lookup
 from node.verification.messages import Record, Submission, VerificationError
 from node.verification.records import Records
 from node.verification.responses import NOT_VERIFIED, Body, failure, source_entry, status_body, success
@@ -28,6 +28,7 @@ from shard.contracts import DEPLOYER_ADDRESS, INBOX, MOVER, OUTBOX, RINGS
 _SYSTEM_ADDRESSES = frozenset(f"0x{address.hex()}" for address in (OUTBOX, INBOX, STAKING, MOVER, DEPLOYER_ADDRESS, *RINGS))
 _FORMAT = "solidity-standard-json-input"
 _QUALIFIED_NAME = ".+:[A-Za-z_$][A-Za-z0-9_$]{0,127}"
+_NAME_PART = "[A-Za-z0-9_$]{1,128}"
 _LOG = logging.getLogger(__name__)
 
 
@@ -36,13 +37,13 @@ class ContractApi:
 
     def __init__(self, compilers: Mapping[str, Path], records: Records | None, jobs: Jobs | None, metrics: Metrics) -> None:
         self._compilers = compilers
-        self._records = records
+        self._lookup = Lookup(records, metrics)
         self._jobs = jobs
         self._metrics = metrics
-        self._readers = trio.CapacityLimiter(1)
         self._actions = {
             "getabi": self._abi,
             "getsourcecode": self._source_code,
+            "searchcontracts": self._search,
             "getcontractcreation": self._creations,
             "verifysourcecode": self._submit,
             "checkverifystatus": self._status,
@@ -70,25 +71,24 @@ class ContractApi:
             response = failure("internal error: see the node's log")
         return msgspec.json.encode(response)
 
-    async def _find(self, form: Form, chain: Chain) -> tuple[Record | None, Body]:
+    async def _find(self, form: Form, chain: Chain) -> tuple[Record | None, dict[str, Body]]:
         """Return the requested record, and the field that describes it in a response."""
         if form.text("codehash"):
             code_hash = bytes.fromhex(form.matching("codehash", "0x[0-9a-fA-F]{64}", "0x and 64 hex digits")[2:])
+            address = form.text("address") and form.address("address")
         elif (address := form.address("address")).lower() in _SYSTEM_ADDRESSES:
             return None, {}
         else:
             code_hash = keccak256(await chain.code(address))
-        record = await self._read(code_hash, chain)
-        if record is None:
+        found = await self._lookup.find(chain, code_hash, address)
+        if found is None:
             return None, {}
-        return record, {"contract": {"name": record.name, "match": record.match, "codeHash": f"0x{code_hash.hex()}"}}
+        record, lender = found
+        mark = {"similarMatch": lender} if lender else {}
+        return record, {"contract": {"name": record.name, "match": record.match, "codeHash": f"0x{code_hash.hex()}", **mark}}
 
-    async def _read(self, code_hash: bytes, chain: Chain) -> Record | None:
-        """Return a code's record. The client pays first, or each refused request would still make the node decode megabytes."""
-        if self._records is None or not (size := await trio.to_thread.run_sync(self._records.size, code_hash, limiter=self._readers)):
-            return None
-        chain.charge_bytes(size)
-        return await trio.to_thread.run_sync(self._records.read, code_hash, limiter=self._readers)
+    async def _search(self, form: Form, _: Chain) -> Body:
+        return await self._lookup.search(form.matching("name", _NAME_PART, "a part of a contract's name"))
 
     async def _abi(self, form: Form, chain: Chain) -> Body:
         record, summary = await self._find(form, chain)
@@ -98,7 +98,8 @@ class ContractApi:
         # The record is read last, so that no request holds its megabytes while it waits for a shard.
         implementation = await chain.implementation(form.address("address")) if form.text("address") else ""
         record, summary = await self._find(form, chain)
-        return success([source_entry(record, implementation)]) | summary
+        mark = {"SimilarMatch": summary.get("contract", {}).get("similarMatch", "")}
+        return success([source_entry(record, implementation) | mark]) | summary
 
     async def _creations(self, form: Form, chain: Chain) -> Body:
         addresses = form.matching("contractaddresses", f"{ADDRESS}(,{ADDRESS})*", "addresses with commas between them").split(",")
@@ -118,7 +119,8 @@ class ContractApi:
         code = await chain.code(address)
         if not code:
             raise VerificationError(f"Unable to locate ContractCode at {address}: wait for the deployment, or correct the URL's shard")
-        submission = Submission(code, form.encoded("sourcecode"), file, name, version, str(self._compilers[version]))
+        target = await self._lookup.deployments.target(chain, address, keccak256(code))
+        submission = Submission(code, form.encoded("sourcecode"), file, name, version, str(self._compilers[version]), target)
         client = CLIENT_USAGE.get()
         return success(jobs.submit(submission, None if client is None else client.name))
 

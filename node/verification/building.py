@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 from urllib.parse import unquote_to_bytes
 
@@ -14,10 +14,12 @@ from node.verification.compilers import compile_command, plain_line
 from node.verification.limits import ABI_BYTES_MAX
 from node.verification.matching import CompiledCode, compare
 from node.verification.messages import Match, Record, Submission, VerificationError
+from node.verification.origins import Fingerprint, fingerprint, origin_of
 from node.verification.running import Runner
 
 MISMATCH = "the compiled code differs from the deployed code: submit the sources and settings of the deployed build"
-_OUTPUTS = ["abi", "metadata", *(f"evm.deployedBytecode.{part}" for part in ("object", "linkReferences", "immutableReferences"))]
+_RUNTIME_OUTPUTS = [f"evm.deployedBytecode.{part}" for part in ("object", "linkReferences", "immutableReferences")]
+_OUTPUTS = ["abi", "metadata", "evm.bytecode.object", *_RUNTIME_OUTPUTS]
 _USUAL_OUTPUTS = {"*": {"*": ["abi", "evm.bytecode", "evm.deployedBytecode", "metadata"]}}
 """The selection in a stored input, for users who compile it again."""
 _CODE_SETTINGS = ("debug", "evmVersion", "experimental", "libraries", "metadata", "optimizer", "remappings", "viaIR", "viaSSACFG")
@@ -41,6 +43,7 @@ class _Input(msgspec.Struct):
 class _Build:
     given: _Input
     code: CompiledCode
+    creation: Fingerprint
     abi: object
     metadata: dict[str, Any]
 
@@ -57,7 +60,7 @@ def verify(submission: Submission, runner: Runner) -> Record:
         # Tools link libraries after the build, but submit them in the settings, which changes the metadata hash.
         unlinked = _compile(submission, _Input(given.language, given.sources, given.settings | {"libraries": {}}), runner)
         if compare(submission.code, unlinked.code, bytes) == "exact":
-            return _record(submission, unlinked, "exact")
+            return _record(submission, replace(unlinked, creation=build.creation), "exact")
     return _record(submission, build, match)
 
 
@@ -91,7 +94,9 @@ def _compile(submission: Submission, given: _Input, runner: Runner) -> _Build:
     metadata = json.loads(contract["metadata"])
     options = given.settings.get("metadata") or {}
     has_hash = options.get("bytecodeHash") != "none" and options.get("appendCBOR", True)
-    return _Build(given, _code(contract["evm"]["deployedBytecode"], has_hash), contract["abi"], metadata)
+    code = _code(contract["evm"]["deployedBytecode"], has_hash)
+    creation = fingerprint(_code(contract["evm"]["bytecode"], has_hash).code, code.code)
+    return _Build(given, code, creation, contract["abi"], metadata)
 
 
 def _code(bytecode: dict[str, Any], has_hash: bool) -> CompiledCode:
@@ -120,6 +125,7 @@ def _record(submission: Submission, build: _Build, match: Match) -> Record:
         evm_version=settings.get("evmVersion", "Default"),
         abi=_as_json_string(abi),
         source_code=_as_json_string(b"{" + msgspec.json.encode(stored) + b"}"),
+        origin=origin_of(submission.target, build.creation),
     )
 
 

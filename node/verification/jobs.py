@@ -38,7 +38,7 @@ class Metrics(Protocol):
 
 
 class Status(NamedTuple):
-    """The state of a job. `known` means that the sources match, but the code keeps an earlier record with other sources."""
+    """The state of a job. `known` means that the sources match, but the address keeps an earlier record with other sources."""
 
     result: Literal["pending", "exact", "partial", "known", "failed"]
     error: str = ""
@@ -92,7 +92,7 @@ class Jobs:
         code_hash = keccak256(submission.code)
         try:
             encoded = await run_worker(submission, self._limits)
-            record = await trio.to_thread.run_sync(self._records.add, code_hash, encoded)
+            stored = await trio.to_thread.run_sync(self._records.add, code_hash, encoded, submission.target)
         except VerificationError as error:
             if error.limit:
                 self._metrics.limit_hit(error.limit)
@@ -100,9 +100,10 @@ class Jobs:
         except (OSError, msgspec.DecodeError) as error:
             _LOG.warning(LogEvent("verification_fault", reason=error))
             return Status("failed", "the node could not finish the job: ask its operator to look for verification_fault in the log")
-        if record is None:
+        if stored is None:
             return Status("known")
-        _LOG.info(LogEvent("contract_verified", contract=record.name, match=record.match, record=self._records.path(code_hash)))
+        record, path = stored
+        _LOG.info(LogEvent("contract_verified", contract=record.name, match=record.match, record=path))
         return Status(record.match)
 
 

@@ -19,6 +19,10 @@ ABI_BYTES_MAX = MIB
 RECORD_BYTES_MAX = 12 * MIB
 RECORDS_MAX = 10_000
 RECORDS_BYTES_MAX = 256 * MIB
+CREATION_CODES_COMPARED_MAX = 256
+"""Different creation codes among the records of one runtime code that a request compares with an address's init code."""
+INIT_CODES_CACHED_MAX = 256
+SEARCH_RESULTS_MAX = 20
 MESSAGE_CHARACTERS_MAX = 200
 """Length of the compiler's first error, as the submitter sees it."""
 COMPILERS_MAX = 256

@@ -7,6 +7,7 @@ from typing import Literal
 import msgspec
 
 from node.verification.limits import JobLimits
+from node.verification.origins import Origin, Target
 
 Match = Literal["exact", "partial"]
 """An exact match includes the hash of the sources. A partial one proves the behaviour, but no names or comments."""
@@ -31,6 +32,7 @@ class Submission(msgspec.Struct, frozen=True):
     version: str
     compiler: str
     """The path of the operator's compiler for `version`."""
+    target: Target
 
 
 class Task(msgspec.Struct, frozen=True):
@@ -63,3 +65,5 @@ class Record(msgspec.Struct, frozen=True, rename="camel"):
     """A JSON string that contains the ABI."""
     source_code: msgspec.Raw
     """A JSON string that contains the standard JSON input in a second pair of braces, as Etherscan returns it."""
+    origin: Origin | None = None
+    """Releases up to 0.7.0 store no origin, and ignore this field."""

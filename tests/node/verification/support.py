@@ -9,6 +9,7 @@ from pathlib import Path
 from urllib.parse import quote_plus, urlencode
 
 from node.verification.messages import Submission
+from node.verification.origins import Target
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT, wait_for
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -36,7 +37,7 @@ def _compiled(request: str) -> dict:
 
 def submission(given: dict | None = None, code: str = "00", name: str = "Lamp", compiler: Path = SOLC) -> Submission:
     encoded = quote_plus(json.dumps(given or standard_input(LAMP))).encode()
-    return Submission(bytes.fromhex(code), encoded, "A.sol", name, VERSION, str(compiler))
+    return Submission(bytes.fromhex(code), encoded, "A.sol", name, VERSION, str(compiler), Target(0, "0x" + "11" * 20))
 
 
 def stand_in(folder: Path, body: str) -> Path:
@@ -80,9 +81,9 @@ class Api:
     def status(self, guid: str) -> str:
         return self("checkverifystatus", guid=guid)["result"]
 
-    def verify(self, address: str, given: dict) -> str:
+    def verify(self, address: str, given: dict, **changes: str) -> str:
         """Submit `Lamp`, and return the job's final status."""
-        queued = self.submit(address, given)
+        queued = self.submit(address, given, **changes)
         assert queued["status"] == "1", queued
         wait_for("the end of the job", lambda: self.status(queued["result"]) != "Pending in queue")
         return self.status(queued["result"])

@@ -77,6 +77,7 @@ def test_record_covers_all_shards_survives_a_restart_and_can_be_removed(tmp_path
         ({"codeformat": "solidity-single-file"}, "flattened"),
         ({"module": "account"}, "the only module"),
         ({"action": "other"}, "one of getabi"),
+        ({"action": "searchcontracts", "name": "../node"}, "part of a contract's name"),
         ({"action": "getabi", "codehash": "../node"}, "64 hex digits"),
         ({"action": "getcontractcreation", "contractaddresses": ",".join([TWIN] * 6)}, "over 5 addresses"),
         ({f"field{i}": "" for i in range(99)}, "over 64 parameters"),

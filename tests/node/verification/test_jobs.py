@@ -1,8 +1,7 @@
-"""The queue and the folder of records are bounded."""
+"""The queue and the reading of records are bounded."""
 
 from unittest.mock import Mock
 
-import msgspec
 import pytest
 import trio
 from trio.testing import wait_all_tasks_blocked
@@ -13,12 +12,9 @@ from node.rpc.transport.exchange import Request
 from node.verification import jobs, records
 from node.verification.api import ContractApi
 from node.verification.limits import CLIENT_JOBS_QUEUED_MAX, JOBS_QUEUED_MAX, JobLimits
-from node.verification.messages import Record, VerificationError
-from tests.node.verification.support import VERSION, submission
-
-
-def encoded(name="Lamp", match="exact"):
-    return msgspec.json.encode(Record(name, "A.sol", match, VERSION, False, 200, "osaka", msgspec.Raw(b'"[]"'), msgspec.Raw(b'"{{}}"')))
+from node.verification.messages import VerificationError
+from tests.node.verification.support import submission
+from tests.node.verification.test_records import add
 
 
 @pytest.fixture
@@ -56,41 +52,8 @@ async def test_clients_take_turns_a_fault_fails_only_its_job_and_old_results_are
     metrics.limit_hit.assert_any_call("some_max")
 
 
-@pytest.mark.parametrize("old", ["exact", "partial"])
-@pytest.mark.parametrize("new", ["exact", "partial"])
-def test_only_an_exact_match_replaces_a_partial_one(store, old, new):
-    store.add(b"a", encoded("Old", old))
-    store.add(b"a", encoded("New", new))
-    assert store.read(b"a").name == ("New" if (old, new) == ("partial", "exact") else "Old")
-
-
-@pytest.mark.parametrize(("limit", "value"), [("RECORDS_MAX", 1), ("RECORDS_BYTES_MAX", 2 * len(encoded()) - 1)])
-def test_full_folder_takes_no_new_record_until_one_is_removed(store, monkeypatch, limit, value):
-    monkeypatch.setattr(records, limit, value)
-    store.add(b"a", encoded(match="partial"))
-    assert store.add(b"a", encoded())
-    with pytest.raises(VerificationError, match="is full"):
-        store.add(b"b", encoded())
-    store.path(b"a").unlink()
-    assert store.add(b"b", encoded())
-
-
-@pytest.mark.parametrize("match", ["exact", "partial"])
-def test_repeated_submission_passes_but_a_rival_partial_match_does_not(store, match):
-    assert store.add(b"a", encoded(match=match))
-    assert store.add(b"a", encoded(match=match))
-    assert store.add(b"a", encoded("Rival", "partial")) is None
-
-
-def test_damaged_record_can_be_verified_again(store):
-    store.add(b"a", encoded())
-    store.path(b"a").write_bytes(encoded()[:-3])
-    assert store.read(b"a") is None
-    assert store.add(b"a", encoded())
-
-
 async def test_record_is_not_read_for_a_client_over_its_rate_limit(store):
-    store.add(bytes(32), encoded())
+    add(store)
     watched = Mock(wraps=store)
     request = Request("GET", "/api", {}, b"module=contract&action=getabi&codehash=0x" + b"0" * 64)
     charge = Mock(side_effect=RateLimitError(Mock(seconds=1, rate=CLIENT_CALLS_RATE)))

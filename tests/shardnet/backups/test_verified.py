@@ -7,7 +7,8 @@ import pytest
 from tests.released.test_data import unpack
 from tests.shardnet.backups.support import files, run, warnings_of
 
-FIRST, SECOND, THIRD = (f"0x{digit * 64}.json" for digit in "123")
+FIRST, THIRD = (f"0x{digit * 64}.json" for digit in "13")
+SECOND = f"0x{'1' * 64}.0.0x{'2' * 40}.{'3' * 16}.json"
 
 
 def add_records(node):
