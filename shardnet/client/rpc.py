@@ -299,6 +299,7 @@ class ShardClient:
 
     def __init__(self, client: BatchClient, shard: int | None = None) -> None:
         self._client = client
+        self.shard = shard
         self._path = None if shard is None else f"/shard/{shard}"
 
     def call(self, method: str, *arguments: object) -> Any:

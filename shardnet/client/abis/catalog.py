@@ -46,11 +46,11 @@ class Abis:
         """Identify a contract: a system contract by its address, any other by its runtime code. Return None if it is unknown."""
         return system_contracts().get(address) or (self._by_code(code) if code else None)
 
-    def record(self, address: bytes, code: bytes) -> Contract | None:
+    def record(self, shard: int | None, address: bytes, code: bytes) -> Contract | None:
         """Return the node's verified record of a contract. Return None for a built-in contract, and if any artifact has the code."""
         if self.verified is None or not code or self.identify(address, code) or self._artifacts_of(code):
             return None
-        return self.verified.record(code)
+        return self.verified.record_at(shard, address, code)
 
     @cached_property
     def adapters(self) -> dict[bytes, str]:

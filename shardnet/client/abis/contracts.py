@@ -41,11 +41,13 @@ class Contract:
     """The `full_name` of libraries by placeholder, as far as the artifact names them."""
     match: str = ""
     """Either "exact" or "partial" for a node's record of a verified contract. Empty for all other contracts."""
+    is_borrowed: bool = False
+    """Whether the record was verified for another address with the same code."""
 
     @property
     def label(self) -> str:
         """The name as users see it, which marks a verified record."""
-        return MATCH_PREFIXES.get(self.match, "") + self.name
+        return "similar:" * self.is_borrowed + MATCH_PREFIXES.get(self.match, "") + self.name
 
     @cached_property
     def entries(self) -> dict[tuple[str, bytes], list[dict[str, Any]]]:

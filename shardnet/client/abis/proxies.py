@@ -63,7 +63,7 @@ class ContractFinder:
         """Return the node's verified record of the code at an address, if the contract is not known otherwise."""
         if address is None or self._abis.verified is None or self.contract(address):
             return None
-        return self._abis.record(bytes.fromhex(address[2:]), self.code(address) or b"")
+        return self._abis.record(self._rpc.shard, bytes.fromhex(address[2:]), self.code(address) or b"")
 
     def records(self, address: str | None) -> list[Contract]:
         """Return the verified records of the contract at an address and of its implementations."""

@@ -1,8 +1,9 @@
 """Fetches the ABIs of verified contracts from a node (docs/guide/calling.md#verified-contracts).
 
-A record is requested by the hash of the code, so it fits the block that is decoded, and one request serves all shards. Records come from
-strangers. They never enter `Abis.contracts` or `Abis.index`, and `Abis.identify` never returns one. So they decode only their own code,
-and nothing that depends on a contract's name applies to them.
+A record is requested by the hash of the code, so it fits the block that is decoded. Only if the code has one, a second request adds the
+address, because contracts with equal code can have different sources. Records come from strangers. They never enter `Abis.contracts` or
+`Abis.index`, and `Abis.identify` never returns one. So they decode only their own code, and nothing that depends on a contract's name
+applies to them.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import re
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 
 from primitives.hashing import keccak256
@@ -37,16 +39,33 @@ _TYPE = re.compile(r"[a-z][a-z0-9]*(\[([1-9][0-9]*)?\])*")
 _MALFORMED = (ValueError, TypeError, KeyError, AttributeError, RecursionError)
 
 
+@dataclass(slots=True)
+class _Budget:
+    """The requests of one kind that a command has made."""
+
+    requests: int = 0
+    seconds: float = 0.0
+    bytes: int = 0
+
+    @property
+    def is_spent(self) -> bool:
+        return self.requests >= REQUESTS_MAX or self.seconds >= TOTAL_SECONDS_MAX or self.bytes >= TOTAL_BYTES_MAX
+
+
 class VerifiedAbis:
-    """The records that one command has requested. After a failure or at a limit, all further code counts as unverified."""
+    """The records that one command has requested. After a failure or at a limit, all further code counts as unverified.
+
+    Requests for addresses have their own budget, so that many copies of one contract do not keep other code from being looked up.
+    """
 
     def __init__(self, client: Client, warn: Callable[[str], None]) -> None:
         """`warn` gets one sentence if the requests end early, unless the node seems to lack the API."""
         self._client = client
         self._warn = warn
         self._by_code: dict[bytes, Contract | None] = {}
-        self._seconds = 0.0
-        self._bytes = 0
+        self._by_address: dict[tuple[int | None, bytes, bytes], Contract | None] = {}
+        self._code_budget = _Budget()
+        self._address_budget = _Budget()
         self._is_stopped = False
 
     @property
@@ -54,25 +73,42 @@ class VerifiedAbis:
         return not self._is_stopped or any(self._by_code.values())
 
     def record(self, code: bytes) -> Contract | None:
-        """Return the verified contract with this runtime code, or None."""
+        """Return the main record of this runtime code, or None if no contract with it is verified."""
         if code not in self._by_code and not self._is_stopped:
-            if len(self._by_code) >= REQUESTS_MAX or self._seconds >= TOTAL_SECONDS_MAX or self._bytes >= TOTAL_BYTES_MAX:
+            if self._code_budget.is_spent:
                 self._stop("a command's limit is reached")
             else:
-                started = time.monotonic()
-                self._by_code[code] = self._fetch("0x" + keccak256(code).hex())
-                self._seconds += time.monotonic() - started
+                self._by_code[code] = self._fetch(self._code_budget, code)
         return self._by_code.get(code)
 
-    def _fetch(self, code_hash: str) -> Contract | None:
-        query = f"module=contract&action=getabi&codehash={code_hash}"
+    def record_at(self, shard: int | None, address: bytes, code: bytes) -> Contract | None:
+        """Return the record that an address shows for this code. If it cannot be requested, return the code's, marked as borrowed."""
+        key = (shard, address, code)
+        if key not in self._by_address:
+            main = self.record(code)
+            if main is None:
+                return None
+            self._by_address[key] = replace(main, is_borrowed=True)
+            if shard is not None and not self._is_stopped and not self._address_budget.is_spent:
+                found = self._fetch(self._address_budget, code, shard, address)
+                if not self._is_stopped:
+                    self._by_address[key] = found
+        return self._by_address[key]
+
+    def _fetch(self, budget: _Budget, code: bytes, shard: int = 0, address: bytes = b"") -> Contract | None:
+        code_hash = "0x" + keccak256(code).hex()
+        query = f"module=contract&action=getabi&codehash={code_hash}" + (f"&address=0x{address.hex()}" if address else "")
+        started = time.monotonic()
+        budget.requests += 1
         try:
-            status, body = self._client.get("/shard/0/api", query, REQUEST_TIMEOUT_SECONDS, RESPONSE_BYTES_MAX)
-            self._bytes += len(body)
+            status, body = self._client.get(f"/shard/{shard}/api", query, REQUEST_TIMEOUT_SECONDS, RESPONSE_BYTES_MAX)
+            budget.bytes += len(body)
             if status == HTTPStatus.OK:
                 return _parse(body, code_hash)
         except (Unreachable, *_MALFORMED):
             status = None
+        finally:
+            budget.seconds += time.monotonic() - started
         if status == HTTPStatus.TOO_MANY_REQUESTS:
             self._stop("the node limits the rate of requests", is_certain=True)
         else:
@@ -94,7 +130,7 @@ def _parse(body: bytes, code_hash: str) -> Contract | None:
     abi = decode_response(response["result"].encode())
     if about["codeHash"] != code_hash or about["match"] not in MATCH_PREFIXES or not NAME.fullmatch(about["name"]):
         raise ValueError("the response is no record of this code")
-    return Contract(about["name"][:NAME_CHARACTERS_MAX], tuple(_usable(abi)), match=about["match"])
+    return Contract(about["name"][:NAME_CHARACTERS_MAX], tuple(_usable(abi)), match=about["match"], is_borrowed="similarMatch" in about)
 
 
 def _usable(abi: list[Entry]) -> Iterator[Entry]:

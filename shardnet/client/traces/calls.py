@@ -120,6 +120,7 @@ class CallDecoder:
             "no_code": has_no_code,
         }
         fields |= {"verified": {"name": record.name, "match": record.match}} if record else {}
+        fields |= {"similar_match": True} if record and record.is_borrowed else {}
         fields |= {"outcome": outcome.to_json()} if outcome else {}
         fields |= {"adapter": standard} if standard else {}
         fields |= {"adapter_part": True} if contract in adapter_parts() else {}

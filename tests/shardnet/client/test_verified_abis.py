@@ -56,6 +56,18 @@ def test_code_is_requested_once_with_the_credentials_of_the_url(node):
     assert node.requests == [(f"/net/shard/0/api?key=k&module=contract&action=getabi&codehash=0x{keccak256(CODE).hex()}", "Basic YTpi")]
 
 
+def test_each_address_is_requested_once_and_copies_beyond_the_limit_are_marked(node, monkeypatch):
+    monkeypatch.setattr(verified, "REQUESTS_MAX", 2)
+    assert node.records.record_at(1, b"a", CODE).label == node.records.record_at(1, b"a", CODE).label == "verified:Vault"
+    assert node.requests[1][0].startswith("/net/shard/1/api?")
+    assert node.requests[1][0].endswith("&address=0x61")
+    node.response = 200, '{"status": "0", "result": "Contract source code not verified"}'
+    assert node.records.record_at(0, b"a", CODE) is None
+    assert node.records.record_at(0, b"b", CODE).label == "similar:verified:Vault"
+    assert node.records.record_at(0, b"a", b"other") is node.records.record_at(0, b"b", b"other") is None
+    assert (len(node.requests), node.warnings) == (4, [])
+
+
 JUNK = [
     *((status, "") for status in (302, 404, 405, 500)),
     *((200, body) for body in ("<html>", "[]", "[" * 100_000, '{"jsonrpc": "2.0"}', response()[1] + " " * verified.RESPONSE_BYTES_MAX)),
@@ -106,13 +118,13 @@ def test_unprintable_malformed_and_expensive_entries_are_dropped(node):
 def test_known_contracts_are_not_requested(node):
     twins = [Contract(name, (), deployed=CODE.hex()) for name in "AB"]
     for contracts, address, code in (([], OUTBOX, CODE), (twins, b"", CODE), ([], b"", token_contract("token").runtime_code)):
-        assert Abis(contracts, verified=node.records).record(address, code) is None
+        assert Abis(contracts, verified=node.records).record(0, address, code) is None
     assert node.requests == []
 
 
 def test_record_decodes_no_other_code(node):
     abis = Abis(verified=node.records)
-    assert abis.call(BURN, [abis.record(b"", CODE)]).text == "verified:burn(0)"
+    assert abis.call(BURN, [abis.record(0, b"", CODE)]).text == "verified:burn(0)"
     assert abis.call(BURN, [None]) is abis.identify(b"", CODE) is None
 
 
