@@ -13,7 +13,7 @@ import { watchSearch } from "./lib/search.js";
 import { addressView } from "./views/address.js";
 import { beaconBlockView, beaconView } from "./views/beacon.js";
 import { blockView } from "./views/block.js";
-import { contractView } from "./views/contract.js";
+import { contractView, sourceView } from "./views/contract.js";
 import { economyView } from "./views/economy.js";
 import { faucetView } from "./views/faucet.js";
 import { messagesView, messageView } from "./views/message.js";
@@ -42,6 +42,7 @@ const ROUTES = [
   [`/address/${ADDRESS}/from/${CURSOR}`, addressView],
   [`/contract/${ADDRESS}`, contractView],
   [`/contract/${ADDRESS}/${NUMBER}`, contractView],
+  [`/contract/${ADDRESS}/${NUMBER}/source`, sourceView],
   ["/messages", messagesView],
   [`/message/${HASH}`, messageView],
   ["/validators", validatorsView],
@@ -60,7 +61,7 @@ const ROUTES = [
   [`/tx/${HASH}`, searchView],
 ].map(([pattern, view]) => [new RegExp(`^${pattern}$`, "i"), view]);
 /** Views with input fields. Other views are built again when the ABIs change or the chain is reverted. */
-const FORMS = [faucetView, economyView, contractView];
+const FORMS = [faucetView, economyView, contractView, sourceView];
 const STALL_SECONDS = 10;
 
 const main = document.getElementById("main");

@@ -188,6 +188,37 @@ def test_sources_and_names_stay_text_and_large_ones_come_in_parts(page: Page, de
     page.wait_text("page 2 of 2", "z099")
 
 
+def test_equal_code_shows_its_own_source_and_the_search_finds_it(page: Page, dev: Dev, home: str, tmp_path: Path) -> None:
+    base = "abstract contract Coin { uint256 public ounces; }"
+    text = base + "contract Gold is Coin { constructor() { ounces = 1; } } contract Silver is Coin { constructor() { ounces = 2; } }"
+    gold, silver = (Build(name, {"Coins.sol": text}, has_hash=False) for name in ("Gold", "Silver"))
+    first = gold.deploy(dev)
+    main = gold.verify(dev, first)
+    second = silver.deploy(dev)
+    page.open(f"{home}#/contract/{second}")
+    page.wait_text("Not verified")
+    silver.verify(dev, second)
+    page.wait_text("Silver named by a user")
+    assert "Similar match" not in page.text()
+    copy = deploy(dev, 1, bytes.fromhex(silver.artifact["evm"]["bytecode"]["object"]))
+    page.open(f"{home}#/address/{copy}")
+    page.wait_text("similar:unproven:Silver@0x")
+    page.click("a.button", "Source")
+    page.wait_text("Similar match", "Verified for", "ounces = 2")
+    check_layout(page, tmp_path / "similar")
+    search(page, "silv")
+    page.wait_text("unproven:Silver", "under any name")
+    assert second in page.text().lower()
+    assert first not in page.text().lower()
+    check_layout(page, tmp_path / "search")
+    # A record of 0.7.0 names no address.
+    main.write_text(json.dumps({name: value for name, value in json.loads(main.read_text()).items() if name != "origin"}))
+    (main.parent / "touched").touch()
+    search(page, "Gold")
+    page.wait_text("unproven:Gold")
+    assert [each in page.text().lower() for each in (first, second, copy)] == [True, False, False]
+
+
 def test_failed_request_is_not_shown_as_unverified_and_is_repeated(page: Page, dev: Dev, home: str) -> None:
     address = verified(dev, vault("Safe", "amount", "tip"))
     page.open(home)

@@ -1,17 +1,26 @@
 // The contract page's panels about verification: one for the contract's code, and one for each implementation behind it.
 
 import { withChecksum } from "../lib/checksum.js";
-import { h, slot } from "../lib/dom.js";
+import { h, link, slot } from "../lib/dom.js";
 import { visible } from "../lib/format.js";
 import { guarded, updateAll } from "../lib/panels.js";
-import { addressLink, copyButton, empty, facts, panel, pill } from "../lib/parts.js";
+import { addressLink, copyButton, empty, facts, nameOf, panel, pill } from "../lib/parts.js";
 import { records } from "../lib/records.js";
 import { fileName, foldedText, sourceFiles } from "./source_text.js";
 
 const DOWNLOAD_MS = 60_000;
 const MATCHES =
   "The code matches these sources, which a user submitted. That proves nothing about the constructor, the storage, the immutables or the linked libraries.";
+const BORROWED = "They were verified for another address with the same code, whose name and constructor may differ.";
 const PARTIAL = "The metadata hash is missing or differs, so the names and comments are unproven.";
+
+/** Return a link to an address's sources, or null if it shows none. `details` have the `code` of each `shard`. */
+export async function sourceLink(address, details) {
+  const holders = nameOf(address) ? [] : details.filter(({ code }) => code && code !== "0x");
+  const found = await Promise.all(holders.map(({ shard, code }) => records.abiOf(shard, code, address)));
+  const holder = holders[found.findIndex(Boolean)];
+  return holder ? link(`/contract/${address}/${holder.shard}/source`, { class: "button" }, "Source") : null;
+}
 
 /** Return the panels' `element`, and a function `show` that takes a shard and the `layers` of a result of `accountAt`. */
 export function sourcePanels(config) {
@@ -19,7 +28,10 @@ export function sourcePanels(config) {
   let panels = [];
   const show = async (shard, layers) => {
     const found = await Promise.all(
-      layers.map(async (layer) => ({ ...layer, record: layer.isVerifiable ? await records.abiOf(shard, layer.code) : null })),
+      layers.map(async (layer) => ({
+        ...layer,
+        record: layer.isVerifiable ? await records.abiOf(shard, layer.code, layer.address) : null,
+      })),
     );
     all.set(JSON.stringify(found.map(({ address, abi, record }) => [address, abi?.id, record?.id ?? String(record)])), () => {
       panels = found.flatMap((layer, depth) => panelOf(config.shards[shard], layer, depth > 0 ? "Source of the implementation" : "Source"));
@@ -31,7 +43,7 @@ export function sourcePanels(config) {
 }
 
 function panelOf({ shard, chainId }, layer, title) {
-  if (layer.record) return verifiedPanel(shard, layer, title);
+  if (layer.record) return verifiedPanel(layer, title);
   if (layer.record === undefined) return { element: panel(title, empty("The node has not yet reported whether this code is verified.")) };
   if (!layer.isVerifiable || layer.isForwarder || !records.compilers.length) return [];
   return { element: panel(title, instructions(shard, chainId, layer.address), pill("plain", "Not verified")) };
@@ -58,15 +70,22 @@ function instructions(shard, chainId, address) {
   ];
 }
 
-function verifiedPanel(shard, { address, abi, record }, title) {
+function verifiedPanel({ address, abi, record }, title) {
   const body = h("div");
   const isExact = record.match === "exact";
   const status = guarded(async () => {
-    if (!body.firstChild) body.append(...details(address, record, await records.sourcesOf(shard, record.codeHash)));
+    if (!body.firstChild) body.append(...details(address, record, await records.sourcesOf(record)));
   });
-  const notes = [MATCHES, !isExact && PARTIAL, abi?.origin !== "verified" && "The page uses the node's own artifacts instead of this ABI."];
+  const notes = [
+    MATCHES,
+    record.isBorrowed && BORROWED,
+    !isExact && PARTIAL,
+    abi?.origin !== "verified" && "The page uses the node's own artifacts instead of this ABI.",
+  ];
   const content = [h("p", { class: "quiet" }, notes.filter(Boolean).join(" ")), status.element, body];
-  return { element: panel(title, content, isExact ? pill("good", "Exact match") : pill("wait", "Partial match")), update: status.update };
+  const match = isExact ? pill("good", "Exact match") : pill("wait", "Partial match");
+  const marks = h("span", null, record.isBorrowed && [pill("wait", "Similar match"), " "], match);
+  return { element: panel(title, content, marks), update: status.update };
 }
 
 function details(address, record, entry) {
@@ -75,6 +94,7 @@ function details(address, record, entry) {
     facts([
       ["Contract", [h("b", null, record.name), " in ", fileName(entry.ContractFileName)]],
       ["Address", addressLink(address, true)],
+      ...(record.lender ? [["Verified for", addressLink(record.lender, true)]] : []),
       ["Compiler", `solc ${visible(entry.CompilerVersion)}`],
       ["Optimizer", entry.OptimizationUsed === "1" ? `on, ${visible(entry.Runs)} runs` : "off"],
       ["EVM version", visible(entry.EVMVersion)],

@@ -9,6 +9,7 @@ import { int, short, sizeOf } from "./format.js";
 import { addressLink, chainName, nameOf, pill } from "./parts.js";
 import { records } from "./records.js";
 import { orNull } from "./rpc.js";
+import { namePrefix } from "./verified_abi.js";
 
 export const DEPLOYER = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
 const PROXIES_CACHED_MAX = 200;
@@ -40,8 +41,8 @@ async function storedImplementation(rpc, shard, address, blockNumber) {
  */
 export async function identify(shard, address, code, usesRecords = true) {
   if (nameOf(address) || !code || code === "0x") return { abi: systemAbi(address), name: nameOf(address), isVerifiable: false };
-  const abi = usesRecords && !hasArtifact(code) ? await records.abiOf(shard, code) : artifactAbi(code);
-  const name = isVerified(abi) ? `${abi.match === "exact" ? "verified" : "unproven"}:${short(abi.name, 32, 8)}@${short(withChecksum(address), 6, 4)}` : abi?.name;
+  const abi = usesRecords && !hasArtifact(code) ? await records.abiOf(shard, code, address) : artifactAbi(code);
+  const name = isVerified(abi) ? `${namePrefix(abi)}${short(abi.name, 32, 8)}@${short(withChecksum(address), 6, 4)}` : abi?.name;
   return { abi, name, isVerifiable: !["kit", "token"].includes(abi?.origin) };
 }
 

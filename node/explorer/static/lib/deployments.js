@@ -2,7 +2,7 @@
 
 import { artifactAbi, projectNames, systemAbi } from "./abis.js";
 import { cached } from "./cache.js";
-import { hasFunctions } from "./catalog.js";
+import { codeHashOf, hasFunctions } from "./catalog.js";
 import { DEPLOYER, latestAccount } from "./contracts.js";
 import { bytesOf } from "./format.js";
 import { namedAddresses } from "./parts.js";
@@ -59,6 +59,17 @@ async function onShard(app, shard, wanted) {
     return abi ? { address, name: abi.name, shard, isProxy: abi !== owners[0], hasFunctions: owners.some(hasFunctions) } : [];
   });
   return { found, range: history?.range, isComplete: Boolean(all) && candidates.length <= CANDIDATES_MAX };
+}
+
+/** Return the `address`, `shard` and `codeHash` of the contracts whose code has one of these hashes, among those that a search checks. */
+export async function contractsWithCode(app, hashes) {
+  const found = [];
+  for (let shard = 0; shard < app.network.shardCount; shard++) {
+    const candidates = [...new Set(await inState(app, shard, new Set()) ?? (await inHistory(app, shard)).addresses)].slice(0, CANDIDATES_MAX);
+    const codes = await Promise.all(candidates.map((address) => attempt(app.rpc, shard, "eth_getCode", address, "latest")));
+    found.push(...candidates.map((address, at) => ({ address, shard, codeHash: codes[at] && codeHashOf(codes[at]) })).filter(({ codeHash }) => hashes.has(codeHash)));
+  }
+  return found;
 }
 
 /**

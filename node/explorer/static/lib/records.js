@@ -1,6 +1,7 @@
 // Requests the records of the verified contracts that the current view shows (docs/guide/explorer.md#verified-contracts).
 //
 // A record is requested by the hash of the code, so it describes no other code, even at an address whose code has changed.
+// Only if the code has one, a second request adds the address, because contracts with equal code can have different sources.
 // The cache lasts for one view. Its entries are checked again in turn, because records are added, replaced and removed at any time.
 
 import { codeHashOf } from "./catalog.js";
@@ -8,7 +9,8 @@ import { Unreachable } from "./rpc.js";
 import { verifiedAbi } from "./verified_abi.js";
 import { briefly } from "./waiting.js";
 
-const CODES_MAX = 64;
+/** The cache holds this many codes, and as many addresses. */
+const ENTRIES_MAX = 64;
 /** A browser opens only six connections to a host, and the polls need some. */
 const REQUESTS_AT_ONCE = 2;
 const RECHECK_MS = 5000;
@@ -42,21 +44,32 @@ class Records {
     this.#entries.clear();
   }
 
-  /** Return the verified ABI of a code, null if there is none, or undefined if that is not known yet. */
-  async abiOf(shard, code) {
+  /**
+   * Return the verified ABI that an address shows for a code, null if there is none, or undefined if that is not known yet.
+   * While the address's own result is missing, return the code's main record, marked as borrowed.
+   */
+  async abiOf(shard, code, address) {
     if (!this.isEnabled) return null;
     const codeHash = codeHashOf(code);
-    const entry = this.#entries.get(codeHash) ?? this.#add(shard, codeHash);
-    if (!entry) return undefined;
-    entry.usedAt = Date.now();
-    await entry.ready;
-    entry.isShown = true;
-    return entry.abi;
+    const main = await this.#cached(codeHash, { shard, codeHash });
+    if (!main || !address) return main;
+    const own = await this.#cached(`${codeHash} ${shard} ${address}`, { shard, codeHash, address });
+    return own === undefined ? { ...main, id: `${main.id} borrowed`, isBorrowed: true } : own;
   }
 
-  /** Return a record's entry of `getsourcecode`. */
-  async sourcesOf(shard, codeHash) {
-    const body = await this.#request(shard, "getsourcecode", codeHash);
+  /** Return the field `contract` of the record that an address shows for a code, or undefined. This bypasses the cache. */
+  async summaryOf(shard, codeHash, address) {
+    return (await this.#record("getabi", { shard, codeHash, address })).contract;
+  }
+
+  /** Return the response to a search for a part of a name. */
+  search(name) {
+    return this.#request(0, { action: "searchcontracts", name });
+  }
+
+  /** Return the entry of `getsourcecode` for a result of `abiOf`. */
+  async sourcesOf({ requested }) {
+    const body = await this.#record("getsourcecode", requested);
     if (!body.contract) throw new Unreachable("The record has been removed, so verify the contract again.");
     return body.result[0];
   }
@@ -67,14 +80,24 @@ class Records {
     for (const entry of due.slice(0, REQUESTS_AT_ONCE)) this.#enqueue(entry);
   }
 
-  #add(shard, codeHash) {
-    if (this.#entries.size >= CODES_MAX) {
-      const idle = [...this.#entries.values()].find(({ usedAt }) => Date.now() - usedAt > IDLE_MS);
+  async #cached(key, requested) {
+    const entry = this.#entries.get(key) ?? this.#add(key, requested);
+    if (!entry) return undefined;
+    entry.usedAt = Date.now();
+    await entry.ready;
+    entry.isShown = true;
+    return entry.abi;
+  }
+
+  #add(key, requested) {
+    const alike = [...this.#entries.values()].filter((entry) => Boolean(entry.requested.address) === Boolean(requested.address));
+    if (alike.length >= ENTRIES_MAX) {
+      const idle = alike.find(({ usedAt }) => Date.now() - usedAt > IDLE_MS);
       if (!idle) return null;
-      this.#entries.delete(idle.codeHash);
+      this.#entries.delete(idle.key);
     }
-    const entry = { shard, codeHash };
-    this.#entries.set(codeHash, entry);
+    const entry = { key, requested };
+    this.#entries.set(key, entry);
     entry.ready = briefly(this.#enqueue(entry));
     return entry;
   }
@@ -86,14 +109,14 @@ class Records {
   }
 
   async #load(entry) {
-    const isCurrent = () => this.#entries.get(entry.codeHash) === entry;
+    const isCurrent = () => this.#entries.get(entry.key) === entry;
     if (!isCurrent()) return;
     try {
-      const body = await this.#request(entry.shard, "getabi", entry.codeHash);
+      const body = await this.#record("getabi", entry.requested);
       const known = entry.abi;
       if (!body.contract) entry.abi = null;
-      else if (known?.text !== body.result || known.name !== body.contract.name || known.match !== body.contract.match)
-        entry.abi = verifiedAbi(body);
+      else if (known?.text !== body.result || known.summary !== JSON.stringify(body.contract))
+        entry.abi = { ...verifiedAbi(body), summary: JSON.stringify(body.contract), requested: entry.requested };
       if (entry.isShown && isCurrent() && entry.abi?.id !== known?.id) this.version += 1;
     } catch {
       // The last result stays in use until the next check.
@@ -101,8 +124,12 @@ class Records {
     entry.dueAt = Date.now() + RECHECK_MS;
   }
 
-  async #request(shard, action, codehash) {
-    const url = `${this.apiUrl(shard)}?${new URLSearchParams({ module: "contract", action, codehash })}`;
+  #record(action, { shard, codeHash, address }) {
+    return this.#request(shard, { action, codehash: codeHash, ...(address && { address }) });
+  }
+
+  async #request(shard, parameters) {
+    const url = `${this.apiUrl(shard)}?${new URLSearchParams({ module: "contract", ...parameters })}`;
     const body = await fetch(url, { cache: "no-store", signal: AbortSignal.timeout(TIMEOUT_MS) })
       .then((response) => response.json())
       .catch(() => null);

@@ -5,11 +5,16 @@ import { addressError, withChecksum } from "./checksum.js";
 import { contractsNamed } from "./deployments.js";
 import { int, visible } from "./format.js";
 import { searchedText } from "./panels.js";
+import { records } from "./records.js";
+import { verifiedNamed } from "./verified_search.js";
 
 const NUMBER = /^(?:#?\s*\d{1,15}|0x[0-9a-f]{1,12})$/i;
 const NAMES_SHOWN_MAX = 3;
 const QUERY_CHARACTERS_MAX = 80;
 const NOTHING = "Nothing was found. Something sent just now may take a second, and something old may have been pruned.";
+const NAMED_BY_USERS = "Anybody can verify a contract under any name, so compare the address.";
+const MORE_VERIFIED = "Not every verified contract could be checked, so enter more of the name, or search again.";
+const UNPLACED = "A source of this name was verified before the node recorded addresses. Verify the contract again, so that the search finds it.";
 const INVALID = "This is not a valid search. Search for a contract's name, a block number or hash, a transaction hash, a message id, or an address.";
 
 /** Make the search form navigate to its results. */
@@ -41,15 +46,26 @@ export async function find(app, text) {
   return byName(app, text);
 }
 
+/** List verified contracts after the known ones. They always come with a note, so that a stranger's contract never opens by itself. */
 async function byName(app, text) {
-  const { names, contracts, isComplete, ranges } = await contractsNamed(app, text);
+  const known = await contractsNamed(app, text), listed = listKnown(known, text);
+  // A system contract's name is reserved.
+  if (known.contracts.some(({ name, shards }) => !shards.length && name.toLowerCase() === text.toLowerCase())) return listed;
+  const { contracts, isComplete, hasUnplaced } = await verifiedNamed(app, text);
+  const more = contracts.filter((one) => !known.contracts.some(({ address, shards }) => address === one.address && shards.includes(one.shard)))
+    .map(({ address, name, shard }) => ({ route: `/contract/${address}/${shard}`, name: visible(name), detail: `${withChecksum(address)} on shard ${shard}` }));
+  const notes = [more.length > 0 && NAMED_BY_USERS, !isComplete && MORE_VERIFIED, hasUnplaced && UNPLACED].filter(Boolean);
+  return notes.length ? { matches: [...listed.matches, ...more], note: [...notes, !known.isComplete && listed.note].filter(Boolean).join(" ") } : listed;
+}
+
+function listKnown({ names, contracts, isComplete, ranges }, text) {
   const matches = contracts.map(({ address, name, shards, isProxy, hasFunctions }) => ({
     route: hasFunctions ? `/contract/${address}${shards.length ? `/${shards[0]}` : ""}` : `/address/${address}`, name: isProxy ? `Proxy of ${name}` : name,
     detail: `${withChecksum(address)} on ${shards.length ? `${shards.length > 1 ? "shards" : "shard"} ${shards.join(", ")}` : "every shard"}` }));
   if (!isComplete) return { matches, note: `Not every contract could be checked, and anyone can deploy the same code. Compare the address, or search for it. ${searchedText(ranges)}`.trim() };
   if (matches.length) return { matches };
   if (names.length) return { matches, note: `No deployed code matches the current build of ${names.slice(0, NAMES_SHOWN_MAX).join(" or ")}, so deploy it first.` };
-  return { matches, note: /^[a-z_$][\w$]*$/i.test(text) ? "No known contract has this name: build the project, or pass its artifact with --abi PATH." : INVALID };
+  return { matches, note: /^[a-z_$][\w$]*$/i.test(text) ? `No known contract has this name: ${records.compilers.length ? "verify it, " : ""}build the project, or pass its artifact with --abi PATH.` : INVALID };
 }
 
 function byNumber({ network }, number) {

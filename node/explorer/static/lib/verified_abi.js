@@ -16,6 +16,9 @@ const KEY_ENTRIES_MAX = 4;
 
 let conversions = 0;
 
+/** Return the text before the name of a verified contract, as in `shardnet trace`. */
+export const namePrefix = ({ match, isBorrowed }) => `${isBorrowed ? "similar:" : ""}${match === "exact" ? "verified" : "unproven"}:`;
+
 /** Whether arrays and tuples nest few enough levels. A stranger's deeper types could make decoding block the page. */
 function isShallow(parameters, depth = 0) {
   return parameters.every(({ type, components = [] }) => {
@@ -24,13 +27,23 @@ function isShallow(parameters, depth = 0) {
   });
 }
 
-/** Return the ABI in a response of `getabi`. It also has its `match`, its `codeHash`, and its JSON as `text`. */
-export function verifiedAbi({ result: text, contract: { name, match, codeHash } }) {
+/** Return the ABI in a response of `getabi`. It also has its `match`, `codeHash`, JSON `text`, and the `lender` if it `isBorrowed`. */
+export function verifiedAbi({ result: text, contract: { name, match, codeHash, similarMatch } }) {
   conversions += 1;
   const id = `verified ${conversions}`;
   const entries = grouped(JSON.parse(text).flatMap(keyed));
   for (const list of entries.values()) list.splice(KEY_ENTRIES_MAX);
-  return { id, name: visible(name), origin: "verified", entries, match, codeHash, text };
+  return {
+    id,
+    name: visible(name),
+    origin: "verified",
+    entries,
+    match,
+    codeHash,
+    text,
+    isBorrowed: Boolean(similarMatch),
+    lender: similarMatch,
+  };
 }
 
 function keyed({ type, name, inputs = [], outputs = [], stateMutability, anonymous }) {

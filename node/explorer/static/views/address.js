@@ -1,5 +1,6 @@
 // An address on all shards.
 
+import { sourceLink } from "../contract/sources.js";
 import { withChecksum } from "../lib/checksum.js";
 import { aliasOf, identify, isDeliveredCall, withOwners } from "../lib/contracts.js";
 import { h, link, slot } from "../lib/dom.js";
@@ -30,6 +31,7 @@ export async function addressView(app, address, cursor) {
   const events = details.filter((one) => one.code && one.code !== "0x").map((one) => eventsOf(app, one.shard, address));
   const names = [...new Set(details.map((one) => one.contract).filter(Boolean))].join(", ");
   const functions = details.some((one) => one.code && one.code !== "0x") && link(`/contract/${address}`, { class: "button" }, "Read and write");
+  const source = await sourceLink(address, details);
   const origin = guarded(async () => {
     await history.update();
     const delivery = history.rows().find(({ transaction }) => transaction.from === address && isDeliveredCall(transaction));
@@ -49,7 +51,7 @@ export async function addressView(app, address, cursor) {
         waiting > 0 ? pill("wait", `${count(waiting)} in the pool`) : h("span", { class: "quiet" }, "none"), code(details[i])];
     }), "There are no shards."));
   });
-  const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), "On all shards", total.element, functions),
+  const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), "On all shards", total.element, source, functions),
     h("p", { class: "whole mono" }, written, copyButton(written, "the address")), origin.element, alias.element, notices.element,
     panel(null, [balances.element, rows.element]), panel("Transactions", history.element), tokens.element, events.map((one) => one.element));
   return { title: "Address", element, update: () => updateAll(balances, origin, tokens, ...events) };

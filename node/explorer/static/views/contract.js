@@ -17,7 +17,10 @@ const isGetter = (entry) => isRead(entry) && !entry.inputs.length;
 const shardTabs = (address, shards, current) => h("nav", { class: "tabs", "aria-label": "Shards that have this contract" },
   shards.map((shard) => link(`/contract/${address}/${shard}`, { "aria-current": shard === current && "page" }, chainMark(shard), `Shard ${shard}`)));
 
-export async function contractView(app, address, shardText) {
+/** The same view, with the sources above the forms. */
+export const sourceView = (app, address, shardText) => contractView(app, address, shardText, true);
+
+export async function contractView(app, address, shardText, startsWithSources = false) {
   const { network } = app;
   const shards = [...Array(network.shardCount).keys()];
   let shard = shardText === undefined ? null : Number(shardText);
@@ -27,7 +30,8 @@ export async function contractView(app, address, shardText) {
   const sources = sourcePanels(app.config);
   const written = withChecksum(address);
   const caution = !app.config.minesOnDemand && !nameOf(address) && h("p", { class: "lead" }, "Anyone can deploy code that gets the same name, so check the address before you send.");
-  const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), caution, notice.element, body.element, sources.element);
+  const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), caution, notice.element,
+    startsWithSources ? [sources.element, body.element] : [body.element, sources.element]);
   let forms = [], lastRead = null, isUpdating = false;
 
   const build = (owners) => {
