@@ -17,6 +17,8 @@ from shardnet.cluster.fork_options import describe_forks, read_message_limit
 from shardnet.cluster.generation.forgery import forgery_fields
 from shardnet.cluster.generation.storage import is_development_chain
 from shardnet.cluster.layout import Layout, Options
+from shardnet.cluster.settings.last_start import read_last_start
+from shardnet.cluster.settings.names import spell
 from shardnet.cluster.status import NodeStatus
 from shardnet.cluster.supervisor import Statuses, SupervisorObserver
 from shardnet.cluster.upgrading.adopted import running_upgrade
@@ -32,7 +34,8 @@ LINE_SECONDS = 10.0
 
 
 def describe(layout: Layout, options: Options) -> dict[str, Any]:
-    """Return a network's endpoints, test accounts and odds of a forged crosslink as JSON. A secret mnemonic and its keys are null."""
+    """Return a network's endpoints, test accounts, odds of a forged crosslink and settings as JSON. Secret phrases and keys are null."""
+    start = read_last_start(layout)
     return {
         "data_dir": str(layout.folder),
         "nodes": [
@@ -52,6 +55,8 @@ def describe(layout: Layout, options: Options) -> dict[str, Any]:
         ],
         **_describe_accounts(layout),
         **forgery_fields(options),
+        "verification": bool(start.verifying),
+        "missing_settings": [spell(name, value) for name, value in sorted(start.missing.items())],
     }
 
 

@@ -12,11 +12,13 @@ import click
 
 from primitives.errors import StartupRefused, UserError
 from primitives.support.texts import printable
+from shardnet.cli.operate.saving import describe_unsaved
 from shardnet.cli.options import as_json, data_dir, print_json, require_node, running_dev
 from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, how_to_start, require_options
 from shardnet.cluster.logfiles import LogFollower, has_log, parse_line, read_lines
 from shardnet.cluster.processes import find_nodes, terminate
+from shardnet.cluster.settings.last_start import read_last_start
 from shardnet.cluster.supervisor import find_supervisor
 
 STOP_TIMEOUT_SECONDS = 30.0
@@ -49,6 +51,8 @@ def down(data_dir: Path, as_json: bool) -> None:
         print_json({"was_running": was_running, "forced": forced})
     else:
         click.echo(f"stopped; {own_command('up', data_dir)} continues the chains" if was_running else f"no network runs on {data_dir}")
+        for line in describe_unsaved(read_last_start(layout)) if was_running else ():
+            click.echo(printable(line), err=True)
 
 
 @click.command(epilog="Example: shardnet logs --node 2 -f")

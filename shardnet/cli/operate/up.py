@@ -20,6 +20,7 @@ from primitives.support.collector import long_lived
 from primitives.support.texts import printable
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts, new_alloc
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, print_addresses, ready_after
+from shardnet.cli.operate.saving import plan_saving, print_start, saving_options
 from shardnet.cli.operate.storage_option import keeps_compact, new_storage, resumed_storage
 from shardnet.cli.options import (
     alloc_file,
@@ -59,6 +60,7 @@ from shardnet.cluster.generation.year import describe_year
 from shardnet.cluster.given import fresh_options, merge_options, new_options
 from shardnet.cluster.layout import NODE_OPTIONS, Layout, Options, how_to_start, is_same_place, read_hosts, read_options
 from shardnet.cluster.processes import require_free_ports
+from shardnet.cluster.settings.last_start import Start
 from shardnet.cluster.supervisor import Supervisor, lock_folder, require_room, start_detached
 from shardnet.cluster.upgrading.adopted import stored_upgrade
 
@@ -91,6 +93,7 @@ if TYPE_CHECKING:
 )
 @compilers
 @delivery_nonces
+@saving_options
 @click.option("--fresh", is_flag=True, help="Delete the chains, keys and node.toml files, and start again with the same options.")
 @click.option("--yes", is_flag=True, help="Do not ask before deleting.")
 @click.option("--detach", is_flag=True, help="Return once the network is ready. Stop it with shardnet down.")
@@ -115,7 +118,8 @@ def up(
     _export_settings(abi_paths, compilers, log_format=log_format, engine=engine)
     layout = Layout(data_dir)
     apply_no_cors(values)
-    given = given_options(values)
+    saving = plan_saving(values.pop("save"), values.pop("forget"), given_options(values))
+    given = saving.given
     new_options(given).check()
     if read_hosts(layout) is not None:
         # Running a validator twice gets it slashed.
@@ -127,15 +131,10 @@ def up(
         options = fresh_options(layout, given) if stored is None else merge_options(stored, given)
         options.check()
         _check_keep(layout, options, stored, "keep" in given)
+        saving.check(layout, options, is_new=stored is None)
         options, is_default_storage = new_storage(options, given, layout) if stored is None else (resumed_storage(layout, options), False)
         accounts, allocated = _check_accounts(layout, options, stored, mnemonic, funding, alloc)
-        misbehaving = parse_personas(personas, options.nodes)
-        for node in misbehaving:
-            require_node(layout, options, node, "--persona")
-        if misbehaving and stored is not None:
-            from shardnet.cluster.slashed import slashed_nodes
-
-            check_personas(misbehaving, options.nodes, slashed_nodes(layout, options))
+        misbehaving = _check_personas(layout, options, stored, personas)
         require_free_ports(options)
         followers = [] if stored is None else _check_and_rebuild(layout, stored, given)
         if stored is not None and "storage" not in given and not is_development_chain(layout):
@@ -149,13 +148,15 @@ def up(
         if stored is not None and "keep" in given:
             store_keep(layout, options)
         _apply_settings(layout, options, [name for name in NODE_OPTIONS if name in given], accounts)
+        saving.store(layout, options)
         _warn(update_configs(layout, options, misbehaving, log_format))
         _warn_of_access(layout, options, accounts)
         warn_of_low_gas_limit(options)
         warn_of_low_message_limit(options.messages_per_block if stored is None else None)
         warn_of_ignored_variables()
+        start = saving.record(layout, options, misbehaving, is_new=stored is None)
         if not as_json:
-            _announce(layout, options, followers, misbehaving)
+            _announce(layout, options, followers, misbehaving, start)
         if not detach:
             _run(layout, options, as_json)
             return
@@ -182,7 +183,7 @@ def _export_settings(abi_paths: tuple[Path, ...], compilers: tuple[Path, ...], *
         os.environ["SHARDNET_COMPILERS"] = json.dumps([str(path.absolute()) for path in compilers])
 
 
-def _announce(layout: Layout, options: Options, followers: list[int], misbehaving: Mapping[int, str]) -> None:
+def _announce(layout: Layout, options: Options, followers: list[int], misbehaving: Mapping[int, str], start: Start | None) -> None:
     click.echo(f"starting {counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}")
     click.echo(describe_committees(options))
     click.echo(describe_forgery(options))
@@ -192,6 +193,8 @@ def _announce(layout: Layout, options: Options, followers: list[int], misbehavin
         click.echo(f"node {node} starts from scratch and does not vote, because its validator keys were deleted")
     for node, name in sorted(misbehaving.items()):
         click.echo(f"node {node} breaks the rules: {name}")
+    if start is not None:
+        print_start(start)
 
 
 def _check_keep(layout: Layout, options: Options, stored: Options | None, is_given: bool) -> None:
@@ -221,6 +224,18 @@ def _check_accounts(
 
         check_supply(options, accounts or PUBLIC, allocated)
     return accounts, allocated
+
+
+def _check_personas(layout: Layout, options: Options, stored: Options | None, personas: tuple[str, ...]) -> Mapping[int, str]:
+    """Return the values of --persona by node. Raise an error if a node does not exist, or if too many would be faulty."""
+    misbehaving = parse_personas(personas, options.nodes)
+    for node in misbehaving:
+        require_node(layout, options, node, "--persona")
+    if misbehaving and stored is not None:
+        from shardnet.cluster.slashed import slashed_nodes
+
+        check_personas(misbehaving, options.nodes, slashed_nodes(layout, options))
+    return misbehaving
 
 
 def _apply_settings(layout: Layout, options: Options, given: list[str], accounts: Accounts | None) -> None:

@@ -14,7 +14,7 @@ from shardnet.cluster.layout import Layout
 
 ID_FILE = "restore.id"
 """Name of the file with the id of a folder's last restore. Nodes do not read it: they have the id in their stores."""
-_SETTINGS = ("network.json", "hosts.json", "test-accounts.json", "node.toml", "node-*/node.toml")
+_SETTINGS = ("network.json", "hosts.json", "test-accounts.json", "saved-settings.json", "node.toml", "node-*/node.toml")
 _ASIDE = "check the backup and --data-dir, or move that folder aside yourself"
 
 

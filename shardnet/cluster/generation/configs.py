@@ -19,6 +19,11 @@ TEMPORARY = "  # the next shardnet up removes this line"
 _TEMPORARY_LINE = re.compile(rf"^\w+ = .*{TEMPORARY}\r?\n", re.MULTILINE)
 
 
+def without_temporary(text: str) -> str:
+    """Return a configuration without the settings that `shardnet up` wrote for one run."""
+    return _TEMPORARY_LINE.sub("", text)
+
+
 def edit_config(path: Path, edit: Callable[[str], str]) -> None:
     """Apply `edit` to a configuration file's text, preserving permissions and links. Raise `InvalidConfig` if the file is unusable."""
     try:
@@ -41,7 +46,7 @@ def update_configs(layout: Layout, options: Options, personas: Mapping[int, str]
     for node in options.here:
 
         def edit(text: str, node: int = node) -> str:
-            text = _TEMPORARY_LINE.sub("", text)
+            text = without_temporary(text)
             settings = tomllib.loads(text)
             if "persona" in settings:
                 text = comment_out(text, "persona")

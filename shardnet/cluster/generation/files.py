@@ -32,6 +32,7 @@ from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.keep import check_keep
 from shardnet.cluster.generation.toml_edits import Key, set_values
 from shardnet.cluster.layout import Layout, Options, changed_settings, replace_file, require_options, write_options
+from shardnet.cluster.settings.saved import read_saved
 
 STAKE_COINS = 1_000
 """Initial stake of each genesis validator."""
@@ -116,7 +117,7 @@ def _write_nodes(layout: Layout, options: Options, secret_keys: Sequence[bytes],
         replace_file(layout.validator_keys(node), json.dumps(entries, indent=2) + "\n", mode=0o600)
     everyone = [peer_settings(options, node, name, str(peer_ids[node])) for node, name in enumerate(names)]
     for node in range(options.nodes):
-        settings = node_settings(options, node, everyone, has_spare=has_spare)
+        settings = node_settings(options, node, everyone, has_spare=has_spare) | read_saved(layout)
         if hosts:
             settings["allowed_hosts"] = sorted(set(names))
         replace_file(layout.config(node), tomlkit.dumps(settings))

@@ -1,0 +1,53 @@
+"""Classifies the settings that all nodes can share by how they are saved, and spells them as the user gives them to `up`."""
+
+from __future__ import annotations
+
+import shlex
+
+from shardnet.cluster.environment import PREFIX, SHARED
+
+Value = str | int | bool | list[str] | None
+
+TRACKED = SHARED - {"storage"}
+"""Settings whose variables last for one start. `up` treats the variable of `storage` like its option, which is saved."""
+WITH_SAVED_OPTION = frozenset({"allow_origin", "delivery_nonces", "faucet", "keep"})
+"""Settings with an option that is always saved. `--save` treats their variables like those options."""
+OF_ONE_CHAIN = frozenset({"checkpoint_start", "trusted_root", "upgrade_to"})
+"""Settings that are never saved. After `--fresh`, they would halt the new network, or upgrade it for good."""
+SAVABLE = TRACKED - WITH_SAVED_OPTION - OF_ONE_CHAIN
+"""Settings that `--save` stores and `--forget` removes."""
+
+HOSTS = "allowed_hosts"
+PATH_LISTS = ("abi", "compilers")
+LISTS = (*PATH_LISTS, HOSTS, "unlimited_clients")
+PERSONA = "persona"
+EMULATION = "emulation"
+"""Stands for `EMULATION_VARIABLE`, which reaches the nodes but is not one of their settings."""
+EMULATION_VARIABLE = "EMULATE_SHARDNET"
+OPTIONS = {"abi": "--abi", "compilers": "--compiler", "engine": "--engine", "log_format": "--log-format", PERSONA: "--persona"}
+"""The options of `up` that last for one start, by the names of their settings."""
+
+
+def variable_of(name: str) -> str:
+    """Return the environment variable of a setting."""
+    return EMULATION_VARIABLE if name == EMULATION else PREFIX + name.upper()
+
+
+def can_save(name: str) -> bool:
+    """Return whether `--save` makes a setting last."""
+    return name in SAVABLE or name in WITH_SAVED_OPTION
+
+
+def spell(name: str, value: Value) -> str:
+    """Return the options or the assignment with which a shell gives `up` this value."""
+    texts = value if isinstance(value, list) else [_text(value)]
+    if name in OPTIONS and texts:
+        return " ".join(f"{OPTIONS[name]} {shlex.quote(text)}" for text in texts)
+    text = "[]" if name in PATH_LISTS else ",".join(texts)
+    return f"{variable_of(name)}={shlex.quote(text or ('all' if name == 'keep' else ''))}"
+
+
+def _text(value: str | int | None) -> str:
+    if isinstance(value, bool):
+        return str(value).lower()
+    return "" if value is None else str(value)
