@@ -91,6 +91,7 @@ services:
       FUNDED_ACCOUNTS:
       COMMITTEES:
       GENESIS_ALLOC:
+      GENESIS_CAP_BALANCES:
       GENESIS_SHARDS:
       GENESIS_BLOCK_TIME:
       GENESIS_IDLE_BLOCK_TIME:
@@ -127,6 +128,7 @@ services:
         if python -Pc 'import shardnet.cli.compose' 2>/dev/null; then
           [ -e .complete ] || require GENESIS_EPOCHS_PER_YEAR --epochs-per-year
           [ -e .complete ] || require GENESIS_ALLOC --alloc
+          [ -e .complete ] || require GENESIS_CAP_BALANCES --cap-balances
           # An image without this option has --rules, but does not read its variable.
           [ -e .complete ] || require GENESIS_RULES --messages-per-block
           [ -e .complete ] || require GENESIS_MESSAGES_PER_BLOCK --messages-per-block
@@ -138,7 +140,7 @@ services:
           [ ! -e "$$path" ] || exit 0
         done
         for name in GENESIS_ALLOC GENESIS_SHARDS GENESIS_BLOCK_TIME GENESIS_IDLE_BLOCK_TIME GENESIS_EPOCHS_PER_YEAR GENESIS_CHAIN_ID_BASE \
-          GENESIS_RULES GENESIS_MESSAGES_PER_BLOCK; do
+          GENESIS_RULES GENESIS_MESSAGES_PER_BLOCK GENESIS_CAP_BALANCES; do
           refuse "$$name"
         done
         require SHARDNET_MNEMONIC --mnemonic

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from operator import attrgetter
 
+from primitives.dev_accounts import COIN
 from primitives.errors import InvalidConfig
-from primitives.genesis import Genesis, GenesisAccount
+from primitives.genesis import SUPPLY_LIMIT, Genesis, GenesisAccount
 from shard.contracts import DEPLOYER_ADDRESS, DEPLOYER_CODE
 
 DETERMINISTIC_DEPLOYER = GenesisAccount(address=DEPLOYER_ADDRESS, nonce=1, code=DEPLOYER_CODE)
@@ -35,6 +36,22 @@ def genesis_accounts(balances: Mapping[str, int], faucet: str, alloc: Sequence[G
         keeps_coins = account.balance < wei and (is_faucet or not account.balance)
         funded.append(account.model_copy(update={"balance": wei}) if keeps_coins else account)
     return (*funded, *PREDEPLOYED, *listed.values())
+
+
+def cap_balances(alloc: Sequence[GenesisAccount], coins: int | None) -> tuple[GenesisAccount, ...]:
+    """Return `alloc` with each balance lowered to at most `coins`. None changes nothing."""
+    if coins is None:
+        return tuple(alloc)
+    return tuple(each.model_copy(update={"balance": coins * COIN}) if each.balance > coins * COIN else each for each in alloc)
+
+
+def advise_cap(balances: Mapping[str, int], faucet: str, alloc: Sequence[GenesisAccount], shards: int, staked_wei: int) -> str | None:
+    """Return the remedy for too large a supply: the highest power of ten that is a sufficient cap on `alloc`. None if no cap is."""
+    for digits in reversed(range(len(str(SUPPLY_LIMIT // COIN)))):
+        accounts = genesis_accounts(balances, faucet, cap_balances(alloc, 10**digits))
+        if shards * sum(account.balance for account in accounts) + staked_wei < SUPPLY_LIMIT:
+            return f"set --cap-balances to {10**digits} or less, which lowers larger balances of --alloc to that many coins"
+    return None
 
 
 def has_accounts(genesis: Genesis, accounts: Sequence[GenesisAccount]) -> bool:

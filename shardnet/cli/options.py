@@ -79,11 +79,6 @@ abi_paths = click.option(
     metavar="PATH",
     help="File or folder with the project's ABIs. May be repeated.  [default: the build folders, such as out/]",
 )
-alloc_file = click.option(
-    "--alloc",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Accounts with code, nonces and storage for the genesis of every shard: geth's alloc, or anvil's state.",
-)
 compilers = click.option(
     "--compiler",
     "compilers",

@@ -228,7 +228,8 @@ def test_older_image_creates_a_network_with_the_variables_that_it_knows(compose:
 
 
 @pytest.mark.parametrize(
-    "name", ["GENESIS_EPOCHS_PER_YEAR", "GENESIS_ALLOC", "GENESIS_RULES", "GENESIS_MESSAGES_PER_BLOCK", *NEWER_SETTINGS]
+    "name",
+    ["GENESIS_EPOCHS_PER_YEAR", "GENESIS_ALLOC", "GENESIS_CAP_BALANCES", "GENESIS_RULES", "GENESIS_MESSAGES_PER_BLOCK", *NEWER_SETTINGS],
 )
 def test_image_with_the_service_but_without_an_option_refuses_its_variable(compose: dict[str, Any], tmp_path: Path, name: str) -> None:
     older = _older_image(tmp_path, "echo --epoch-length")

@@ -26,7 +26,7 @@ TRUFFLE_ACCOUNT = "0x627306090abab3a6e1400e9345bc60c78a8bef57"
 TEAM = f"0x{'c4' * 20} 5"
 CHOICES = {"GENESIS_SHARDS": "3", "GENESIS_BLOCK_TIME": "0.5", "GENESIS_IDLE_BLOCK_TIME": "9", "GENESIS_CHAIN_ID_BASE": "900"}
 CHOICES |= {"COMMITTEES": "wide", "SHARDNET_MNEMONIC": PHRASE, "FUNDED_ACCOUNTS": TEAM, "GENESIS_EPOCHS_PER_YEAR": "9000"}
-CHOICES |= {"GENESIS_ALLOC": "accounts.json", "GENESIS_RULES": "4", "GENESIS_MESSAGES_PER_BLOCK": "2000"}
+CHOICES |= {"GENESIS_ALLOC": "accounts.json", "GENESIS_CAP_BALANCES": "5", "GENESIS_RULES": "4", "GENESIS_MESSAGES_PER_BLOCK": "2000"}
 FACTORY = "0x" + "fa" * 20
 SOLC = """#!/bin/sh
 [ "$1" != --version ] || exec echo Version: 0.8.30+commit.73712a01.Linux.g++
@@ -326,6 +326,15 @@ def test_accounts_file_is_needed_only_for_a_new_network(genesis, alloc):
 def test_accounts_file_outside_its_folder_gets_the_advice_to_copy_it(genesis, value):
     with pytest.raises(UserError, match="no file in docker/alloc"):
         genesis(GENESIS_ALLOC=value)
+
+
+def test_huge_balances_need_the_variable_that_the_refusal_names(genesis, alloc):
+    alloc.write_text(json.dumps({FACTORY: {"balance": hex(2**249)}}))
+    with pytest.raises(UserError, match="set GENESIS_CAP_BALANCES to 10000000000 "):
+        genesis(GENESIS_ALLOC=alloc.name)
+    variables = {"GENESIS_ALLOC": alloc.name, "GENESIS_CAP_BALANCES": "10000000000"}
+    assert "GENESIS_CAP_BALANCES lowers 1 balance " in genesis(**variables)
+    assert genesis(**variables) == ""
 
 
 def test_bad_accounts_file_is_named_as_on_the_host(genesis, alloc):

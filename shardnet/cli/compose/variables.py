@@ -37,6 +37,7 @@ VARIABLES = {
     "--mnemonic": MNEMONIC_VARIABLE,
     "--funded-accounts": FUNDING_VARIABLE,
     "--alloc": ALLOC_VARIABLE,
+    "--cap-balances": "GENESIS_CAP_BALANCES",
 }
 WITHHELD = ("SHARDNET_CHECKPOINT_START", "SHARDNET_TRUSTED_ROOT", "SHARDNET_UPGRADE_TO")
 """Settings that the nodes do not get. A value that was exported for another network would halt this one, or upgrade it for good.

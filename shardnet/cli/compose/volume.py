@@ -153,5 +153,7 @@ def _differences(values: dict[str, Any]) -> Iterator[tuple[str, str]]:
     if "alloc" in given:
         from shardnet.cluster.accounts.alloc_option import is_created_with  # slow to import
 
-        if not is_created_with(NETWORK, given["alloc"]):
+        if not is_created_with(NETWORK, given["alloc"], given.get("cap_coins")):
             yield "--alloc", "other genesis accounts"
+            if "cap_coins" in given:
+                yield "--cap-balances", "other genesis accounts"

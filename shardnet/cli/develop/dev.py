@@ -17,10 +17,11 @@ from primitives.forks import FORKS, FORKS_BY_NAME, OSAKA
 from primitives.rules import DEFAULT, VERSIONS
 from primitives.settings.message_limit import SendingLimit
 from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
+from shardnet.cli.alloc import alloc_options, load_alloc
 from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, Decorator
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
-from shardnet.cli.options import abi_paths, alloc_file, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
+from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
 from shardnet.cli.warnings import check_abis, is_exposed_here, warn_if_exposed, warn_of_low_message_limit
 from shardnet.client.adapters.placements import adapter_text, parse_placement
 from shardnet.cluster.fork_options import RULES_MIN, fork_title
@@ -168,7 +169,7 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
     "The options are strict, relayer-gas for the jobs of hyperlane, gas=NUMBER for those of erc7786, "
     "and ROLE=ADDRESS,ADDRESS for a hard-coded library or hook.",
 )
-@alloc_file
+@alloc_options
 @compilers
 @delivery_nonces
 @click.option("-q", "--quiet", "is_quiet", is_flag=True, help="Do not print transactions.")
@@ -176,12 +177,10 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
 @as_json
 def dev(as_json: bool, is_quiet: bool, is_silent: bool, alloc: Path | None, delivery_nonces: str | None, **values: Any) -> None:
     """Run all chains in one process, in memory, until Ctrl-C. Each transaction is mined at once."""
-    if alloc is not None:
-        from shardnet.cluster.accounts.alloc_file import read_alloc_file  # slow to import
-
-        values["alloc"] = read_alloc_file(alloc)
+    is_resumed = values["state_file"] is not None and os.path.exists(values["state_file"])
+    accounts = load_alloc(alloc, values.pop("cap_coins"), None, is_new=not is_resumed)
+    values["alloc"] = None if alloc is None else accounts
     settings = parse_settings(is_for_program=as_json, is_quiet=is_quiet or is_silent, delivery_nonces=delivery_nonces or "wide", **values)
-    is_resumed = settings.state_file is not None and os.path.exists(settings.state_file)
     serve(settings, print_json if as_json else _print_ready if is_silent else partial(_print_text, settings, is_resumed))
 
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from primitives.settings.origins import NO_ORIGIN, parse_origin
+from shardnet.cli.alloc import load_alloc
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, read_mnemonic
 from shardnet.cli.options import stacked
-from shardnet.client.format import counted
 from shardnet.cluster.accounts.choosing import choose_accounts
 from shardnet.cluster.accounts.public import public_warning
 from shardnet.cluster.accounts.stored import Accounts
@@ -64,21 +64,11 @@ def new_accounts(layout: Layout | None, mnemonic: str | None, funding: Path | No
     return accounts
 
 
-def new_alloc(layout: Layout | None, path: Path | None, accounts: Accounts | None) -> tuple[GenesisAccount, ...]:
-    """Return the accounts of --alloc, or else those of the folder's previous network. Warn of any that would let strangers in."""
-    if path is None:
-        if layout is None or not layout.alloc.exists():
-            return ()
+def new_alloc(layout: Layout | None, path: Path | None, cap_coins: int | None, accounts: Accounts | None) -> tuple[GenesisAccount, ...]:
+    """Return the accounts of --alloc, or else those of the folder's previous network."""
+    if path is None and layout is not None and layout.alloc.exists():
         path = layout.alloc
-    from shardnet.cluster.accounts.alloc_file import read_alloc_file  # slow to import
-    from shardnet.cluster.accounts.alloc_option import without_public_keys
-
-    listed = read_alloc_file(path)
-    alloc = without_public_keys(listed, accounts)
-    if omitted := len(listed) - len(alloc):
-        problem = f"the genesis omits {counted(omitted, 'accounts')} of --alloc with publicly known keys"
-        click.echo(f"warning: {problem}: check that no such account controls one of the file's contracts", err=True)
-    return alloc
+    return load_alloc(path, cap_coins, accounts)
 
 
 def apply_no_cors(values: dict[str, Any]) -> None:

@@ -12,9 +12,10 @@ from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig
 from primitives.settings.message_limit import SendingLimit
+from shardnet.cli.alloc import alloc_options
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts, new_alloc
 from shardnet.cli.operate.storage_option import new_storage
-from shardnet.cli.options import alloc_file, as_json, given_options, network_options, print_json
+from shardnet.cli.options import as_json, given_options, network_options, print_json
 from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, warn_of_low_message_limit, warn_of_open_access
 from shardnet.client.hints import node_command
 from shardnet.cluster.accounts.stored import Accounts
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), help="Folder to write to. It must not contain a genesis file.")
 @network_options
 @access_options
-@alloc_file
+@alloc_options
 @click.option("--hosts", metavar="A,B,...", help="Host name or address of each node, separated by commas. A host may run several nodes.")
 @click.option("--listen-host", show_default="127.0.0.1", help="Address that each node listens on.")
 @click.option(
@@ -54,6 +55,7 @@ def genesis(
     mnemonic: str | None,
     funding: Path | None,
     alloc: Path | None,
+    cap_coins: int | None,
     as_json: bool,
     **values: Any,
 ) -> None:
@@ -75,10 +77,10 @@ def genesis(
         if out is not None or hosts is not None or values["listen_host"] is not None:
             raise click.UsageError("--kubernetes conflicts with --out, --hosts and --listen-host: leave those three out")
         accounts = new_accounts(None, mnemonic, funding)
-        _write_manifests(kubernetes, options, image, accounts, new_alloc(None, alloc, accounts), as_json)
+        _write_manifests(kubernetes, options, image, accounts, new_alloc(None, alloc, cap_coins, accounts), as_json)
     elif out is not None:
         accounts = new_accounts(Layout(out), mnemonic, funding)
-        _write_files(out, options, names, accounts, new_alloc(Layout(out), alloc, accounts), is_default_storage, as_json)
+        _write_files(out, options, names, accounts, new_alloc(Layout(out), alloc, cap_coins, accounts), is_default_storage, as_json)
     else:
         raise click.UsageError("the output folder is missing: give --out or --kubernetes")
     warn_of_low_gas_limit(options)

@@ -18,21 +18,12 @@ from node.faults.personas.names import PERSONA_NAMES, check_personas, parse_pers
 from primitives.errors import StartupRefused
 from primitives.support.collector import long_lived
 from primitives.support.texts import printable
+from shardnet.cli.alloc import alloc_options
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts, new_alloc
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, print_addresses, ready_after
 from shardnet.cli.operate.saving import plan_saving, print_start, saving_options
 from shardnet.cli.operate.storage_option import keeps_compact, new_storage, resumed_storage
-from shardnet.cli.options import (
-    alloc_file,
-    as_json,
-    compilers,
-    data_dir,
-    delivery_nonces,
-    given_options,
-    network_options,
-    print_json,
-    require_node,
-)
+from shardnet.cli.options import as_json, compilers, data_dir, delivery_nonces, given_options, network_options, print_json, require_node
 from shardnet.cli.warnings import (
     check_abis,
     is_exposed_here,
@@ -71,7 +62,7 @@ if TYPE_CHECKING:
 @click.command(epilog='Example: shardnet up --nodes 4 --shards 2   (or: make up ARGS="--detach")')
 @network_options
 @access_options
-@alloc_file
+@alloc_options
 @data_dir
 @click.option("--host", "listen_host", envvar="SHARDNET_LISTEN_HOST", show_default="127.0.0.1", help="Address that all ports listen on.")
 @click.option("--engine", type=click.Choice(["reference", "fast"]), help="EVM engine; both give the same results.  [default: fast]")
@@ -111,6 +102,7 @@ def up(
     mnemonic: str | None,
     funding: Path | None,
     alloc: Path | None,
+    cap_coins: int | None,
     as_json: bool,
     **values: Any,
 ) -> None:
@@ -133,7 +125,7 @@ def up(
         _check_keep(layout, options, stored, "keep" in given)
         saving.check(layout, options, is_new=stored is None)
         options, is_default_storage = new_storage(options, given, layout) if stored is None else (resumed_storage(layout, options), False)
-        accounts, allocated = _check_accounts(layout, options, stored, mnemonic, funding, alloc)
+        accounts, allocated = _check_accounts(layout, options, stored, mnemonic, funding, alloc, cap_coins)
         misbehaving = _check_personas(layout, options, stored, personas)
         require_free_ports(options)
         followers = [] if stored is None else _check_and_rebuild(layout, stored, given)
@@ -208,16 +200,22 @@ def _check_keep(layout: Layout, options: Options, stored: Options | None, is_giv
 
 
 def _check_accounts(
-    layout: Layout, options: Options, stored: Options | None, mnemonic: str | None, funding: Path | None, alloc: Path | None
+    layout: Layout,
+    options: Options,
+    stored: Options | None,
+    mnemonic: str | None,
+    funding: Path | None,
+    alloc: Path | None,
+    cap_coins: int | None,
 ) -> tuple[Accounts | None, tuple[GenesisAccount, ...]]:
     """Return the own accounts (None for the public ones), and those that --alloc adds to a new network. Raise `UserError` if invalid."""
     if stored is not None:
         accounts = resume_accounts(layout, mnemonic, funding)
         if alloc is not None:
-            require_same_alloc(layout, alloc)
+            require_same_alloc(layout, alloc, cap_coins)
         return accounts, ()
     accounts = new_accounts(layout, mnemonic, funding)
-    allocated = new_alloc(layout, alloc, accounts)
+    allocated = new_alloc(layout, alloc, cap_coins, accounts)
     if accounts is not None or allocated:
         with long_lived():
             from shardnet.cluster.generation.files import check_supply

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 
 from node.hosting.genesis import SYSTEM_ACCOUNTS
-from primitives.dev_accounts import COIN
 from primitives.forks import FORKS
 from primitives.genesis import SUPPLY_LIMIT, GenesisAccount
 from shard import contracts
@@ -44,8 +43,8 @@ def parse_account(address: str, pairs: object) -> GenesisAccount | None:
         field = f"the unknown field {unknown[0]!a}" if len(unknown[0]) <= 24 else "an unknown field"
         raise UnreadableEntry(place, f"has {field}: use only balance, nonce, code and storage")
     balance = _quantity(place, "balance in wei", fields.get("balance", "0"))
-    if balance >= SUPPLY_LIMIT:
-        raise UnreadableEntry(place, f"has more than the {SUPPLY_LIMIT // COIN:,} coins that a network can start with: lower its balance")
+    if balance >= 2**256:
+        raise UnreadableEntry(place, "has 2^256 wei or more, which no chain can hold: lower its balance")
     nonce = _quantity(place, "nonce", fields.get("nonce", "0"))
     if nonce >= 2**63:
         raise UnreadableEntry(place, "has a nonce of 2^63 or more: lower it")
@@ -58,7 +57,8 @@ def parse_account(address: str, pairs: object) -> GenesisAccount | None:
             raise UnreadableEntry(place, f"would change {_OCCUPIED[raw]}: remove it")
         return None
     if balance or nonce or code:
-        return GenesisAccount(address=raw, balance=balance, nonce=nonce, code=code, storage=storage)
+        # The model cannot hold every balance. One at the limit must be capped just the same, or the supply is refused.
+        return GenesisAccount(address=raw, balance=min(balance, SUPPLY_LIMIT), nonce=nonce, code=code, storage=storage)
     if storage:
         raise UnreadableEntry(place, "has only storage, which an empty account loses: give it code or a nonce")
     return None

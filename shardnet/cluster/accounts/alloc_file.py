@@ -10,7 +10,9 @@ import io
 import re
 import zlib
 from pathlib import Path
+from typing import NamedTuple
 
+from node.hosting.dumps import dumped_block
 from primitives.errors import InvalidConfig
 from primitives.genesis import GenesisAccount
 from primitives.support.json_depth import count_values
@@ -34,30 +36,42 @@ _HEX_DUMP = re.compile(r'"?(?:0x)?(1f8b[0-9a-f]*)"?', re.IGNORECASE)
 _SHRINK = "keep only the accounts that you need, without blocks and transactions"
 
 
-def read_alloc_file(path: Path) -> tuple[GenesisAccount, ...]:
-    """Return the file's accounts, sorted by address. Raise `InvalidConfig` if it is unreadable, ambiguous or too large."""
+class AllocFile(NamedTuple):
+    """The content of an accounts file."""
+
+    accounts: tuple[GenesisAccount, ...]
+    """Sorted by address."""
+    block: int
+    """The block at which they were dumped, or 0 if the file names none."""
+
+
+def read_alloc_file(path: Path) -> AllocFile:
+    """Return the file's content. Raise `InvalidConfig` if it is unreadable, ambiguous or too large."""
     content = read_bounded(path, OPTION, FILE_BYTES_MAX, "name a file with geth's alloc or the accounts of anvil's state")
     try:
-        return _accounts(_listed(_document(content)))
+        text, document = _document(content)
+        return AllocFile(_accounts(_listed(document)), dumped_block(text))
     except UnreadableEntry as error:
         raise InvalidConfig(OPTION, f"{error.place} of {path} {error.problem}") from None
 
 
-def _document(content: bytes) -> object:
-    """Decode JSON that may be compressed. `anvil_dumpState` returns it so, in hexadecimal, inside a JSON-RPC response."""
+def _document(content: bytes) -> tuple[str, object]:
+    """Return the text and value of JSON that may be compressed. `anvil_dumpState` returns it so, in hex, inside a JSON-RPC response."""
     if content.startswith(b"\x1f\x8b"):
-        return _json(_decompress(content))
+        text = _decompress(content)
+        return text, _json(text)
     text = decode_leniently(content)
     dump = _HEX_DUMP.fullmatch(text.strip())
     if dump is None:
         document = _json(text)
         result = dict(document).get("result") if isinstance(document, tuple) else None
         if not isinstance(result, str) or (dump := _HEX_DUMP.fullmatch(result)) is None:
-            return document
+            return text, document
         assert isinstance(document, tuple)
         if unique_fields("the JSON", document).keys() - {"jsonrpc", "id", "result"}:
             raise UnreadableEntry("the JSON", "has more than a JSON-RPC response: keep only its result")
-    return _json(_decompress(dump[1]))
+    text = _decompress(dump[1])
+    return text, _json(text)
 
 
 def _decompress(content: bytes | str) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from node.hosting.genesis import load_genesis
-from node.hosting.predeployed import genesis_accounts, has_accounts
+from node.hosting.predeployed import cap_balances, genesis_accounts, has_accounts
 from primitives.genesis import GenesisAccount
 from primitives.settings.public_phrases import known_addresses
 from shardnet.cluster.accounts.alloc_file import read_alloc_file
@@ -20,9 +20,9 @@ def without_public_keys(alloc: Sequence[GenesisAccount], accounts: Accounts | No
     return tuple(account for account in alloc if "0x" + account.address.hex() not in known)
 
 
-def is_created_with(layout: Layout, path: Path) -> bool:
+def is_created_with(layout: Layout, path: Path, cap_coins: int | None) -> bool:
     """Return whether the file at `path` yields the accounts of the folder's genesis. Raise `UserError` if either is invalid."""
     own = own_accounts(layout)
     accounts = own or PUBLIC
-    alloc = without_public_keys(read_alloc_file(path), own)
+    alloc = cap_balances(without_public_keys(read_alloc_file(path).accounts, own), cap_coins)
     return has_accounts(load_genesis(layout.genesis), genesis_accounts(accounts.balances, accounts.faucet.address, alloc))

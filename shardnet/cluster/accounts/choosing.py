@@ -81,12 +81,12 @@ def resume_accounts(layout: Layout, mnemonic: str | None, funding: Path | None) 
     return accounts
 
 
-def require_same_alloc(layout: Layout, path: Path) -> None:
+def require_same_alloc(layout: Layout, path: Path, cap_coins: int | None) -> None:
     """Raise `StartupRefused` unless the existing network was created with the accounts in the file of --alloc."""
     from shardnet.cluster.accounts.alloc_option import is_created_with  # slow to import
 
-    if not is_created_with(layout, path):
-        raise _differs("--alloc", "other genesis accounts")
+    if not is_created_with(layout, path, cap_coins):
+        raise _differs("--alloc", "other genesis accounts or another --cap-balances")
 
 
 def _alloc_balances(layout: Layout) -> set[tuple[str, int]]:
@@ -95,7 +95,7 @@ def _alloc_balances(layout: Layout) -> set[tuple[str, int]]:
         return set()
     from shardnet.cluster.accounts.alloc_file import read_alloc_file  # slow to import
 
-    return {("0x" + account.address.hex(), account.balance) for account in read_alloc_file(layout.alloc)}
+    return {("0x" + account.address.hex(), account.balance) for account in read_alloc_file(layout.alloc).accounts}
 
 
 def genesis_balances(layout: Layout) -> dict[str, int]:

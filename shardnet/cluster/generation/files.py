@@ -13,7 +13,7 @@ import tomlkit
 from eth_keys.datatypes import PrivateKey
 
 from node.hosting.names import STORE
-from node.hosting.predeployed import genesis_accounts
+from node.hosting.predeployed import advise_cap, genesis_accounts
 from p2p.node_key import load_or_create_identity
 from primitives import bls
 from primitives.dev_accounts import COIN
@@ -91,7 +91,8 @@ def check_supply(options: Options, accounts: Accounts, alloc: Sequence[GenesisAc
         return
     merged = genesis_accounts(accounts.balances, accounts.faucet.address, alloc)
     if options.shards * sum(account.balance for account in merged) + stakes >= SUPPLY_LIMIT:
-        raise InvalidConfig("--alloc", f"{problem}: lower the file's balances")
+        remedy = advise_cap(accounts.balances, accounts.faucet.address, alloc, options.shards, stakes)
+        raise InvalidConfig("--alloc", f"{problem}: {remedy or 'lower the amounts of --funded-accounts'}")
     if len(merged) > ACCOUNTS_MAX:
         raise InvalidConfig("--alloc", f"with the funded ones, the genesis has over {ACCOUNTS_MAX:,} accounts: list fewer")
 

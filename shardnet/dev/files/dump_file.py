@@ -12,8 +12,9 @@ from pathlib import Path
 
 import trio
 
+from node.hosting.dumps import dumped_block
 from node.rpc.errors import RpcError
-from node.rpc.methods.dev.state_dump import parse_dump
+from node.rpc.methods.dev.state_dump import parse_dump, unpack_dump
 from primitives.errors import InvalidControl, InvalidQuery, OriginFailed, StartupRefused, StorageFailed
 from primitives.genesis import Genesis
 from shard.engines import DEFAULT_ENGINE, make_engine
@@ -27,8 +28,11 @@ from shardnet.dev.network import DevNetwork
 _OWN_START = b'{"block":null,'
 
 
-async def load_dump(network: DevNetwork, path: Path) -> None:
-    """Load the accounts of a state dump into shard 0. Raise StartupRefused if the file is malformed or has a forbidden value."""
+async def load_dump(network: DevNetwork, path: Path) -> int:
+    """Load the accounts of a state dump into shard 0. Return the dump's block number, or 0 if it names none or has no contracts.
+
+    Raise StartupRefused if the file is malformed or has a forbidden value.
+    """
     try:
         # An empty file is left by a network that was killed before its first save.
         text = await trio.Path(path).read_bytes() or b'{"accounts": {}}'
@@ -42,6 +46,9 @@ async def load_dump(network: DevNetwork, path: Path) -> None:
         raise StartupRefused(str(error)) from error
     except InvalidControl as error:
         raise StartupRefused(f"{path} cannot be loaded, because {error.message}: correct that account in the file") from error
+    if not any(operation.code for operation in operations):
+        return 0
+    return dumped_block(unpack_dump(text))
 
 
 def encode_dump(genesis: Genesis, values: dict[bytes, bytes], *others: dict[bytes, bytes]) -> bytes:

@@ -136,7 +136,9 @@ class StateFile:
                 saved_setting = f"without {option}" if stored is None else f"with {option} {stored}, not {given}"
                 raise StartupRefused(f"{self._name} was saved {saved_setting}: leave {option} out, or {_REMEDY}")
         if contradicts_alloc(genesis, saved.resume(settings)):
-            raise StartupRefused(f"{self._name} was saved with other genesis accounts: leave --alloc out, or {_REMEDY}")
+            raise StartupRefused(
+                f"{self._name} was saved with other genesis accounts or another --cap-balances: leave --alloc out, or {_REMEDY}"
+            )
         return genesis, saved
 
     def _require_same_limit(self, parameters: Parameters, version: int, settings: Settings) -> None:

@@ -60,10 +60,15 @@ async def load(context: Context, arguments: list[object]) -> object:
     return True
 
 
+def unpack_dump(raw: bytes) -> bytes:
+    """Return the JSON of a dump that may be gzipped. Decompression stops after one byte more than `STATE_BYTES_MAX`."""
+    return zlib.decompressobj(_GZIP).decompress(raw, STATE_BYTES_MAX + 1) if raw[:2] == b"\x1f\x8b" else raw
+
+
 def parse_dump(raw: bytes, rules: Rules, *, is_limited: bool = True) -> list[Operation]:
     """Parse a state dump (JSON, optionally gzipped) into account edits. `is_limited` applies the size limits of the JSON-RPC method."""
     try:
-        text = zlib.decompressobj(_GZIP).decompress(raw, STATE_BYTES_MAX + 1) if raw[:2] == b"\x1f\x8b" else raw
+        text = unpack_dump(raw)
         if len(text) > STATE_BYTES_MAX and (is_limited or text is not raw):
             raise invalid_params(f"invalid argument 0: the state is over {STATE_BYTES_MAX} bytes; load its accounts in smaller parts")
         if exceeds_depth(text, STATE_NESTING_MAX):

@@ -1,6 +1,8 @@
 """`up` and `genesis` with --alloc."""
 
+import gzip
 import json
+import re
 
 import pytest
 
@@ -83,6 +85,55 @@ def test_private_network_omits_public_keys_and_recovers_its_accounts(start, layo
     layout.accounts.unlink()
     assert start("--mnemonic", own.mnemonic, *options) == 0
     assert own_accounts(layout) == own
+
+
+@pytest.mark.parametrize(("count", "wei", "shards"), [(21, 10**9 * COIN, 2), (1, 2**249, 2), (3, 2**256 - 1, 32)])
+def test_refusal_names_a_cap_with_which_huge_balances_fit(layout, alloc, capsys, count, wei, shards):
+    rich = {f"0xa1{number:038x}": {"balance": hex(wei)} for number in range(count)}
+    command = ("genesis", "--out", layout.folder, "--nodes", 1, "--shards", shards, *alloc(rich | {ADDRESS: FIELDS}))
+    assert run(*command) == 2
+    cap = int(re.search(r"set --cap-balances to (\d+) ", capsys.readouterr().err)[1])
+    assert run(*command, "--cap-balances", 10 * cap) == 2
+    assert run(*command, "--cap-balances", cap) == 0
+    assert re.search(rf"lowers {count} balances? to {cap:,} coins\n", capsys.readouterr().err)
+    assert [each.balance for each in accounts(layout) if "0x" + each.address.hex() in rich] == [cap * COIN] * count
+    assert ACCOUNT in accounts(layout)
+
+
+def test_cap_spares_the_networks_own_coins_and_lasts(start, layout, alloc, capsys):
+    options = alloc({ADDRESS: FIELDS | {"balance": 2**200}, FAUCET_ACCOUNT.address: {"balance": 2**200}})
+    assert start(*SMALL, *options, "--cap-balances", 5) == 0
+    assert "the 1 contract among them" in capsys.readouterr().err
+    created = accounts(layout)
+    assert [created[index].balance // COIN for index in (0, 10, -1)] == [10_000, FAUCET_COINS, 5]
+    assert start(*options, "--cap-balances", 5) == start() == start("--fresh", "--yes") == 0
+    assert (accounts(layout), capsys.readouterr().err) == (created, "")
+    assert start(*options) == start(*options, "--cap-balances", 6) == 2
+    assert start("--fresh", "--yes", "--cap-balances", 4) == 0
+    assert accounts(layout)[-1].balance == 4 * COIN
+
+
+def test_cap_without_a_file_is_pointed_out(start, capsys):
+    assert start(*SMALL, "--cap-balances", 5) == 0
+    assert "no effect without --alloc" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("fields", "is_warned"),
+    [
+        ({"best_block_number": 200, "block": None}, True),
+        ({"best_block_number": "0xc8"}, True),
+        ({"block": {"number": "0xc8", "timestamp": "0x1"}}, True),
+        ({"number": "200"}, True),
+        ({"best_block_number": 0, "number": "0x0"}, False),
+        ({"best_block_number": "soon", "block": []}, False),
+        ({"best_block_number": 200, "accounts": {ADDRESS: {"balance": 1}}}, False),
+    ],
+)
+def test_contracts_from_a_later_block_get_a_warning(layout, tmp_path, capsys, fields, is_warned):
+    (tmp_path / "dump").write_text(gzip.compress(json.dumps({"accounts": {ADDRESS: FIELDS}} | fields).encode()).hex())
+    assert run("genesis", "--out", layout.folder, "--nodes", 1, "--alloc", tmp_path / "dump") == 0
+    assert re.findall(r"from block (\d+)", capsys.readouterr().err) == ["200"] * is_warned
 
 
 def test_manifests_hold_the_accounts_or_blame_the_file(tmp_path, alloc, capsys):

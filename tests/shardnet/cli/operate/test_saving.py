@@ -28,7 +28,7 @@ from tests.shardnet.cli.test_commands import run
 FIXED_IN_GENESIS = {
     *("--nodes", "--validators-per-node", "--shards", "--block-time", "--idle-block-time", "--network-delay", "--epoch-length"),
     *("--epochs-per-year", "--gas-limit", "--chain-id-base", "--committees", "--rules", "--messages-per-block", "--hardfork"),
-    *("--transaction-gas-cap", "--mnemonic", "--funded-accounts", "--alloc", *map(flag, DELAY_OPTIONS.values())),
+    *("--transaction-gas-cap", "--mnemonic", "--funded-accounts", "--alloc", "--cap-balances", *map(flag, DELAY_OPTIONS.values())),
 }
 SAVED = {
     *("--keep", "--storage", "--rpc-port", "--p2p-port", "--metrics-port", "--host"),

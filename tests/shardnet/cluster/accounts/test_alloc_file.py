@@ -41,7 +41,7 @@ def read(tmp_path):
     def read(content):
         path = tmp_path / "alloc.json"
         path.write_bytes(content.replace("@", ADDRESS).encode() if isinstance(content, str) else content)
-        return alloc_file.read_alloc_file(path)
+        return alloc_file.read_alloc_file(path).accounts
 
     return read
 
@@ -71,7 +71,7 @@ def test_every_form_yields_the_same_account(read, form):
         ('{"@": {"nonce": 1, "Nonce": 2}}', "repeats a field"),
         ('{"@": {"bytecode": "0x00"}}', "unknown field 'bytecode'"),
         *((f'{{"@": {{"balance": {each}}}}}', "ambiguous balance") for each in ("1e21", "1.000", '"010"', '"ff"', "-1", "true", "null")),
-        (json.dumps({ADDRESS: {"balance": LAST}}), "lower its balance"),
+        (json.dumps({ADDRESS: {"balance": LAST + 1}}), "lower its balance"),
         (json.dumps({ADDRESS: {"nonce": 2**63}}), "has a nonce of"),
         *((json.dumps({ADDRESS: {"code": each}}), "malformed code") for each in ("0x0", 6000, "0x__$a$___", [])),
         ('{"@": {"code": "0xef010000"}}', "no delegation"),

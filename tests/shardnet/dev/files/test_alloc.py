@@ -45,6 +45,30 @@ def signed_creation(**fields):
     return Account.sign_transaction(transaction, TEST_ACCOUNTS[0].key).raw_transaction.to_0x_hex()
 
 
+def test_capped_balances_count_in_the_supply(alloc):
+    options = alloc({ADDRESS: FIELDS | {"balance": 2**249}})
+    refused = subprocess.run([*COMMAND, "dev", "--port", "0", *options], capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS)
+    assert (refused.returncode, "set --cap-balances to 10000000000 " in refused.stderr) == (2, True)
+    with running(*options, "--cap-balances", "10000000000") as dev:
+        assert dev.balance(ACCOUNT.address, 1) == 10**28
+        dev.send_across()
+        assert run("audit", "--rpc", dev.url) == 0
+
+
+@pytest.mark.parametrize("option", ["--alloc", "--load-state"])
+def test_contracts_from_a_later_block_get_a_warning(tmp_path, option):
+    (tmp_path / "dump").write_text(
+        json.dumps({"best_block_number": 200, "accounts": {ADDRESS: {"nonce": 1, "balance": "0x0", "code": CODE}}})
+    )
+    command = [*COMMAND, "dev", "--port", "0", option, tmp_path / "dump"]
+    with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            assert any(line.startswith("ready at") for line in process.stdout)
+        finally:
+            process.terminate()
+        assert f"{option} are from block 200," in process.communicate()[1]
+
+
 def test_accounts_are_on_every_shard_and_outlast_resets_and_restarts(tmp_path, alloc):
     state = ("--state", str(tmp_path / "state"))
     with running(*state, "--balance", "77", *alloc({ADDRESS: FIELDS})) as dev:
