@@ -147,7 +147,7 @@ def test_genesis_lists_the_files_that_it_wrote(tmp_path: Path, capsys: Captured)
     written = json.loads(capsys.readouterr().out)
     assert [Path(path).exists() for path in written["configurations"]] == [True, True]
     options = read_options(Layout(tmp_path / "net"))
-    assert options == Options(nodes=2, shards=1, block_time_ms=500)
+    assert options == Options(nodes=2, shards=1, block_time_ms=500, storage="compact")
     assert run("genesis", "--out", tmp_path / "net") == 2
 
 
