@@ -1,11 +1,12 @@
 // Decodes Outbox events and strings that contracts return.
 
-import { bytesOf, visible } from "./format.js";
+import { bytesOf, sizeOf, visible } from "./format.js";
 
 export const OUTBOX = "0x0000000000000000000000000000000000005a01";
 export const SENT_TOPIC = "0xd3515fae33a66c6cd35cb5a753f16f9215ed22bdfab8f1f454759d4f4214feb0";
 /** The place of a message's data in the hex data of a Sent event: after eight fields and the length. */
 const DATA_AT = 2 + 9 * 64;
+const CHARACTER_BYTES_MAX = 4;
 const KINDS = ["Credit", "Call", "Call", "Call with a callback", "Result"];
 
 export const kindName = (kind) => KINDS[kind] ?? `Kind ${kind}`;
@@ -25,17 +26,21 @@ export function sentOf(log) {
   };
 }
 
-/** Decode a string that a call returned, either ABI-encoded or as 32 bytes like in old tokens. Return null if it is neither. */
-export function stringIn(hex) {
-  const bytes = bytesOf(hex);
-  if (bytes.length === 32) return textIn(bytes);
-  if (bytes.length < 64) return null;
-  const length = Number(BigInt(`0x${word(hex, 1)}`));
-  return Number(BigInt(`0x${word(hex, 0)}`)) === 32 && length <= bytes.length - 64 ? textIn(bytes.slice(64, 64 + length)) : null;
+/**
+ * Decode a string that a call returned, either ABI-encoded or as 32 bytes like in old tokens. Return null if it is neither, or blank.
+ * A text of over `charactersMax` characters is cut, and ends with an ellipsis.
+ */
+export function stringIn(hex, charactersMax) {
+  const size = sizeOf(hex);
+  if (size === 32) return textIn(bytesOf(hex), charactersMax);
+  if (size < 64 || BigInt(`0x${word(hex, 0)}`) !== 32n) return null;
+  const length = Number(BigInt(`0x${word(hex, 1)}`)), kept = Math.min(length, CHARACTER_BYTES_MAX * (charactersMax + 1));
+  return length <= size - 64 ? textIn(bytesOf(`0x${hex.slice(130, 130 + 2 * kept)}`), charactersMax) : null;
 }
 
-function textIn(bytes) {
+function textIn(bytes, charactersMax) {
   const end = bytes.indexOf(0);
-  const text = new TextDecoder().decode(Uint8Array.from(end < 0 ? bytes : bytes.slice(0, end)));
-  return text && !text.includes("\ufffd") ? visible(text) : null;
+  const characters = [...visible(new TextDecoder().decode(Uint8Array.from(end < 0 ? bytes : bytes.slice(0, end))))];
+  const text = characters.slice(0, charactersMax).join("") + (characters.length > charactersMax ? "…" : "");
+  return text.trim() && !text.includes("\ufffd") ? text : null;
 }

@@ -58,9 +58,11 @@ export const clock = (timestamp) => new Date(timestamp * 1000).toLocaleString("e
 /** Format a timestamp as local time of day. */
 export const timeOfDay = (timestamp) => new Date(timestamp * 1000).toLocaleTimeString("en-GB");
 
-/** Escape control and bidirectional characters in untrusted text, because they could hide or reorder it. */
-export const visible = (text) =>
-  text.replace(/[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
+/** Escape control, bidirectional and blank characters in untrusted text, because they could hide or reorder it. */
+export const visible = (text) => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u2065\u115f\u1160\u3164\uffa0]/gu, (character) => {
+  const digits = character.codePointAt(0).toString(16);
+  return digits.length > 4 ? `\\u{${digits}}` : `\\u${digits.padStart(4, "0")}`;
+});
 
 /** Decode bytes as text. Return null if they are mostly not text. */
 export function textOf(hex) {

@@ -1,16 +1,13 @@
 // An address's tokens on a shard. Nodes have no such index, so this searches the newest blocks for Transfer events.
 
-import { stringIn } from "./decode.js";
 import { eventOf, isCoinTransfer, TRANSFER_TOPIC } from "./events.js";
 import { int } from "./format.js";
 import { LogFeed } from "./log_search.js";
+import { readNumber, readToken } from "./token_facts.js";
 
 export const TRANSFERS_MAX = 25;
 const BLOCKS_MAX = 10_000, LOGS_MAX = 1000, TOKENS_MAX = 20;
-const BALANCE_OF = "0x70a08231", SYMBOL = "0x95d89b41", DECIMALS = "0x313ce567";
-const DECIMALS_MAX = 77n, LETTERS_MAX = 24;
 
-const numberIn = (hex) => (/^0x[0-9a-f]{64}$/.test(hex) ? BigInt(hex) : null);
 const isTokenTransfer = (log) => !isCoinTransfer(log) && Boolean(eventOf(log));
 const isNftTransfer = (log) => log.topics.length === 4;
 const placeOf = (log) => `${log?.blockNumber} ${log?.logIndex}`;
@@ -55,10 +52,8 @@ export class Holdings {
   }
 
   async describe(token, isNft) {
-    const request = (input) => this.rpc.shard(this.shard, "eth_call", { to: token, input }, "latest").catch(() => "0x");
-    const [symbol, decimalsOutput, balance] = await Promise.all([request(SYMBOL), isNft ? "0x" : request(DECIMALS), request(BALANCE_OF + this.padded.slice(2))]);
-    const decimals = numberIn(decimalsOutput);
-    return { symbol: stringIn(symbol)?.slice(0, LETTERS_MAX) ?? null, decimals: decimals !== null && decimals <= DECIMALS_MAX ? Number(decimals) : 0,
-      isNft, balance: numberIn(balance) };
+    const { rpc, shard, address } = this;
+    const [facts, balance] = await Promise.all([readToken(rpc, shard, token), readNumber(rpc, shard, token, "balanceOf(address)", address)]);
+    return { ...facts, isNft, balance };
   }
 }

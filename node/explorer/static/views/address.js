@@ -9,14 +9,15 @@ import { gapNotice, gapOf } from "../lib/gaps.js";
 import { addressSource } from "../lib/history.js";
 import { transactionList } from "../lib/listing.js";
 import { messageStatuses } from "../lib/progress.js";
-import { stringIn } from "../lib/decode.js";
+import { sequelsOf } from "../lib/sequels.js";
+import { readName, readSymbol } from "../lib/token_facts.js";
 import { amount, chainName, copyButton, empty, heading, nameOf, panel, pill, table } from "../lib/parts.js";
 import { logs } from "../lib/logs.js";
+import { tokenPanels } from "./token.js";
 import { tokensOf } from "./tokens.js";
 import { LogFeed } from "../lib/log_search.js";
 import { guarded, searchNotes, updateAll } from "../lib/panels.js";
 
-const NAME_CALL = "0x06fdde03", SYMBOL_CALL = "0x95d89b41";
 const LOG_BLOCKS = 10_000, LOGS_SHOWN = 20;
 const COLUMNS = ["Shard", "Balance", "Nonce", "Waiting", "Code"];
 
@@ -26,8 +27,10 @@ export async function addressView(app, address, cursor) {
   const written = withChecksum(address);
   const total = slot(h("div")), rows = slot(h("div")), alias = slot(h("div", { class: "stack" })), tokens = tokensOf(app, address);
   const notices = slot(h("div", { class: "stack" }));
-  const history = transactionList(app, addressSource(app, address), `/address/${address}`, cursor, "It has no transactions.");
+  const history = transactionList(app, addressSource(app, address), `/address/${address}`, cursor, "It has no transactions.",
+    { follow: (listed) => sequelsOf(app, address, listed) });
   const details = await Promise.all(shards.map((shard) => describe(rpc, shard, address)));
+  const token = tokenPanels(app, address, details);
   const events = details.filter((one) => one.code && one.code !== "0x").map((one) => eventsOf(app, one.shard, address));
   const names = [...new Set(details.map((one) => one.contract).filter(Boolean))].join(", ");
   const functions = details.some((one) => one.code && one.code !== "0x") && link(`/contract/${address}`, { class: "button" }, "Read and write");
@@ -51,10 +54,10 @@ export async function addressView(app, address, cursor) {
         waiting > 0 ? pill("wait", `${count(waiting)} in the pool`) : h("span", { class: "quiet" }, "none"), code(details[i])];
     }), "There are no shards."));
   });
-  const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), "On all shards", total.element, source, functions),
-    h("p", { class: "whole mono" }, written, copyButton(written, "the address")), origin.element, alias.element, notices.element,
+  const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), token.title, total.element, source, functions),
+    h("p", { class: "whole mono" }, written, copyButton(written, "the address")), origin.element, alias.element, notices.element, token.elements,
     panel(null, [balances.element, rows.element]), panel("Transactions", history.element), tokens.element, events.map((one) => one.element));
-  return { title: "Address", element, update: () => updateAll(balances, origin, tokens, ...events) };
+  return { title: "Address", element, update: () => updateAll(token, balances, origin, tokens, ...events) };
 }
 
 /** Return the panel with a contract's newest events on a shard, and a function that updates it. */
@@ -77,13 +80,12 @@ function eventsOf({ rpc, network }, shard, address) {
 async function describe(rpc, shard, address) {
   const code = await rpc.shard(shard, "eth_getCode", address, "latest").catch(() => null);
   if (code === "0x" || code === null) return { shard, code };
-  const callString = (input) => rpc.shard(shard, "eth_call", { to: address, input }, "latest").then(stringIn, () => null);
-  const [name, symbol] = await Promise.all([callString(NAME_CALL), callString(SYMBOL_CALL)]);
+  const [name, symbol] = await Promise.all([readName, readSymbol].map((read) => read(rpc, shard, address).catch(() => null)));
   return { shard, code, contract: !nameOf(address) && (await identify(shard, address, code)).name, name, symbol };
 }
 
 function code(one) {
   if (one.code === null) return h("span", { class: "quiet" }, "not known here");
   if (one.code === "0x") return h("span", { class: "quiet" }, "none");
-  return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], counted(sizeOf(one.code), "bytes"), one.name && h("span", { class: "says" }, " says its name is “", h("b", null, one.name), "”", one.symbol && [" (", h("b", null, one.symbol), ")"]));
+  return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], counted(sizeOf(one.code), "bytes"), one.name && h("span", { class: "says" }, " says its name is “", h("b", { class: "symbol" }, one.name), "”", one.symbol && [" (", h("b", { class: "symbol" }, one.symbol), ")"]));
 }

@@ -20,7 +20,7 @@ export async function overview(app) {
   const excerpt = { rowsMax: TRANSACTIONS_SHOWN, blocksMax: Math.ceil(BLOCKS_SEARCHED_MAX / network.shardCount) };
   const parts = { figures: slot(h("div", { class: "figures" })), picture: slot(h("div", { class: "weave-frame" })), cards: slot(h("div", { class: "cards" })),
     blocks: slot(h("div")), unread: slot(h("div", { class: "stack status" })), messages: messageList(app), gaps: slot(h("div", { class: "stack" })),
-    transactions: transactionList(app, blockSource(app), "/transactions", undefined, "The searched blocks have no transactions.", excerpt) };
+    transactions: transactionList(app, blockSource(app), "/transactions", undefined, "The searched blocks have no transactions.", { excerpt }) };
   const element = h("div", { class: "view" },
     h("h1", { class: "hidden" }, "Overview"),
     walletRow(app),

@@ -1,4 +1,4 @@
-// One transaction: its input, its result, and the messages that it sent to other shards.
+// One transaction: its parties and transfers, its input, its result, and the messages that it sent to other shards.
 
 import { decodeCall } from "../lib/abis.js";
 import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCall, latestAccount, needsAbi, noCodePill,
@@ -17,6 +17,7 @@ import { abiName, cautionMarks, namedValues } from "../lib/signatures.js";
 import { callTree } from "../lib/tree.js";
 import { abiAdvice, addressLink, amount, blockLink, bytes, chainName, chainOf, copyButton, facts, finalityPill, gasPrice, heading,
   messageLink, meter, nameOf, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
+import { movementList } from "./movements.js";
 
 const MESSAGES_SHOWN = 50, FAILURES_SHOWN = 5;
 const TYPES = { "0x0": "Legacy", "0x1": "With access list (EIP-2930)", "0x2": "Dynamic fee (EIP-1559)", "0x4": "Sets code (EIP-7702)" };
@@ -27,8 +28,8 @@ export async function transactionView(app, shardText, hash) {
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   const body = slot(h("div", { class: "stack" }));
   const state = slot(h("span", { class: "heading-extra" })), failures = slot(h("div", { class: "stack" })), messages = slot(h("div"));
-  const tree = callTree(app);
-  let done = false, sent = [];
+  const tree = callTree(app), moved = movementList(rpc);
+  let done = false, sent = [], delivered = null;
   const outcomePanel = guarded(async () => {
     const finality = network.finality(shard, int(done.blockNumber));
     const show = (pills) => state.set(JSON.stringify([pills, finality]), () => [...pills.map((one) => pill(...one)), finalityPill(finality)]);
@@ -40,6 +41,7 @@ export async function transactionView(app, shardText, hash) {
     const notices = await jobNotices(rpc, jobs).finally(() => show(outcomePills(outcome)));
     failures.set(JSON.stringify(failed.map((progress) => [progress.id, stateOf(progress)])) + jobsKey(jobs),
       () => [...failed.flatMap((progress) => failuresOf(rpc, progress)), ...notices]);
+    await moved.show(outcome, delivered);
   }, { isQuiet: true });
   const messagePanel = guarded(async () => {
     const statuses = await messageStatuses(rpc, sent.slice(0, MESSAGES_SHOWN));
@@ -64,16 +66,18 @@ export async function transactionView(app, shardText, hash) {
       const gap = await gapBefore(rpc, shard, transaction), key = `pool ${gap?.missing}`;
       state.set(key, () => pill("wait", gap ? "Behind a nonce gap" : "In the pool"));
       const callee = await latestAccount(app, shard, transaction.to);
-      return body.set(key, () => [gap && gapNotice(gap), panel("What it asks for", requestFacts(transaction, null, callee))]);
+      return body.set(key, () => [gap && gapNotice(gap), summary(transaction, callee), panel("What it asks for", requestFacts(transaction, null, callee))]);
     }
     const [account, [progress], emitted] = await Promise.all([accountAt(rpc, shard, transaction.to ?? receipt.contractAddress, receipt.blockNumber),
       messageStatuses(rpc, transaction.receiptId ? [{ id: hash }] : []), withOwners(rpc, shard, receipt.logs)]);
     done = receipt;
+    delivered = progress;
     sent = receipt.logs.map(sentOf).filter(Boolean);
     const time = int(transaction.blockTimestamp);
     body.set("done", () => [
       receipt.status !== "0x1" && withRemedy(rpc, progress, failureNotice(rpc, shard, hash, progress?.delivery, "It failed")),
       account.lacksCode && expectsCode(transaction) && withRemedy(rpc, receipt.status === "0x1" ? progress : null, noCodeNotice(shard)),
+      summary(transaction, account, progress, moved.element),
       (transaction.input !== "0x" || transaction.receiptId || account.lacksCode === false) && tree.element,
       panel(null, facts([
         ["Block", [blockLink(shard, int(receipt.blockNumber)), `, place ${int(receipt.transactionIndex)}`]],
@@ -82,7 +86,7 @@ export async function transactionView(app, shardText, hash) {
         ["Gas", h("span", { class: "gas" }, `${count(int(receipt.gasUsed))} of ${count(int(transaction.gas))}`, meter(int(receipt.gasUsed), int(transaction.gas)))],
         ["Gas price", gasPrice(receipt.effectiveGasPrice)],
         ["Created", receipt.contractAddress && named(account)]])),
-      panel("What it asked for", requestFacts(transaction, receipt, account, progress)),
+      panel("What it asked for", requestFacts(transaction, receipt, account)),
       sent.length > 0 && panel("Messages to other shards", [messagePanel.element, messages.element]), panel(`Logs (${receipt.logs.length})`, logs(emitted))]);
     return refresh();
   };
@@ -101,13 +105,20 @@ const droppedNotice = (shard, dropped) => [
 
 const named = (account) => [addressLink(account.address, true), account.name && !nameOf(account.address) && [" ", accountLink(account)]];
 
-function requestFacts(one, receipt, account, progress) {
+/** Render the panel with the sender, the receiver and the value. `movements` is the element of `movementList`. */
+function summary(one, account, progress, movements) {
+  const list = facts([
+    ["From", [addressLink(one.from, true), isDeliveredCall(one) && [" ", progress ? aliasOf(progress) : aliasPill()]]],
+    ["To", one.to ? [named(account), account.lacksCode && expectsCode(one) && [" ", noCodePill()]] : addressLink(null)], ["Value", amount(one.value)]]);
+  if (movements) list.lastChild.before(movements);
+  return panel(null, list);
+}
+
+function requestFacts(one, receipt, account) {
   const isDelivery = Boolean(one.receiptId), call = one.to && decodeCall(one.input, account.owners);
   return facts([
     ["Kind", isDelivery ? "Delivery of a message" : TYPES[one.type] ?? one.type],
     ["Message", isDelivery ? [chainOf(int(one.sourceShard)) !== "beacon" && [messageLink(one.receiptId), " · "], `${kindName(int(one.kind))} from `, chainName(int(one.sourceShard))] : null],
-    ["From", [addressLink(one.from, true), isDeliveredCall(one) && [" ", progress ? aliasOf(progress) : aliasPill()]]],
-    ["To", one.to ? [named(account), account.lacksCode && expectsCode(one) && [" ", noCodePill()]] : addressLink(null)], ["Value", amount(one.value)],
     ["Call", call ? h("p", { class: "event" }, abiName(call.name), namedValues(call.values), cautionMarks(call))
       : one.to && needsAbi(one.input, account) ? h("span", { class: "quiet" }, "No known ABI fits this contract: ", abiAdvice()) : null],
     ["Refund", one.refundTo && [amount(one.refund), " to ", addressLink(one.refundTo, true)]],
