@@ -117,6 +117,9 @@ def _has_same_sources(first: Record, second: Record) -> bool:
 
 def _displaces(new: Choice, shown: Choice, *, is_same: bool, wins_tie: bool) -> bool:
     """Return whether an address takes a new record in place of the one that it shows."""
-    if new.entry.match == shown.entry.match and new.fit == "different" and not is_same:
-        return False  # The address was not created from these sources, so they are no improvement.
+    if new.entry.match == shown.entry.match and not is_same:
+        if new.fit == "different":
+            return False  # The address was not created from these sources, so they are no improvement.
+        if new.fit == "unknown" and shown.tie == Tie.UNRECORDED:
+            return False  # The earlier record may be the address's own, and nothing proves that these sources are better.
     return new.rank > shown.rank or (new.rank == shown.rank and wins_tie)

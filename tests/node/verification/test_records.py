@@ -190,3 +190,10 @@ async def test_search_is_ordered_and_bounded_and_reads_no_file_twice(store, rele
     assert (len(response["result"]), response["complete"]) == (3, False)
     assert response["result"][0] == {"name": "Old", "match": "partial", "codeHash": f"0x{CODE.hex()}", "shard": None, "address": None}
     metrics.limit_hit.assert_called_once_with("contract_search_results_max")
+
+
+@pytest.mark.parametrize("match", ["partial", "exact"])
+def test_released_record_yields_only_to_an_exact_match_if_the_creation_is_unknown(store, released, match):
+    pruned = Target(0, A)
+    add(store, "New", pruned, match, creation=GOLD.init_code)
+    assert shown(store, pruned) == ("New" if match == "exact" else "Old", "")
