@@ -87,8 +87,8 @@ class ContractApi:
         mark = {"similarMatch": lender} if lender else {}
         return record, {"contract": {"name": record.name, "match": record.match, "codeHash": f"0x{code_hash.hex()}", **mark}}
 
-    async def _search(self, form: Form, _: Chain) -> Body:
-        return await self._lookup.search(form.matching("name", _NAME_PART, "a part of a contract's name"))
+    async def _search(self, form: Form, chain: Chain) -> Body:
+        return await self._lookup.search(chain, form.matching("name", _NAME_PART, "a part of a contract's name"))
 
     async def _abi(self, form: Form, chain: Chain) -> Body:
         record, summary = await self._find(form, chain)

@@ -64,6 +64,12 @@ class Index:
         self._files: dict[bytes, dict[str, _Stamp]] = {}
         self._entries: dict[str, tuple[_Stamp, Entry | None]] = {}
 
+    def count(self, code_hash: bytes | None = None) -> int:
+        """Return the number of a code's files, or with None, of all files. This reads none of them."""
+        with self._lock:
+            self._refresh()
+            return sum(map(len, self._files.values())) if code_hash is None else len(self._files.get(code_hash, ()))
+
     def of_code(self, code_hash: bytes) -> list[Entry]:
         """Return a code's entries, that of its main file first. A code without a main file has none."""
         with self._lock:

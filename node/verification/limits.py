@@ -23,6 +23,8 @@ CREATION_CODES_COMPARED_MAX = 256
 """Different creation codes among the records of one runtime code that a request compares with an address's init code."""
 INIT_CODES_CACHED_MAX = 256
 SEARCH_RESULTS_MAX = 20
+ENTRIES_PER_CALL = 64
+"""Rate-limit cost of searching or ranking records: one extra call per this many. One thread does that work for all clients."""
 MESSAGE_CHARACTERS_MAX = 200
 """Length of the compiler's first error, as the submitter sees it."""
 COMPILERS_MAX = 256

@@ -11,10 +11,10 @@ from node.verification.chain import Chain
 from node.verification.deployments import Deployments
 from node.verification.index import Entry, main_name
 from node.verification.jobs import Metrics
-from node.verification.limits import SEARCH_RESULTS_MAX
+from node.verification.limits import CREATION_CODES_COMPARED_MAX, ENTRIES_PER_CALL, SEARCH_RESULTS_MAX
 from node.verification.messages import Record
 from node.verification.origins import Target
-from node.verification.ranking import choose, exceeds_comparisons
+from node.verification.ranking import choose, count_creations
 from node.verification.records import Records
 from node.verification.responses import Body, success
 
@@ -38,12 +38,14 @@ class Lookup:
         file_name = main_name(code_hash)
         lender = ""
         if address:
+            await self._charge_entries(chain, code_hash)
             entries = await self._in_thread(self._records.index.of_code, code_hash)
             target = Target(0, "")
             if any(entry.origin for entry in entries):
                 target = await self.deployments.target(chain, address, code_hash)
-            if await self._in_thread(exceeds_comparisons, entries):
+            if (creations := await self._in_thread(count_creations, entries)) > CREATION_CODES_COMPARED_MAX:
                 self._metrics.limit_hit("creation_codes_compared_max")
+            chain.charge_bytes(min(creations, CREATION_CODES_COMPARED_MAX) * len(target.init_code))
             if (choice := await self._in_thread(choose, entries, target)) is None:
                 return None
             file_name = choice.entry.file_name
@@ -55,13 +57,19 @@ class Lookup:
         record = await self._in_thread(self._records.read, file_name)
         return None if record is None else (record, lender)
 
-    async def search(self, text: str) -> Body:
+    async def search(self, chain: Chain, text: str) -> Body:
         """Return the response to `searchcontracts`."""
+        await self._charge_entries(chain, None)
         found = [] if self._records is None else await self._in_thread(self._records.index.search, text, SEARCH_RESULTS_MAX + 1)
         is_complete = len(found) <= SEARCH_RESULTS_MAX
         if not is_complete:
             self._metrics.limit_hit("contract_search_results_max")
         return success([_search_result(entry) for entry in found[:SEARCH_RESULTS_MAX]]) | {"complete": is_complete}
+
+    async def _charge_entries(self, chain: Chain, code_hash: bytes | None) -> None:
+        """Make the client pay for examining the entries of a code, or with None, all entries."""
+        if self._records is not None and chain.charge is not None:
+            chain.charge(await self._in_thread(self._records.index.count, code_hash) // ENTRIES_PER_CALL)
 
     async def _in_thread(self, function: Callable[[*Arguments], Result], *arguments: *Arguments) -> Result:
         return await trio.to_thread.run_sync(function, *arguments, limiter=self._readers)

@@ -49,9 +49,9 @@ def choose(entries: Sequence[Entry], target: Target) -> Choice | None:
     return max(_choices(entries, target), key=order, default=None)
 
 
-def exceeds_comparisons(entries: Sequence[Entry]) -> bool:
-    """Return whether `choose` may leave out some of these entries."""
-    return len({entry.origin.creation for entry in entries if entry.origin}) > CREATION_CODES_COMPARED_MAX
+def count_creations(entries: Sequence[Entry]) -> int:
+    """Return the number of different creation codes. Beyond `CREATION_CODES_COMPARED_MAX`, `choose` may leave out entries."""
+    return len({entry.origin.creation for entry in entries if entry.origin})
 
 
 def _choices(entries: Sequence[Entry], target: Target) -> Iterator[Choice]:

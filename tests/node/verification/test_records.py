@@ -1,11 +1,14 @@
 """Which record an address shows, and how the folder stores, bounds and searches them."""
 
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import msgspec
 import pytest
 
+from node.rpc.errors import RateLimitError
+from node.rpc.limits import BYTES_PER_CALL, CLIENT_CALLS_RATE
 from node.verification import index, lookup, ranking, records
+from node.verification.chain import Chain
 from node.verification.index import main_name
 from node.verification.messages import Record, VerificationError
 from node.verification.origins import Target, fingerprint, origin_of
@@ -182,11 +185,11 @@ async def test_search_is_ordered_and_bounded_and_reads_no_file_twice(store, rele
     monkeypatch.setattr(lookup, "SEARCH_RESULTS_MAX", 3)
     monkeypatch.setattr(index, "_SETTLED_NS", -1)
     finder = lookup.Lookup(store, metrics := Mock())
-    response = await finder.search("GOLD")
+    response = await finder.search(Chain(Mock(), None), "GOLD")
     assert ([each["name"] for each in response["result"]], response["complete"]) == (["gold", "GoldBar", "Marigold"], True)
     monkeypatch.setattr(index, "read_file", pytest.fail)
     monkeypatch.setattr(index, "os", None)
-    response = await finder.search("old")
+    response = await finder.search(Chain(Mock(), None), "old")
     assert (len(response["result"]), response["complete"]) == (3, False)
     assert response["result"][0] == {"name": "Old", "match": "partial", "codeHash": f"0x{CODE.hex()}", "shard": None, "address": None}
     metrics.limit_hit.assert_called_once_with("contract_search_results_max")
@@ -197,3 +200,28 @@ def test_released_record_yields_only_to_an_exact_match_if_the_creation_is_unknow
     pruned = Target(0, A)
     add(store, "New", pruned, match, creation=GOLD.init_code)
     assert shown(store, pruned) == ("New" if match == "exact" else "Old", "")
+
+
+@pytest.mark.parametrize("action", ["search", "find"])
+async def test_client_pays_for_the_entries_before_they_are_examined(store, monkeypatch, action):
+    add(store)
+    add(store, "Silver", SILVER)
+    add(store, code=b"b")
+    monkeypatch.setattr(lookup, "ENTRIES_PER_CALL", 1)
+    monkeypatch.setattr(store.index, "_of_code", pytest.fail)
+    charge = Mock(side_effect=RateLimitError(Mock(seconds=1, rate=CLIENT_CALLS_RATE)))
+    finder = lookup.Lookup(store, Mock())
+    with pytest.raises(RateLimitError):
+        await (finder.search(Chain(Mock(), charge), "gold") if action == "search" else finder.find(Chain(Mock(), charge), CODE, C))
+    charge.assert_called_once_with(3 if action == "search" else 2)
+
+
+async def test_client_pays_for_each_comparison_of_init_code(store):
+    add(store)
+    add(store, "Twin", Target(0, C, GOLD.init_code))
+    add(store, "Silver", SILVER)
+    finder = lookup.Lookup(store, Mock())
+    finder.deployments.target = AsyncMock(return_value=Target(1, C, bytes(BYTES_PER_CALL)))
+    charges = []
+    assert await finder.find(Chain(Mock(), charges.append), CODE, C) is None
+    assert sum(charges) == 2
