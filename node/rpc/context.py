@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from node.backend.call_gate import CallGate
@@ -90,6 +90,8 @@ class Context:
     """True in `shardnet dev`."""
     is_anvil: bool = False
     """True for a development chain that was started in place of anvil."""
+    methods: Mapping[str, Method] = field(default_factory=dict)
+    """The endpoint's methods, for a handler that is composed of others. The dispatcher sets them."""
 
     @property
     def chain_id(self) -> int:

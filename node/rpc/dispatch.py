@@ -188,7 +188,7 @@ class Dispatcher:
         self._single_bytes_max = response_bytes_max or (DEV_TRACE_BYTES_MAX if context.is_dev else SINGLE_RESPONSE_BYTES_MAX)
         self._response_bytes_max = RESPONSE_BYTES_MAX if response_bytes_max is None else response_bytes_max
         self._is_for_peers = is_for_peers
-        self._context = context
+        self._context = replace(context, methods=methods)
         self._methods = methods
         self._observe = context.observe
 

@@ -3,6 +3,7 @@
 The entry point is `service.start_verification`. `api` handles the requests, and puts submissions into the queue of `jobs`. Each job is
 a `worker` process, which runs the compiler through `running` and compares the code in `matching`. `records` stores the results.
 `lookup` serves them: `index` lists them, `deployments` finds how an address was created, and `ranking` chooses its record.
+`proxies` and `logs` serve the other requests of OpenZeppelin's plugin, from the chain alone.
 
 Invariants:
 - Submissions come from strangers. The node's own process never decodes their sources, settings or compiled output.

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
 from pathlib import Path
 
 import msgspec
@@ -16,10 +17,13 @@ from node.verification.chain import Chain
 from node.verification.form import ADDRESS, Form
 from node.verification.jobs import Jobs, Metrics
 from node.verification.limits import CREATIONS_MAX
+from node.verification.logs import get_logs
 from node.verification.lookup import Lookup
-from node.verification.messages import Record, Submission, VerificationError
+from node.verification.messages import MISMATCH, Record, Submission, VerificationError
+from node.verification.proxies import check_proxy, implementation_of, submit_proxy
 from node.verification.records import Records
 from node.verification.responses import NOT_VERIFIED, Body, failure, source_entry, status_body, success
+from node.verification.retries import API_KEY, BARE_FAILURE, Retries
 from primitives.economy import STAKING
 from primitives.hashing import keccak256
 from primitives.support.log_events import LogEvent
@@ -40,13 +44,16 @@ class ContractApi:
         self._lookup = Lookup(records, metrics)
         self._jobs = jobs
         self._metrics = metrics
-        self._actions = {
+        self._retries = Retries()
+        self._actions: dict[str, Callable[[Form, Chain], Awaitable[Body]]] = {
             "getabi": self._abi,
             "getsourcecode": self._source_code,
             "searchcontracts": self._search,
             "getcontractcreation": self._creations,
             "verifysourcecode": self._submit,
             "checkverifystatus": self._status,
+            "verifyproxycontract": submit_proxy,
+            "checkproxyverification": check_proxy,
         }
 
     async def respond(self, request: Request, body: bytes, dispatcher: Dispatcher, charge: Charge | None) -> bytes:
@@ -54,12 +61,13 @@ class ContractApi:
         chain = Chain(dispatcher, charge)
         try:
             form = Form(request.query, body)
-            form.matching("module", "contract", "contract, the only module here, in the query or in a URL-encoded body")
-            action = form.matching("action", "|".join(self._actions), f"one of {', '.join(self._actions)}")
+            module = form.matching("module", "contract|logs", "contract or logs, the only modules here, in the query or a URL-encoded body")
+            actions = self._actions if module == "contract" else {"getLogs": partial(get_logs, self._metrics)}
+            action = form.matching("action", "|".join(actions), f"one of {', '.join(actions)}")
             # Any web page can cause a GET that has no Origin header.
             if action == "verifysourcecode" and request.method != "POST":
                 raise VerificationError("verifysourcecode does not accept this HTTP method: use POST")
-            response = await self._actions[action](form, chain)
+            response = await actions[action](form, chain)
         except VerificationError as error:
             if error.limit:
                 self._metrics.limit_hit(error.limit)
@@ -96,7 +104,7 @@ class ContractApi:
 
     async def _source_code(self, form: Form, chain: Chain) -> Body:
         # The record is read last, so that no request holds its megabytes while it waits for a shard.
-        implementation = await chain.implementation(form.address("address")) if form.text("address") else ""
+        implementation = await implementation_of(chain, form.address("address")) if form.text("address") else ""
         record, summary = await self._find(form, chain)
         mark = {"SimilarMatch": summary.get("contract", {}).get("similarMatch", "")}
         return success([source_entry(record, implementation) | mark]) | summary
@@ -122,10 +130,14 @@ class ContractApi:
         target = await self._lookup.deployments.target(chain, address, keccak256(code))
         submission = Submission(code, form.encoded("sourcecode"), file, name, version, str(self._compilers[version]), target)
         client = CLIENT_USAGE.get()
-        return success(jobs.submit(submission, None if client is None else client.name))
+        guid = jobs.submit(submission, None if client is None else client.name)
+        if form.encoded("apikey") == API_KEY.encode():
+            self._retries.note_submission(guid, (None if client is None else client.name, address.lower()))
+        return success(guid)
 
     async def _status(self, form: Form, _: Chain) -> Body:
-        return status_body(self._enabled_jobs().status(form.text("guid")))
+        status = self._enabled_jobs().status(form.text("guid"))
+        return failure(BARE_FAILURE) if status.error == MISMATCH and self._retries.invite(form.text("guid")) else status_body(status)
 
     def _enabled_jobs(self) -> Jobs:
         if self._jobs is None:

@@ -13,11 +13,10 @@ import msgspec
 from node.verification.compilers import compile_command, plain_line
 from node.verification.limits import ABI_BYTES_MAX
 from node.verification.matching import CompiledCode, compare
-from node.verification.messages import Match, Record, Submission, VerificationError
+from node.verification.messages import MISMATCH, Match, Record, Submission, VerificationError
 from node.verification.origins import Fingerprint, fingerprint, origin_of
 from node.verification.running import Runner
 
-MISMATCH = "the compiled code differs from the deployed code: submit the sources and settings of the deployed build"
 _RUNTIME_OUTPUTS = [f"evm.deployedBytecode.{part}" for part in ("object", "linkReferences", "immutableReferences")]
 _OUTPUTS = ["abi", "metadata", "evm.bytecode.object", *_RUNTIME_OUTPUTS]
 _USUAL_OUTPUTS = {"*": {"*": ["abi", "evm.bytecode", "evm.deployedBytecode", "metadata"]}}

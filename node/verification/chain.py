@@ -10,9 +10,19 @@ import msgspec
 from node.rpc.dispatch import Charge, Dispatcher
 from node.rpc.limits import BYTES_PER_CALL
 from node.verification.messages import VerificationError
-from primitives.hashing import keccak256
 
-_IMPLEMENTATION_SLOT = hex(int.from_bytes(keccak256(b"eip1967.proxy.implementation")) - 1)
+
+class RefusedError(VerificationError):
+    """A JSON-RPC call has failed with the error `code`."""
+
+    def __init__(self, message: str, code: int) -> None:
+        super().__init__(message)
+        self.code = code
+
+
+class _Response(msgspec.Struct):
+    result: msgspec.Raw = msgspec.Raw(b"null")
+    error: dict[str, Any] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,29 +32,26 @@ class Chain:
     dispatcher: Dispatcher
     charge: Charge | None
 
-    async def code(self, address: str) -> bytes:
-        return bytes.fromhex((await self._hex("eth_getCode", address, "latest"))[2:])
-
-    async def implementation(self, address: str) -> str:
-        """Return the address in a proxy's slot of ERC-1967, or an empty text."""
-        digits = (await self._hex("eth_getStorageAt", address, _IMPLEMENTATION_SLOT, "latest"))[2:][-40:]
-        return f"0x{digits}" if digits.strip("0") else ""
+    async def code(self, address: str, block: str = "latest") -> bytes:
+        return bytes.fromhex((await self.call("eth_getCode", address, block))[2:])
 
     async def creation(self, address: str) -> dict[str, object] | None:
         """Return a contract's creator and creating transaction, in Etherscan's format."""
-        found = await self._call("ots_getContractCreator", address)
+        found = await self.call("ots_getContractCreator", address)
         return None if found is None else {"contractAddress": address, "contractCreator": found["creator"], "txHash": found["hash"]}
 
     def charge_bytes(self, count: int) -> None:
         if self.charge is not None:
             self.charge(count // BYTES_PER_CALL)
 
-    async def _hex(self, method: str, *arguments: str) -> str:
-        return str(await self._call(method, *arguments))
+    async def call(self, method: str, *arguments: object) -> Any:
+        """Return the result of a JSON-RPC call. Raise `RefusedError` if it fails."""
+        return msgspec.json.decode(await self.call_raw(method, *arguments))
 
-    async def _call(self, method: str, *arguments: str) -> Any:
+    async def call_raw(self, method: str, *arguments: object) -> msgspec.Raw:
+        """Return the result of a JSON-RPC call, still encoded. Raise `RefusedError` if it fails."""
         request = msgspec.json.encode({"jsonrpc": "2.0", "id": 1, "method": method, "params": arguments})
-        response = msgspec.json.decode(await self.dispatcher.dispatch(request, self.charge))
-        if "error" in response:
-            raise VerificationError(response["error"]["message"])
-        return response["result"]
+        response = msgspec.json.decode(await self.dispatcher.dispatch(request, self.charge), type=_Response)
+        if response.error is not None:
+            raise RefusedError(response.error["message"], response.error["code"])
+        return response.result

@@ -11,6 +11,14 @@ FIELD_BYTES_MAX = 2048
 """Size of a parameter that the node decodes itself. Only the size of the request bounds the sources."""
 CREATIONS_MAX = 5
 """Addresses in one request for `getcontractcreation`, as on Etherscan."""
+LOG_PAGE_MAX = 1000
+"""Logs in one response to `getLogs`, as on Etherscan."""
+LOGS_PAGED_MAX = 10_000
+"""Logs in all pages of one range, as on Etherscan."""
+LOG_SEARCHES_MAX = 16
+"""Calls of `eth_getLogs` for one request."""
+LOG_PAGE_BYTES_MAX = MIB
+"""No further call starts once a page has this size."""
 JOBS_QUEUED_MAX = 16
 CLIENT_JOBS_QUEUED_MAX = 4
 RESULTS_MAX = 4096

@@ -9,6 +9,7 @@ import msgspec
 from node.verification.limits import JobLimits
 from node.verification.origins import Origin, Target
 
+MISMATCH = "the compiled code differs from the deployed code: submit the sources and settings of the deployed build"
 Match = Literal["exact", "partial"]
 """An exact match includes the hash of the sources. A partial one proves the behaviour, but no names or comments."""
 

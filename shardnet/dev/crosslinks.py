@@ -19,6 +19,8 @@ from shardnet.dev.production.events import RequestCrosslinks
 
 _FINALITY_READERS = ("shard_", "beacon_")
 """Prefixes of the methods whose results may depend on crosslinks, whatever their arguments are."""
+_STATE_READER = "shard_getImplementations"
+"""The exception among those methods. It reads only the state of a block."""
 _TAG = "finalized"
 
 
@@ -52,7 +54,7 @@ class Crosslinker:
         return {name: method if method.is_control else self._adapted(name, method) for name, method in methods.items()}
 
     def _adapted(self, name: str, method: Method) -> Method:
-        always = name.startswith(_FINALITY_READERS)
+        always = name.startswith(_FINALITY_READERS) and name != _STATE_READER
         handler = method.handler
         many = method.many
 

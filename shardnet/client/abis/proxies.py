@@ -2,35 +2,23 @@
 
 from __future__ import annotations
 
-import re
+from collections.abc import Sequence
 from contextlib import suppress
 
 from primitives.errors import UserError
+from primitives.evm.proxies import Read, Results, resolve
 from shardnet.client.abis.catalog import Abis, Owners
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.system import STANDARD
 from shardnet.client.rpc import CallRefused, ShardClient
 
-IMPLEMENTATION_SLOT = bytes.fromhex("360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbc")
-BEACON_SLOT = bytes.fromhex("a3f0ad74e5423aebfd80d3ef4346578335a9a72aeaee59ff6cb3582b35133d50")
-"""The storage slots in which a proxy keeps the address of its implementation, or of a beacon that knows it (ERC-1967)."""
-PROXY_DEPTH_MAX = 4
 PRECOMPILED_MAX = 0x1FF
 """Addresses up to this one are assumed to be precompiles. Calling one is valid although it has no code."""
-_IMPLEMENTATION_CALL = "0x5c60da1b"
-_FORWARDER = re.compile(rb"\xef\x01\x00(.{20})|.{0,64}\x73(.{20})\x5a\xf4.{0,64}", re.DOTALL)
-"""An EIP-7702 delegation, or short code with PUSH20, GAS, DELEGATECALL, such as an ERC-1167 clone."""
 
 
 def is_precompile(address: str) -> bool:
     """Return whether an address is in the range of precompiles. Address 0 is not: a call to it runs nothing."""
     return 0 < int(address, 16) <= PRECOMPILED_MAX
-
-
-def forwarded_to(code: bytes) -> bytes | None:
-    """Return the implementation's address if `code` is a proxy with that address hard-coded, otherwise None."""
-    found = _FORWARDER.fullmatch(code)
-    return None if found is None else found[1] or found[2]
 
 
 class ContractFinder:
@@ -41,7 +29,7 @@ class ContractFinder:
         self._abis = abis
         self._block = block
         self._codes: dict[str, bytes | None] = {}
-        self._implementations: dict[str, str | None] = {}
+        self._chains: dict[str, list[str]] = {}
 
     def contract(self, address: str | None) -> Contract | None:
         """Return the contract that is deployed at an address, if it is known."""
@@ -77,15 +65,18 @@ class ContractFinder:
         return self._chain(address) if self._abis.contracts or address is None else [address]
 
     def _chain(self, address: str | None) -> list[str]:
-        chain: list[str] = []
-        while address is not None and address not in chain and len(chain) < PROXY_DEPTH_MAX:
-            chain.append(address)
-            code = self.code(address)
-            if not code:
-                break
-            # All delegated code uses the storage of the first address.
-            address = "0x" + fixed.hex() if (fixed := forwarded_to(code)) else self._stored_implementation(chain[0])
-        return chain
+        if address is None:
+            return []
+        if address not in self._chains:
+            # The resolver runs here, not in the node, because older nodes and other chains lack shard_getImplementations.
+            resolution = resolve(address)
+            try:
+                reads = next(resolution)
+                while True:
+                    reads = resolution.send(self._read(reads))
+            except StopIteration as end:
+                self._chains[address] = [address, *(each.address for each in end.value)]
+        return list(self._chains[address])
 
     def code(self, address: str) -> bytes | None:
         """Return an account's code, or None if the account is a precompile or the node cannot provide the code."""
@@ -96,16 +87,14 @@ class ContractFinder:
                     self._codes[address] = bytes.fromhex(self._rpc.call("eth_getCode", address, self._block)[2:])
         return self._codes[address]
 
-    def _stored_implementation(self, address: str) -> str | None:
-        if address not in self._implementations:
-            self._implementations[address] = None
-            slots = [("eth_getStorageAt", (address, "0x" + slot.hex(), self._block)) for slot in (IMPLEMENTATION_SLOT, BEACON_SLOT)]
-            with suppress(CallRefused, ValueError, TypeError):  # The node's answer may not be hex.
-                stored, beacon = map(_address_in, self._rpc.batch(slots))
-                if beacon and not stored:
-                    stored = _address_in(self._rpc.call("eth_call", {"to": beacon, "data": _IMPLEMENTATION_CALL}, self._block))
-                self._implementations[address] = stored
-        return self._implementations[address]
+    def _read(self, reads: Sequence[Read]) -> Results:
+        """Return the results of the resolver's reads. If the node refuses one, all are None."""
+        if reads[0].method == "eth_getCode":
+            return ["0x" + (self.code(str(read.arguments[0])) or b"").hex() for read in reads]
+        with suppress(CallRefused):
+            results = self._rpc.batch([(read.method, (*read.arguments, self._block)) for read in reads])
+            return [result if isinstance(result, str) else None for result in results]
+        return [None] * len(reads)
 
 
 def error_owners(rpc: ShardClient, abis: Abis, address: str | None, block: str, output: bytes) -> Owners:
@@ -114,7 +103,3 @@ def error_owners(rpc: ShardClient, abis: Abis, address: str | None, block: str, 
         with suppress(UserError):
             return ContractFinder(rpc, abis, block).owners(address)
     return ()
-
-
-def _address_in(word: str) -> str | None:
-    return "0x" + word[-40:] if len(word) == 66 and int(word[-40:], 16) else None

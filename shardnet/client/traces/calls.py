@@ -6,11 +6,12 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from primitives.evm.proxies import PROXY_DEPTH_MAX
 from shardnet.client.abis import Abis, Argument, Contract, Decoded
 from shardnet.client.abis.adapters import adapter_parts
 from shardnet.client.abis.catalog import REASON_CHARACTERS_MAX, Owners
 from shardnet.client.abis.console import CONSOLE, console_text
-from shardnet.client.abis.proxies import PROXY_DEPTH_MAX, ContractFinder
+from shardnet.client.abis.proxies import ContractFinder
 from shardnet.client.abis.values import shortened
 from shardnet.client.calls import REVERTED, error_of
 from shardnet.client.format import show_coins

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 from eth.exceptions import Revert
 
+from primitives.evm.proxies import IMPLEMENTATION_SLOT, forwarded_to
 from shard.engine.fast.state import FastState
 from shard.engine.interface import Meter
 from shard.engine.native.host import Result
@@ -13,7 +14,6 @@ from shard.engine.reference.computation import InboundComputation, MeteredComput
 from shard.engine.reference.tracing.errors import geth_error
 from shard.engine.reference.tracing.tracer import FrameTracer
 from shardnet.client.abis.console import CONSOLE
-from shardnet.client.abis.proxies import IMPLEMENTATION_SLOT, forwarded_to
 from shardnet.dev.output.records import CREATIONS_MAX, Record
 
 

@@ -20,6 +20,7 @@ from tests.e2e.explorer.samples import WALLET, artifacts, choose, form, sample, 
 from tests.e2e.explorer.sending import OUTBOX
 from tests.e2e.explorer.test_dev import IS_TEXT, LEGS, message_of
 from tests.e2e.explorer.test_explorer import CUT_PARTS
+from tests.node.verification.test_proxies import master_copy
 from tests.shardnet.client import test_decoding as decoding
 from tests.shardnet.dev.output.support import Dev, creation_of, running_dev
 from tests.shardnet.dev.support import UNHURRIED_COMMAND
@@ -217,6 +218,15 @@ def test_only_shards_with_the_code_are_offered_and_a_proxy_gets_its_implementati
     search(page, "ledger")
     page.wait_text("Proxy of Ledger", "on shard 1")
     assert page.evaluate("document.querySelectorAll('main li').length") == 2
+
+
+def test_a_safe_and_a_clone_with_arguments_get_the_functions_of_their_implementation(page: Page, dev: Dev, home: str) -> None:
+    implementation = deploy(dev, 0, sample("Ledger").bytecode)[2:]
+    safe = decoding.creation(master_copy(0, decoding.forwarding("5f54")), f"73{implementation}5f55")
+    for code in (safe, decoding.creation(decoding.clone_of(implementation) + "ab" * 100)):
+        page.open("about:blank")
+        page.open(f"{home}#/contract/{deploy(dev, 0, bytes.fromhex(code))}")
+        page.wait_text("Proxy", "Ledger", "lastPayer")
 
 
 def test_the_standard_token_is_known_without_an_artifact(page: Page, dev: Dev, home: str) -> None:

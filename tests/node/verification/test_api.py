@@ -8,8 +8,8 @@ from urllib.parse import urljoin, urlsplit
 import pytest
 
 from node.verification.responses import NOT_VERIFIED
+from primitives.evm.proxies import IMPLEMENTATION_SLOT
 from shard.contracts import OUTBOX
-from shardnet.client.abis.proxies import IMPLEMENTATION_SLOT
 from tests.node.verification.support import LAMP, SOLC, VERSION, Api, runtime_code, standard_input
 from tests.shardnet.dev.support import SENDER, running
 
@@ -75,7 +75,7 @@ def test_record_covers_all_shards_survives_a_restart_and_can_be_removed(tmp_path
         ({"compilerversion": "v0.8.3"}, f"only solc {VERSION}"),
         ({"compilerversion": VERSION.replace("+", " "), "contractaddress": TWIN}, "Unable to locate"),
         ({"codeformat": "solidity-single-file"}, "flattened"),
-        ({"module": "account"}, "the only module"),
+        ({"module": "account"}, "the only modules"),
         ({"action": "other"}, "one of getabi"),
         ({"action": "searchcontracts", "name": "../node"}, "part of a contract's name"),
         ({"action": "getabi", "codehash": "../node"}, "64 hex digits"),

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
+from primitives.evm.proxies import BEACON_SLOT, IMPLEMENTATION_SLOT
 from primitives.hashing import keccak256
 from shardnet.client.abis import Abis, Contract
-from shardnet.client.abis.proxies import BEACON_SLOT, IMPLEMENTATION_SLOT
 from shardnet.testing import start_network
 from tests.shardnet.cli.test_commands import run
 

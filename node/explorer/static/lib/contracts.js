@@ -17,22 +17,17 @@ const PROXIES_CACHED_MAX = 200;
 const PRECOMPILE_RANGES = [[0x1n, 0x11n], [0x100n, 0x100n]];
 const DEVELOPER = "0x0000000000000000000000000000000000005a03";
 const implementations = cached(PROXIES_CACHED_MAX);
-const PROXY_DEPTH_MAX = 4, EMITTERS_MAX = 40, SELECTOR_BYTES = 4;
-/** The slots of ERC-1967 for a proxy's implementation and for its beacon, and the beacon's function `implementation()`. */
-const PROXY_SLOTS = ["0x360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbc", "0xa3f0ad74e5423aebfd80d3ef4346578335a9a72aeaee59ff6cb3582b35133d50"];
-const IMPLEMENTATION_CALL = "0x5c60da1b";
-/** An EIP-7702 delegation, or short code with PUSH20, GAS, DELEGATECALL, such as an ERC-1167 clone. */
-const FORWARDER = /^0x(?:ef0100(.{40})|(?:..){0,64}73(.{40})5af4(?:..){0,64})$/;
+const EMITTERS_MAX = 40, SELECTOR_BYTES = 4;
 
 const isPrecompile = (address) => PRECOMPILE_RANGES.some(([first, last]) => first <= BigInt(address) && BigInt(address) <= last);
 
-const addressIn = (word) => (word?.length === 66 && BigInt(`0x${word.slice(26)}`) ? `0x${word.slice(26)}` : "");
-
-/** Return the address of the implementation that a proxy's storage names, or "". */
-async function storedImplementation(rpc, shard, address, blockNumber) {
-  const read = (method, ...params) => orNull(rpc.shard(shard, method, ...params, blockNumber)).then(addressIn);
-  const [stored, beacon] = await Promise.all(PROXY_SLOTS.map((slot) => read("eth_getStorageAt", address, slot)));
-  return stored || (beacon && read("eth_call", { to: beacon, input: IMPLEMENTATION_CALL }));
+/** Return the `address` and the `kind` of each implementation behind a proxy, nearest first. */
+async function implementationsOf(rpc, shard, address, blockNumber) {
+  const load = () => orNull(rpc.shard(shard, "shard_getImplementations", address, blockNumber));
+  const found = (await implementations(`${shard} ${address} ${blockNumber}`, load)) ?? [];
+  // Any contract could name a system contract as its implementation, to get that name.
+  const end = found.findIndex((each) => nameOf(each.address) || each.address === CONSOLE || isPrecompile(each.address));
+  return end < 0 ? found : found.slice(0, end);
 }
 
 /**
@@ -51,18 +46,17 @@ export async function identify(shard, address, code, usesRecords = true) {
  * All are unset if that state is pruned.
  * `layers` describe its own code and that of the implementations behind it, like `identify`. `owners` are their ABIs.
  */
-export async function accountAt(rpc, shard, address, blockNumber, { proxies = [], usesRecords = true } = {}) {
+export async function accountAt(rpc, shard, address, blockNumber, { usesRecords = true } = {}) {
   if (!address || address === CONSOLE || isPrecompile(address)) return { address, name: address === CONSOLE ? "console" : null, lacksCode: false };
   const code = await codeAt(rpc, shard, address, blockNumber), kit = kitContractOf(code);
   const own = await identify(shard, address, code, usesRecords);
-  const chain = [...proxies, address], fixed = FORWARDER.exec(code ?? "");
-  const mayBeProxy = code && code !== "0x" && !nameOf(address) && !kit && (knowsCode() || records.isEnabled) && chain.length < PROXY_DEPTH_MAX;
-  // All delegated code uses the storage of the first address.
-  const stored = () => implementations(`${shard} ${chain[0]} ${blockNumber}`, () => storedImplementation(rpc, shard, chain[0], blockNumber));
-  const next = mayBeProxy && (fixed ? `0x${fixed[1] ?? fixed[2]}` : await stored());
-  // Any contract could name a system contract as its implementation, to get that name.
-  const behind = next && !nameOf(next) && !chain.includes(next) ? (await accountAt(rpc, shard, next, blockNumber, { proxies: chain, usesRecords })).layers ?? [] : [];
-  const layers = [{ ...own, address, code, isForwarder: Boolean(fixed) }, ...behind];
+  const mayBeProxy = code && code !== "0x" && !nameOf(address) && !kit && (knowsCode() || records.isEnabled);
+  const found = mayBeProxy ? await implementationsOf(rpc, shard, address, blockNumber) : [];
+  const behind = await Promise.all(found.map(async (each) => {
+    const itsCode = await codeAt(rpc, shard, each.address, blockNumber);
+    return { ...await identify(shard, each.address, itsCode, usesRecords), address: each.address, code: itsCode };
+  }));
+  const layers = [{ ...own, address, code }, ...behind].map((layer, i) => ({ ...layer, isForwarder: ["clone", "delegation"].includes(found[i]?.kind) }));
   return { address, name: own.name, layers, owners: layers.map(({ abi }) => abi), isAdapter: Boolean(kit?.isAdapter), isPart: Boolean(kit?.isPart),
     hasCode: Boolean(code) && code !== "0x", lacksCode: code === "0x" && address !== DEVELOPER };
 }

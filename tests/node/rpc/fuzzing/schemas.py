@@ -47,6 +47,7 @@ PARAMETERS: dict[str, list[Schema]] = {
     "shard_chooseShard": [ADDRESS, list_of(ADDRESS)],
     "shard_locate": [ADDRESS],
     "shard_buildMove": [list_of(ADDRESS), list_of(ADDRESS), SHARD],
+    "shard_getImplementations": [ADDRESS, BLOCK],
     "shard_getMove": [HASH],
     "shard_getRevenue": [{"type": "string"}, UINT],
     "shard_getRecordedLoad": [UINT, COUNT],

@@ -9,8 +9,8 @@ import pytest
 
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.economy import COIN, STAKING
+from primitives.evm.proxies import IMPLEMENTATION_SLOT
 from shard.contracts import OUTBOX, STAKING_CONTRACT
-from shardnet.client.abis.proxies import IMPLEMENTATION_SLOT
 from shardnet.client.rpc import ShardClient
 from shardnet.client.traces.waiting import MessageWaiter
 from tests.shardnet.cli.test_commands import Captured, run

@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from shardnet.client.abis.proxies import IMPLEMENTATION_SLOT
+from primitives.evm.proxies import IMPLEMENTATION_SLOT
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.client.test_decoding import SLOT_PROXY, clone_of

@@ -3,10 +3,10 @@
 import logging
 import os
 
+from primitives.evm.proxies import IMPLEMENTATION_SLOT
 from shard.engine.fast import FastEngine
 from shardnet.client.abis import Abis, Contract
 from shardnet.client.abis.console import CONSOLE
-from shardnet.client.abis.proxies import IMPLEMENTATION_SLOT
 from shardnet.dev.output import printer
 from shardnet.dev.output.engine import RecordingEngine
 from shardnet.dev.output.lines import format_record
