@@ -52,6 +52,13 @@ if has_node_22; then
     install_project docs/examples/observer
     # Hardhat's plugin finds its peer viem in the root folder.
     npm_config_legacy_peer_deps=true install_project tests/e2e/teams/packages
+    # OpenZeppelin's plugin needs the compiler of its precompiled proxies, so lock files pin its dependencies too.
+    # To change one, run `npm install --omit-lockfile-registry-resolved` in its folder.
+    for project in tests/e2e/verification/hardhat{2,3}; do
+        echo "clients: installing the packages of $project"
+        [ $project/node_modules/.package-lock.json -nt $project/package-lock.json ] ||
+            npm ci --prefix $project --ignore-scripts --no-audit --no-fund --loglevel error
+    done
 else
     echo "clients: Node 22 is missing, so the tests of Hardhat 3, Vite, prool and js-libp2p will be skipped"
 fi
