@@ -219,7 +219,7 @@ class RpcCall(Container):
 
 @dataclass(frozen=True, slots=True)
 class RpcAnswer(Container):
-    """The JSON response to a forwarded JSON-RPC request."""
+    """The JSON response to a forwarded JSON-RPC request. It ends with a line feed if a call has rebuilt an old state."""
 
     encoded_bytes_max: ClassVar[int] = RESPONSE_BYTES_MAX
 

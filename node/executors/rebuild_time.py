@@ -10,6 +10,11 @@ _REBUILD_SECONDS = ContextVar("rebuild_seconds", default=0.0)
 """The total duration of the current task's requests that have needed a rebuild."""
 
 
+def rebuild_seconds() -> float:
+    """Return the time that the current task has waited for rebuilds so far."""
+    return _REBUILD_SECONDS.get()
+
+
 def count_rebuild_since(began: float) -> None:
     """Record that the current task has waited for a rebuild since the trio time `began`."""
     _REBUILD_SECONDS.set(_REBUILD_SECONDS.get() + trio.current_time() - began)

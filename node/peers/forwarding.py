@@ -20,7 +20,7 @@ from node.core.core import Core
 from node.core.sync.ranges import is_far
 from node.driver.failover import Failover
 from node.driver.runtime import TRIO
-from node.executors.rebuild_time import BatchDeadline, count_rebuild_since
+from node.executors.rebuild_time import BatchDeadline, count_rebuild_since, rebuild_seconds
 from node.peers import lagging
 from node.peers.forwarded_batch import PEERS_TRIED_MAX, ForwardedBatch, Outcome, Preferences, is_paused
 from node.rpc.dispatch import error_response
@@ -54,6 +54,8 @@ It is longer than the peer's own time limit for a batch plus the five seconds th
 """
 MESSAGE_CHARACTERS_MAX = 4096
 """Maximum length of a JSON-RPC error message from a peer. Longer messages are truncated."""
+REBUILT_SUFFIX = b"\n"
+"""Ends a peer's response if a call has rebuilt an old state. It is white space, because 0.7.0 refuses unknown fields."""
 RESPONSE_NESTING_MAX = 2048
 """Maximum JSON nesting depth of a peer's response. The decoder recurses, so this prevents a stack overflow."""
 
@@ -108,6 +110,8 @@ class Forwarder:
         self._slow_per_peer: Counter[PeerId] = Counter()
         self._waiting: defaultdict[tuple[int, bool], trio.lowlevel.ParkingLot] = defaultdict(trio.lowlevel.ParkingLot)
         """The requests that wait until a peer has room, by shard and by whether they are slow."""
+        self._rebuilt_responses: Counter[int] = Counter()
+        """For each shard, the number of responses for which a peer has rebuilt an old state."""
         self._preferences: defaultdict[int, Preferences] = defaultdict(Preferences)
         self._failover = Failover(
             TRIO, RESPONSE_TIMEOUT_SECONDS, lambda peer: observe("limit_hits", {"limit": "rpc_response_timeout_seconds"}, 1)
@@ -122,6 +126,7 @@ class Forwarder:
         deadline = BatchDeadline(BATCH_TIMEOUT_SECONDS)
         while len(results) < len(calls):
             began = trio.current_time()
+            rebuilt = self._rebuilt_responses[shard]
             body, count = _first_batch(shard, name, calls[len(results) :])
             if deadline.has_passed:
                 self._observe("limit_hits", {"limit": "batch_seconds_max"}, 1)
@@ -138,10 +143,9 @@ class Forwarder:
                 self._in_flight -= 1
             if is_repeated and name == "eth_sendRawTransaction":
                 found = [_accepted(arguments, result) for arguments, result in zip(calls[len(results) :], found, strict=False)]
-            started = list(takewhile(lambda result: not is_paused(result), found))
-            if 0 < len(started) < len(found):
+            if self._rebuilt_responses[shard] > rebuilt:
                 count_rebuild_since(began)
-                found = started
+                found = list(takewhile(lambda result: not is_paused(result), found)) or found
             results += found
         return results
 
@@ -253,6 +257,7 @@ class Forwarder:
             self._penalize(peer, error.reason)
             return None
         self._observe("rpc_forwarded", {"result": "ok"}, 1)
+        self._rebuilt_responses[shard] += answer.body.endswith(REBUILT_SUFFIX)
         return results
 
 
@@ -332,12 +337,15 @@ class PeerRpc:
             return b""
         self._serving[peer] += 1
         SOURCE.set(peer)
+        before = rebuild_seconds()
         try:
             answer = await self._app.handle_peer_request(chain, body)
         finally:
             self._serving[peer] -= 1
             if not self._serving[peer]:
                 del self._serving[peer]
+        if answer and rebuild_seconds() > before:
+            answer += REBUILT_SUFFIX
         if answer is not None and len(answer) > RPC_RESPONSE_BYTES_MAX:
             # The results fit, but not together with the errors for the calls that found no room.
             self._observe("limit_hits", {"limit": "response_bytes_max"}, 1)

@@ -81,9 +81,9 @@ async def test_quick_read_searches_only_near_entries_and_json_rpc_repeats_it_as_
 
 async def counts_as_rebuild(executor, request):
     """Return whether the time of a request is left out of its batch's."""
-    before = rebuild_time._REBUILD_SECONDS.get()
+    before = rebuild_time.rebuild_seconds()
     await executor.request(request)
-    return rebuild_time._REBUILD_SECONDS.get() > before
+    return rebuild_time.rebuild_seconds() > before
 
 
 async def test_only_a_call_that_rebuilds_moves_the_deadline_of_its_batch(monkeypatch):

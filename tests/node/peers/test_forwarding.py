@@ -302,7 +302,8 @@ async def test_peer_cuts_a_slow_forwarded_batch_short_to_respond_before_the_time
 
 
 @pytest.mark.parametrize("path", ["/shard/0", "/shard/1"], ids=["local", "forwarded"])
-async def test_batch_is_not_cut_short_by_rebuilds_of_old_states(autojump_clock: trio.testing.MockClock, path: str) -> None:
+@pytest.mark.parametrize("others", [(), (call("between", "eth_blockNumber"),)], ids=["one request", "a request for each call"])
+async def test_batch_is_not_cut_short_by_rebuilds_of_old_states(autojump_clock: trio.testing.MockClock, path: str, others: tuple) -> None:
     node = FakeNode()
     started = []
 
@@ -315,8 +316,8 @@ async def test_batch_is_not_cut_short_by_rebuilds_of_old_states(autojump_clock: 
     guest = Guest(a=in_own_task(host(node)), b=in_own_task(host(node)))
     node.shards[1].answers[Call] = rebuilding
     guest.client.node.shards[0].answers[Call] = rebuilding
-    answers = await guest.ask(*(call(i, "eth_call", {"to": ADDRESS}) for i in range(30)), path=path)
-    assert [answer.get("error") for answer in answers] == [None] * 30
+    calls = [each for i in range(30) for each in (call(i, "eth_call", {"to": ADDRESS}), *others)]
+    assert [answer.get("error") for answer in await guest.ask(*calls, path=path)] == [None] * len(calls)
     assert len(started) == 30
 
 
