@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from enum import Enum, IntEnum, auto
 from functools import partial
 
-from node.rpc.context import Handler, ManyHandler, Method
+from node.rpc.context import Context, Handler, ManyHandler, Method
 
 
 class Cost(IntEnum):
@@ -66,6 +66,7 @@ def shard_method(
     cost: Cost = Cost.LIGHT,
     forwarding: Forwarding = Forwarding.TO_HOST,
     many: ManyHandler | None = None,
+    joins: Callable[[Context], bool] = lambda context: True,
     reads_history: bool = True,
     is_everywhere: bool = False,
     is_development: bool = False,
@@ -80,7 +81,7 @@ def shard_method(
 
     def declare(handler: Handler) -> Handler:
         assert name not in DECLARED, f"{name} is declared twice"
-        method = Method(handler, len(arguments) - optional, optional, many, is_control=is_control, reads_history=reads_history)
+        method = Method(handler, len(arguments) - optional, optional, many, joins, is_control=is_control, reads_history=reads_history)
         summary = (handler.__doc__ or "").partition("\n")[0]
         DECLARED[name] = Declaration(
             method=method,

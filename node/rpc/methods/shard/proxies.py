@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 import msgspec
+import trio
 
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, Forwarding, shard_method
@@ -30,6 +31,7 @@ async def get_many_implementations(context: Context, calls: list[list[object]]) 
     while pending:
         results = iter(await _read_all(context, [(read, calls[i][1]) for i, (_, reads) in pending.items() for read in reads]))
         for i, (resolution, reads) in list(pending.items()):
+            await trio.lowlevel.checkpoint()  # Searching one code can take milliseconds.
             own = [next(results) for _ in reads]
             del pending[i]
             if errors := [each for each in own if isinstance(each, Exception)]:
@@ -42,8 +44,18 @@ async def get_many_implementations(context: Context, calls: list[list[object]]) 
     return outcomes
 
 
+def _is_forwarded(context: Context) -> bool:
+    """Return whether a peer runs the getters. Otherwise a batch runs one call at a time, so that its limits of time and size apply."""
+    method = context.methods["eth_call"]
+    return method.many is not None and method.joins(context)
+
+
 @shard_method(
-    "shard_getImplementations(address, block?) -> array", cost=Cost.HEAVY, forwarding=Forwarding.NEVER, many=get_many_implementations
+    "shard_getImplementations(address, block?) -> array",
+    cost=Cost.QUEUED,
+    forwarding=Forwarding.NEVER,
+    many=get_many_implementations,
+    joins=_is_forwarded,
 )
 async def get_implementations(context: Context, arguments: list[object]) -> object:
     """Implementations behind a proxy, nearest first; empty for other accounts."""
