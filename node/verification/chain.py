@@ -35,6 +35,12 @@ class Chain:
     async def code(self, address: str, block: str = "latest") -> bytes:
         return bytes.fromhex((await self.call("eth_getCode", address, block))[2:])
 
+    async def old_code(self, address: str, number: int) -> bytes:
+        """Return the code after a block, for one of many such reads. The dispatcher takes a light call as paid by its request."""
+        if self.charge is not None:
+            self.charge(1)
+        return await self.code(address, hex(number))
+
     async def creation(self, address: str) -> dict[str, object] | None:
         """Return a contract's creator and creating transaction, in Etherscan's format."""
         found = await self.call("ots_getContractCreator", address)

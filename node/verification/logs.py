@@ -10,7 +10,7 @@ from itertools import combinations
 
 import msgspec
 
-from node.rpc.errors import INVALID_PARAMS, PRUNED
+from node.rpc.errors import INVALID_PARAMS, PRUNED, RESPONSE_TOO_LARGE
 from node.verification.chain import Chain, RefusedError
 from node.verification.form import Form
 from node.verification.jobs import Metrics
@@ -44,7 +44,7 @@ async def get_logs(metrics: Metrics, form: Form, chain: Chain) -> Body:
         try:
             found = _LOGS.decode(await chain.call_raw("eth_getLogs", criteria | {"fromBlock": hex(first), "toBlock": hex(end)}))
         except RefusedError as error:
-            if error.code != INVALID_PARAMS or end == first:
+            if error.code not in (INVALID_PARAMS, RESPONSE_TOO_LARGE) or end == first:
                 raise
             blocks = max(1, (end - first + 1) // _NARROWING)
             continue
@@ -88,7 +88,7 @@ def _block(form: Form, name: str, default: int, head: int) -> int:
 
 async def _first_with_code(chain: Chain, address: str, first: int, last: int) -> int:
     """Return the first block of a range after which a contract exists, by bisection. Return `first` if that block is unknown."""
-    code = await chain.code(address, hex(last))
+    code = await chain.old_code(address, last)
     if not code or code.startswith(DELEGATION_PREFIX):  # An account can end a delegation, and start another one.
         return first
     absent = first - 1
@@ -97,7 +97,7 @@ async def _first_with_code(chain: Chain, address: str, first: int, last: int) ->
     while present - absent > 1:
         middle = (absent + present) // 2
         try:
-            if await chain.code(address, hex(middle)):
+            if await chain.old_code(address, middle):
                 present = middle
                 continue
             is_pruned = False

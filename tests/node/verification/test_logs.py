@@ -6,6 +6,7 @@ from urllib.parse import urlencode
 import pytest
 import trio
 
+from node.rpc.limits import HEAVY_CALL_COST
 from node.verification import logs
 from node.verification.chain import Chain
 from node.verification.form import Form
@@ -30,9 +31,10 @@ class Shard(Node):
     def __init__(self, network, *peers):
         super().__init__(network, *peers)
         self.hits = []
+        self.charges = []
 
     async def logs(self, **query):
-        chain = Chain(self._client.app._addresses["/shard/0"], None)
+        chain = Chain(self._client.app._addresses["/shard/0"], self.charges.append)
         return await logs.get_logs(SimpleNamespace(limit_hit=self.hits.append), Form(urlencode(query).encode(), b""), chain)
 
     async def hashes(self, **query):
@@ -81,6 +83,21 @@ async def test_pages_cover_a_range_with_more_logs_than_one_search_returns(shard,
     monkeypatch.setattr(logs, "LOG_PAGE_BYTES_MAX", 1)
     partial = await shard.logs(address=address)
     assert await shard.hashes(address=address, fromBlock=partial["nextBlock"], offset=1) == [sent[len(partial["result"])]]
+
+
+async def test_client_pays_for_each_read_of_an_old_state(shard):
+    await shard("anvil_mine", hex(2**16))
+    address, created = await shard.deploy()
+    assert await shard.hashes(address=address) == [created]
+    assert sum(shard.charges) >= 16 + HEAVY_CALL_COST
+
+
+async def test_range_is_narrowed_if_its_logs_exceed_the_size_of_a_response(shard):
+    """A peer's response has a lower limit than a search."""
+    address, created = await shard.deploy()
+    sent = [created] + [(await shard.send({"to": address}))["transactionHash"] for _ in range(3)]
+    shard._client.app._addresses["/shard/0"]._single_bytes_max = 1200
+    assert await shard.hashes(address=address) == sent
 
 
 async def test_pruned_node_serves_newer_contracts_and_needs_a_peer_for_older_ones(shard):
