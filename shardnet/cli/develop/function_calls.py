@@ -93,7 +93,10 @@ class Target:
         finder = ContractFinder(rpc, abis, self.block)
         if finder.code(self.address) == b"":
             raise UserError(self._explain_no_code(client, count))
-        return list(map(finder.contract, finder.addresses(self.address)))
+        owners = list(map(finder.contract, finder.addresses(self.address)))
+        # A Safe passes other functions to a fallback handler, which counts as an unknown last implementation.
+        has_handler = len(owners) > 1 and owners[0] is None and finder.is_safe(self.address)
+        return [*owners, None] if has_handler else owners
 
     def records(self, client: Client, abis: Abis) -> list[Contract]:
         """Return the node's verified records of the contract at the address and of its implementations."""

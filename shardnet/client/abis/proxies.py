@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from primitives.errors import UserError
-from primitives.evm.proxies import Read, Results, resolve
+from primitives.evm.proxies import Implementation, Read, Results, resolve
 from shardnet.client.abis.catalog import Abis, Owners
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.system import STANDARD
@@ -29,7 +29,7 @@ class ContractFinder:
         self._abis = abis
         self._block = block
         self._codes: dict[str, bytes | None] = {}
-        self._chains: dict[str, list[str]] = {}
+        self._behind: dict[str, list[Implementation]] = {}
 
     def contract(self, address: str | None) -> Contract | None:
         """Return the contract that is deployed at an address, if it is known."""
@@ -64,10 +64,15 @@ class ContractFinder:
         """Return an address, followed by those of its implementations if it is a proxy."""
         return self._chain(address) if self._abis.contracts or address is None else [address]
 
+    def is_safe(self, address: str) -> bool:
+        """Return whether an address is a Safe's proxy."""
+        return any(each.kind == "safe" for each in self._implementations(address))
+
     def _chain(self, address: str | None) -> list[str]:
-        if address is None:
-            return []
-        if address not in self._chains:
+        return [] if address is None else [address, *(each.address for each in self._implementations(address))]
+
+    def _implementations(self, address: str) -> list[Implementation]:
+        if address not in self._behind:
             # The resolver runs here, not in the node, because older nodes and other chains lack shard_getImplementations.
             resolution = resolve(address)
             try:
@@ -75,8 +80,8 @@ class ContractFinder:
                 while True:
                     reads = resolution.send(self._read(reads))
             except StopIteration as end:
-                self._chains[address] = [address, *(each.address for each in end.value)]
-        return list(self._chains[address])
+                self._behind[address] = end.value
+        return self._behind[address]
 
     def code(self, address: str) -> bytes | None:
         """Return an account's code, or None if the account is a precompile or the node cannot provide the code."""

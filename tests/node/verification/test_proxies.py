@@ -5,7 +5,9 @@ import json
 import pytest
 
 from primitives.evm.proxies import BEACON_SLOT, IMPLEMENTATION_SLOT
-from shardnet.client.abis import Abis
+from shardnet.cli.develop.function_calls import Target
+from shardnet.client.abis import Abis, Contract
+from shardnet.client.abis.functions import find_function
 from shardnet.client.abis.proxies import ContractFinder
 from shardnet.client.rpc import CallRefused, ShardClient
 from tests.e2e.clients import PACKAGES, require_installed
@@ -127,6 +129,17 @@ def test_real_safe_is_recognized(dev):
     require_installed("Safe", artifact)
     install(dev, f"0x{place(90)}", json.loads(artifact.read_text())["deployedBytecode"][2:], {0: TARGET})
     assert dev("shard_getImplementations", f"0x{place(90)}") == expected("safe")
+
+
+def test_function_of_the_fallback_handler_of_a_safe_is_still_taken_from_its_artifact(dev):
+    def artifact(name, function, code):
+        abi = ({"type": "function", "name": function, "inputs": [], "outputs": []}, {"type": "fallback"})
+        return Contract(name, abi, deployed=code)
+
+    abis = Abis([artifact("Safe", "nonce", HELPERS[TARGET]), artifact("Handler", "getModules", "00")])
+    owners = Target(ADDRESSES["safe"], 0, "--shard", "latest").owners(dev.client, abis)
+    found = [find_function(name, 0, owners, abis, needs_outputs=False) for name in ("nonce", "getModules")]
+    assert [(each.contract.name, each.is_guess) for each in found] == [("Safe", False), ("Handler", True)]
 
 
 def test_result_follows_the_block_also_on_a_fork(dev):
