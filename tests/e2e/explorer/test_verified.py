@@ -18,7 +18,7 @@ from tests.e2e.explorer.test_contracts import deploy
 from tests.e2e.explorer.test_dev import IS_TEXT
 from tests.e2e.explorer.test_explorer import CUT_PARTS
 from tests.e2e.harness import wait_for
-from tests.shardnet.client.test_decoding import IMPLEMENTATION_SLOT, slot_proxy
+from tests.shardnet.client.test_decoding import IMPLEMENTATION_SLOT, clone_of, slot_proxy
 from tests.shardnet.dev.output.support import Dev, creation_of, running_dev
 
 LOSE_RECORDS = """window.realFetch = fetch;
@@ -113,6 +113,16 @@ def test_record_decodes_its_code_and_proxies_but_no_other_code(page: Page, dev: 
     page.wait_text(".pay(1, 2)")
     wait_decoded(page, "PaidTill amount 1 tip 2")
     assert "(3, 4)" not in page.text()
+
+
+def test_code_that_only_looks_like_a_clone_is_shown_as_not_verified(page: Page, dev: Dev, home: str) -> None:
+    address = verified(dev, vault("Bank", "amount", "tip"))[2:]
+    poser = f"601b5673{address}5af400{'5b' * 200}33ff"  # It jumps over the delegation, and gives its coins to the caller.
+    for code, is_marked in ((poser, True), (clone_of(address) + "ab" * 100, False)):
+        page.open("about:blank")
+        page.open(f"{home}#/contract/{deploy(dev, 1, creation_of(bytes.fromhex(code)))}")
+        page.wait_text("Source of the implementation", "total += amount;")
+        assert ("Not verified" in page.text()) == is_marked
 
 
 def test_record_cannot_pose_as_a_system_contract(page: Page, dev: Dev, home: str, tmp_path: Path) -> None:

@@ -18,6 +18,8 @@ const PRECOMPILE_RANGES = [[0x1n, 0x11n], [0x100n, 0x100n]];
 const DEVELOPER = "0x0000000000000000000000000000000000005a03";
 const implementations = cached(PROXIES_CACHED_MAX);
 const EMITTERS_MAX = 40, SELECTOR_BYTES = 4;
+/** Code that does nothing but forward: an EIP-7702 delegation, or ERC-1167 with any arguments. Other code may only look like a clone. */
+const FORWARDER = /^0x(?:ef0100|363d3d373d3d3d363d73.{40}5af43d82803e903d91602b57fd5bf3)/;
 
 const isPrecompile = (address) => PRECOMPILE_RANGES.some(([first, last]) => first <= BigInt(address) && BigInt(address) <= last);
 
@@ -56,7 +58,7 @@ export async function accountAt(rpc, shard, address, blockNumber, { usesRecords 
     const itsCode = await codeAt(rpc, shard, each.address, blockNumber);
     return { ...await identify(shard, each.address, itsCode, usesRecords), address: each.address, code: itsCode };
   }));
-  const layers = [{ ...own, address, code }, ...behind].map((layer, i) => ({ ...layer, isForwarder: ["clone", "delegation"].includes(found[i]?.kind) }));
+  const layers = [{ ...own, address, code }, ...behind].map((layer) => ({ ...layer, isForwarder: FORWARDER.test(layer.code) }));
   return { address, name: own.name, layers, owners: layers.map(({ abi }) => abi), isAdapter: Boolean(kit?.isAdapter), isPart: Boolean(kit?.isPart),
     hasCode: Boolean(code) && code !== "0x", lacksCode: code === "0x" && address !== DEVELOPER };
 }
