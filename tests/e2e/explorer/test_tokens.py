@@ -235,6 +235,29 @@ def test_many_tokens_and_messages_cause_a_bounded_number_of_requests(page: Page,
     assert len(set(calls_of(page, "shard_getCrossShardTransaction"))) == 100
 
 
+COUNT_READS = """(async (receipt) => {
+  const { movementsOf } = await import(new URL("lib/movements.js", location.href));
+  let reads = 0;
+  const counted = (log) => new Proxy(log, { get: (target, name) => (reads++, target[name]) });
+  const outcome = { receipts: [{ shard: 0, receipt: { ...receipt, logs: receipt.logs.map(counted) } }], statuses: [] };
+  await movementsOf(null, outcome);
+  const first = reads;
+  await movementsOf(null, outcome);
+  return [first, reads - first];
+})"""
+
+
+def test_flood_of_events_is_read_in_linear_time_and_only_once(page: Page, world: World) -> None:
+    sent = world.network.create("Puppet", args=[3], shard=0).write.pretend(world.network.accounts[1], 5, value=FEE)
+    receipt = world.network.shards[0].rpc("eth_getTransactionReceipt", sent.hash)
+    *messages, burn, announcement = receipt["logs"]
+    logs = [*messages, *[burn | {"data": f"0x{6:064x}"}] * 200, *[announcement] * 200]
+    movements_of(page, world, 0, sent.hash)
+    first, again = page.evaluate(f"{COUNT_READS}({json.dumps(receipt | {'logs': logs})})")
+    assert first < 30 * len(logs)
+    assert again == 0
+
+
 def send_call(world: World, sender: str, has_callback: bool) -> Transaction:
     """Send a call to shard 1, with a generous fee."""
     target, data = world.token.address, bytes.fromhex("18160ddd")  # totalSupply()

@@ -13,6 +13,8 @@ export const NOBODY = `0x${"00".repeat(20)}`;
 const MOVEMENTS_MAX = 50;
 const CALL_WITH_CALLBACK = 3;
 const RESULT = 4;
+/** A receipt can have thousands of events, and a page asks for its transfers at each update. */
+const departures = new WeakMap();
 
 const valuesOf = (event) => event.values.map(({ value }) => value);
 
@@ -39,6 +41,7 @@ const isTransfer = (one, token, from, to, units) =>
 
 /** Return a receipt's transfers. A burn gets the recipient and the `id` of the message with which the token sent it to its twin. */
 function departuresIn(shard, receipt) {
+  if (departures.has(receipt)) return departures.get(receipt);
   const transfers = transfersIn(shard, receipt);
   const messages = new Map(receipt.logs.flatMap((log) => sentOf(log) ?? []).map((message) => [message.id, message]));
   for (const log of receipt.logs) {
@@ -46,11 +49,13 @@ function departuresIn(shard, receipt) {
     const event = message?.sender === log.address && message.to === log.address && eventOf(log);
     if (event?.name !== "SentTo") continue;
     const [id, , owner, to, units] = valuesOf(event);
-    const burn = transfers.findLast((one) => one.index < int(log.logIndex) && isTransfer(one, log.address, owner, NOBODY, units));
-    if (!burn) continue;
+    // Each message gets only one search, however often a contract announces it.
     messages.delete(id);
-    Object.assign(burn, { id, to: { shard: message.destination, address: to } });
+    const index = int(log.logIndex);
+    const burn = transfers.findLast((one) => one.index < index && isTransfer(one, log.address, owner, NOBODY, units));
+    if (burn) Object.assign(burn, { id, to: { shard: message.destination, address: to } });
   }
+  departures.set(receipt, transfers);
   return transfers;
 }
 
@@ -58,7 +63,7 @@ function departuresIn(shard, receipt) {
 async function endOf(rpc, { id, token, from, to, units }) {
   const mintIn = async ({ shard, address }, hash) => {
     const mined = await minedTransaction(rpc, shard, hash);
-    return mined && (transfersIn(shard, mined.receipt).find((one) => isTransfer(one, token, NOBODY, address, units))?.key ?? false);
+    return mined && (departuresIn(shard, mined.receipt).find((one) => isTransfer(one, token, NOBODY, address, units))?.key ?? false);
   };
   const [progress] = await messageStatuses(rpc, [{ id }]);
   if (progress && progress.state !== "delivered") return { state: "underway" };
