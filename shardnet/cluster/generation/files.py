@@ -86,7 +86,8 @@ def check_supply(options: Options, accounts: Accounts, alloc: Sequence[GenesisAc
     stakes = options.validators * STAKE_COINS * COIN
     problem = f"with the faucet's, the coins on all shards add up to {SUPPLY_LIMIT // COIN:,} or more"
     if options.shards * sum(accounts.balances.values()) + stakes >= SUPPLY_LIMIT:
-        raise InvalidConfig("--funded-accounts", f"{problem}: lower the amounts, or add their unit if they are in wei")
+        advice = "lower the amounts, or add their unit if they are in wei; for a devnet's genesis file, use --alloc with --cap-balances"
+        raise InvalidConfig("--funded-accounts", f"{problem}: {advice}")
     if not alloc:
         return
     merged = genesis_accounts(accounts.balances, accounts.faucet.address, alloc)

@@ -113,6 +113,12 @@ def test_cap_spares_the_networks_own_coins_and_lasts(start, layout, alloc, capsy
     assert accounts(layout)[-1].balance == 4 * COIN
 
 
+def test_huge_genesis_file_in_funded_accounts_is_referred_to_the_cap(layout, alloc, capsys):
+    _, path = alloc({"alloc": {ADDRESS: {"balance": hex(2**249)}}})
+    assert run("genesis", "--out", layout.folder, "--funded-accounts", path) == 2
+    assert "use --alloc with --cap-balances" in capsys.readouterr().err
+
+
 def test_cap_without_a_file_is_pointed_out(start, capsys):
     assert start(*SMALL, "--cap-balances", 5) == 0
     assert "no effect without --alloc" in capsys.readouterr().err
