@@ -81,8 +81,8 @@ def deploy(
     Token(client, addresses[0]).require_same_code(list(range(shards)))
     if not as_json:
         click.echo(f"it is {addresses[0]} on every shard; next:")
-        moving = f"token send {addresses[0]} --from KEY --to 1 --amount 5 --shard {shard} --to-shard SHARD"
-        click.echo("  " + client.place.command(f"token mint {addresses[0]} --from KEY --to 1 --uri URI" if nft else moving))
+        moving = f"token send {addresses[0]} --from KEY --to ADDRESS --amount 5 --shard {shard} --to-shard SHARD"
+        click.echo("  " + client.place.command(f"token mint {addresses[0]} --from KEY --to ADDRESS --uri URI" if nft else moving))
 
 
 @click.command(epilog="Example: shardnet token mint 0x5FbDB2315678afecb367f032d93F642f64180aa3 --from 0 --to 1 --uri ipfs://stone")
