@@ -46,6 +46,15 @@ def chain_path(url: str) -> str:
     return found[0].rstrip("/")
 
 
+def advise_path(path: str) -> str | None:
+    """Return the remedy if a URL's path is that of a node's explorer or of a shard's verification API."""
+    if re.search(r"/explorer(/shard/[0-9]+)?/?$", path):
+        return "it seems to be the explorer's address, so remove /explorer from it"
+    if re.search(r"/shard/[0-9]+/api/?$", path):
+        return "it seems to be the address for verifying contracts, so remove /api from its end"
+    return None
+
+
 def has_credentials(url: str) -> bool:
     """Return whether a URL has parts that may be secret, and so must not be displayed."""
     return public_url(url) != url

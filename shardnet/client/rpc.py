@@ -19,7 +19,7 @@ from typing import Any, Protocol
 from primitives.errors import InvalidConfig, UserError
 from primitives.support.json_depth import count_values, measure_json
 from primitives.support.texts import printable
-from shardnet.client.endpoints import Endpoint, public_url
+from shardnet.client.endpoints import Endpoint, advise_path, public_url
 from shardnet.client.hints import CommandTarget
 from shardnet.client.responses import limit_responses, read_body
 
@@ -226,7 +226,7 @@ class Client:
             whole = by_id[None] if "error" in by_id.get(None, ()) else None
             answers = {i: _parse_entry(by_id[i] if whole is None else by_id.get(i, whole)) for i in calls}
         except (AttributeError, ValueError, TypeError, KeyError, OverflowError, RecursionError) as error:
-            hint = f"it may be another of the node's ports; {_ADDRESS_HINT}"
+            hint = advise_path(self._endpoint.path) or f"it may be another of the node's ports; {_ADDRESS_HINT}"
             raise Unreachable(f"{self.url} sent a response that is not JSON-RPC: {hint}") from error
         return {i: answer for i, answer in answers.items() if not _is_rate_limit(calls[i][0], answer[1])}
 

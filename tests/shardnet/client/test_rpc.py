@@ -17,6 +17,20 @@ def answering(client: Client, monkeypatch: pytest.MonkeyPatch, body: bytes) -> C
     return client
 
 
+@pytest.mark.parametrize(
+    ("path", "advice"),
+    [
+        ("/key/explorer/", "remove /explorer"),
+        ("/explorer/shard/1", "remove /explorer"),
+        ("/shard/1/api", "remove /api"),
+        ("/explorer/rpc", "another of the node's ports"),
+    ],
+)
+def test_url_of_the_explorer_or_of_verification_is_pointed_out(path: str, advice: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(Unreachable, match=advice):
+        answering(Client(f"http://127.0.0.1:1{path}"), monkeypatch, b"Not Found").call("one")
+
+
 def test_batch_results_are_returned_in_call_order(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
     body = json.dumps([{"id": 1, "result": "b"}, {"id": 0, "result": None}]).encode()
     assert answering(client, monkeypatch, body).batch([("one", ()), ("two", ())]) == [None, "b"]
