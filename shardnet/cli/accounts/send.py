@@ -156,7 +156,10 @@ def _call_data(client: Client, contract: Target, words: Sequence[str], value: in
     has_selector = partial(contract.has_selector, client, abis)
     records = partial(contract.records, client, abis)
     owners = contract.owners(client, abis)
-    function, data = encode_call(words, value, owners, abis, needs_outputs=False, records=records, has_selector=has_selector)
+    is_compiled = partial(contract.is_compiled, client, abis)
+    function, data = encode_call(
+        words, value, owners, abis, needs_outputs=False, records=records, has_selector=has_selector, is_compiled=is_compiled
+    )
     if function.mutability in ("view", "pure") and not may_read:
         raise BadCall(
             f"{function.signature} only reads, so a transaction would change nothing: use {own_command('call')} to see its result"

@@ -86,7 +86,10 @@ def call(
     target = Target(to, shard, "--shard", block)
     owners = target.owners(client, abis)
     records = partial(target.records, client, abis)
-    function, data = encode_call(words, value, owners, abis, needs_outputs=True, records=records) if data is None else (None, data)
+    function = None
+    if data is None:
+        is_compiled = partial(target.is_compiled, client, abis)
+        function, data = encode_call(words, value, owners, abis, needs_outputs=True, records=records, is_compiled=is_compiled)
     name = function.signature if function else "the call"
     request = {"to": to, "value": hex(value), "data": "0x" + data.hex()} | ({"from": caller} if caller else {})
     try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 import click
@@ -108,6 +108,11 @@ class Target:
         # Compilers push a selector without its leading zeros.
         return any(selector.lstrip(b"\0") in (finder.code(each) or b"") for each in finder.addresses(self.address))
 
+    def is_compiled(self, client: Client, abis: Abis, selector: bytes) -> bool:
+        """Return whether an artifact has a function, and also the code at the address or that of an implementation."""
+        finder = ContractFinder(ShardClient(client, self.shard), abis, self.block)
+        return any(abis.has_function(finder.code(each) or b"", selector) for each in finder.addresses(self.address))
+
     def _explain_no_code(self, client: Client, count: int) -> str:
         shards = []
         for shard in range(count):
@@ -132,10 +137,12 @@ def encode_call(
     needs_outputs: bool,
     records: Callable[[], list[Contract]] = list,
     has_selector: Callable[[bytes], bool] | None = None,
+    is_compiled: Callable[[bytes], bool] | None = None,
 ) -> tuple[Function, bytes]:
     """Return the function that the first word names, and the call data for the other words. Raise BadCall if it rejects `value` wei.
 
     With `has_selector`, a function that was guessed from another artifact gets coins only if the code has its selector.
+    With `is_compiled`, a guess needs no warning if its only cause is that several artifacts have the code.
     """
     from shard.contracts.artefacts import signature_hash
     from shardnet.cli.develop.abi_arguments import encode_arguments
@@ -143,6 +150,8 @@ def encode_call(
 
     function = find_with_records(words[0], len(words) - 1, owners, abis, records, needs_outputs=needs_outputs)
     selector = signature_hash(function.entry)[:4]
+    if function.is_guess and is_compiled is not None and is_compiled(selector):
+        function = replace(function, warning="")
     if value and function.is_guess and has_selector is not None and not has_selector(selector):
         problem = f"no artifact has the code at this address, and that code seems to lack {function.signature}"
         raise BadCall(f"{problem}, so a fallback could keep the coins: check the address, or write '{function.signature}' if you are sure")

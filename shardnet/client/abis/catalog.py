@@ -46,6 +46,10 @@ class Abis:
         """Identify a contract: a system contract by its address, any other by its runtime code. Return None if it is unknown."""
         return system_contracts().get(address) or (self._by_code(code) if code else None)
 
+    def has_function(self, code: bytes, selector: bytes) -> bool:
+        """Return whether an artifact has both this code and this function, even if `identify` cannot choose among several."""
+        return bool(code) and any(("function", selector) in each.entries for each in self._artifacts_of(code))
+
     def record(self, shard: int | None, address: bytes, code: bytes) -> Contract | None:
         """Return the node's verified record of a contract. Return None for a built-in contract, and if any artifact has the code."""
         if self.verified is None or not code or self.identify(address, code) or self._artifacts_of(code):

@@ -4,6 +4,7 @@ import json
 import re
 import time
 from collections.abc import Callable
+from pathlib import Path
 
 import pytest
 
@@ -248,3 +249,10 @@ def test_guessed_function_gets_coins_only_if_the_code_has_its_selector(network: 
     shard.call("dev_setCode", REVERTER, "0x63d96a094a00")
     shard.call("dev_setStorageAt", NOBODY, f"0x{IMPLEMENTATION_SLOT.hex()}", f"0x{int(REVERTER, 16):064x}")
     assert "is taken from Tickets" in command(*SEND, NOBODY, "buy", 1, "--value", 1)[1]
+
+
+def test_code_that_several_artifacts_have_is_not_called_unknown(command: Command, tmp_path: Path) -> None:
+    twin = tmp_path / "Twin.json"
+    twin.write_text(json.dumps(json.loads(Path(TICKETS_FILE).read_text()) | {"contractName": "Twin"}))
+    assert command("call", SHOP, "SEATS", "--abi", twin) == ("3\n", "")
+    assert "warning" not in command(*SEND, SHOP, "buy", 1, "--value", 1.1, "--abi", twin)[1]
