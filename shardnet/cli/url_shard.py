@@ -56,7 +56,7 @@ def warn_of_url_shard(context: click.Context, option: click.Parameter, shard: in
         if named not in (None, shard) and (named or chain_path(url)):
             flag = option.opts[0]
             used = "every shard" if shard is None else f"shard {shard}"
-            problem = f"--rpc names shard {named}, but without {flag} this command uses {used}"
+            problem = f"--rpc names shard {named}, but {flag} keeps its default, {used}"
             click.echo(f"warning: {problem}: add {flag} {named} to use {'only ' if shard is None else ''}that one", err=True)
     return shard
 

@@ -63,7 +63,7 @@ def node_environment(environment: Mapping[str, str]) -> dict[str, str]:
 
 
 def explain_ignored(environment: Mapping[str, str]) -> list[str]:
-    """Return warnings about ignored `SHARDNET_*` variables: one for per-node settings and one for unknown names."""
+    """Return warnings about ignored `SHARDNET_*` variables: per-node settings, unknown names, and URLs in place of host names."""
     names = sorted(name for name in environment if name.startswith(PREFIX))
     own = [name for name in names if _setting(name) in PER_NODE]
     unknown = [name for name in names if _setting(name) not in SHARED | PER_NODE | {HOST_SETTING} | _OF_OTHER_COMMANDS]
@@ -72,6 +72,9 @@ def explain_ignored(environment: Mapping[str, str]) -> list[str]:
         sentences.append(f"{', '.join(own)} ignored: each node needs its own value, use the options of shardnet up or the node's node.toml")
     if unknown:
         sentences.append(f"{', '.join(unknown)} ignored: there is no such setting, correct the name or unset it")
+    for host in environment.get(f"{PREFIX}ALLOWED_HOSTS", "").split(","):
+        if "/" in host:
+            sentences.append(f"{host.strip()} in {PREFIX}ALLOWED_HOSTS ignored: write only the host name, such as testnet.example.org")
     return sentences
 
 

@@ -68,7 +68,7 @@ def test_command_takes_the_shard_of_its_url_or_warns(name, url, parse):
         assert (shard, warning) == (1, "")
     else:
         assert shard == default
-        assert warning.startswith(f"warning: --rpc names shard 1, but without {flag} this command uses ")
+        assert warning.startswith(f"warning: --rpc names shard 1, but {flag} keeps its default, ")
     assert parse(name, *words, "--json") == (shard, "")
     assert parse(name, flag, "0", *words) == (0, "")
 

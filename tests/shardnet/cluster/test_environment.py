@@ -50,3 +50,8 @@ def test_restarted_node_keeps_its_original_environment(tmp_path: Path, monkeypat
     start_node(layout, 0, before)
     start_node(layout, 0)
     assert [environment.get("SHARDNET_ALLOWED_HOSTS") for environment in given] == ["a.example", None]
+
+
+def test_url_in_place_of_a_host_name_gets_a_warning():
+    (warning,) = explain_ignored({"SHARDNET_ALLOWED_HOSTS": "rpc.example.org, https://testnet.example.org"})
+    assert warning.startswith("https://testnet.example.org in SHARDNET_ALLOWED_HOSTS ignored: write only the host name")
