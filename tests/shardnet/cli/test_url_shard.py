@@ -90,7 +90,7 @@ def test_path_outranks_the_port(url, shard, parse, tmp_path):
 
 
 def test_deploy_warns_of_the_path_of_shard_0(parse):
-    assert "uses every shard: add --shard 0 to use only that one" in parse("deploy", "--rpc", f"{NODE}/shard/0")[1]
+    assert "keeps its default, every shard: add --shard 0 to use only that one" in parse("deploy", "--rpc", f"{NODE}/shard/0")[1]
 
 
 @pytest.mark.parametrize("words", [["gov propose"], ["stake leave"], ["deploy", "--script"]])
