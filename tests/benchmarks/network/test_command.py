@@ -21,9 +21,9 @@ def started(monkeypatch):
     """Replace each network by its number, and return the commands that started them."""
     commands = []
 
-    def start(options, program):
+    def start(options, program, flags):
         assert "PYTHONPATH" not in os.environ, "the other installation would import our code"
-        commands.append(program)
+        commands.append((*program, *flags))
         return nullcontext(len(commands))
 
     monkeypatch.setattr(os, "environ", {**os.environ, "PYTHONPATH": "ours"})
@@ -36,6 +36,11 @@ def started(monkeypatch):
 def run(capsys):
     code = command.network.main(["idle", "lone", "--against", *OTHER, "--pairs", "2", "--json"], standalone_mode=False)
     return code, json.loads(capsys.readouterr().out)["loads"]
+
+
+def test_only_the_other_side_gets_the_storage_format(started):
+    assert command.network.main(["idle", "--against-storage", "full", "--pairs", "1"], standalone_mode=False) == 0
+    assert started == [(*COMMAND, "--storage", "full"), COMMAND]
 
 
 def test_sides_take_turns_and_use_one_network_for_all_loads(started, capsys):
