@@ -18,7 +18,9 @@ from typing import Any
 from prometheus_client.parser import text_string_to_metric_families
 
 from shardnet.client.rpc import CallRefused, Client, Unreachable
+from shardnet.cluster.generation.default_storage import gets_default_storage
 from shardnet.cluster.generation.files import write_network
+from shardnet.cluster.generation.storage import COMPACT
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.processes import last_lines, start_node, stop_nodes
 from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller
@@ -35,10 +37,16 @@ SHARDS = 2
 EVENT_SECONDS_MAX = HANG_TIMEOUT_SECONDS
 
 
+def options_of_up(**given: Any) -> Options:
+    """Return the options that `shardnet up` gives a new network. `Options` alone has the storage format of folders without the setting."""
+    options = Options(**given)
+    return replace(options, storage=COMPACT) if gets_default_storage(options, given) else options
+
+
 def make_options(nodes: int = NODES, **changes: Any) -> Options:
     """Return options with reserved ports. Larger networks build idle blocks less often, because every node pays for each block."""
     defaults = {"shards": SHARDS, "block_time_ms": 500, "idle_block_time_ms": 1000 if nodes <= 2 else 2000}
-    return with_reserved_ports(Options(nodes=nodes, **(defaults | changes)))
+    return with_reserved_ports(options_of_up(nodes=nodes, **(defaults | changes)))
 
 
 def with_reserved_ports(options: Options) -> Options:

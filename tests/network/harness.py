@@ -15,13 +15,13 @@ from shardnet.client.rpc import Client
 from shardnet.cluster.layout import Options
 from shardnet.cluster.status import NodeStatus
 from tests.e2e.accounts import known_account, next_nonce, sign
-from tests.e2e.harness import NodeCluster, run_command, try_call, wait_for
+from tests.e2e.harness import NodeCluster, options_of_up, run_command, try_call, wait_for
 from tests.network.namespaces import Namespace, address_of
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 EVIDENCE_BLOCKS = 32
 """The number of beacon blocks searched per call."""
-OPTIONS = Options(listen_host="0.0.0.0", block_time_ms=500, idle_block_time_ms=2000)
+OPTIONS = options_of_up(listen_host="0.0.0.0", block_time_ms=500, idle_block_time_ms=2000)
 """Any ports will do, because each node is alone in its namespace."""
 _REAPER = """
 import os, signal, subprocess, sys

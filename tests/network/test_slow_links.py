@@ -7,13 +7,12 @@ from itertools import pairwise
 
 import pytest
 
-from shardnet.cluster.layout import Options
 from tests.e2e.accounts import known_account, sign
-from tests.e2e.harness import wait_for
+from tests.e2e.harness import options_of_up, wait_for
 from tests.network.harness import Load, NetworkCluster, ready, say
 from tests.network.shaped import shaped
 
-OPTIONS = Options(listen_host="0.0.0.0")
+OPTIONS = options_of_up(listen_host="0.0.0.0")
 LARGE_COUNT = 24
 LARGE_BYTES = 120_000
 SENDER = known_account(OPTIONS.shards)

@@ -72,7 +72,7 @@ def cluster(tmp_path, released, monkeypatch):
         subprocess.run([sys.executable, "-P", "-c", WRITE_NETWORK, released["PYTHONPATH"], folder, values], env=released, check=True)
 
     monkeypatch.setattr(harness, "write_network", write_network)
-    cluster = harness.NodeCluster(tmp_path / "network", harness.make_options())
+    cluster = harness.NodeCluster(tmp_path / "network", harness.make_options(storage="full"))
     yield cluster
     print(cluster.logs())
     cluster.stop()

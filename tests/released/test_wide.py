@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.release]
 @pytest.mark.parametrize("release", [RELEASE_0_4])
 def test_release_0_4_refuses_a_wide_genesis(released, tmp_path):  # noqa: F811
     layout = Layout(tmp_path / "network")
-    write_network(layout.folder, make_options(nodes=2, committees="wide"))
+    write_network(layout.folder, make_options(nodes=2, committees="wide", storage="full"))
     genesis = layout.genesis.read_bytes()
 
     def require_refusal(*arguments):

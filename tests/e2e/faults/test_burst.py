@@ -19,9 +19,8 @@ import pytest
 from benchmarks.load.memory import PeakMemory
 from primitives.economy import STAKING
 from primitives.hashing import keccak256
-from shardnet.cluster.layout import Options
 from tests.e2e.faults.burst import RECEIVER, Burst, offer, prepare
-from tests.e2e.harness import NODES, SHARDS, NodeCluster, balance, final_blocks, running, wait_for, with_reserved_ports
+from tests.e2e.harness import NODES, SHARDS, NodeCluster, balance, final_blocks, options_of_up, running, wait_for, with_reserved_ports
 from tests.e2e.message_load import require_no_protocol_penalty
 
 TRANSFERS = int(os.environ.get("BURST_TRANSFERS", "4000"))
@@ -99,7 +98,7 @@ def require_each_once(cluster: NodeCluster, burst: Burst, ledger: Ledger) -> Non
 
 @pytest.mark.timeout(600 + RECEIPTS // 20)
 def test_every_message_of_a_burst_arrives_once_although_a_node_is_killed(tmp_path: Path) -> None:
-    with running(tmp_path / "network", with_reserved_ports(Options())) as cluster, reporting_memory(cluster):
+    with running(tmp_path / "network", with_reserved_ports(options_of_up())) as cluster, reporting_memory(cluster):
         burst = prepare(cluster, TRANSFERS, CALLS)
         ledger = Ledger(cluster)
         with ThreadPoolExecutor(len(burst.senders)) as threads:

@@ -82,7 +82,8 @@ def wait_pruned(cluster: NodeCluster, last: Sequence[int]) -> None:
 @contextmanager
 def pruning_network(folder: Path) -> Iterator[NodeCluster]:
     """Start the network and yield it once it is ready."""
-    cluster = NodeCluster(folder, make_options(nodes=2, validators_per_node=3, epoch_length=4, block_time_ms=250, idle_block_time_ms=250))
+    options = make_options(nodes=2, validators_per_node=3, epoch_length=4, block_time_ms=250, idle_block_time_ms=250, storage="full")
+    cluster = NodeCluster(folder, options)
     files = [cluster.layout.validator_keys(node) for node in (MAJOR, MINOR)]
     keys = [key for file in files for key in json.loads(file.read_text())]
     for node, own in ((MAJOR, keys[:MINOR_VALIDATOR]), (MINOR, keys[MINOR_VALIDATOR:])):
