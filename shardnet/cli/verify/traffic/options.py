@@ -9,6 +9,7 @@ import click
 
 from shardnet.cli.option_types import FloatRange, Percent, ShardCounts
 from shardnet.cli.options import stacked
+from shardnet.cli.verify.traffic.rows import row_options
 from shardnet.cluster.layout import SEATS_MIN, Options
 
 GENERATED = "uniform"
@@ -28,6 +29,9 @@ class TrafficOptions:
 
     traffic: str
     transactions: int | None
+    skip: int
+    without_mints: bool
+    plain_transfers: bool
     cross: int | None
     skew: float
     rate: float | None
@@ -56,6 +60,7 @@ traffic_options = stacked(
         show_default=f"the whole file, or {GENERATED_TRANSACTIONS}",
         help="Number of transactions to replay.",
     ),
+    row_options,
     click.option("--cross", type=Percent(), show_default="by chance", help="Share of the generated transactions that go to another shard."),
     click.option(
         "--skew",
