@@ -145,6 +145,8 @@ def _replay(
         raise InvalidConfig("--traffic", f"{option} does not apply to a replay of traffic: leave it out")
     if options.traffic != GENERATED and (option := _first_given("cross", "skew")):
         raise InvalidConfig(option, f"it shapes generated traffic only: leave it out, or use --traffic {GENERATED}")
+    if options.traffic == GENERATED and (option := _first_given("without_mints", "plain_transfers")):
+        raise InvalidConfig(option, "it chooses among the rows of a file: leave it out, or use --traffic FILE")
     for names in (("shards", "compare_shards"), ("nodes", "seats"), ("cross", "homes")):
         one, other = map(_first_given, names)
         if one and other:

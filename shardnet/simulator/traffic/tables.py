@@ -8,8 +8,10 @@ import io
 import json
 import re
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import ExitStack
+from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import NamedTuple, TextIO
 
@@ -28,7 +30,14 @@ _PADDING = " \t\r\n'\"\u00a0\u200b\u200e\u200f\u2018\u2019\u201c\u201d\ufeff\x1a
 _GZIP = b"\x1f\x8b"
 _ARCHIVES = (b"PK\x03\x04", b"BZh", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", b"PAR1")
 _JSON = ('{"', "[{")
-_ADDRESS = re.compile(r"(?:0[xX])?([0-9a-fA-F]{40})")
+_ADDRESS = re.compile(r"(?:(?:0|\\{1,2})[xX])?([0-9a-fA-F]{40})")
+"""PostgreSQL writes bytes after a backslash and an x. Its text format doubles the backslash."""
+_DATA = re.compile(r"(?i)0x[0-9a-f]|[0-9a-f]{20}")
+_FRAME = re.compile(r"[-+]+|\([0-9]+ \w+\)")
+"""The lines that psql draws around a table, and its count of the rows."""
+_UNQUOTED = {"|": re.compile(r"^[-+]+$"), "\t": re.compile(r"(?:^|\t)\\\\x[0-9a-f]{40}\b")}
+"""The line below the header in psql's output, and in PostgreSQL's text format. In these, a quote is an ordinary character."""
+_Test = Callable[[list[str]], bool]
 
 
 class Row(NamedTuple):
@@ -44,7 +53,7 @@ def column_name(cell: str) -> str:
 
 
 def is_address(cell: str) -> bool:
-    """Return whether a cell has 40 hex digits, with or without 0x."""
+    """Return whether a cell has 40 hex digits, with or without a prefix such as 0x."""
     return _ADDRESS.fullmatch(cell) is not None
 
 
@@ -93,12 +102,19 @@ class Table:
             raise self.error(f"has {cell[:SHOWN_CHARACTERS_MAX]!r} as its {meaning}: write 0x and 40 hex digits", row.line)
         return bytes.fromhex(match[1])
 
-    def rows(self, is_first: Callable[[list[str]], bool]) -> Iterator[Row]:
-        """Yield the first row for which `is_first` is true, and then all later rows that are not empty."""
+    def rows(self, is_first: _Test, is_other: _Test = lambda _: False) -> Generator[Row, None, None]:
+        """Yield the first row for which `is_first` is true, and then all later rows that are not empty.
+
+        If the data starts without such a row, start at the last one until then for which `is_other` is true.
+        """
         csv.field_size_limit(ROW_CHARACTERS_MAX)
         try:
             with ExitStack() as files:
-                yield from self._parse(self._lines(self._open(files)), is_first)
+                text = iter(partial(self._open(files).readline, ROW_CHARACTERS_MAX + 1), "")
+                first, separator, read_ahead = self._find_first(self._lines(text), is_first, is_other)
+                yield Row(self._line, first)
+                is_data = not is_first(first) and any(map(is_address, first))
+                yield from self._parse(self._lines(chain(read_ahead, text)), first, separator, is_data=is_data)
         except (EOFError, zlib.error, gzip.BadGzipFile):
             raise self.error(f"is damaged or cut off after line {self._line}: download or compress it again") from None
         except OSError as error:
@@ -117,23 +133,25 @@ class Table:
         # All cells that are used must be ASCII, so other columns may have any encoding.
         return files.enter_context(io.TextIOWrapper(binary, encoding=json.detect_encoding(start), errors="replace"))
 
-    def _lines(self, text: TextIO) -> Iterator[str]:
-        while line := text.readline(ROW_CHARACTERS_MAX + 1):
+    def _lines(self, text: Iterable[str]) -> Iterator[str]:
+        for line in text:
             self._line += 1
             self._row_characters += len(line)
             if self._row_characters > ROW_CHARACTERS_MAX:
                 raise self.error(f"starts a row of over {ROW_CHARACTERS_MAX:,} characters: close its quotes, or remove it", self._row_line)
             yield line.rstrip(" \n") + "\n"
 
-    def _parse(self, lines: Iterator[str], is_first: Callable[[list[str]], bool]) -> Iterator[Row]:
-        first, separator = self._find_first(lines, is_first)
-        yield Row(self._line, first)
+    def _parse(self, lines: Iterator[str], first: list[str], separator: str, *, is_data: bool) -> Iterator[Row]:
         self._start_row()
-        for record in csv.reader(lines, delimiter=separator, skipinitialspace=True, strict=True):
+        second = next(lines, "")
+        quote = None if separator in _UNQUOTED and _UNQUOTED[separator].search(second) else '"'
+        for record in csv.reader(chain([second], lines), delimiter=separator, quotechar=quote, skipinitialspace=True, strict=True):
             cells = [cell.strip(_PADDING) for cell in record]
             if any(cells[len(first) :]):
                 raise self.error("has more cells than the first row: name every column, and quote cells with a separator", self._row_line)
-            if any(cells) and cells != first:  # Files that were joined repeat their header.
+            is_frame = separator == "|" and len(cells) == 1 and _FRAME.fullmatch(cells[0])
+            is_header = cells == first and not is_data  # Files that were joined repeat their header.
+            if any(cells) and not is_header and not is_frame:
                 yield Row(self._row_line, cells)
             self._start_row()
 
@@ -141,22 +159,31 @@ class Table:
         self._row_line = self._line + 1
         self._row_characters = 0
 
-    def _find_first(self, lines: Iterator[str], is_first: Callable[[list[str]], bool]) -> tuple[list[str], str]:
-        titles: list[str] = []
+    def _find_first(self, lines: Iterator[str], is_first: _Test, is_other: _Test) -> tuple[list[str], str, list[str]]:
+        """Return the first row, its separator, and the lines after it that have been read already."""
+        seen: list[str] = []
+        problem = self.error(f"has no header: start it with {self._header}")
         for line in lines:
             if line.startswith(_JSON):
                 raise self.error("is JSON: export it as CSV")
+            seen.append(line)
             if len(line) > HEADER_CHARACTERS_MAX:
-                raise self.error(f"is too long for a header: start the file with {self._header}", self._line)
+                problem = self.error(f"is too long for a header: start the file with {self._header}", self._line)
+                break
             for separator in _SEPARATORS:
                 cells = _split(line, separator)
                 if is_first(cells) and (separator != " " or _is_spaced_table(cells)):
-                    self.titles = [Row(number, _split(title, separator)) for number, title in enumerate(titles, 1)]
-                    return cells, separator
-            if re.search(r"(?i)0x[0-9a-f]|[0-9a-f]{20}", line):
-                raise self.error(f"has data before any header: start the file with {self._header}", self._line)
+                    self.titles = [Row(number, _split(title, separator)) for number, title in enumerate(seen[:-1], 1)]
+                    return cells, separator, []
+            if _DATA.search(line):
+                problem = self.error(f"has data before any header: start the file with {self._header}", self._line)
+                break
             if self._line > TITLE_LINES_MAX:
                 break
-            titles.append(line)
             self._start_row()
-        raise self.error(f"has no header: start it with {self._header}")
+        for number, line in reversed(list(enumerate(seen, 1))):
+            for separator in _SEPARATORS.strip(" "):  # The words of a title are not columns.
+                if is_other(cells := _split(line, separator)):
+                    self._line = number
+                    return cells, separator, seen[number:]
+        raise problem

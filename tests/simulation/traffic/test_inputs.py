@@ -46,7 +46,7 @@ def test_trace_is_the_same_however_it_was_saved(save, text, form):
 
 BAD_TRACES = {
     "line 5 .* '0xaa' as its receiver": XBLOCK + f"3,{A},0xaa,None,0\n",
-    "line 5 .* '' as its sender": XBLOCK + f"3,,{A},None,0\n",
+    "line 5 .* has no sender": XBLOCK + f"3,,{A},None,0\n",
     "line 5 .* ends before its receiver": XBLOCK + f"3,{A}",
     "line 5 .* no receiver": XBLOCK + f"3,{A},0x",
     "line 5 .* fewer cells": XBLOCK + f"{A},{B},None,0\n",
@@ -111,6 +111,10 @@ BAD_HOMES = {
 def test_bad_homes_are_refused(save, message):
     with pytest.raises(InvalidConfig, match=message):
         read_homes(save(BAD_HOMES[message]), 2, {ALICE})
+
+
+def test_homes_may_be_an_export_of_postgresql(save):
+    assert read_homes(save(f" address | shard \n---+---\n \\x{ALICE.hex()} | 1\n(1 row)\n"), 2, {ALICE}) == {ALICE: 1}
 
 
 def crossing_percent(traffic, shards):

@@ -43,10 +43,11 @@ def replay_traffic(
     counts = options.compare_shards or (shards,)
     if options.homes is not None and SHARDS_PLACEHOLDER not in options.homes and sum(count > 1 for count in counts) > 1:
         raise InvalidConfig("--homes", f"each number of shards needs its own file: name them like 'homes-{SHARDS_PLACEHOLDER}.csv'")
-    trace = None if options.traffic == GENERATED else read_trace(Path(options.traffic), options.transactions)
+    trace = None if options.traffic == GENERATED else _read(options)
     plans = []
     for count in counts:
-        traffic = trace or generate_traffic(seed, options.transactions or GENERATED_TRANSACTIONS, count, options.cross, options.skew)
+        length = options.transactions or GENERATED_TRANSACTIONS
+        traffic = trace or generate_traffic(seed, length, count, options.cross, options.skew, options.skip)
         size = nodes or options.seats * count
         plan = Plan(
             seed=seed,
@@ -85,6 +86,11 @@ def _warn_of_memory(plans: Sequence[Plan]) -> None:
     needed_bytes = len(plans[0].traffic.transfers) * copies * BYTES_PER_COPY * min(len(plans), usable_cores())
     if needed_bytes > psutil.virtual_memory().available:
         click.echo(f"warning: this needs about {needed_bytes / 1e9:.1f} GB of memory, more than is free: lower --transactions", err=True)
+
+
+def _read(options: TrafficOptions) -> Traffic:
+    filters = {"without_mints": options.without_mints, "plain_transfers": options.plain_transfers}
+    return read_trace(Path(options.traffic), options.transactions, skip=options.skip, **filters)
 
 
 def _homes(name: str | None, shards: int, traffic: Traffic) -> dict[bytes, int]:

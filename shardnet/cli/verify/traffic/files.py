@@ -92,7 +92,7 @@ def _summaries(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[list[ob
 
 def _transactions(runs: Sequence[Run]) -> Iterator[list[object]]:
     for plan, result, _ in runs:
-        for row, (transfer, outcome) in enumerate(zip(plan.traffic.transfers, result.outcomes, strict=True), 1):
+        for row, (transfer, outcome) in enumerate(zip(plan.traffic.transfers, result.outcomes, strict=True), plan.traffic.skipped + 1):
             addresses = ["0x" + address.hex() for address in transfer]
             yield [plan.shards, row, *addresses, *(getattr(outcome, column) for column in _OUTCOME_COLUMNS)]
 

@@ -13,6 +13,7 @@ from shardnet.cli.options import print_json
 from shardnet.cli.verify.bar_chart import Panel, draw_bars
 from shardnet.cli.verify.traffic.advice import advice_on
 from shardnet.cli.verify.traffic.options import GENERATED, TrafficOptions
+from shardnet.cli.verify.traffic.rows import row_counts, row_notes
 from shardnet.cli.verify.traffic.workers import Run
 from shardnet.client.format import counted
 from shardnet.simulator.traffic.bottleneck import Limit
@@ -45,7 +46,7 @@ def print_report(options: TrafficOptions, runs: Sequence[Run], *, as_json: bool,
     notes = [*filter(None, advice), *_assumptions(options, runs), *_placements(runs)]
     if as_json:
         rows = [asdict(run.summary) | {"violations": run.result.violations} for run in runs]
-        print_json({"runs": rows, "notes": notes, "warnings": list(_warnings(options, runs))})
+        print_json({"runs": rows, "notes": notes, "warnings": list(_warnings(options, runs)), "rows": row_counts(runs[0].plan.traffic)})
         return
     click.echo(f"{_title(options, runs)}\n{_conditions(options, runs)}\n")
     click.echo("  ".join([*_HEADINGS, "limited by"]))
@@ -163,6 +164,7 @@ def _assumptions(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[str]:
     else:
         calls = "an unknown number of calls" if traffic.calls is None else counted(traffic.calls, "calls")
         yield f"Calls are replayed as transfers: these rows had {calls} and {counted(traffic.creations, 'creations')} of contracts."
+    yield from row_notes(traffic, without_mints=options.without_mints, plain_transfers=options.plain_transfers)
 
 
 def _placements(runs: Sequence[Run]) -> Iterator[str]:
@@ -174,7 +176,8 @@ def _placements(runs: Sequence[Run]) -> Iterator[str]:
 def _warnings(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[str]:
     count = runs[0].summary.transactions
     if count < (options.transactions or 0):
-        yield f"the file has only {counted(count, 'transactions')}, which is fewer than --transactions"
+        left = " left" if options.skip or any(runs[0].plan.traffic.left_out) else ""
+        yield f"the file has only {counted(count, 'transactions')}{left}, which is fewer than --transactions"
     for plan, result, summary in runs:
         place = f"on {counted(plan.shards, 'shards')}"
         fullest = max((len(block.transactions) + len(block.deliveries) for chain in result.chains for block in chain), default=0)
