@@ -15,6 +15,8 @@ _FROM = ("from", "fromaddress")
 _TO = ("to", "toaddress")
 _BY_POSITION = ["", "", "", "from", "to", "toCreate", "fromIsContract", "toIsContract", "value"]
 """The first columns of XBlock's files of transactions."""
+_EMULATOR_X = ["", "", "", "sender", "recipient", ""]
+"""The start of BlockEmulator-X's header, which leaves most of these columns unnamed."""
 _ABSENT = frozenset({"", "none", "null", "nan", "na", "n/a", "<nil>", "\\n", "0x", "\\x", "\\\\x"})
 _FALSE = re.compile(r"false|f|no|[0.,]+(?:e\+?0+)?")
 _TRUE = re.compile(r"true|t|yes|1(?:[.,]0+)?(?:e\+?0+)?")
@@ -48,13 +50,18 @@ def is_header(cells: list[str]) -> bool:
 def is_other_start(cells: list[str]) -> bool:
     """Return whether a line has rarer names for them, or is a row of BlockEmulator."""
     names = set(map(column_name, cells))
-    return _has_positions(cells) or not any(map(names.isdisjoint, _other_names(names)))
+    return _is_headless(cells) or not any(map(names.isdisjoint, _other_names(names)))
 
 
 def _other_names(names: set[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
     # Etherscan's TxTo is the receiver of an internal transaction. Dune's tx_to, beside tx_from, is that of the enclosing one.
     etherscan = ("txto",) if "from" in names and "txfrom" not in names else ()
     return (*_FROM, "sender"), (*_TO, "recipient", "receiver", *etherscan)
+
+
+def _is_headless(cells: list[str]) -> bool:
+    """Return whether a first line is a row of BlockEmulator. A damaged one counts too, so that the error names its bad cell."""
+    return _has_positions(cells) or (len(cells) >= len(_BY_POSITION) and not any(cells[:3]) and any(map(is_address, cells[3:5])))
 
 
 def _has_positions(cells: list[str]) -> bool:
@@ -72,9 +79,9 @@ class Columns:
 
     def __init__(self, table: Table, first: Row) -> None:
         self._table = table
-        self.has_header = not _has_positions(first.cells)
-        # BlockEmulator-X names only three columns, and leaves the zeros of a row in its header.
-        self._is_by_position = not self.has_header or [cell.lower() for cell in first.cells[3:8]] == ["sender", "recipient", "", "0", "0"]
+        self.has_header = is_header(first.cells) or not _is_headless(first.cells)
+        is_emulator_x = [column_name(cell) for cell in first.cells[:6]] == _EMULATOR_X and not is_header(first.cells)
+        self._is_by_position = is_emulator_x or not self.has_header
         self._header = Row(first.line, _BY_POSITION) if self._is_by_position else first
         self._names = [column_name(cell) for cell in self._header.cells]
         senders, receivers = (_FROM, _TO) if is_header(self._header.cells) else _other_names(set(self._names))

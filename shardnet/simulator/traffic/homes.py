@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Container
+from collections.abc import Container, Iterator
 from itertools import chain
 from pathlib import Path
 
@@ -23,7 +23,7 @@ def home_by_hash(address: bytes, shards: int) -> int:
 def read_homes(path: Path, shards: int, wanted: Container[bytes]) -> dict[bytes, int]:
     """Return the homes that a file gives the `wanted` addresses. Raise `InvalidConfig` for a bad row, or if it has none of them."""
     table = Table(path, "--homes", "the line address,shard")
-    rows = table.rows(_is_first)
+    rows: Iterator[Row] = table.rows(_is_first)
     first = next(rows)
     address_at = table.column(first, _ADDRESS)
     shard_at = table.column(first, _SHARD)

@@ -105,7 +105,7 @@ class Table:
     def rows(self, is_first: _Test, is_other: _Test = lambda _: False) -> Generator[Row, None, None]:
         """Yield the first row for which `is_first` is true, and then all later rows that are not empty.
 
-        If the data starts without such a row, start at the last one until then for which `is_other` is true.
+        If the data starts without such a row, start at the first one until then for which `is_other` is true.
         """
         csv.field_size_limit(ROW_CHARACTERS_MAX)
         try:
@@ -181,7 +181,7 @@ class Table:
             if self._line > TITLE_LINES_MAX:
                 break
             self._start_row()
-        for number, line in reversed(list(enumerate(seen, 1))):
+        for number, line in enumerate(seen, 1):
             for separator in _SEPARATORS.strip(" "):  # The words of a title are not columns.
                 if is_other(cells := _split(line, separator)):
                     self._line = number

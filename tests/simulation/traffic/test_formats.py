@@ -32,6 +32,7 @@ FORMATS = {
     "BlockEmulator": SAMPLE,
     "BlockEmulator without its empty columns": "Sample\n" + SAMPLE.replace(",,,,,,,,,", "").replace(",", ";"),
     "BlockEmulator-X": ",,,sender,recipient,,0,0,amount,,,,,,,,,\n" + SAMPLE,
+    "BlockEmulator-X from a spreadsheet": (",,,sender,recipient,,0,0,amount\n" + SAMPLE).replace(",0,0", ",0.0,0.0"),
     "Dune's API": DUNE,
     "Dune's site": DUNE.replace("<nil>", ""),
     "COPY as CSV": COPY,
@@ -85,6 +86,10 @@ def test_traces_of_ethereum_etl_lose_only_their_rows_without_a_sender(read):
     ]
 
 
+def test_names_of_columns_outrank_their_positions(read):
+    assert read("a,b,c,recipient,sender,d,e,f,g\n" + by_position(A, B)).transfers == [(BOB, ALICE)]
+
+
 def test_self_destruct_of_dune_has_its_accounts_in_other_columns(read):
     assert read(f"from,to,type,address,refund_address\n<nil>,<nil>,suicide,{C},{A}\n").transfers == [(CAROL, ALICE)]
 
@@ -99,6 +104,7 @@ REFUSED = [
     ("line 2 .* data before any header", f"from,tx_from,tx_to\n{A},{B},{C}\n", {}),
     ("line 1 .* 2 columns for 'to'", f"sender,recipient,receiver\n{A},{B},{C}\n", {}),
     ("line 3 .* 'x' as its sender", f"sender,recipient\n\nx,{B}\n", {}),
+    ("line 1 .* 'x' as its receiver", by_position(A, "x") + SAMPLE, {}),
     ("line 5 .* BlockEmulator's columns", SAMPLE + by_position(A, B)[1:], {}),
     ("line 2 .* no sender", f"from,to,trace_type\n,{A},call\n", {}),
     ("only rows without a sender", f"from,to,trace_type\n,{A},reward\n", {}),
