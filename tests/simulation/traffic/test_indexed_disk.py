@@ -8,7 +8,7 @@ from shardnet.simulator.traffic.indexed_disk import IndexedDisk
 
 def test_scans_agree_with_a_plain_disk_after_writes_deletions_and_crashes():
     rng = Random(1)
-    keys = [bytes([table, number]) for table in range(3) for number in range(6)]
+    keys = [bytes([table, *rest]) for table in range(3) for rest in ((), (0,), (0, 1), (1,), (1, 0), (1, 9), (255,), (255, 3))]
     indexed = IndexedDisk(None, 0)
     plain = CrashingDatabase()
     for step in range(1000):
