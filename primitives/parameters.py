@@ -155,6 +155,11 @@ class Parameters(BaseModel):
         return 0
 
     @property
+    def base_fee_max(self) -> int | None:
+        """The highest base fee, in wei per gas. No genesis file can set one: only a replay does (shardnet/simulator/traffic/plan.py)."""
+        return None
+
+    @property
     def keeps_zero_base_fee(self) -> bool:
         """True if a base fee of 0 never rises. No genesis file can enable it: only `dev` does (shardnet/dev/rules.py)."""
         return False

@@ -10,7 +10,7 @@ from primitives.headers import ShardHeader
 from primitives.receipts import Summary
 from shard.engine.interface import ANCESTORS_MAX
 from shard.executor.blocks.rules import decode_header
-from shard.executor.blocks.terms import ELASTICITY, next_base_fee
+from shard.executor.blocks.terms import ELASTICITY, base_fee_after
 from shard.executor.executor import ShardExecutor
 from shard.executor.store.schema import StoredBlock
 from shard.results import BlockResult, HeadInfo, JoinStep
@@ -139,7 +139,7 @@ class ShardJoin:
             summary=self._summary if is_newest else b"",
             gas_used=header.gas_used,
             base_fee=big(header.base_fee_per_gas),
-            next_base_fee=big(next_base_fee(header)),
+            next_base_fee=big(base_fee_after(header, self._executor.parameters)),
             transaction_hashes=(),
             senders={},
             execution_ms=0,

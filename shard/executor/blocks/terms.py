@@ -35,7 +35,8 @@ def base_fee_after(parent: ShardHeader, parameters: Parameters) -> int:
     """Return the next block's base fee on a chain with these parameters, in wei per gas. Developer overrides are ignored."""
     if parameters.keeps_zero_base_fee and parent.base_fee_per_gas == 0:
         return 0
-    return next_base_fee(parent, parameters.base_fee_min)
+    fee = next_base_fee(parent, parameters.base_fee_min)
+    return fee if parameters.base_fee_max is None else min(fee, parameters.base_fee_max)
 
 
 @dataclass(frozen=True, slots=True)

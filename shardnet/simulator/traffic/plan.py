@@ -16,6 +16,17 @@ CROSSING_GAS_LIMIT = 110_000
 """Gas limit of a transfer to another shard. It covers the first one on a channel, which takes the most."""
 
 
+class _HeldParameters(Parameters):
+    """Parameters under which the base fee never rises above that of genesis.
+
+    The rule belongs to a class, and not to a field. So no genesis file can select it, and no real node can have it.
+    """
+
+    @property
+    def base_fee_max(self) -> int:
+        return self.base_fee_initial
+
+
 @dataclass(frozen=True, slots=True)
 class Plan:
     """The traffic, its placement and the network. The defaults are those of `shardnet up`."""
@@ -39,9 +50,15 @@ class Plan:
     faults: str = "none"
     personas: Mapping[int, str] = field(default_factory=dict)
     rules: RulesChoice = NO_CHOICE
+    holds_base_fee: bool = False
 
     def home(self, address: bytes) -> int:
         return self.homes[address] if address in self.homes else home_by_hash(address, self.shards)
+
+    @property
+    def seats(self) -> int:
+        """Number of nodes that run each shard."""
+        return self.nodes if self.committees is Committees.EVERYONE else self.nodes // self.shards
 
     @property
     def max_fee_wei(self) -> int:
@@ -63,4 +80,6 @@ class Plan:
             "inbound_call_gas_max": call_gas,
             "receipt_gas_max": call_gas,
         }
+        if self.holds_base_fee:
+            defaults = _HeldParameters(**{name: getattr(defaults, name) for name in defaults.model_fields_set})
         return defaults.model_copy(update=changes)

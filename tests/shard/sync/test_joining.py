@@ -9,6 +9,7 @@ from primitives.blocks import ShardBlock
 from primitives.errors import InvalidBlock, InvalidEncoding, InvalidQuery, QueryReason
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT, ShardHeader
+from primitives.parameters import Parameters
 from primitives.receipts import Bundle
 from shard.contracts import OUTBOX
 from shard.database import MemoryDatabase
@@ -101,6 +102,13 @@ def test_synced_node_continues_as_if_it_had_executed_all_blocks(source):
     assert again.latest.result.hash == source.hash(BLOCKS)
     built = [build(on, [transfer(source.genesis, 3, 0)], view=BLOCKS + 1).result for on in (again, source.executor)]
     assert without_time(built[0]) == without_time(built[1])
+
+
+def test_synced_node_keeps_to_a_highest_base_fee_as_a_replay_may_set_it(source, monkeypatch):
+    _, joining = begun(source)
+    assert fetch(joining, source)
+    monkeypatch.setattr(Parameters, "base_fee_max", 7)
+    assert small(end(joining).result.next_base_fee) == 7
 
 
 def test_synced_node_serves_state_sync_only_if_it_has_enough_ancestor_headers(source):
