@@ -42,7 +42,7 @@ class Wallets:
         self._plan = plan
         self._rng = Random(f"wallets {plan.seed}")
         self.start_ms = world.now_ms
-        self.sent_ms = [world.now_ms + offset_ms for offset_ms in _arrivals_ms(plan)]
+        self.sent_ms = [world.now_ms + offset_ms for offset_ms in arrivals_ms(plan)]
         """The time at which each row is due."""
         self.held_ms: dict[int, int] = {}
         """The time for which a row was held back, if it was."""
@@ -131,7 +131,7 @@ def _next_nonce(node: SimulatedNode, shard: int, sender: bytes) -> int:
     return node.executors[shard].account(sender, node.core.shards[shard].tree.head.info.root)[0]
 
 
-def _arrivals_ms(plan: Plan) -> list[int]:
+def arrivals_ms(plan: Plan) -> list[int]:
     """Return the times of a Poisson process that starts with the first row, rounded down to ticks."""
     count = len(plan.traffic.transfers)
     if plan.rate is None:

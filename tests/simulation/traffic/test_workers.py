@@ -1,4 +1,4 @@
-"""The processes of a comparison end with their command."""
+"""The processes of a comparison end with their command, which keeps the runs that have ended."""
 
 import os
 import signal
@@ -45,7 +45,58 @@ def test_stopped_command_leaves_no_process_and_no_traceback(tmp_path, phase, sen
             assert command.stdout.readline().startswith("ready")
             send(command.pid, number)
             # The output ends only when the workers, which share it, have ended too.
-            assert command.communicate(timeout=HANG_TIMEOUT_SECONDS)[1].strip() == message
+            estimate, _, rest = command.communicate(timeout=HANG_TIMEOUT_SECONDS)[1].partition("\n")
+            assert (estimate.split()[0], rest.strip()) == ("estimate:", message)
         finally:
             with suppress(ProcessLookupError):
                 os.killpg(command.pid, signal.SIGKILL)
+
+
+ONE_RUN_FAILS = """
+import os, signal, sys, threading
+from shardnet.cli.main import main
+from shardnet.cli.verify.traffic import command, machine, workers
+
+def note(runs, plan, message, note=workers.Runs._note):
+    note(runs, plan, message)
+    if runs.ended and sys.argv[1] in ("SIGINT", "SIGTERM"):
+        signal.raise_signal(signal.Signals[sys.argv[1]])
+
+def replay(plan, report, replay=workers.replay):
+    if plan.shards == 1:
+        return replay(plan, report)
+    if sys.argv[1] == "memory":
+        bytearray(2**62)
+    if sys.argv[1] == "killed":
+        signal.raise_signal(signal.SIGKILL)
+    threading.Event().wait()
+
+workers.replay = replay
+if __name__ == "__main__":
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    workers.Runs._note = note
+    command.this_machine = lambda: machine.Machine(cores=2, free_bytes=10**12)
+    main("simulate --seed 1 --traffic uniform --transactions 5 --nodes 1 --compare-shards 1,2 --out results".split())
+"""
+"""The run on two shards never ends, for the reason that the argument names."""
+
+
+@pytest.mark.parametrize(
+    ("reason", "code", "cause"),
+    [
+        ("SIGINT", 1, "interrupted before it finished"),
+        ("SIGTERM", -signal.SIGTERM, "interrupted before it finished"),
+        ("memory", 1, "the run on 2 shards ran out of memory"),
+        ("killed", 1, "the run on 2 shards was killed"),
+    ],
+)
+def test_comparison_prints_and_saves_the_run_that_has_ended(tmp_path, reason, code, cause):
+    (tmp_path / "command.py").write_text(ONE_RUN_FAILS)
+    arguments = [sys.executable, "command.py", reason]
+    ended = subprocess.run(arguments, cwd=tmp_path, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
+    (error,) = (line for line in ended.stderr.splitlines() if not line.startswith("replayed"))
+    assert ended.returncode == code
+    assert error.startswith(f"error: {cause}")
+    assert "--compare-shards 2 " in error
+    assert "\n     1      1 " in ended.stdout
+    assert [line[:6] for line in (tmp_path / "results/summary.csv").read_text().splitlines()[1:]] == ["1,1,5,"]

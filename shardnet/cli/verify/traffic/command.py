@@ -7,15 +7,17 @@ from contextlib import nullcontext
 from pathlib import Path
 
 import click
-import psutil
 
 from node.faults.personas.names import parse_personas
-from primitives.errors import InvalidConfig
+from primitives.errors import InvalidConfig, UserError
 from primitives.parameters import Committees
 from shardnet.cli.verify.traffic.files import claim_folder, write_files
+from shardnet.cli.verify.traffic.interruption import catching_signals
+from shardnet.cli.verify.traffic.machine import this_machine
 from shardnet.cli.verify.traffic.options import GENERATED, GENERATED_TRANSACTIONS, TrafficOptions
-from shardnet.cli.verify.traffic.report import print_report
-from shardnet.cli.verify.traffic.workers import run_all, usable_cores
+from shardnet.cli.verify.traffic.outlook import outlook
+from shardnet.cli.verify.traffic.report import Missing, print_report
+from shardnet.cli.verify.traffic.workers import Runs
 from shardnet.simulator.rules import RulesChoice
 from shardnet.simulator.traffic.generated import generate_traffic
 from shardnet.simulator.traffic.homes import read_homes
@@ -24,8 +26,6 @@ from shardnet.simulator.traffic.trace import Traffic, read_trace
 
 SHARDS_PLACEHOLDER = "{shards}"
 GWEI = 10**9
-BYTES_PER_COPY = 6000
-"""About the memory that one transaction takes for each node that runs its shard."""
 
 
 def replay_traffic(
@@ -66,26 +66,38 @@ def replay_traffic(
             faults=faults,
             personas=parse_personas(personas, size),
             rules=rules,
+            holds_base_fee=options.hold_base_fee,
         )
         plans.append(plan)
-    _warn_of_memory(plans)
     with nullcontext() if options.out is None else claim_folder(options.out, Path(options.traffic)):
-        runs = run_all(plans)
+        return _run_and_report(options, plans, as_json=as_json)
+
+
+def _run_and_report(options: TrafficOptions, plans: Sequence[Plan], *, as_json: bool) -> int:
+    """Run the plans, and return the exit code. Save and print the runs that have ended, even if others have not."""
+    machine = this_machine()
+    for line in outlook(plans, machine):
+        click.echo(line, err=True)
+    runs = Runs(plans)
+    with catching_signals() as interruption:
+        try:
+            runs.perform(machine.workers)
+            interruption.is_allowed = False
+        except KeyboardInterrupt:
+            interruption.is_allowed = False
+            if not runs.ended and not runs.failures:
+                raise
+        causes = [*runs.failures, *(["interrupted before it finished"] if len(runs.missing) > len(runs.failures) else [])]
+        if not runs.ended:
+            raise UserError("; ".join(causes))
         is_saved = False
         try:
             if options.out is not None:
-                write_files(options.out, options, runs)
+                write_files(options.out, options, runs.ended)
                 is_saved = True
         finally:
-            print_report(options, runs, as_json=as_json, is_saved=is_saved)
-    return int(any(run.result.violations or run.summary.unfinished for run in runs))
-
-
-def _warn_of_memory(plans: Sequence[Plan]) -> None:
-    copies = max(plan.nodes if plan.committees is Committees.EVERYONE else plan.nodes // plan.shards for plan in plans)
-    needed_bytes = len(plans[0].traffic.transfers) * copies * BYTES_PER_COPY * min(len(plans), usable_cores())
-    if needed_bytes > psutil.virtual_memory().available:
-        click.echo(f"warning: this needs about {needed_bytes / 1e9:.1f} GB of memory, more than is free: lower --transactions", err=True)
+            print_report(options, runs.ended, Missing(runs.missing, causes), as_json=as_json, is_saved=is_saved)
+    return int(bool(runs.missing) or any(run.result.violations or run.summary.unfinished for run in runs.ended))
 
 
 def _read(options: TrafficOptions) -> Traffic:

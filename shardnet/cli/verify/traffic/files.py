@@ -14,6 +14,7 @@ from primitives.errors import InvalidConfig
 from primitives.support.texts import spreadsheet_text
 from shardnet.cli.verify.traffic.options import TrafficOptions
 from shardnet.cli.verify.traffic.report import draw_chart
+from shardnet.cli.verify.traffic.settings import Settings, settings_of
 from shardnet.cli.verify.traffic.workers import Run
 from shardnet.client.files import replace_file, sole_writer
 from shardnet.simulator.traffic.summary import Summary
@@ -35,10 +36,12 @@ _OUTCOME_COLUMNS = (
 )
 _BLOCK_COLUMNS = ("shard", "number", "confirmed_ms", "gas_used", "beacon_gas", "size_bytes", "base_fee_wei", "pooled", "messages_sent")
 COLUMNS = {
-    "summary.csv": (*(field.name for field in fields(Summary)), "traffic", "homes"),
+    "summary.csv": (*(field.name for field in fields(Summary)), *Settings._fields),
     "transactions.csv": ("shards", "row", "from", "to", *_OUTCOME_COLUMNS),
     "blocks.csv": ("shards", *_BLOCK_COLUMNS, "messages_delivered", "transactions"),
 }
+_FIRST_WIDTHS = {"summary.csv": 22, "transactions.csv": 16, "blocks.csv": 12}
+"""Number of columns in the first release of each table. Later releases only append columns."""
 
 
 @contextmanager
@@ -64,9 +67,10 @@ def _is_result(path: Path) -> bool:
         return False
     if path.name == CHART:
         return _is_result(path.with_name("summary.csv"))
-    header = _as_csv([COLUMNS[path.name]]).encode()
+    columns = COLUMNS[path.name]
+    headers = [_as_csv([columns[:width]]).encode() for width in range(_FIRST_WIDTHS[path.name], len(columns) + 1)]
     with path.open("rb") as file:
-        return file.read(len(header)) == header
+        return file.readline(len(headers[-1])) in headers
 
 
 def write_files(folder: Path, options: TrafficOptions, runs: Sequence[Run]) -> None:
@@ -84,10 +88,15 @@ def _as_csv(rows: Iterable[Iterable[object]]) -> str:
 
 
 def _summaries(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[list[object]]:
-    names = [spreadsheet_text(Path(name or "").name) for name in (options.traffic, options.homes)]
     for run in runs:
         figures = asdict(run.summary) | {"limited_by": " and ".join(run.summary.limited_by)}
-        yield [*figures.values(), *names]
+        yield [*figures.values(), *map(_cell, settings_of(options, run.plan))]
+
+
+def _cell(setting: object) -> object:
+    if isinstance(setting, bool):
+        return str(setting).lower()
+    return spreadsheet_text(setting) if isinstance(setting, str) else setting
 
 
 def _transactions(runs: Sequence[Run]) -> Iterator[list[object]]:

@@ -44,6 +44,7 @@ class TrafficOptions:
     gas_limit: int
     epoch_length: int
     fee_cap: float | None
+    hold_base_fee: bool
     out: Path | None
 
 
@@ -108,5 +109,6 @@ traffic_options = stacked(
         "--epoch-length", type=click.IntRange(4, 100_000), default=_UP.epoch_length, show_default=True, help="Beacon blocks per epoch."
     ),
     click.option("--fee-cap", type=FloatRange(1), metavar="GWEI", show_default="all they have", help="The most that senders pay per gas."),
+    click.option("--hold-base-fee", is_flag=True, help="Keep the base fee at or below 1 gwei, so that long runs keep their blocks full."),
     click.option("--out", type=click.Path(file_okay=False, path_type=Path), help="Folder for the results, as CSV files and a chart."),
 )

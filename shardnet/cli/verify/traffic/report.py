@@ -5,15 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from pathlib import Path
+from typing import NamedTuple
 
 import click
 
 from primitives.support.texts import printable
 from shardnet.cli.options import print_json
 from shardnet.cli.verify.bar_chart import Panel, draw_bars
-from shardnet.cli.verify.traffic.advice import advice_on
+from shardnet.cli.verify.traffic.advice import advice_on, advice_on_accounts
 from shardnet.cli.verify.traffic.options import GENERATED, TrafficOptions
 from shardnet.cli.verify.traffic.rows import row_counts, row_notes
+from shardnet.cli.verify.traffic.settings import settings_of
 from shardnet.cli.verify.traffic.workers import Run
 from shardnet.client.format import counted
 from shardnet.simulator.traffic.bottleneck import Limit
@@ -29,7 +31,7 @@ MEANINGS = {
     Limit.OUTBOX: "Blocks sent as many messages to other shards as Outbox allows, before their gas ran out.",
     Limit.DELIVERIES: "A shard got more messages than its blocks may deliver.",
     Limit.BLOCK_SIZE: "Blocks reached their limit in bytes, before their gas ran out.",
-    Limit.FEE_CAP: "Full blocks raised the base fee above what senders pay, so shards waited for it to fall.",
+    Limit.FEE_CAP: "Full blocks raised the base fee above what senders pay, so shards waited for it to fall. Try --hold-base-fee.",
     Limit.POOL: "Senders had more transactions than a pool takes at a time.",
     Limit.BANDWIDTH: "Transactions and blocks queued on the links between nodes.",
     Limit.FAULTS: "The faults or personas delayed blocks.",
@@ -40,14 +42,34 @@ MEANINGS = {
 _HEADINGS = ("shards", "nodes", "crossing", "per second", "mean wait", "95% wait", "busiest/mean")
 
 
-def print_report(options: TrafficOptions, runs: Sequence[Run], *, as_json: bool, is_saved: bool) -> None:
+class Missing(NamedTuple):
+    """The runs of a comparison that have not ended, by their numbers of shards, and the reasons."""
+
+    shards: list[int]
+    causes: list[str]
+
+    @property
+    def error(self) -> str:
+        counts = ",".join(map(str, self.shards))
+        return f"{'; '.join(self.causes)}; for the missing results, use --compare-shards {counts} with another --out"
+
+
+def print_report(options: TrafficOptions, runs: Sequence[Run], missing: Missing, *, as_json: bool, is_saved: bool) -> None:
     """Print the table and its notes. Warnings and violations go to standard error, unless they are part of the JSON."""
     advice = dict.fromkeys(advice_on(limit, run.plan) for run in runs for limit in run.summary.limited_by)
-    notes = [*filter(None, advice), *_assumptions(options, runs), *_placements(runs)]
+    accounts = (line for run in runs for line in advice_on_accounts(run, is_generated=options.traffic == GENERATED))
+    notes = [*filter(None, advice), *accounts, *_assumptions(options, runs), *_placements(runs)]
     if as_json:
-        rows = [asdict(run.summary) | {"violations": run.result.violations} for run in runs]
-        print_json({"runs": rows, "notes": notes, "warnings": list(_warnings(options, runs)), "rows": row_counts(runs[0].plan.traffic)})
-        return
+        rows = [asdict(run.summary) | {"violations": run.result.violations} | settings_of(options, run.plan)._asdict() for run in runs]
+        report = {"runs": rows, "notes": notes, "warnings": list(_warnings(options, runs)), "rows": row_counts(runs[0].plan.traffic)}
+        print_json(report | ({"missing_shards": missing.shards, "error": missing.error} if missing.shards else {}))
+    else:
+        _print_text(options, runs, notes, is_saved=is_saved)
+    if missing.shards:
+        click.echo(f"error: {missing.error}", err=True)
+
+
+def _print_text(options: TrafficOptions, runs: Sequence[Run], notes: Sequence[str], *, is_saved: bool) -> None:
     click.echo(f"{_title(options, runs)}\n{_conditions(options, runs)}\n")
     click.echo("  ".join([*_HEADINGS, "limited by"]))
     for run in runs:
@@ -148,6 +170,8 @@ def _other_settings(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[st
         yield f"links of {plan.bandwidth_mbit:g} Mbit/s"
     if options.fee_cap is not None:
         yield f"a fee cap of {options.fee_cap:g} gwei"
+    if plan.holds_base_fee:
+        yield "a base fee held at or below 1 gwei by --hold-base-fee"
     if plan.faults != "none":
         yield f"{plan.faults} faults"
     if plan.personas:
@@ -184,7 +208,7 @@ def _warnings(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[str]:
         if fullest * 1000 > REALISTIC_PER_SECOND_MAX * plan.block_time_ms:
             yield f"{place}, a block held {fullest:,} transfers, which real nodes may not execute in time: lower --gas-limit or --rate"
         if (summary.peak_base_fee_wei or 0) > plan.max_fee_wei != plan.fee_cap_wei:
-            yield f"{place}, full blocks raised the base fee beyond the senders' coins: lower --transactions, or raise --gas-limit"
+            yield f"{place}, full blocks raised the base fee beyond the senders' coins: add --hold-base-fee, or raise --gas-limit"
         if summary.failed:
             yield f"{place}, {counted(summary.failed, 'transfers')} failed because a channel between shards was full: lower --rate"
         if summary.unfinished and not result.violations:

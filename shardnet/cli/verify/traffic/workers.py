@@ -18,7 +18,6 @@ from typing import NamedTuple
 
 import click
 
-from primitives.errors import UserError
 from shardnet.client.format import counted
 from shardnet.simulator.traffic.plan import Plan
 from shardnet.simulator.traffic.replay import replay
@@ -28,6 +27,11 @@ from shardnet.simulator.traffic.summary import Summary, summarize
 PROGRESS_SECONDS = 10
 COLLECTOR_THRESHOLDS = (200_000, 50, 50)
 """A replay keeps most objects that it creates, so Python's frequent searches for garbage would find little."""
+LESS_MEMORY = "lower --transactions or --nodes"
+_OUT_OF_MEMORY = f"ran out of memory: {LESS_MEMORY}"
+
+_Message = int | str | tuple[Result, Summary]
+"""A replay reports the number of rows that have ended, and finally its result, or the cause and remedy of its failure."""
 
 
 class Run(NamedTuple):
@@ -38,56 +42,73 @@ class Run(NamedTuple):
     summary: Summary
 
 
-class _Progress:
-    """Prints a line to standard error at intervals, so a short run prints none."""
+class Runs:
+    """The replays of one command. Their plans differ in the number of shards. An interruption leaves the ended ones here."""
 
     def __init__(self, plans: Sequence[Plan]) -> None:
-        self._percents = {plan.shards: 0 for plan in plans}
+        self.failures: list[str] = []
+        """A sentence for each replay that ran out of memory, or whose process died."""
+        self._plans = plans
+        self._ended: dict[int, Run] = {}
+        self._progress = {plan.shards: "0%" for plan in plans}
         self._printed_at = time.monotonic()
 
-    def update(self, plan: Plan, ended: int) -> None:
-        self._percents[plan.shards] = 100 * ended // len(plan.traffic.transfers)
+    @property
+    def ended(self) -> list[Run]:
+        """The runs that have ended, in the order of the plans."""
+        return [self._ended[plan.shards] for plan in self._plans if plan.shards in self._ended]
+
+    @property
+    def missing(self) -> list[int]:
+        """The numbers of shards of the other plans."""
+        return [plan.shards for plan in self._plans if plan.shards not in self._ended]
+
+    def perform(self, workers: int) -> None:
+        """Replay all plans, up to `workers` at a time. The failure of one does not stop the others."""
+        if len(self._plans) > 1:
+            self._perform_in_processes(workers)
+            return
+        (plan,) = self._plans
+        self._note(plan, _replay(plan, partial(self._note, plan)))
+
+    def _perform_in_processes(self, workers: int) -> None:
+        waiting = sorted(self._plans, key=lambda plan: plan.shards)
+        running: dict[Connection, tuple[Plan, BaseProcess]] = {}
+        with ExitStack() as cleanup:
+            while waiting or running:
+                while waiting and len(running) < workers:
+                    plan = waiting.pop()  # The largest network takes longest, so it starts first.
+                    ours, process = _start(plan, cleanup)
+                    running[ours] = plan, process
+                for pipe in wait(running):
+                    assert isinstance(pipe, Connection), "only pipes are waited for"
+                    plan, process = running[pipe]
+                    message = _receive(pipe, process)
+                    self._note(plan, message)
+                    if not isinstance(message, int):
+                        del running[pipe]
+                        _stop(process)  # The next run needs its memory.
+
+    def _note(self, plan: Plan, message: _Message) -> None:
+        match message:
+            case int():
+                self._progress[plan.shards] = f"{100 * message // len(plan.traffic.transfers)}%"
+                self._print_progress()
+            case str():
+                self._progress[plan.shards] = "failed"
+                self.failures.append(f"the run on {counted(plan.shards, 'shards')} {message}")
+            case tuple():
+                self._ended[plan.shards] = Run(plan, *message)
+
+    def _print_progress(self) -> None:
+        """Print a line to standard error at intervals, so a short run prints none."""
         if time.monotonic() - self._printed_at >= PROGRESS_SECONDS:
             self._printed_at = time.monotonic()
-            parts = [f"{percent}% on {counted(shards, 'shards')}" for shards, percent in self._percents.items()]
+            parts = [f"{progress} on {counted(shards, 'shards')}" for shards, progress in self._progress.items()]
             click.echo(f"replayed {', '.join(parts)}", err=True)
 
 
-def usable_cores() -> int:
-    """Return the number of runs that work side by side."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-
-
-def run_all(plans: Sequence[Plan]) -> list[Run]:
-    """Replay plans with different numbers of shards, and return their runs in the same order. Raise `UserError` if a process dies."""
-    progress = _Progress(plans)
-    if len(plans) == 1:
-        results = {plans[0].shards: _replay(plans[0], partial(progress.update, plans[0]))}
-    else:
-        results = _run_in_processes(plans, progress)
-    return [Run(plan, results[plan.shards], summarize(plan, results[plan.shards])) for plan in plans]
-
-
-def _run_in_processes(plans: Sequence[Plan], progress: _Progress) -> dict[int, Result]:
-    waiting = sorted(plans, key=lambda plan: plan.shards)
-    running: dict[Connection, Plan] = {}
-    results = {}
-    with ExitStack() as cleanup:
-        while waiting or running:
-            while waiting and len(running) < usable_cores():
-                plan = waiting.pop()  # The largest network takes longest, so it starts first.
-                running[_start(plan, cleanup)] = plan
-            for pipe in wait(running):
-                assert isinstance(pipe, Connection), "only pipes are waited for"
-                message = _receive(pipe, running[pipe])
-                if isinstance(message, Result):
-                    results[running.pop(pipe).shards] = message
-                else:
-                    progress.update(running[pipe], message)
-    return results
-
-
-def _start(plan: Plan, cleanup: ExitStack) -> Connection:
+def _start(plan: Plan, cleanup: ExitStack) -> tuple[Connection, BaseProcess]:
     context = multiprocessing.get_context("spawn")
     ours, theirs = context.Pipe()
     cleanup.enter_context(ours)
@@ -103,7 +124,7 @@ def _start(plan: Plan, cleanup: ExitStack) -> Connection:
         signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
     with suppress(ConnectionError):  # `_receive` reports a process that has died.
         ours.send(plan)
-    return ours
+    return ours, process
 
 
 def _stop(process: BaseProcess) -> None:
@@ -111,13 +132,25 @@ def _stop(process: BaseProcess) -> None:
     process.join()
 
 
-def _receive(pipe: Connection, plan: Plan) -> Result | int:
+def _receive(pipe: Connection, process: BaseProcess) -> _Message:
     try:
-        message: Result | int = pipe.recv()
+        message: _Message = pipe.recv()
+    except MemoryError:
+        return _OUT_OF_MEMORY
     except (EOFError, OSError):
-        remedy = "unless an error is shown above, memory has probably run out, so lower --transactions"
-        raise UserError(f"the process that replayed {counted(plan.shards, 'shards')} has died: {remedy}") from None
+        process.join()
+        return _cause_of_death(process.exitcode or 0)
     return message
+
+
+def _cause_of_death(exit_code: int) -> str:
+    if exit_code == -signal.SIGKILL:
+        return f"was killed, probably for exceeding a limit on memory or CPU time: {LESS_MEMORY}"
+    if exit_code == -signal.SIGXCPU:
+        return "reached its limit on CPU time: raise ulimit -t, or lower --transactions"
+    if exit_code == -signal.SIGTERM:
+        return "was terminated by another program: repeat it"
+    return f"has died: unless an error is shown above, memory has probably run out, so {LESS_MEMORY}"
 
 
 def _serve(pipe: Connection) -> None:
@@ -140,13 +173,20 @@ def _exit_with_command() -> None:
 def _work(plan: Plan, pipe: Connection) -> None:
     """Send the progress and then the result."""
     with suppress(ConnectionError):
-        pipe.send(_replay(plan, pipe.send))
+        try:
+            pipe.send(_replay(plan, pipe.send))
+        except MemoryError:
+            pipe.send(_OUT_OF_MEMORY)
 
 
-def _replay(plan: Plan, on_progress: Callable[[int], None]) -> Result:
+def _replay(plan: Plan, on_progress: Callable[[int], None]) -> _Message:
     thresholds = gc.get_threshold()
     gc.set_threshold(*COLLECTOR_THRESHOLDS)
     try:
-        return replay(plan, on_progress)
+        with suppress(MemoryError):
+            result = replay(plan, on_progress)
+            return result, summarize(plan, result)
+        gc.collect()  # The message needs memory too, and the network is full of cycles.
+        return _OUT_OF_MEMORY
     finally:
         gc.set_threshold(*thresholds)
