@@ -18,9 +18,14 @@ _FILE_SUFFIXES = frozenset(("toml", "log", "key", "id", "json", "out"))
 
 
 def anchors(page: Path) -> set[str]:
-    """Return the link anchors that GitHub derives from a Markdown page's headings."""
-    headings = re.findall(r"^#+ (.+)$", page.read_text(), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+    """Return a Markdown page's link anchors: those that GitHub derives from its headings, and its invisible ones.
+
+    An invisible anchor, `<a id="NAME"></a>`, keeps old links to a section working after the section has moved to another page.
+    """
+    text = page.read_text()
+    headings = re.findall(r"^#+ (.+)$", text, re.MULTILINE)
+    derived = {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+    return derived | set(re.findall(r'<a id="([\w-]+)"></a>', text))
 
 
 def broken_citations(tree: SourceTree) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""The JSON-RPC methods behind `shardnet pool` (docs/guide/monitoring.md#dropping-transactions) and `shardnet upgrade`."""
+"""The JSON-RPC methods behind `shardnet pool` (docs/guide/troubleshooting.md#dropping-transactions) and `shardnet upgrade`."""
 
 from __future__ import annotations
 

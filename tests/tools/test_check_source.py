@@ -57,6 +57,11 @@ def test_source_violation_is_reported(tmp_path, source, message):
     assert message in problem
 
 
+def test_docstring_may_cite_an_invisible_anchor(tmp_path):
+    page = '# Operating\n\n<a id="hosts"></a><a id="ports"></a>\nSee the other page.\n'
+    assert check(tmp_path, {"docs/guide/operating.md": page, "node/wiring.py": '"""See docs/guide/operating.md#ports."""\n'}) == []
+
+
 def test_folder_with_more_than_25_python_files_is_reported(tmp_path):
     assert check(tmp_path, {f"p2p/module{number}.py": "" for number in range(25)}) == []
     (problem,) = check(tmp_path, {"p2p/__init__.py": ""})
