@@ -75,3 +75,10 @@ export function textOf(hex) {
 
 /** Return the bytes of a hex string. */
 export const bytesOf = (hex) => (hex.slice(2).match(/../g) ?? []).map((pair) => parseInt(pair, 16));
+
+/** Describe the pending messages. They are counted at the shards' heads, but their coins at the final beacon block, which lags. */
+export function flightNote(pending, supply) {
+  if (!pending) return "nothing on the way";
+  const wei = supply.inFlight.reduce((sum, flow) => sum + BigInt(flow.value), 0n);
+  return wei ? `${coins(wei, 4)} coins on the way` : "not delivered yet";
+}

@@ -1,7 +1,7 @@
 // The live overview of the network.
 
 import { h, link, slot } from "../lib/dom.js";
-import { coins, count, counted, int, visible, waiting } from "../lib/format.js";
+import { coins, count, counted, flightNote, int, visible, waiting } from "../lib/format.js";
 import { messageStatuses, stateOf, statePill } from "../lib/progress.js";
 import { blockLink, chainMark, chainName, gasPrice, hop, hueOf, BEACON_HUE, messageLink, panel, pill, tight, timeAgo } from "../lib/parts.js";
 import { activityChart } from "../lib/activity.js";
@@ -54,13 +54,12 @@ function messageList({ network, rpc }) {
 function flightFigure({ errors, supply, pending, closed, uncounted }) {
   if (errors.has("channels")) return unknownFigure("Messages in flight", errors.get("channels"));
   if (uncounted) return figure("Messages in flight", count(pending), `${counted(uncounted, "channels")} could not be read`);
-  const wei = supply?.inFlight.reduce((sum, flow) => sum + BigInt(flow.value), 0n);
-  return figure("Messages in flight", count(pending), closed ? `${count(closed)} full, closed for now` : wei ? `${coins(wei, 4)} coins on the way` : supply && "nothing on the way");
+  return figure("Messages in flight", count(pending), closed ? `${count(closed)} full, closed for now` : supply && flightNote(pending, supply));
 }
 
 function supplyFigure({ errors, supply }) {
   if (errors.has("supply") || !supply) return unknownFigure("Supply", errors.get("supply"));
-  return figure("Supply", BigInt(supply.imbalance) === 0n ? pill("good", "Balanced") : pill("bad", `Off by ${coins(supply.imbalance)}`), link("/supply", null, "every term"));
+  return figure("Supply", BigInt(supply.imbalance) === 0n ? pill("good", "Balanced") : pill("bad", `Off by ${coins(supply.imbalance)}`), link("/supply", null, "See the accounts"));
 }
 
 function update(app, parts) {
