@@ -29,6 +29,8 @@ TRAFFIC_SECONDS = 40
 DESKTOP, PHONE = (1440, 900), (390, 844)
 NARROW_WIDTH, NARROW_SCALE, MARGIN_PIXELS = 1060, 1.5, 18
 OUTBOX = "0x" + OUTBOX_ADDRESS.hex()
+VIEWS = (("overview", "", "Balanced"), ("placement", "placement", "to Shard 0"), ("economy", "economy", "New coins"))
+"""The name, route and awaited text of each view that is drawn for both a desktop and a phone."""
 
 
 class Sender:
@@ -48,10 +50,9 @@ class Sender:
         return self.send(to=OUTBOX, value=amount, gas=200_000, data=data)
 
 
-def make_traffic(cluster: NodeCluster) -> str:
-    """Send waves of transfers and messages in both directions for a while. Return the id of a refunded call."""
+def make_traffic(cluster: NodeCluster) -> None:
+    """Send waves of transfers and messages in both directions for a while."""
     senders = [Sender(cluster, index, shard) for index in range(4) for shard in range(2)]
-    refunded = send_failing_call(cluster)
     end, turn = time.monotonic() + TRAFFIC_SECONDS, 0
     while time.monotonic() < end:
         for place, sender in enumerate(senders):
@@ -61,7 +62,6 @@ def make_traffic(cluster: NodeCluster) -> str:
             senders[turn % len(senders)].cross(COIN // 4 * (1 + turn % 7))
         turn += 1
         time.sleep(0.7)
-    return refunded
 
 
 def rejecting_code(reason: str) -> bytes:
@@ -84,27 +84,17 @@ def send_failing_call(cluster: NodeCluster) -> str:
     return str(receipt["logs"][0]["topics"][1])
 
 
-def draw(page: Page, home: str, refunded: str, credited: str) -> None:
-    views = [
-        ("overview", "", DESKTOP, "light", "Balanced"),
-        ("overview-phone", "", PHONE, "light", "Balanced"),
-        ("message", f"message/{refunded}", DESKTOP, "light", "Refunded"),
-        ("placement", "placement", DESKTOP, "light", "to Shard 0"),
-        ("placement-phone", "placement", PHONE, "light", "to Shard 0"),
-        ("message-phone", f"message/{credited}", PHONE, "dark", "Delivered"),
-        ("economy", "economy", DESKTOP, "light", "New coins"),
-        ("economy-phone", "economy", PHONE, "light", "New coins"),
-    ]
-    for name, route, (width, height), scheme, word in views:
-        page.open("about:blank")
-        page.resize(width, height, is_phone=width == PHONE[0], scale=2 if width == PHONE[0] else 1)
-        page.prefer(scheme)
-        page.open(f"{home}#/{route}")
-        page.wait_text(word)
-        page.wait("Boolean(document.querySelector('.weave-block.final, .life-way.done, .places-line, .ribbon'))")
-        page.wait("!document.querySelector('main').innerText.includes('reading the trace')")
-        page.wait("!document.querySelector('main').innerText.includes('Reading transactions')")
-        page.picture(IMAGES / f"explorer-{name}.jpg", quality=80)
+def draw(page: Page, url: str, name: str, word: str, size: tuple[int, int] = DESKTOP, scheme: str = "light") -> None:
+    """Save a picture of the view at `url`, once it has loaded and shows `word`."""
+    page.open("about:blank")
+    page.resize(*size, is_phone=size == PHONE, scale=2 if size == PHONE else 1)
+    page.prefer(scheme)
+    page.open(url)
+    page.wait_text(word)
+    page.wait("Boolean(document.querySelector('.weave-block.final, .life-way.done, .places-line, .ribbon'))")
+    page.wait("!document.querySelector('main').innerText.includes('reading the trace')")
+    page.wait("!document.querySelector('main').innerText.includes('Reading transactions')")
+    page.picture(IMAGES / f"explorer-{name}.jpg", quality=80)
 
 
 def picture_down_to(page: Page, selector: str, name: str) -> None:
@@ -119,10 +109,12 @@ def picture_down_to(page: Page, selector: str, name: str) -> None:
 def draw_messages_in_flight(page: Page, cluster: NodeCluster) -> None:
     """Save the README's picture: the top of the open overview, while some messages have arrived and others have not."""
     senders = [Sender(cluster, 5 + shard, shard) for shard in range(2)]
-    for turn in range(8):
+    for turn in range(60):
         sender = senders[turn % 2]
         sent = sender.cross(COIN // 4 * (turn + 1))
         wait_for("message", partial(sender.client.call, "eth_getTransactionReceipt", sent))
+        if turn >= 7 and page.evaluate("document.body.innerText.includes('coins on the way')"):
+            break
     page.wait_text("coins on the way", "Balanced")
     picture_down_to(page, ".panel:has(.weave-frame)", "live")
 
@@ -154,14 +146,19 @@ def main() -> None:
         page.open(home)
         data = "0x" + STAKING_CONTRACT.encode_call("delegate", 1).hex()
         Sender(cluster, 8, 0).send(to="0x" + STAKING.hex(), value=500 * COIN, gas=300_000, data=data)
-        refunded = make_traffic(cluster)
+        make_traffic(cluster)
         draw_messages_in_flight(page, cluster)
         client = cluster.client()
         logs = client.call("eth_getLogs", {"address": OUTBOX, "fromBlock": "0x1", "topics": ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex()]})
-        credited = next(log["topics"][1] for log in logs if log["topics"][1] != refunded)
+        credited = logs[0]["topics"][1]
         target, payer = running_network(cluster.options.url(0, 0), cluster.options.chain_id_base, 2), FAUCET_ACCOUNT.key
         play(Profile.DEFI, target, PrivateKey(bytes.fromhex(payer.removeprefix("0x"))), 240, 24, lambda sent: None)
-        draw(page, home, refunded, credited)
+        for view, route, word in VIEWS:
+            draw(page, f"{home}#/{route}", view, word)
+            draw(page, f"{home}#/{route}", f"{view}-phone", word, PHONE)
+        draw(page, f"{home}#/message/{credited}", "message-phone", "Delivered", PHONE, "dark")
+        # This call comes last, or the picture of the placement would show it beside the contracts that its advice is about.
+        draw(page, f"{home}#/message/{send_failing_call(cluster)}", "message", "Refunded")
 
 
 if __name__ == "__main__":
