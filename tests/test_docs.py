@@ -107,7 +107,7 @@ def test_table_cells_hold_one_figure(page: Path) -> None:
 
 
 def test_figures_in_the_readme_are_those_of_the_performance_page() -> None:
-    number = r"(?<![\w-])\d+(?:[.,]\d+)+|\d+ ms"
+    number = r"(?<![\w-])\d+(?:[.,]\d+)+|\d+ ms|\d+%|\b\d{3}\b"
     section = (ROOT / "README.md").read_text().partition("\n## Speed\n")[2].partition("\n## ")[0]
     figures = set(re.findall(number, section))
     assert len(figures) > 3
