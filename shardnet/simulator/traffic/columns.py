@@ -21,10 +21,13 @@ _ABSENT = frozenset({"", "none", "null", "nan", "na", "n/a", "<nil>", "\\n", "0x
 _FALSE = re.compile(r"false|f|no|[0.,]+(?:e\+?0+)?")
 _TRUE = re.compile(r"true|t|yes|1(?:[.,]0+)?(?:e\+?0+)?")
 _BYTES = ("0x", "\\x", "\\\\x")
+_POSITION = re.compile(r"_(?:[0-9]|$)")
 _CREATIONS = ("create", "create2")
 _SELF_DESTRUCTS = ("suicide", "selfdestruct")
 _WITHOUT_SENDER = ("reward", "genesis", *_SELF_DESTRUCTS)
 _WITHOUT_COINS = ("delegatecall", "staticcall", "callcode")
+_OF_TRACES_AND_TOKENS = {"tokenaddress", "contractaddress", "tracetype", "traceaddress", "typetraceaddress", "calltype", "parenttxto"}
+"""Columns of files in which a contract can be the sender."""
 
 
 class Entry(NamedTuple):
@@ -37,8 +40,8 @@ class Entry(NamedTuple):
     is_creation: bool
     is_coinless: bool
     """Whether it is a delegate call or a static call."""
-    is_plain: bool
-    """Whether BlockEmulator would replay it."""
+    is_plain: bool | None
+    """Whether BlockEmulator would replay it, or None if the row does not say."""
 
 
 def is_header(cells: list[str]) -> bool:
@@ -50,12 +53,13 @@ def is_header(cells: list[str]) -> bool:
 def is_other_start(cells: list[str]) -> bool:
     """Return whether a line has rarer names for them, or is a row of BlockEmulator."""
     names = set(map(column_name, cells))
-    return _is_headless(cells) or not any(map(names.isdisjoint, _other_names(names)))
+    return _is_headless(cells) or not any(map(names.isdisjoint, _other_names(cells)))
 
 
-def _other_names(names: set[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    # Etherscan's TxTo is the receiver of an internal transaction. Dune's tx_to, beside tx_from, is that of the enclosing one.
-    etherscan = ("txto",) if "from" in names and "txfrom" not in names else ()
+def _other_names(cells: list[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    # Etherscan's TxTo is the receiver of an internal transaction. Dune's tx_to is that of the enclosing one.
+    names = set(map(str.lower, cells))
+    etherscan = ("txto",) if {"from", "txto"} <= names and "txfrom" not in names else ()
     return (*_FROM, "sender"), (*_TO, "recipient", "receiver", *etherscan)
 
 
@@ -74,17 +78,26 @@ def _has_positions(cells: list[str]) -> bool:
     return is_address(sender) and len(named) <= 1 and all(map(is_address, named)) and has_flags
 
 
+def _refuse_unknown_names(table: Table) -> None:
+    """Raise `InvalidConfig` if a line above rows that look like BlockEmulator's gives their addresses other names."""
+    for line, cells in table.titles:
+        if len(cells) >= len(_BY_POSITION) and all(cells[3:5]):
+            raise table.error("has neither the names from and to, nor two addresses: name those columns, or correct the row", line)
+
+
 class Columns:
     """The columns of a table that starts with the row `first`. Every problem raises `InvalidConfig`."""
 
     def __init__(self, table: Table, first: Row) -> None:
         self._table = table
         self.has_header = is_header(first.cells) or not _is_headless(first.cells)
+        if not self.has_header:
+            _refuse_unknown_names(table)
         is_emulator_x = [column_name(cell) for cell in first.cells[:6]] == _EMULATOR_X and not is_header(first.cells)
         self._is_by_position = is_emulator_x or not self.has_header
         self._header = Row(first.line, _BY_POSITION) if self._is_by_position else first
         self._names = [column_name(cell) for cell in self._header.cells]
-        senders, receivers = (_FROM, _TO) if is_header(self._header.cells) else _other_names(set(self._names))
+        senders, receivers = (_FROM, _TO) if is_header(self._header.cells) else _other_names(self._header.cells)
         sender_at = table.column(self._header, senders)
         receiver_at = table.column(self._header, receivers)
         assert sender_at is not None, "a header names the sender"
@@ -102,10 +115,10 @@ class Columns:
 
     def require_contracts(self) -> None:
         """Raise `InvalidConfig` unless the file says which accounts are contracts. The sender of a transaction never is one."""
-        has_contract_senders = not {"tokenaddress", "tracetype", "typetraceaddress", "calltype", "parenttxto"}.isdisjoint(self._names)
+        has_contract_senders = not _OF_TRACES_AND_TOKENS.isdisjoint(self._names)
         if self._to_contract_at is None:
             missing = "toIsContract"
-        elif self._from_contract_at is None and has_contract_senders:
+        elif self._table.column(self._header, ("fromiscontract",)) is None and has_contract_senders:
             missing = "fromIsContract"
         else:
             return
@@ -129,14 +142,13 @@ class Columns:
             raise self._table.error("does not have BlockEmulator's columns: correct the row, or name the columns in a header", row.line)
         is_creation = receiver is None or kind in _CREATIONS
         is_call = self._is_call(row)
-        flags = [_text(row, column) for column in (self._from_contract_at, self._to_contract_at) if column is not None]
         return Entry(
             sender,
             receiver or sender,
             is_call=is_call and not is_creation,
             is_creation=is_creation,
             is_coinless=kind in _WITHOUT_COINS or _kind(row, self._call_type_at) in _WITHOUT_COINS,
-            is_plain=not is_creation and sender != receiver and bool(flags) and all(map(_FALSE.fullmatch, flags)),
+            is_plain=not is_creation and sender != receiver and self._has_no_contract(row),
         )
 
     def _optional(self, *names: str) -> int | None:
@@ -151,13 +163,19 @@ class Columns:
             raise self._table.error("has no receiver, and fewer cells than the header: complete the row, or remove it", row.line)
         return None
 
+    def _has_no_contract(self, row: Row) -> bool | None:
+        flags = [_text(row, column) for column in (self._from_contract_at, self._to_contract_at) if column is not None]
+        if any(map(_TRUE.fullmatch, flags)):
+            return False
+        return True if flags and all(map(_FALSE.fullmatch, flags)) else None
+
     def _is_call(self, row: Row) -> bool | None:
         if self._call_at is not None:
             cell = _text(row, self._call_at)
             return cell not in _ABSENT and not _FALSE.fullmatch(cell)
         # Dune names the call data `data`. In other files, such a column may hold anything.
         data = _text(row, self._data_at)
-        if self._data_at is None or not (data in _ABSENT or data.startswith(_BYTES)):
+        if not data.startswith(_BYTES):
             return None
         return data not in _ABSENT
 
@@ -168,4 +186,4 @@ def _text(row: Row, column: int | None) -> str:
 
 def _kind(row: Row, column: int | None) -> str:
     """Return the type of a trace. XBlock appends its position, as in call_0_1, and Etherscan writes self-destruct."""
-    return _text(row, column).partition("_")[0].replace("-", "")
+    return _POSITION.split(_text(row, column), 1)[0].replace("-", "")

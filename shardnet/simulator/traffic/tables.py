@@ -58,8 +58,9 @@ def is_address(cell: str) -> bool:
 
 
 def _is_spaced_table(words: list[str]) -> bool:
-    """Return False for a title such as "Transactions from May to June", whose words only look like a header."""
-    return re.search(r"(?i)\bfrom .+ to\b", " ".join(words)) is None
+    """Return False for a title such as "Transactions from May to June", or a row with a remark, whose words only look like a header."""
+    has_other_separator = any(len(_ADDRESS.findall(word)) > 1 for word in words)
+    return re.search(r"(?i)\bfrom .+ to\b", " ".join(words)) is None and not has_other_separator
 
 
 def _split(line: str, separator: str) -> list[str]:
@@ -149,11 +150,21 @@ class Table:
             cells = [cell.strip(_PADDING) for cell in record]
             if any(cells[len(first) :]):
                 raise self.error("has more cells than the first row: name every column, and quote cells with a separator", self._row_line)
+            if separator in _UNQUOTED:
+                self._require_whole_cells(record, len(first), separator, is_quoted=quote is not None)
             is_frame = separator == "|" and len(cells) == 1 and _FRAME.fullmatch(cells[0])
             is_header = cells == first and not is_data  # Files that were joined repeat their header.
             if any(cells) and not is_header and not is_frame:
                 yield Row(self._row_line, cells)
             self._start_row()
+
+    def _require_whole_cells(self, record: list[str], columns: int, separator: str, *, is_quoted: bool) -> None:
+        """Raise `InvalidConfig` if a cell's text has changed the table. PostgreSQL escapes neither a quote nor psql's separator."""
+        enclosed = (line for cell in record for line in cell.split("\n")[1:])
+        if any(separator in line and _ADDRESS.search(line) for line in enclosed):
+            raise self.error("opens a quote that encloses later rows: export the table as CSV, or remove the quote", self._row_line)
+        if len(record) > columns and separator == "|" and (not is_quoted or any(cell.startswith("\\x") for cell in record)):
+            raise self.error("has a | inside a cell, so its columns are ambiguous: export the table as CSV", self._row_line)
 
     def _start_row(self) -> None:
         self._row_line = self._line + 1
@@ -173,7 +184,7 @@ class Table:
             for separator in _SEPARATORS:
                 cells = _split(line, separator)
                 if is_first(cells) and (separator != " " or _is_spaced_table(cells)):
-                    self.titles = [Row(number, _split(title, separator)) for number, title in enumerate(seen[:-1], 1)]
+                    self._set_titles(seen[:-1], separator)
                     return cells, separator, []
             if _DATA.search(line):
                 problem = self.error(f"has data before any header: start the file with {self._header}", self._line)
@@ -185,5 +196,9 @@ class Table:
             for separator in _SEPARATORS.strip(" "):  # The words of a title are not columns.
                 if is_other(cells := _split(line, separator)):
                     self._line = number
+                    self._set_titles(seen[: number - 1], separator)
                     return cells, separator, seen[number:]
         raise problem
+
+    def _set_titles(self, lines: list[str], separator: str) -> None:
+        self.titles = [Row(number, _split(line, separator)) for number, line in enumerate(lines, 1)]

@@ -100,6 +100,8 @@ def _choose(table: Table, rows: Iterator[Row], left_out: Counter[str], *, withou
             left_out["without_sender"] += 1
         elif without_mints and ZERO_ADDRESS in (entry.sender, entry.receiver):
             left_out["mints_and_burns"] += 1
+        elif plain_transfers and entry.is_plain is None:
+            raise table.error("does not say whether its accounts are contracts: write 0 or 1, or leave out --plain-transfers", row.line)
         elif plain_transfers and not entry.is_plain:
             left_out["not_plain"] += 1
         else:

@@ -41,6 +41,8 @@ FORMATS = {
     "psql": PSQL,
     "psql unaligned": COPY.replace(",", "|") + "(4 rows)\n",
     "sender and receiver": DUNE.replace("from,to", "Sender,Receiver").replace("0x12", "0x" + "12" * 10_000),
+    "title in a spreadsheet": "Sample,2024,,,,,,,\n" + SAMPLE,
+    "remark that looks like a header": DUNE.replace("from,to", "sender,recipient").replace("Legacy", "paid to Bob from Alice"),
     "title with other names": "sender,recipient\n" + DUNE,
 }
 
@@ -99,7 +101,22 @@ def test_columns_that_only_resemble_known_ones_change_nothing(read, columns):
     assert read(f"{columns},from,to\n2024-01-01,create,{A},{B}\n") == Traffic([(ALICE, BOB)], calls=None)
 
 
+def test_type_and_data_count_only_if_they_are_those_of_a_trace(read):
+    rows = "".join(f"{A},{B},{kind},\n" for kind in ("create_order", "create_0_1", "create2_0", "create"))
+    assert read(f"from,to,type,data\n{rows}") == Traffic(4 * [(ALICE, BOB)], calls=None, creations=3)
+
+
 REFUSED = [
+    ("line 1 .* neither the names", f"a,b,c,to_addr,from_addr,d,e,f,g\n1,2,h,{B},{A},,0,0,5\n", {}),
+    ("line 1 .* neither the names", by_position("alice", "bob") + SAMPLE, {}),
+    ("line 2 .* data before any header", f"from,tx_to\n{A},{B}\n", {}),
+    ("line 2 .* encloses later rows", NOTED.replace(",", "|"), {}),
+    ("line 2 .* encloses later rows", NOTED.replace("\\x", "0x").replace(",", "\t"), {}),
+    ("line 3 .* inside a cell", f" name | from | to | note\n--+--+--+--\n x|{C} | {A} | {B} | \n", {}),
+    ("line 2 .* inside a cell", f"name|from|to|note\nx|{C}|{A}|{B}|\n".replace("0x", "\\x"), {}),
+    ("line 2 .* whether its accounts", f"from,to,toIsContract\n{A},{B},\n", {"plain_transfers": True}),
+    ("add a column fromIsContract", f"trace_address,from,to,to_is_contract\n0,{A},{B},0\n", {"plain_transfers": True}),
+    ("2 columns for", f"from,to,toIsContract,fromIsContract,fromIsContract\n{A},{B},0,1,1\n", {"plain_transfers": True}),
     ("line 1 .* data before any header", f"1,2,0x01,{C},{A},{B},0,0,5\n", {}),  # XBlock's token transfers
     ("line 2 .* data before any header", f"from,tx_from,tx_to\n{A},{B},{C}\n", {}),
     ("line 1 .* 2 columns for 'to'", f"sender,recipient,receiver\n{A},{B},{C}\n", {}),

@@ -72,7 +72,7 @@ CGROUPS = {
         "cgroup": "4:memory:/docker/box\n1:cpu,cpuacct:/docker/box\n0::/",
         "mountinfo": "1 0 0:1 /docker/box {root}/m rw - cgroup cgroup rw,memory\n"
         "2 0 0:2 /docker/box {root}/c rw - cgroup cgroup rw,cpu,cpuacct\n"
-        "3 0 0:3 / /tmp rw - tmpfs  rw",
+        "3 0 0:3 / /a\u2028b\rc rw - tmpfs  rw",
         "m/memory.limit_in_bytes": str(900 * GB),
         "m/memory.stat": f"total_cache {500 * GB}\ntotal_rss {300 * GB}",
         "c/cpu.cfs_quota_us": "50000",

@@ -59,7 +59,7 @@ from shardnet.cli.verify.traffic import command, machine, workers
 
 def note(runs, plan, message, note=workers.Runs._note):
     note(runs, plan, message)
-    if runs.ended and sys.argv[1] in ("SIGINT", "SIGTERM"):
+    if runs.ended and sys.argv[1] in ("SIGINT", "SIGTERM", "SIGHUP"):
         signal.raise_signal(signal.Signals[sys.argv[1]])
 
 def replay(plan, report, replay=workers.replay):
@@ -74,6 +74,7 @@ def replay(plan, report, replay=workers.replay):
 workers.replay = replay
 if __name__ == "__main__":
     signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)  # The tests may run under nohup.
     workers.Runs._note = note
     command.this_machine = lambda: machine.Machine(cores=2, free_bytes=10**12)
     main("simulate --seed 1 --traffic uniform --transactions 5 --nodes 1 --compare-shards 1,2 --out results".split())
@@ -86,6 +87,7 @@ if __name__ == "__main__":
     [
         ("SIGINT", 1, "interrupted before it finished"),
         ("SIGTERM", -signal.SIGTERM, "interrupted before it finished"),
+        ("SIGHUP", -signal.SIGHUP, "interrupted before it finished"),
         ("memory", 1, "the run on 2 shards ran out of memory"),
         ("killed", 1, "the run on 2 shards was killed"),
     ],

@@ -73,12 +73,12 @@ def _memory_left(own_bytes: int) -> Iterator[int]:
 
 def _groups(controller: str) -> Iterator[Path]:
     """Yield the folders of this process's cgroups and of their visible ancestors, in both versions."""
-    entries = (line.split(":", 2) for line in _read(PROCESS / "cgroup").splitlines())
+    entries = (line.split(":", 2) for line in _lines(PROCESS / "cgroup"))
     own = {name: Path(path) for _, names, path in entries for name in names.split(",")}
-    for line in _read(PROCESS / "mountinfo").splitlines():
+    for line in _lines(PROCESS / "mountinfo"):
         mount, _, file_system = line.partition(" - ")
-        root, folder = mount.split()[3:5]
-        kind, *_, options = file_system.split()
+        root, folder = mount.split(" ")[3:5]
+        kind, *_, options = file_system.split(" ")
         if kind == "cgroup2" or (kind == "cgroup" and controller in options.split(",")):
             path = own.get("" if kind == "cgroup2" else controller)
             # A container may mount only its own part of the tree.
@@ -87,8 +87,13 @@ def _groups(controller: str) -> Iterator[Path]:
                 yield from (folder / each for each in (inner, *inner.parents))
 
 
+def _lines(path: Path) -> Iterator[str]:
+    """Split only where the kernel does. A name may hold other characters that Python takes for line breaks."""
+    return filter(None, _read(path).split("\n"))
+
+
 def _read(path: Path) -> str:
     try:
-        return path.read_text(errors="replace").strip()
+        return path.read_bytes().decode(errors="replace").strip()
     except OSError:
         return ""

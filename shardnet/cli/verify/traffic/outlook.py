@@ -36,8 +36,9 @@ def outlook(plans: Sequence[Plan], machine: Machine) -> Iterator[str]:
         if course.outbid_after is not None:
             cap = "--fee-cap" if plan.max_fee_wei == plan.fee_cap_wei else "what the senders can pay"
             rows = round(course.outbid_after, 2 - len(str(course.outbid_after)))  # two significant digits
-            cause = f"the base fee will exceed {cap} after about {counted(rows, 'transactions')}"
-            yield f"warning: on {counted(plan.shards, 'shards')}, {cause}, and blocks will not stay full: add --hold-base-fee"
+            is_slowed = plan.bandwidth_mbit is not None or plan.faults != "none" or plan.personas  # The forecast ignores these.
+            cause = f"the base fee {'may' if is_slowed else 'will'} exceed {cap} after about {counted(rows, 'transactions')}"
+            yield f"warning: on {counted(plan.shards, 'shards')}, {cause}, so that blocks do not stay full: add --hold-base-fee"
 
 
 def _seconds(costs: Sequence[Cost], machine: Machine) -> float:

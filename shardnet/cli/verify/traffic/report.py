@@ -181,6 +181,8 @@ def _other_settings(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[st
 def _assumptions(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[str]:
     if settings := ", ".join(_other_settings(options, runs)):
         yield f"The network had {settings}."
+    if runs[0].plan.nodes == 1 and (options.delay or options.bandwidth):
+        yield "A single node has no links, so --delay and --bandwidth had no effect."
     yield "Processors are not modelled: nodes take no time to execute or verify."
     traffic = runs[0].plan.traffic
     if options.traffic == GENERATED:

@@ -105,7 +105,8 @@ class Runs:
         if time.monotonic() - self._printed_at >= PROGRESS_SECONDS:
             self._printed_at = time.monotonic()
             parts = [f"{progress} on {counted(shards, 'shards')}" for shards, progress in self._progress.items()]
-            click.echo(f"replayed {', '.join(parts)}", err=True)
+            with suppress(OSError):  # The runs matter more than their progress, whose reader may have gone.
+                click.echo(f"replayed {', '.join(parts)}", err=True)
 
 
 def _start(plan: Plan, cleanup: ExitStack) -> tuple[Connection, BaseProcess]:
