@@ -211,6 +211,8 @@ def _usage_message(error: click.ClickException) -> str:
         text = "got unexpected extra arguments, which may be a secret: put a phrase in quotes, after --mnemonic"
     elif re.match(r"Got unexpected extra argument \(\d+:0x", text) and "--trusted-root" in _option_names(error):
         text += ": put --trusted-root before it"
+    elif re.search(r"'--shards': '\d+,", text) and "--compare-shards" in _option_names(error):
+        text += ": to replay --traffic on several numbers of shards, use --compare-shards"
     elif re.search(r"'[\d.]+,[\d,.]+' is not a valid (integer|float)", text):
         text += ": write it without commas"
     context = error.ctx if isinstance(error, click.UsageError) else None

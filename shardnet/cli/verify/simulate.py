@@ -20,7 +20,13 @@ if TYPE_CHECKING:
 
 @click.command(epilog="Example: shardnet simulate --seed 7 --nodes 7 --shards 2 --views 50 --faults standard")
 @click.option("--seed", type=click.IntRange(0, 2**63 - 1), required=True, help="Seed of all random choices.")
-@click.option("--nodes", type=click.IntRange(1, 100), default=4, show_default=True, help="Number of nodes, with one validator each.")
+@click.option(
+    "--nodes",
+    type=click.IntRange(1, 100),
+    default=4,
+    show_default=True,
+    help="Number of nodes, with one validator each. A replay of --traffic has --seats nodes per shard instead, unless this is given.",
+)
 @click.option("--shards", type=click.IntRange(1, SIMULATED_SHARDS_MAX), default=2, show_default=True, help="Number of shards.")
 @click.option("--views", type=click.IntRange(1, 1_000_000), default=50, show_default=True, help="Number of beacon views to run.")
 @click.option(

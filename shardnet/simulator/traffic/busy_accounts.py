@@ -31,7 +31,7 @@ class Load(StrEnum):
 
 
 class BusyAccounts(NamedTuple):
-    """The accounts that caused much of one load on the shard that ended last."""
+    """The accounts that caused much of one load on the busiest of the shards that were at work until the last block time."""
 
     shard: int
     load: Load
@@ -51,11 +51,12 @@ _LOADS = {
 
 def find_busy_accounts(plan: Plan, result: Result, limits: Sequence[Limit]) -> Iterator[BusyAccounts]:
     """Yield the busy accounts behind each of a run's limits. An account must have cost the shard more than a whole block."""
-    last = max(result.outcomes, key=lambda outcome: outcome.arrived_ms or 0)
+    end_ms = max(outcome.arrived_ms or 0 for outcome in result.outcomes)
+    last = [outcome for outcome in result.outcomes if end_ms - (outcome.arrived_ms or 0) < plan.block_time_ms]
     for load in dict.fromkeys(_LOADS[limit] for limit in limits if limit in _LOADS):
-        shard = last.destination if load is Load.DELIVERED else last.source
+        slowest = {outcome.destination if load is Load.DELIVERED else outcome.source for outcome in last}
         amounts = _amounts(plan, result, load)
-        total = amounts[shard].total()
+        total, shard = max((amounts[each].total(), each) for each in slowest)
         others = sum(each.total() for each in amounts) - total
         is_uneven = plan.shards > 1 and total * (plan.shards - 1) >= OVER_OTHERS_MIN * others
         if not is_uneven and load is not Load.POOLED:  # The pool limits each sender, whatever the other shards do.

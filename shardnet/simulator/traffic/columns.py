@@ -116,13 +116,11 @@ class Columns:
     def require_contracts(self) -> None:
         """Raise `InvalidConfig` unless the file says which accounts are contracts. The sender of a transaction never is one."""
         has_contract_senders = not _OF_TRACES_AND_TOKENS.isdisjoint(self._names)
-        if self._to_contract_at is None:
-            missing = "toIsContract"
-        elif self._table.column(self._header, ("fromiscontract",)) is None and has_contract_senders:
-            missing = "fromIsContract"
-        else:
-            return
-        raise self._table.error(f"does not say which accounts are contracts: add a column {missing}, or leave out --plain-transfers")
+        lacks_sender = self._table.column(self._header, ("fromiscontract",)) is None and has_contract_senders
+        missing = ["fromIsContract"] * lacks_sender + ["toIsContract"] * (self._to_contract_at is None)
+        if missing:
+            remedy = f"add a column {' and a column '.join(missing)}, or leave out --plain-transfers"
+            raise self._table.error(f"does not say which accounts are contracts: {remedy}")
 
     def read(self, row: Row) -> Entry | None:
         """Return the meaning of a row, or None if it is a trace without a sender, such as a block's reward."""

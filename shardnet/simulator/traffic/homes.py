@@ -38,7 +38,7 @@ def read_homes(path: Path, shards: int, wanted: Container[bytes]) -> dict[bytes,
         if address in wanted and homes.setdefault(address, shard) != shard:
             raise table.error(f"gives 0x{address.hex()} a second home: keep one row for each address", row.line)
     if not homes:
-        raise table.error("has no address of the replayed transactions: make it from the same traffic")
+        raise table.error("has no address of the replayed transactions, so it would change nothing: check --traffic, or replay more rows")
     return homes
 
 

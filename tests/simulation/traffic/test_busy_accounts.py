@@ -6,6 +6,7 @@ from shardnet.cli.verify.traffic.advice import advice_on_accounts
 from shardnet.cli.verify.traffic.workers import Run
 from shardnet.simulator.rules import RulesChoice
 from shardnet.simulator.traffic.bottleneck import Limit
+from shardnet.simulator.traffic.busy_accounts import find_busy_accounts
 from shardnet.simulator.traffic.replay import replay
 from shardnet.simulator.traffic.summary import summarize
 from tests.simulation.traffic.test_replay import FIFTY_TRANSFERS, between, generated
@@ -26,6 +27,16 @@ def test_senders_that_fill_a_shard_are_named_with_their_shares():
     (note,) = notes_on(between([(3, 5)] * 50 + [(1, 5)] * 140 + [(3, 5)] * 10 + OTHERS, 2, **SMALL), Limit.GAS)
     assert note.startswith(f"On 2 shards, 2 accounts limited shard 1, with 80% of its gas: 0x{1:040x} (56%), 0x{3:040x} (24%). ")
     assert "--homes" in note
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("busy", [0, 1])
+def test_busy_shard_is_named_whichever_shard_ends_a_moment_later(busy):
+    plan = between([(busy, busy)] * 140 + [(n, n) for n in range(101 - busy, 141, 2)], 2, **SMALL)
+    result = replay(plan)
+    end_ms = max(outcome.arrived_ms for outcome in result.outcomes)
+    result.outcomes[-1] = result.outcomes[-1]._replace(confirmed_ms=end_ms + 3)
+    assert [each.shard for each in find_busy_accounts(plan, result, [Limit.GAS])] == [busy]
 
 
 @pytest.mark.release

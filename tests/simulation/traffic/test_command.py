@@ -74,6 +74,14 @@ def test_comparison_writes_files_that_agree_with_each_other_and_with_a_single_ru
 
 
 @pytest.mark.long
+def test_run_names_the_settings_that_did_not_do_what_they_seem_to(simulate):
+    Path("homes.csv").write_text("".join(f"0x{n:040x},0\n" for n in range(41)))
+    output = simulate("--traffic transactions.csv --nodes 1 --delay 100 --homes homes.csv")[1]
+    assert "--delay and --bandwidth had no effect" in output
+    assert "gave no account to 1 of them" in output
+
+
+@pytest.mark.long
 def test_run_under_rules_4_pays_their_gas_and_names_the_option_that_limited_it(simulate):
     code, output, _ = simulate("--traffic transactions.csv --nodes 1 --rules 4 --messages-per-block 5 --out results")
     assert code == 0
@@ -89,6 +97,7 @@ def test_run_under_rules_4_pays_their_gas_and_names_the_option_that_limited_it(s
         ("--rate 5", "add --traffic"),
         ("--traffic uniform --views 5", "--views does not apply"),
         ("--traffic uniform --shards 2 --compare-shards 1,2", "--shards conflicts"),
+        ("--traffic uniform --shards 1,2", "use --compare-shards"),
         ("--traffic uniform --nodes 4 --seats 4", "--nodes conflicts"),
         ("--traffic uniform --cross 5% --homes x", "--cross conflicts"),
         ("--traffic uniform --compare-shards 2,4 --homes x", "needs its own file"),

@@ -197,6 +197,8 @@ def _placements(runs: Sequence[Run]) -> Iterator[str]:
     for plan, _, _ in runs:
         if plan.homes and (missing := len(plan.traffic.addresses()) - len(plan.homes)):
             yield f"On {plan.shards} shards, the file of homes placed {counted(len(plan.homes), 'accounts')}, and the hash {missing:,}."
+        if plan.homes and (empty := plan.shards - len(set(plan.homes.values()))):
+            yield f"On {plan.shards} shards, the file of homes gave no account to {empty} of them."
 
 
 def _warnings(options: TrafficOptions, runs: Sequence[Run]) -> Iterator[str]:
