@@ -13,6 +13,8 @@ from shardnet.simulator.traffic.plan import Plan
 PROCESS_SECONDS = 3
 PROCESS_BYTES = 140_000_000
 """Memory of a process that has loaded the simulator and the native interpreter."""
+MEMORY_MARGIN = 1.4
+"""The prices fit runs of up to 70,000 rows. One of 160,000 took over a third more memory, and too low an estimate would miss a warning."""
 EXTRA_BEACON_BLOCKS = 5
 """Number of beacon blocks before the first row is sent and after the last one has arrived."""
 
@@ -44,5 +46,5 @@ def cost_of(plan: Plan, course: Forecast) -> Cost:
     )
     return Cost(
         cpu_seconds=PROCESS_SECONDS + sum(count * ms for count, ms, _ in parts) / 1000,
-        memory_bytes=PROCESS_BYTES + round(1000 * sum(count * kilobytes for count, _, kilobytes in parts)),
+        memory_bytes=PROCESS_BYTES + round(MEMORY_MARGIN * 1000 * sum(count * kilobytes for count, _, kilobytes in parts)),
     )
