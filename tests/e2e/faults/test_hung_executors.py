@@ -13,7 +13,7 @@ import pytest
 from node.executors.watchdog import CHECK_SECONDS, EXECUTOR_IDLE_SECONDS_MAX
 from shardnet.client.rpc import Client, Unreachable
 from shardnet.cluster.health import fetch_health
-from tests.e2e.harness import SHARDS, NodeCluster, final_blocks, make_options, wait_for
+from tests.e2e.harness import SHARDS, NodeCluster, final_blocks, make_options, running, wait_for
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 VICTIM = 0
@@ -67,12 +67,29 @@ def test_hung_executors_are_named_and_replaced_and_those_of_a_suspended_node_are
     assert executors(cluster, SLEEPER) == spared
 
 
-def test_node_with_hung_executors_stops_by_itself(cluster: NodeCluster) -> None:
+def test_node_with_hung_executors_does_not_count_towards_the_margin(cluster: NodeCluster) -> None:
+    wait_for("the margin", lambda: "shard 0  further node failures tolerated: 1" in cluster.command("status").stdout)
     hung = executors(cluster, VICTIM)
     for process in hung:
         process.suspend()
-    assert cluster.stop() == []
-    assert not any(process.is_running() for process in hung)
+    try:
+        wait_for("the report", lambda: is_named(cluster))
+        assert "shard 0  further node failures tolerated: 0" in cluster.command("status").stdout
+        refused = cluster.command("can-stop", "--node", "2", "--timeout", "5")
+        assert "stall without it" in refused.stderr
+    finally:
+        for process in hung:
+            process.kill()
+
+
+def test_node_with_hung_executors_stops_by_itself(tmp_path: Path) -> None:
+    with running(tmp_path / "network", make_options(nodes=2)) as cluster:
+        hung = executors(cluster, VICTIM)
+        assert len(hung) == SHARDS
+        for process in hung:
+            process.suspend()
+        assert cluster.stop() == []
+        assert not any(process.is_running() for process in hung)
 
 
 def test_hung_inline_executor_is_named_and_does_not_block_the_shutdown(tmp_path: Path) -> None:
@@ -91,18 +108,3 @@ def test_hung_inline_executor_is_named_and_does_not_block_the_shutdown(tmp_path:
         finally:
             node.kill()
             cluster.stop()
-
-
-def test_node_with_hung_executors_does_not_count_towards_the_margin(cluster: NodeCluster) -> None:
-    wait_for("the margin", lambda: "shard 0  further node failures tolerated: 1" in cluster.command("status").stdout)
-    hung = executors(cluster, VICTIM)
-    for process in hung:
-        process.suspend()
-    try:
-        wait_for("the report", lambda: is_named(cluster))
-        assert "shard 0  further node failures tolerated: 0" in cluster.command("status").stdout
-        refused = cluster.command("can-stop", "--node", "2", "--timeout", "5")
-        assert "stall without it" in refused.stderr
-    finally:
-        for process in hung:
-            process.kill()

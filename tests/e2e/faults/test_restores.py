@@ -106,10 +106,12 @@ def test_conflict_after_a_plain_copy_is_named_until_it_is_cleared(tmp_path):
         (tmp_path / "copy").rename(folder)
         start_all(cluster)
         cluster.wait_growth(0, 3)
+        # A conflict ends if its chain grows, which a restart sometimes allows. Without node 1, no chain can grow.
+        assert stop_nodes([cluster.processes.pop(1)]) == []
         with observer.running():
             wait_for("conflict", lambda: "has a conflict" in problems_of(cluster.options, 0))
         stop_all(cluster)
-        cluster.start()
+        cluster.start(0)
         wait_for("conflict after a restart", lambda: "has a conflict" in problems_of(cluster.options, 0))
         assert "--clear-conflicts" in cluster.command("status").stdout
         head = cluster.client(0).call("eth_getBlockByNumber", "finalized", False)
