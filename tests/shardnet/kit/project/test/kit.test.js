@@ -81,7 +81,7 @@ test("links libraries", async () => {
 
 test("explains mistakes", async () => {
   await assert.rejects(net.deployEverywhere(Picky, { args: [3n] }), /shard 0: the constructor reverted with Odd\(3\)/);
-  const tooLarge = { abi: [], bytecode: "0x6160015ff3" };
+  const tooLarge = { abi: [], bytecode: "0x620100015ff3" }; // 64 KiB and one byte, which no hard fork allows
   await assert.rejects(net.deployEverywhere(tooLarge), /shard 0: max code size exceeded: .*--code-size-limit/);
   await assert.rejects(net.create(tooLarge, { shard: 1 }), /shard 1: max code size exceeded: .*--code-size-limit/);
   await assert.rejects(net.deployEverywhere(Picky), /takes 1 arguments/);
