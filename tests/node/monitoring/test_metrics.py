@@ -49,7 +49,8 @@ def test_every_metric_has_help_text() -> None:
 
 def test_metrics_named_in_the_docs_exist() -> None:
     text = "".join(page.read_text() for page in (ROOT / "docs").rglob("*.md"))
-    named = set(re.findall(r"`(shardnet_\w+)[`{]", text)) - {"shardnet_args"}  # a setting of the pytest plugin
+    others = {"shardnet_args", "shardnet_version"}  # a setting of the pytest plugin, and a column of a replay's summary
+    named = set(re.findall(r"`(shardnet_\w+)[`{]", text)) - others
     assert len(named) > 8
     assert named <= scraped(make_core()).keys()
 
