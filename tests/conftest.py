@@ -20,6 +20,7 @@ from shard.engine.native.loading.compiling import COMMAND
 from shard.engine.native.loading.key import ROOT, current_key
 from tests import solc_cache
 from tests.areas import AREAS, GATE, LONG, QUICK, SUITES, function_of, suite_of
+from tests.ports import forbid_unreserved_ports
 from tests.reports import Reports
 from tests.scheduling import Scheduler
 from tests.stopwatch import Stopwatch
@@ -79,6 +80,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.import_plugin("tests.leaks")
+    forbid_unreserved_ports()
     if not hasattr(config, "workerinput"):
         _install_interpreter()
         solc_cache.evict_oldest(solc_cache.FOLDER)

@@ -7,6 +7,9 @@ with the same option listen there. Nodes set that option.
 While a port is reserved, connections to it are refused unless a server listens. The kernel gives it to no other socket, and a plain `bind`
 fails. This also holds while the test's server is stopped. Only a program that names the port and sets SO_REUSEADDR can take it. So the
 ports come from a range that the project's other tools do not use.
+
+A test that binds a port of this range without reserving it collides with another worker only now and then. `forbid_unreserved_ports`
+makes it fail in every run. It sees the sockets of the test process, but not those of child processes.
 """
 
 import atexit
@@ -16,6 +19,7 @@ import sys
 from collections import deque
 from collections.abc import Iterable
 from contextlib import ExitStack
+from typing import Any
 
 PORTS = range(61_000, 65_536)
 """Ports above Linux's ephemeral range. Benchmarks, examples and scripts choose theirs below it."""
@@ -23,6 +27,24 @@ RESERVED_MAX = 160
 """Number of ports that one process holds. Later reservations release the oldest ones, whose tests have finished by then."""
 
 _holders: deque[socket.socket] = deque()
+_unchecked_bind = socket.SocketType.bind
+
+
+class UnreservedPort(BaseException):
+    """A test bound a port that it had not reserved. This is no `Exception`, so the product's error handling cannot hide it."""
+
+
+def forbid_unreserved_ports() -> None:
+    """Make `bind` raise `UnreservedPort` in this process for each port of `PORTS` that the process does not hold."""
+
+    def bind(self: socket.socket, address: Any) -> None:
+        is_in_range = isinstance(address, tuple) and address[1] in PORTS
+        if is_in_range and all(holder.getsockname()[1] != address[1] for holder in list(_holders)):
+            raise UnreservedPort(f"port {address[1]} is not reserved: reserve the ports of every node and shard that the test starts")
+        _unchecked_bind(self, address)
+
+    if sys.platform == "linux":  # Other systems hold no ports.
+        socket.socket.bind = bind
 
 
 def reserve_port() -> int:
@@ -52,7 +74,7 @@ def is_free(port: int) -> bool:
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
-            probe.bind(("127.0.0.1", port))
+            _unchecked_bind(probe, ("127.0.0.1", port))
         except OSError:
             return False
     return True
@@ -64,7 +86,7 @@ def _hold(ports: Iterable[int]) -> list[socket.socket]:
     with ExitStack() as cleanup:
         for port in ports:
             holder = cleanup.enter_context(socket.socket())
-            holder.bind(("", port))
+            _unchecked_bind(holder, ("", port))
             holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             holders.append(holder)
         cleanup.pop_all()

@@ -12,7 +12,7 @@ import pytest
 from benchmarks.cluster import PORTS as BENCHMARK_PORTS
 from p2p.adapter.transport import bind_exclusively
 from tests import ports
-from tests.ports import PORTS, is_free, reserve_port, reserve_ports
+from tests.ports import PORTS, UnreservedPort, is_free, reserve_port, reserve_ports
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux lets a server share a reserved port")
@@ -41,6 +41,11 @@ def test_every_offset_is_reserved() -> None:
     base = reserve_ports([0, 1, 900])
     for offset in (0, 1, 900):
         assert_withheld(base + offset)
+
+
+def test_binding_a_port_that_was_not_reserved_fails_the_test() -> None:
+    with socket.socket() as server, pytest.raises(UnreservedPort, match=f"port {PORTS[-1]} is not reserved"):
+        server.bind(("127.0.0.1", PORTS[-1]))
 
 
 def test_another_test_process_gets_other_ports() -> None:

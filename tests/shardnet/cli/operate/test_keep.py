@@ -17,7 +17,7 @@ from tests.shardnet.cli.test_commands import run
 def start(tmp_path, monkeypatch):
     """Run `up` on `tmp_path / "net"` without starting nodes. Return its exit code."""
     monkeypatch.setattr(up, "_run", lambda *arguments: None)
-    free = make_options(4, shards=1)
+    free = make_options(4)
     ports = ("--rpc-port", free.rpc_port, "--p2p-port", free.p2p_port, "--metrics-port", free.metrics_port)
     return lambda *words: run("up", "--data-dir", tmp_path / "net", *ports, *words)
 
