@@ -8,6 +8,7 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import msgspec
 import trio
 
 from node import wiring
@@ -19,6 +20,7 @@ from node.executors.lifecycle import start_all, stopping_all
 from p2p.node_key import load_or_create_identity
 from primitives.errors import UserError
 from shard.database import LevelDatabase
+from shard.executor.store.schema import RECENT_STATES_KEY
 
 DATABASES = ("node", "shard-0")
 
@@ -31,7 +33,7 @@ class Opened:
     """The error, if the start or a later read fails."""
     has_lost_votes: bool = False
     warnings: list[str] = field(default_factory=list)
-    contents: dict[str, dict[bytes, bytes]] = field(default_factory=dict)
+    contents: dict[str, dict[bytes, object]] = field(default_factory=dict)
     """All records of each database."""
 
 
@@ -44,13 +46,19 @@ def open_folder(folder: Path) -> Opened:
             remedy = trio.run(_start, config, opened)
         for name in DATABASES:
             with closing(LevelDatabase(folder / name, remedy)) as database:
-                opened.contents[name] = dict(database.iterate(b"", b"\xff"))
+                opened.contents[name] = _records(database)
     except* UserError as group:
         error: BaseException = group
         while isinstance(error, BaseExceptionGroup):
             error = error.exceptions[0]
         opened.refusal = str(error)
     return opened
+
+
+def _records(database: LevelDatabase) -> dict[bytes, object]:
+    """Return all records. The saved recent states are decoded, because a start that rebuilds them saves them in another order."""
+    records = database.iterate(b"", b"\xff")
+    return {key: msgspec.msgpack.decode(value) if key == RECENT_STATES_KEY else value for key, value in records}
 
 
 async def _start(config: NodeConfig, opened: Opened) -> str:
