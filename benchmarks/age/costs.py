@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import resource
 import time
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from statistics import median
 
 from benchmarks.age.usage import Usage
 from benchmarks.cluster import BenchmarkNetwork
@@ -53,10 +55,29 @@ class Comparison:
             return f"fails: {failure}"
         if self.may_grow:
             return ""
+        grown = self._grown()
+        return f"grows: {', '.join(grown)}" if grown else ""
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """True if only processor times miss the target. One measurement of them can double by chance."""
+        return self.problem.startswith("grows") and set(self._grown()) <= {"own_seconds", "node_seconds"}
+
+    def _grown(self) -> list[str]:
         grown = [name for name, noise in NOISE.items() if getattr(self.old, name) > GROWTH_MAX * max(getattr(self.young, name), noise)]
         if self.old.refusals > self.young.refusals:
             grown.append("refusals")
-        return f"grows: {', '.join(grown)}" if grown else ""
+        return grown
+
+
+def with_median_times(costs: Sequence[Cost]) -> Cost:
+    """Return the first of an operation's costs, with the median processor times of all, and with the first failure of any."""
+    return replace(
+        costs[0],
+        own_seconds=median(cost.own_seconds for cost in costs),
+        node_seconds=median(cost.node_seconds for cost in costs),
+        failure=next((cost.failure for cost in costs if cost.failure), ""),
+    )
 
 
 def _exited_children_seconds() -> float:

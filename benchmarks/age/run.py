@@ -14,7 +14,7 @@ from pathlib import Path
 import psutil
 
 from benchmarks.age import followers, reads
-from benchmarks.age.costs import Comparison, Cost, Meter
+from benchmarks.age.costs import Comparison, Cost, Meter, with_median_times
 from benchmarks.age.history import AWAY_BLOCKS, OLD, YOUNG, extend
 from benchmarks.cluster import COMMAND, BenchmarkNetwork
 from benchmarks.soak.memory import MEGABYTE, own_bytes
@@ -25,6 +25,8 @@ from shardnet.client.rpc import Client, ShardClient
 from shardnet.cluster.layout import Layout, require_options
 
 REPLAY_BLOCKS = 5_000
+PAIRS_IN_DOUBT = 3
+"""An operation whose processor time seems to grow is measured this many times at each age. The medians decide."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +99,9 @@ def _operations(cluster: BenchmarkNetwork, away: Path, plan: Plan) -> Iterator[_
     yield _Operation("shardnet backup", partial(_metered, cluster, partial(cluster.run, "backup", backup)), may_grow=True)
 
 
-def _measure(original: Path, plan: Plan, report: Callable[[str], None]) -> Iterator[tuple[_Operation, Cost]]:
+def _measure(
+    original: Path, plan: Plan, is_wanted: Callable[[str], bool], report: Callable[[str], None]
+) -> Iterator[tuple[_Operation, Cost]]:
     with tempfile.TemporaryDirectory(prefix="measured-", dir=original.parent) as name:
         cluster = BenchmarkNetwork.make(Path(name), require_options(Layout(original)), plan.command)
         layout = Layout(cluster.folder)
@@ -108,7 +112,7 @@ def _measure(original: Path, plan: Plan, report: Callable[[str], None]) -> Itera
         extend(layout)
         try:
             for operation in _operations(cluster, away, plan):
-                if plan.only in operation.name:
+                if is_wanted(operation.name):
                     try:
                         cost = operation.measure()
                     except UserError as error:
@@ -119,8 +123,21 @@ def _measure(original: Path, plan: Plan, report: Callable[[str], None]) -> Itera
             cluster.down()
 
 
+def _measure_pair(folder: Path, plan: Plan, is_wanted: Callable[[str], bool], report: Callable[[str], None]) -> dict[str, Comparison]:
+    young = list(_measure(folder / YOUNG, plan, is_wanted, report))
+    old = list(_measure(folder / OLD, plan, is_wanted, report))
+    return {each.name: Comparison(each.name, first, second, each.may_grow) for (each, first), (_, second) in zip(young, old, strict=True)}
+
+
 def compare(folder: Path, plan: Plan, report: Callable[[str], None]) -> list[Comparison]:
     """Measure the two networks that `write_history` has written into `folder`, which stay as they are. `report` gets progress lines."""
-    young = list(_measure(folder / YOUNG, plan, report))
-    old = list(_measure(folder / OLD, plan, report))
-    return [Comparison(each.name, first, second, each.may_grow) for (each, first), (_, second) in zip(young, old, strict=True)]
+    comparisons = _measure_pair(folder, plan, lambda name: plan.only in name, report)
+    in_doubt = {name for name, each in comparisons.items() if each.is_in_doubt}
+    if in_doubt:
+        report(f"measuring again, on new copies: {', '.join(sorted(in_doubt))}")
+        pairs = [comparisons, *(_measure_pair(folder, plan, lambda name: name in in_doubt, report) for _ in range(PAIRS_IN_DOUBT - 1))]
+        for name in in_doubt:
+            young = with_median_times([pair[name].young for pair in pairs])
+            old = with_median_times([pair[name].old for pair in pairs])
+            comparisons[name] = replace(comparisons[name], young=young, old=old)
+    return list(comparisons.values())

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from benchmarks.age import run
 from benchmarks.age.costs import Comparison, Cost
 from benchmarks.age.history import YOUNG, write_history
 from benchmarks.age.usage import Usage
@@ -43,3 +44,26 @@ def test_only_a_thread_that_writes_as_fast_as_a_compaction_counts_as_one():
     before = Usage(10, {1: (5, 10**9), 2: (5, 10**9)})
     after = Usage(17, {1: (6, 10**9 + 10**6), 2: (7, 10**9 + 10**8), 3: (3, 10**9)})
     assert after.since(before) == (2, 5)
+
+
+@pytest.mark.parametrize(
+    ("old_changes", "problem"),
+    [
+        ([{}], ""),
+        ([{"node_seconds": 1}, {}, {}], ""),
+        ([{"node_seconds": 1}, {}, {"node_seconds": 1}], "grows: node_seconds"),
+        ([{"own_seconds": 3}, {"own_seconds": 3}, {}], "grows: own_seconds"),
+        ([{"node_seconds": 1}, {"failure": "no answer"}, {}], "fails: no answer"),
+        ([{"node_seconds": 1, "calls": 201}], "grows: node_seconds, calls"),
+    ],
+)
+def test_median_of_three_pairs_decides_if_only_processor_time_grows(old_changes, problem, monkeypatch, tmp_path):
+    remaining = list(old_changes)
+
+    def measure_pair(folder, plan, is_wanted, report):
+        assert is_wanted("page")
+        return {"page": Comparison("page", YOUNG_COST, replace(YOUNG_COST, **remaining.pop(0)), may_grow=False)}
+
+    monkeypatch.setattr(run, "_measure_pair", measure_pair)
+    assert [each.problem for each in run.compare(tmp_path, run.Plan(), print)] == [problem]
+    assert remaining == []
