@@ -44,7 +44,7 @@ def forbid_unreserved_ports() -> None:
         _unchecked_bind(self, address)
 
     if sys.platform == "linux":  # Other systems hold no ports.
-        socket.socket.bind = bind
+        socket.socket.bind = bind  # type: ignore[method-assign, assignment]
 
 
 def reserve_port() -> int:
