@@ -225,8 +225,11 @@ def test_a_safe_and_a_clone_with_arguments_get_the_functions_of_their_implementa
     safe = decoding.creation(master_copy(0, decoding.forwarding("5f54")), f"73{implementation}5f55")
     for code in (safe, decoding.creation(decoding.clone_of(implementation) + "ab" * 100)):
         page.open("about:blank")
-        page.open(f"{home}#/contract/{deploy(dev, 0, bytes.fromhex(code))}")
+        proxy = deploy(dev, 0, bytes.fromhex(code))
+        page.open(f"{home}#/contract/{proxy}")
         page.wait_text("Proxy", "Ledger", "lastPayer")
+        page.open(f"{home}#/address/{proxy}")
+        page.wait_text("proxy of Ledger")
 
 
 def test_the_standard_token_is_known_without_an_artifact(page: Page, dev: Dev, home: str) -> None:

@@ -100,6 +100,9 @@ def test_record_decodes_its_code_and_proxies_but_no_other_code(page: Page, dev: 
         page.open(f"{home}#/contract/{each}")
         page.wait_text("Proxy", "Source of the implementation", "total += amount;")
         wait_result(page, "total", "3")
+        page.open(f"{home}#/address/{each}")
+        page.wait_text("proxy of verified:Till@0x")
+        assert page.evaluate(f"document.querySelector('main a[href$=\"{each.lower()}/1/source\"]')?.textContent") == "Source"
     other = vault(
         "Till",
         "tip",

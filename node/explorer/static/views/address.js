@@ -2,7 +2,7 @@
 
 import { sourceLink } from "../contract/sources.js";
 import { withChecksum } from "../lib/checksum.js";
-import { aliasOf, identify, isDeliveredCall, withOwners } from "../lib/contracts.js";
+import { accountLink, aliasOf, identify, isDeliveredCall, latestAccount, withOwners } from "../lib/contracts.js";
 import { h, link, slot } from "../lib/dom.js";
 import { count, counted, int, sizeOf } from "../lib/format.js";
 import { gapNotice, gapOf } from "../lib/gaps.js";
@@ -29,7 +29,7 @@ export async function addressView(app, address, cursor) {
   const notices = slot(h("div", { class: "stack" }));
   const history = transactionList(app, addressSource(app, address), `/address/${address}`, cursor, "It has no transactions.",
     { follow: (listed) => sequelsOf(app, address, listed) });
-  const details = await Promise.all(shards.map((shard) => describe(rpc, shard, address)));
+  const details = await Promise.all(shards.map((shard) => describe(app, shard, address)));
   const token = tokenPanels(app, address, details);
   const events = details.filter((one) => one.code && one.code !== "0x").map((one) => eventsOf(app, one.shard, address));
   const names = [...new Set(details.map((one) => one.contract).filter(Boolean))].join(", ");
@@ -77,15 +77,19 @@ function eventsOf({ rpc, network }, shard, address) {
   return { element: panel(["Events on ", chainName(shard, false)], [status.element, list.element, notes.element]), update: status.update };
 }
 
-async function describe(rpc, shard, address) {
+async function describe(app, shard, address) {
+  const { rpc } = app;
   const code = await rpc.shard(shard, "eth_getCode", address, "latest").catch(() => null);
   if (code === "0x" || code === null) return { shard, code };
   const [name, symbol] = await Promise.all([readName, readSymbol].map((read) => read(rpc, shard, address).catch(() => null)));
-  return { shard, code, contract: !nameOf(address) && (await identify(shard, address, code)).name, name, symbol };
+  const { layers = [] } = await latestAccount(app, shard, address).catch(() => ({}));
+  return { shard, code, contract: !nameOf(address) && (await identify(shard, address, code)).name, name, symbol, implementations: layers.slice(1) };
 }
 
 function code(one) {
   if (one.code === null) return h("span", { class: "quiet" }, "not known here");
   if (one.code === "0x") return h("span", { class: "quiet" }, "none");
-  return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], counted(sizeOf(one.code), "bytes"), one.name && h("span", { class: "says" }, " says its name is “", h("b", { class: "symbol" }, one.name), "”", one.symbol && [" (", h("b", { class: "symbol" }, one.symbol), ")"]));
+  const implementation = one.implementations.findLast(({ name }) => name) ?? one.implementations.at(-1);
+  const proxy = implementation && ["proxy of ", accountLink(implementation), ", "];
+  return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], proxy, counted(sizeOf(one.code), "bytes"), one.name && h("span", { class: "says" }, " says its name is “", h("b", { class: "symbol" }, one.name), "”", one.symbol && [" (", h("b", { class: "symbol" }, one.symbol), ")"]));
 }
