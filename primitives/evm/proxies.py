@@ -25,8 +25,8 @@ _CLONE_HEAD_BYTES = 64
 """Known clones push their implementation's address at this offset or earlier."""
 _CLONE_PUSH_BYTES = range(12, 21)
 """A clone may omit the leading zeros of that address (ERC-1167)."""
-_SAFE_CODE_BYTES = 4096
-"""Safe's proxies have a few hundred bytes. Longer code is not searched."""
+_PROXY_CODE_BYTES = 4096
+"""Safe's proxies and beacon proxies have a few hundred bytes. Longer code is not searched."""
 _IMPLEMENTATION_CALL = "0x5c60da1b"
 _MASTER_COPY_CALL = "0xa619486e"
 _MASTER_COPY_CONSTANTS = (bytes.fromhex("a619486e"), bytes.fromhex("530ca437"))
@@ -95,6 +95,11 @@ def forwarded_to(code: bytes) -> bytes | None:
     return None
 
 
+def may_be_proxy(code: bytes) -> bool:
+    """Return whether code is as short as a proxy's, and can delegate."""
+    return len(code) <= _PROXY_CODE_BYTES and any(opcode == Op.DELEGATECALL for _, opcode, _ in _instructions(code))
+
+
 def _stored(proxy: str, code: bytes) -> Generator[Sequence[Read], Results, Implementation | None]:
     """Return the implementation that `code` would find in the storage of `proxy`."""
     words = yield [Read("eth_getStorageAt", (proxy, f"0x{slot.hex()}")) for slot in (IMPLEMENTATION_SLOT, BEACON_SLOT)]
@@ -115,9 +120,7 @@ def _stored(proxy: str, code: bytes) -> Generator[Sequence[Read], Results, Imple
 
 def _may_be_safe(code: bytes) -> bool:
     """Return whether code knows `masterCopy()` and delegates. A factory of proxies often has that function too, but does not delegate."""
-    if len(code) > _SAFE_CODE_BYTES or not any(constant in code for constant in _MASTER_COPY_CONSTANTS):
-        return False
-    return any(opcode == Op.DELEGATECALL for _, opcode, _ in _instructions(code))
+    return any(constant in code for constant in _MASTER_COPY_CONSTANTS) and may_be_proxy(code)
 
 
 def _instructions(code: bytes) -> Iterator[tuple[int, int, bytes]]:

@@ -14,6 +14,7 @@ from typing import Any
 
 from node.monitoring.logs import TextFormatter
 from primitives.errors import UserError
+from primitives.evm.proxies import may_be_proxy
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import ContractFinder
 from shardnet.client.abis.sources import source_map
@@ -156,13 +157,20 @@ def add_revert_lines(records: list[Record], abis: Abis, url: str) -> None:
     """Set `revert_line` (the Solidity source line) in each reverted record that has a source map. `url` is the node to trace with."""
     deadline = time.monotonic() + BATCH_SECONDS_MAX
     for record in records:
-        contracts = (abis.identify(b"", code) for code in (record.code, record.implementation_code))
-        if record.error == REVERTED and time.monotonic() < deadline and any(each and source_map(each) for each in contracts):
+        if record.error == REVERTED and time.monotonic() < deadline and _may_have_source(record, abis):
             try:
                 with closing(Client(url, REQUEST_TIMEOUT_SECONDS)) as client:
                     record.revert_line = _line(record, abis, ShardClient(client, record.shard))
             except UserError:  # A revert to a snapshot has removed the block, or the network is stopping.
                 continue
+
+
+def _may_have_source(record: Record, abis: Abis) -> bool:
+    contracts = (abis.identify(b"", code) for code in (record.code, record.implementation_code))
+    if any(each and source_map(each) for each in contracts):
+        return True
+    # A record lacks the implementation of a beacon proxy or a Safe, because only a call finds it. The trace has it.
+    return bool(abis.contracts) and not record.implementation_code and may_be_proxy(record.code)
 
 
 def _line(record: Record, abis: Abis, rpc: ShardClient) -> str:

@@ -21,6 +21,7 @@ from shardnet.client.abis.freshness import stale_warning
 from shardnet.testing import Reverted, connect, read_artifact, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
+from tests.shardnet.client.test_decoding import creation, forwarding, returning
 from tests.shardnet.dev.output.support import Dev, running_dev
 from tests.shardnet.dev.support import wait_until
 from tests.shardnet.kit.cases import ALICE, BOB, cases, drawn_failures
@@ -281,6 +282,22 @@ def test_failed_call_reports_its_cause_and_source_line(project: Path, tmp_path: 
         with pytest.raises(Reverted):
             probe.on[0].write.demand("local")
         wait_for_text(dev, output, f"local at {line_of('src/Probe.sol', 'function demand(')}")
+
+
+def test_terminal_gives_the_source_line_behind_any_proxy(project: Path, tmp_path: Path) -> None:
+    call = Artefact("Probe", {"abi": compiled(project, "Probe")["abi"]}).encode_call
+    line = next(at for at, text in enumerate((project / "src/Probe.sol").read_text().splitlines(), 1) if "function refuse(" in text)
+    output = tmp_path / "stderr"
+    with output.open("wb") as stderr, running_dev(project, stderr) as dev, connect(dev.description["url"], project) as network:
+        probe = network.deploy_everywhere("Probe").address[2:]
+        beacon = dev.deploy_everywhere(bytes.fromhex(creation(returning(int(probe, 16)))))[2:]
+        targets = {"slot 0": "5f54", "beacon": f"60205f5f5f73{beacon}5afa505f51365f5f37"}
+        for kind, push_target in targets.items():
+            reverting = forwarding(push_target).removesuffix("f3") + "fd"
+            code = creation(reverting, f"73{probe}5f55")
+            dev.send(0, dev.deploy_everywhere(bytes.fromhex(code)), call("refuse", kind))
+            wait_for_text(dev, output, f'Refused("{kind}")')
+            assert f'Refused("{kind}") at src/Probe.sol:{line}' in output.read_text()
 
 
 def wait_for_text(dev: Dev, path: Path, text: str) -> None:
