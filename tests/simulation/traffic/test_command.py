@@ -233,6 +233,19 @@ def test_run_that_needs_a_held_base_fee_says_so_first_and_fills_its_blocks_with_
     assert max(int(block["base_fee_wei"]) for block in blocks) == 10**9
 
 
+@pytest.mark.parametrize(
+    ("options", "remedy"),
+    [
+        ("transactions.csv", "Use a file with more rows"),
+        ("transactions.csv --transactions 50", "Use a file with more rows"),
+        ("transactions.csv --transactions 5", "Raise --transactions"),
+        ("uniform --transactions 5", "Raise --transactions"),
+    ],
+)
+def test_short_run_advises_more_transactions_only_if_the_file_may_have_them(simulate, options, remedy):
+    assert f"too short for a queue to form. {remedy}, or lower" in simulate(f"--shards 1 --nodes 1 --traffic {options}")[1]
+
+
 def test_guide_explains_every_column_and_every_limit():
     assert [column for columns in COLUMNS.values() for column in columns if f"`{column}`" not in GUIDE] == []
     assert [limit for limit in Limit if f"\n|{limit}|" not in GUIDE or limit not in MEANINGS] == []

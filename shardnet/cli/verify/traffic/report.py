@@ -39,6 +39,7 @@ MEANINGS = {
     Limit.COMMITTEES: "Shards paused while their committees changed.",
     Limit.LATENCY: "The run was too short for a queue to form. Raise --transactions, or lower --gas-limit.",
 }
+_SHORT_FILE = "The run was too short for a queue to form. Use a file with more rows, or lower --gas-limit."
 _HEADINGS = ("shards", "nodes", "crossing", "per second", "mean wait", "95% wait", "busiest/mean")
 
 
@@ -76,7 +77,7 @@ def _print_text(options: TrafficOptions, runs: Sequence[Run], notes: Sequence[st
         cells = [cell.rjust(len(heading)) for cell, heading in zip(_cells(run.summary), _HEADINGS, strict=True)]
         click.echo("  ".join([*cells, ", ".join(run.summary.limited_by)]))
     limits = dict.fromkeys(limit for run in runs for limit in run.summary.limited_by)
-    click.echo("\n".join(["", *(f"{limit}: {MEANINGS[limit]}" for limit in limits), *notes]))
+    click.echo("\n".join(["", *(f"{limit}: {_meaning(limit, options, runs)}" for limit in limits), *notes]))
     if options.out is None:
         click.echo("Add --out FOLDER for a chart, each transaction's times and each block's load.")
     elif is_saved:
@@ -86,6 +87,11 @@ def _print_text(options: TrafficOptions, runs: Sequence[Run], notes: Sequence[st
     for run in runs:
         for violation in run.result.violations:
             click.echo(f"violated on {counted(run.plan.shards, 'shards')}: {violation}", err=True)
+
+
+def _meaning(limit: Limit, options: TrafficOptions, runs: Sequence[Run]) -> str:
+    has_file_ended = options.traffic != GENERATED and runs[0].summary.transactions != options.transactions
+    return _SHORT_FILE if limit is Limit.LATENCY and has_file_ended else MEANINGS[limit]
 
 
 def draw_chart(options: TrafficOptions, runs: Sequence[Run]) -> str:
