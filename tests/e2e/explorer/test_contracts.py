@@ -223,13 +223,14 @@ def test_only_shards_with_the_code_are_offered_and_a_proxy_gets_its_implementati
 def test_a_safe_and_a_clone_with_arguments_get_the_functions_of_their_implementation(page: Page, dev: Dev, home: str) -> None:
     implementation = deploy(dev, 0, sample("Ledger").bytecode)[2:]
     safe = decoding.creation(master_copy(0, decoding.forwarding("5f54")), f"73{implementation}5f55")
-    for code in (safe, decoding.creation(decoding.clone_of(implementation) + "ab" * 100)):
+    clone = decoding.creation(decoding.clone_of(implementation) + "ab" * 100)
+    for code, claim in ((safe, "is a proxy of Ledger"), (clone, "delegates all calls to Ledger")):
         page.open("about:blank")
         proxy = deploy(dev, 0, bytes.fromhex(code))
         page.open(f"{home}#/contract/{proxy}")
         page.wait_text("Proxy", "Ledger", "lastPayer")
         page.open(f"{home}#/address/{proxy}")
-        page.wait_text("proxy of Ledger")
+        page.wait_text(claim)
 
 
 def test_the_standard_token_is_known_without_an_artifact(page: Page, dev: Dev, home: str) -> None:

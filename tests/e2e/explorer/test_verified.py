@@ -18,7 +18,7 @@ from tests.e2e.explorer.test_contracts import deploy
 from tests.e2e.explorer.test_dev import IS_TEXT
 from tests.e2e.explorer.test_explorer import CUT_PARTS
 from tests.e2e.harness import wait_for
-from tests.shardnet.client.test_decoding import IMPLEMENTATION_SLOT, clone_of, slot_proxy
+from tests.shardnet.client.test_decoding import IMPLEMENTATION_SLOT, clone_of, creation, slot_proxy
 from tests.shardnet.dev.output.support import Dev, creation_of, running_dev
 
 LOSE_RECORDS = """window.realFetch = fetch;
@@ -100,9 +100,6 @@ def test_record_decodes_its_code_and_proxies_but_no_other_code(page: Page, dev: 
         page.open(f"{home}#/contract/{each}")
         page.wait_text("Proxy", "Source of the implementation", "total += amount;")
         wait_result(page, "total", "3")
-        page.open(f"{home}#/address/{each}")
-        page.wait_text("proxy of verified:Till@0x")
-        assert page.evaluate(f"document.querySelector('main a[href$=\"{each.lower()}/1/source\"]')?.textContent") == "Source"
     other = vault(
         "Till",
         "tip",
@@ -126,6 +123,22 @@ def test_code_that_only_looks_like_a_clone_is_shown_as_not_verified(page: Page, 
         page.open(f"{home}#/contract/{deploy(dev, 1, creation_of(bytes.fromhex(code)))}")
         page.wait_text("Source of the implementation", "total += amount;")
         assert ("Not verified" in page.text()) == is_marked
+
+
+def test_address_page_tells_a_clone_from_a_claim_and_follows_an_upgrade(page: Page, dev: Dev, home: str, tmp_path: Path) -> None:
+    bank = verified(dev, vault("Bank" * 8, "amount", "tip"))
+    locker = verified(dev, vault("Locker", "amount", "tip"))
+    poser = deploy(dev, 1, bytes.fromhex(creation("33ff", f"73{bank[2:]}7f{IMPLEMENTATION_SLOT.hex()}55")))
+    clone = deploy(dev, 1, creation_of(bytes.fromhex(clone_of(bank[2:]))))
+    for address, claim in ((clone, "its code delegates all calls to"), (poser, "it says that it is a proxy of")):
+        page.open(f"{home}#/address/{address}")
+        page.wait_text(f"{claim} verified:Bank")
+        links = page.evaluate("[...document.querySelectorAll('main a[href$=\"/1/source\"]')].map((each) => each.textContent)")
+        assert links == ["Source of the implementation"]
+    check_layout(page, tmp_path / "proxy")
+    dev.shards[1].call("anvil_setStorageAt", poser, f"0x{IMPLEMENTATION_SLOT.hex()}", f"0x{locker[2:]:0>64}")
+    dev.shards[1].call("evm_mine")
+    page.wait_text("proxy of verified:Locker@0x")
 
 
 def test_record_cannot_pose_as_a_system_contract(page: Page, dev: Dev, home: str, tmp_path: Path) -> None:

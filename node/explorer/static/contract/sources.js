@@ -14,15 +14,11 @@ const MATCHES =
 const BORROWED = "They were verified for another address with the same code, whose name and constructor may differ.";
 const PARTIAL = "The metadata hash is missing or differs, so the names and comments are unproven.";
 
-/** Return a link to an address's sources, or null if it shows none. `details` have each `shard`'s `code` and `implementations`. */
+/** Return a link to an address's sources, or null if it shows none. `details` have the `code` of each `shard`. */
 export async function sourceLink(address, details) {
   const holders = nameOf(address) ? [] : details.filter(({ code }) => code && code !== "0x");
-  const layers = holders.flatMap(({ shard, code, implementations }) => [
-    { shard, code, address },
-    ...implementations.filter(({ isVerifiable }) => isVerifiable).map((each) => ({ ...each, shard })),
-  ]);
-  const found = await Promise.all(layers.map((layer) => records.abiOf(layer.shard, layer.code, layer.address)));
-  const holder = layers[found.findIndex(Boolean)];
+  const found = await Promise.all(holders.map(({ shard, code }) => records.abiOf(shard, code, address)));
+  const holder = holders[found.findIndex(Boolean)];
   return holder ? link(`/contract/${address}/${holder.shard}/source`, { class: "button" }, "Source") : null;
 }
 

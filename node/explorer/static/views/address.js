@@ -2,7 +2,7 @@
 
 import { sourceLink } from "../contract/sources.js";
 import { withChecksum } from "../lib/checksum.js";
-import { accountLink, aliasOf, identify, isDeliveredCall, latestAccount, withOwners } from "../lib/contracts.js";
+import { aliasOf, identify, isDeliveredCall, withOwners } from "../lib/contracts.js";
 import { h, link, slot } from "../lib/dom.js";
 import { count, counted, int, sizeOf } from "../lib/format.js";
 import { gapNotice, gapOf } from "../lib/gaps.js";
@@ -13,6 +13,7 @@ import { sequelsOf } from "../lib/sequels.js";
 import { readName, readSymbol } from "../lib/token_facts.js";
 import { amount, chainName, copyButton, empty, heading, nameOf, panel, pill, table } from "../lib/parts.js";
 import { logs } from "../lib/logs.js";
+import { proxyNote } from "./proxy.js";
 import { tokenPanels } from "./token.js";
 import { tokensOf } from "./tokens.js";
 import { LogFeed } from "../lib/log_search.js";
@@ -29,11 +30,13 @@ export async function addressView(app, address, cursor) {
   const notices = slot(h("div", { class: "stack" }));
   const history = transactionList(app, addressSource(app, address), `/address/${address}`, cursor, "It has no transactions.",
     { follow: (listed) => sequelsOf(app, address, listed) });
-  const details = await Promise.all(shards.map((shard) => describe(app, shard, address)));
+  const details = await Promise.all(shards.map((shard) => describe(rpc, shard, address)));
   const token = tokenPanels(app, address, details);
-  const events = details.filter((one) => one.code && one.code !== "0x").map((one) => eventsOf(app, one.shard, address));
+  const holders = details.filter((one) => one.code && one.code !== "0x").map((one) => one.shard);
+  const events = holders.map((shard) => eventsOf(app, shard, address));
+  const proxy = proxyNote(app, address, holders);
   const names = [...new Set(details.map((one) => one.contract).filter(Boolean))].join(", ");
-  const functions = details.some((one) => one.code && one.code !== "0x") && link(`/contract/${address}`, { class: "button" }, "Read and write");
+  const functions = holders.length > 0 && link(`/contract/${address}`, { class: "button" }, "Read and write");
   const source = await sourceLink(address, details);
   const origin = guarded(async () => {
     await history.update();
@@ -55,9 +58,9 @@ export async function addressView(app, address, cursor) {
     }), "There are no shards."));
   });
   const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), token.title, total.element, source, functions),
-    h("p", { class: "whole mono" }, written, copyButton(written, "the address")), origin.element, alias.element, notices.element, token.elements,
+    h("p", { class: "whole mono" }, written, copyButton(written, "the address")), origin.element, alias.element, proxy.elements, notices.element, token.elements,
     panel(null, [balances.element, rows.element]), panel("Transactions", history.element), tokens.element, events.map((one) => one.element));
-  return { title: "Address", element, update: () => updateAll(token, balances, origin, tokens, ...events) };
+  return { title: "Address", element, update: () => updateAll(token, balances, origin, proxy, tokens, ...events) };
 }
 
 /** Return the panel with a contract's newest events on a shard, and a function that updates it. */
@@ -77,19 +80,15 @@ function eventsOf({ rpc, network }, shard, address) {
   return { element: panel(["Events on ", chainName(shard, false)], [status.element, list.element, notes.element]), update: status.update };
 }
 
-async function describe(app, shard, address) {
-  const { rpc } = app;
+async function describe(rpc, shard, address) {
   const code = await rpc.shard(shard, "eth_getCode", address, "latest").catch(() => null);
   if (code === "0x" || code === null) return { shard, code };
   const [name, symbol] = await Promise.all([readName, readSymbol].map((read) => read(rpc, shard, address).catch(() => null)));
-  const { layers = [] } = await latestAccount(app, shard, address).catch(() => ({}));
-  return { shard, code, contract: !nameOf(address) && (await identify(shard, address, code)).name, name, symbol, implementations: layers.slice(1) };
+  return { shard, code, contract: !nameOf(address) && (await identify(shard, address, code)).name, name, symbol };
 }
 
 function code(one) {
   if (one.code === null) return h("span", { class: "quiet" }, "not known here");
   if (one.code === "0x") return h("span", { class: "quiet" }, "none");
-  const implementation = one.implementations.findLast(({ name }) => name) ?? one.implementations.at(-1);
-  const proxy = implementation && ["proxy of ", accountLink(implementation), ", "];
-  return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], proxy, counted(sizeOf(one.code), "bytes"), one.name && h("span", { class: "says" }, " says its name is “", h("b", { class: "symbol" }, one.name), "”", one.symbol && [" (", h("b", { class: "symbol" }, one.symbol), ")"]));
+  return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], counted(sizeOf(one.code), "bytes"), one.name && h("span", { class: "says" }, " says its name is “", h("b", { class: "symbol" }, one.name), "”", one.symbol && [" (", h("b", { class: "symbol" }, one.symbol), ")"]));
 }
