@@ -138,6 +138,7 @@ class RecordingEngine(FastEngine):
             record.created = []
             record.value = small(request.value)
             record.data = request.data
+            record.gas_limit = request.gas
             if request.to in CREATING and (request.gas or context.gas_limit) >= context.gas_limit:
                 fork = self._config.fork_at(context.timestamp, context.version)
                 rules = GasRules(fork.prices, context.gas_limit)

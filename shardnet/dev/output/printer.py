@@ -170,7 +170,7 @@ def _may_have_source(record: Record, abis: Abis) -> bool:
     if any(each and source_map(each) for each in contracts):
         return True
     # A record lacks the implementation of a beacon proxy or a Safe, because only a call finds it. The trace has it.
-    return bool(abis.contracts) and not record.implementation_code and may_be_proxy(record.code)
+    return bool(abis.contracts) and may_be_proxy(record.implementation_code or record.code)
 
 
 def _line(record: Record, abis: Abis, rpc: ShardClient) -> str:
@@ -179,6 +179,8 @@ def _line(record: Record, abis: Abis, rpc: ShardClient) -> str:
             return rpc.call("debug_traceTransaction", "0x" + record.hash.hex(), options)
         call = {"from": record.sender, "to": record.to or b"", "data": record.data}
         fields = {name: "0x" + value.hex() for name, value in call.items()} | {"value": hex(record.value)}
+        if record.gas_limit is not None:
+            fields["gas"] = hex(record.gas_limit)
         return rpc.call("debug_traceCall", fields, "latest", options)
 
     frame = trace(CALL_TRACER)

@@ -41,6 +41,8 @@ class Record:
     value: int = 0
     data: bytes = b""
     gas_used: int = 0
+    gas_limit: int | None = None
+    """The gas of a client's call, if it has named any."""
     code: bytes = b""
     """The code that the outermost call ran."""
     implementation_code: bytes = b""

@@ -18,10 +18,11 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import Artefact, abi_type, artefact
 from shardnet.client.abis import load_abis
 from shardnet.client.abis.freshness import stale_warning
+from shardnet.client.rpc import CallRefused
 from shardnet.testing import Reverted, connect, read_artifact, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
-from tests.shardnet.client.test_decoding import creation, forwarding, returning
+from tests.shardnet.client.test_decoding import clone_of, creation, forwarding, returning
 from tests.shardnet.dev.output.support import Dev, running_dev
 from tests.shardnet.dev.support import wait_until
 from tests.shardnet.kit.cases import ALICE, BOB, cases, drawn_failures
@@ -284,20 +285,37 @@ def test_failed_call_reports_its_cause_and_source_line(project: Path, tmp_path: 
         wait_for_text(dev, output, f"local at {line_of('src/Probe.sol', 'function demand(')}")
 
 
-def test_terminal_gives_the_source_line_behind_any_proxy(project: Path, tmp_path: Path) -> None:
+def test_terminal_gives_the_source_line_behind_a_proxy(project: Path, tmp_path: Path) -> None:
     call = Artefact("Probe", {"abi": compiled(project, "Probe")["abi"]}).encode_call
     line = next(at for at, text in enumerate((project / "src/Probe.sol").read_text().splitlines(), 1) if "function refuse(" in text)
     output = tmp_path / "stderr"
     with output.open("wb") as stderr, running_dev(project, stderr) as dev, connect(dev.description["url"], project) as network:
         probe = network.deploy_everywhere("Probe").address[2:]
-        beacon = dev.deploy_everywhere(bytes.fromhex(creation(returning(int(probe, 16)))))[2:]
-        targets = {"slot 0": "5f54", "beacon": f"60205f5f5f73{beacon}5afa505f51365f5f37"}
-        for kind, push_target in targets.items():
-            reverting = forwarding(push_target).removesuffix("f3") + "fd"
-            code = creation(reverting, f"73{probe}5f55")
-            dev.send(0, dev.deploy_everywhere(bytes.fromhex(code)), call("refuse", kind))
-            wait_for_text(dev, output, f'Refused("{kind}")')
-            assert f'Refused("{kind}") at src/Probe.sol:{line}' in output.read_text()
+
+        def deploy(code: str) -> str:
+            return dev.deploy_everywhere(bytes.fromhex(creation(code, f"73{probe}5f55")))
+
+        def reverting_proxy(push_target: str) -> str:
+            return forwarding(push_target).removesuffix("f3") + "fd"
+
+        def require_line(text: str) -> None:
+            wait_for_text(dev, output, f'Refused("{text}")')
+            assert f'Refused("{text}") at src/Probe.sol:{line}' in output.read_text()
+
+        beacon = deploy(returning(int(probe, 16)))
+        proxies = {
+            "slot 0": deploy(reverting_proxy("5f54")),
+            "beacon": deploy(reverting_proxy(f"60205f5f5f73{beacon[2:]}5afa505f51365f5f37")),
+        }
+        proxies["clone of a proxy"] = deploy(clone_of(proxies["beacon"][2:]))
+        for kind, proxy in proxies.items():
+            dev.send(0, proxy, call("refuse", kind))
+            require_line(kind)
+        # This proxy stops at once if it has over a million gas, so only a trace with the call's own gas reverts.
+        frugal = deploy(f"5a620f424011600a57005b{reverting_proxy('5f54')}")
+        with pytest.raises(CallRefused):
+            dev.shards[0].call("eth_call", {"to": frugal, "data": "0x" + call("refuse", "little gas").hex(), "gas": hex(200_000)})
+        require_line("little gas")
 
 
 def wait_for_text(dev: Dev, path: Path, text: str) -> None:
