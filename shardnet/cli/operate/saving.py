@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 import click
@@ -15,8 +14,8 @@ from primitives.support.texts import printable
 from shardnet.cli.options import stacked
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.settings.last_start import Start, record_start
-from shardnet.cluster.settings.names import OF_ONE_CHAIN, SAVABLE, WITH_SAVED_OPTION, can_save, spell, variable_of
-from shardnet.cluster.settings.saved import change_saved, require_saved_paths
+from shardnet.cluster.settings.names import OF_ONE_CHAIN, PATH_LISTS, SAVABLE, WITH_SAVED_OPTION, can_save, spell, variable_of
+from shardnet.cluster.settings.saved import change_saved, check_paths, require_saved_paths
 from shardnet.cluster.settings.values import resolve, set_by_variables
 
 saving_options = stacked(
@@ -68,14 +67,8 @@ def plan_saving(save: bool, forgotten: tuple[str, ...], given: dict[str, Any]) -
     if not names:
         return Saving({}, given, forgotten)
     values: dict[str, Any] = resolve({}, {variable_of(name): os.environ[variable_of(name)] for name in names})
-    if values["abi"]:
-        from shardnet.client.abis import load_abis  # `down` does not need it
-
-        load_abis([Path(path) for path in values["abi"]])
-    if values["compilers"]:
-        from node.verification.compilers import find_compilers  # slow to import
-
-        find_compilers(map(Path, values["compilers"]))
+    for name in PATH_LISTS:
+        check_paths(name, values[name])
     values["keep"] = values["keep"] or KEEP_ALL
     as_options = {name: values[name] for name in names if name in WITH_SAVED_OPTION}
     return Saving({name: values[name] for name in names if name in SAVABLE}, as_options | given, forgotten)
@@ -86,7 +79,7 @@ def print_start(start: Start) -> None:
     for line in (_verification(start), *describe_unsaved(start)):
         click.echo(printable(line))
     for name, value in sorted(start.missing.items()):
-        remedy = "restart with it, and add --save to keep it" if can_save(name) else "give it at every start"
+        remedy = _remedy(start, name)
         click.echo(
             printable(f"warning: the last start had {spell(name, value)}, but this one does not: if you need it, {remedy}"), err=True
         )
@@ -99,6 +92,13 @@ def describe_unsaved(start: Start) -> Iterator[str]:
         yield f"not saved for the next start, unless you give them with up --save: {_spelled(start, savable)}"
     if others := [name for name in start.unsaved if name not in savable]:
         yield f"for this start only, and never saved: {_spelled(start, others)}"
+
+
+def _remedy(start: Start, name: str) -> str:
+    # A list replaces the one before it, so the missing entries alone would displace the present ones.
+    has_entries = any(isinstance(settings.get(name), list) and settings[name] for settings in start.nodes.values())
+    restart = "restart with it together with the new values" if has_entries else "restart with it"
+    return f"{restart}, and add --save to keep it" if can_save(name) else "give it at every start"
 
 
 def _spelled(start: Start, names: Collection[str]) -> str:

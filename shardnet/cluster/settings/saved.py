@@ -13,7 +13,7 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
-from primitives.errors import StartupRefused
+from primitives.errors import StartupRefused, UserError
 from primitives.support.disks import disk_remedy
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.configs import edit_config, without_temporary
@@ -44,15 +44,28 @@ def read_saved(layout: Layout) -> dict[str, Any]:
 
 
 def require_saved_paths(layout: Layout, options: Options, replaced: Collection[str], *, is_new: bool) -> None:
-    """Raise `StartupRefused` if a node would get a saved compiler or ABI that is gone. The settings in `replaced` do not count."""
+    """Raise `StartupRefused` if a node would get a saved compiler or ABI that it cannot use. Those in `replaced` do not count."""
     saved = read_saved(layout)
     for name in PATH_LISTS:
         for path in () if name in replaced else saved.get(name, ()):
-            if not os.path.exists(path) and (is_new or any(_gets(layout, node, name, path) for node in options.here)):
+            is_used = is_new or any(_gets(layout, node, name, path) for node in options.here)
+            if is_used and (problem := _problem_of(name, path)):
                 option = OPTIONS[name]
                 raise StartupRefused(
-                    f"the saved {option} {path} does not exist: restore it, replace it with {option} PATH --save, or add --forget {name}"
+                    f"the saved {option} {path} {problem}: restore it, replace it with {option} PATH --save, or add --forget {name}"
                 )
+
+
+def check_paths(name: str, paths: Collection[str]) -> None:
+    """Raise `UserError` if a node would refuse these paths for one of the `PATH_LISTS`."""
+    if paths and name == "compilers":
+        from node.verification.compilers import find_compilers  # slow to import
+
+        find_compilers(map(Path, paths))
+    elif paths:
+        from shardnet.client.abis import load_abis  # `down` does not need it
+
+        load_abis([Path(path) for path in paths])
 
 
 def change_saved(layout: Layout, options: Options, values: Mapping[str, Value], forgotten: Collection[str]) -> None:
@@ -76,6 +89,17 @@ def change_saved(layout: Layout, options: Options, values: Mapping[str, Value], 
         replace_file(_path(layout), json.dumps(saved, indent=2, sort_keys=True) + "\n")
     else:
         _path(layout).unlink(missing_ok=True)
+
+
+def _problem_of(name: str, path: str) -> str | None:
+    """Return why a node would refuse to start with a saved path, or None."""
+    if not os.path.exists(path):
+        return "does not exist"
+    try:
+        check_paths(name, [path])
+    except UserError as error:
+        return f"does not work ({error})"
+    return None
 
 
 def _gets(layout: Layout, node: int, name: str, path: str) -> bool:

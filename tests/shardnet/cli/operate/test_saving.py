@@ -187,10 +187,27 @@ def test_saving_host_names_keeps_those_of_the_machines(session, layout):
     assert "# ours" in layout.config(0).read_text()
 
 
+def test_saved_abi_that_became_invalid_is_refused_with_a_remedy(session, tmp_path):
+    session(*SMALL, "--abi", "out/Lamp.json", "--save")
+    (tmp_path / "out/Lamp.json").write_text("{")
+    assert "--abi PATH --save, or add --forget abi" in session(code=2).err
+    assert session("--forget", "abi").config().abi == ()
+
+
+def test_advice_for_a_replaced_list_keeps_its_new_entries(session):
+    session(*SMALL, "--save", SHARDNET_ALLOWED_HOSTS="a.example")
+    assert "together with the new values" in session("--save", SHARDNET_ALLOWED_HOSTS="b.example").err
+    session("--save", SHARDNET_ALLOWED_HOSTS="a.example,b.example")
+    assert (session.err, session().config().allowed_hosts) == ("", ("a.example", "b.example"))
+    session("--compiler", "solc")
+    assert "restart with it, and add --save" in session().err
+
+
+@pytest.mark.parametrize("damage", [lambda path: path.unlink(), lambda path: path.write_text("#!/bin/sh\n")], ids=["gone", "broken"])
 @pytest.mark.parametrize("remedy", [("--forget", "compilers"), ("--compiler", "solc-new", "--save")])
-def test_vanished_compiler_is_refused_before_anything_is_deleted(session, layout, tmp_path, remedy):
+def test_unusable_compiler_is_refused_before_anything_is_deleted(session, layout, tmp_path, remedy, damage):
     session(*SMALL, "--compiler", "solc", "--save")
-    (tmp_path / "solc").unlink()
+    damage(tmp_path / "solc")
     before = files(layout.folder)
     for words in ((), ("--fresh", "--yes")):
         assert "--compiler PATH --save, or add --forget compilers" in session(*words, code=2).err
