@@ -242,6 +242,6 @@ def test_logs_of_coin_transfers_are_shown_as_coins_and_not_as_a_token(page: Page
         page.wait_text("Logs (1)", "3 coins from")
         assert page.evaluate("document.querySelector('.tree')") is None
         page.open(f"{amsterdam.info['explorer']}#/address/{receiver}")
-        page.wait_text("Tokens without a transfer in the searched blocks are missing")
+        page.wait_text("has not sent or received any token in the searched blocks")
         assert "fffe" not in page.text().lower()
         page.open("about:blank")

@@ -63,7 +63,7 @@ def test_address_page_shows_token_balances_and_events_linked_to_transactions(pag
     page.open(f"{home}#/address/{OWNER}")
     page.wait_text("PBL", "1,234.5", "Tokens without a transfer in the searched blocks are missing")
     page.open(f"{home}#/address/{step['address']}")
-    page.wait_text("Events on", "Transfer", "value 1,234,500,000,000,000,000,000")
+    page.wait_text("Events on", "Transfer", "value 1,234,500,000,000,000,000,000", "has not sent or received any token")
     page.click(".logs a", step["hash"][:8])
     page.wait_text("Succeeded", step["hash"], "Transfer", "value 1,234,500,000,000,000,000,000")
 

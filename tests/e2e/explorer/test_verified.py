@@ -122,7 +122,7 @@ def test_code_that_only_looks_like_a_clone_is_shown_as_not_verified(page: Page, 
         page.open("about:blank")
         page.open(f"{home}#/contract/{deploy(dev, 1, creation_of(bytes.fromhex(code)))}")
         page.wait_text("Source of the implementation", "total += amount;")
-        assert ("Not verified" in page.text()) == is_marked
+        assert ("Not verified" in page.text()) == ("Source of the proxy" in page.text()) == is_marked
 
 
 def test_address_page_tells_a_clone_from_a_claim_and_follows_an_upgrade(page: Page, dev: Dev, home: str, tmp_path: Path) -> None:

@@ -34,7 +34,8 @@ export function sourcePanels(config) {
       })),
     );
     all.set(JSON.stringify(found.map(({ address, abi, record }) => [address, abi?.id, record?.id ?? String(record)])), () => {
-      panels = found.flatMap((layer, depth) => panelOf(config.shards[shard], layer, depth > 0 ? "Source of the implementation" : "Source"));
+      const ownTitle = found.length > 1 ? "Source of the proxy" : "Source";
+      panels = found.flatMap((layer, depth) => panelOf(config.shards[shard], layer, depth > 0 ? "Source of the implementation" : ownTitle));
       return panels.map(({ element }) => element);
     });
     await updateAll(...panels.filter(({ update }) => update));

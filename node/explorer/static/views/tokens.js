@@ -4,7 +4,7 @@ import { h, slot } from "../lib/dom.js";
 import { count, int } from "../lib/format.js";
 import { Holdings, TRANSFERS_MAX } from "../lib/holdings.js";
 import { NOBODY } from "../lib/movements.js";
-import { guarded, searchNotes } from "../lib/panels.js";
+import { guarded, hasSearched, searchNotes } from "../lib/panels.js";
 import { addressLink, chainName, empty, panel, table, timeAgo, transactionLink } from "../lib/parts.js";
 import { tokenLink, wholeTokens } from "../lib/token_facts.js";
 
@@ -15,16 +15,19 @@ export function tokensOf({ network, rpc }, address) {
   const notes = searchNotes("token transfers");
   const shards = holdings.map((one) => guarded(async () => {
     await one.follow();
-    body.set(holdings.map(({ version }) => version).join(), () => content(holdings, address));
+    const versions = holdings.map(({ version }) => version);
+    const isSearched = versions.every(Boolean) && hasSearched(holdings.map(({ search }) => search));
+    body.set([...versions, isSearched].join(), () => content(holdings, address, isSearched));
     notes.show(holdings.map(({ search }) => search));
   }));
   return { element: panel("Tokens", [shards.map((one) => one.element), body.element, notes.element]), update: () => Promise.all(shards.map((one) => one.update())) };
 }
 
-function content(holdings, address) {
+function content(holdings, address, isSearched) {
   const held = holdings.flatMap(({ shard, tokens }) => [...tokens].map(([contract, token]) => [tokenLink(contract, token.symbol), chainName(shard), balance(token)]));
   const moves = holdings.flatMap((one) => one.transfers.map((move) => ({ ...move, token: one.tokens.get(move.log.address) })))
     .sort((a, b) => int(b.log.blockTimestamp) - int(a.log.blockTimestamp)).slice(0, TRANSFERS_MAX);
+  if (!held.length && !moves.length) return isSearched ? empty("This address has not sent or received any token in the searched blocks.") : [];
   return [
     held.length > 0 && table(["Token", "Shard", "Balance"], held, ""),
     moves.length > 0 && table(["Transfer", "Shard", "Age", "Token", "Amount", "With"], moves.map((move) => [transactionLink(move.shard, move.log.transactionHash), chainName(move.shard),
