@@ -58,7 +58,7 @@ def test_examples_of_calls_and_tokens_work_in_a_new_project(tmp_path: Path) -> N
     assert "1 passed" in run(tmp_path, *PYTEST, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
     with start_network(args=["--quiet"], folder=tmp_path) as network:
         (commands,) = blocks(CALLS, "sh")
-        assert shell(tmp_path, network.url, commands).splitlines()[-1] == commands.partition("# prints ")[2].strip()
+        assert shell(tmp_path, network.url, commands).splitlines()[-1] == re.search(r"last command prints `(.*?)`", CALLS)[1]
 
 
 @pytest.mark.long
