@@ -125,7 +125,7 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
     shardnet bench cost-per-gas --help the time of each instruction and precompile,
     shardnet bench age --help what an old network costs,
     and shardnet bench soak --help memory and restarts over a long run.""",
-    epilog="Example: shardnet bench latency crossing --out figures.json   (or: shardnet bench cross-shard --shards 2 --share 50)",
+    epilog="Example: shardnet bench latency crossing --out figures.json\nOr: shardnet bench cross-shard --shards 2 --share 50",
     context_settings=CONTEXT_SETTINGS,
 )
 @click.argument("names", nargs=-1, metavar="[NAME]...", type=click.Choice(NAMES))

@@ -64,5 +64,5 @@ def derive_accounts(mnemonic: str, path: str, count: int) -> tuple[DevAccount, .
     try:
         keys = [PrivateKey(key_from_seed(seed, f"{path}{index}")) for index in range(len(known), count)]
     except (ValidationError, ValueError) as error:
-        raise StartupRefused(f"--derivation-path {path} is not a BIP-32 path: write one like {DERIVATION_PATH}") from error
+        raise StartupRefused(f'--derivation-path {path} is not a BIP-32 path: write one like "{DERIVATION_PATH}"') from error
     return (*known, *(DevAccount(key.public_key.to_checksum_address(), key.to_hex()) for key in keys))

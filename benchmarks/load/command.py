@@ -64,7 +64,7 @@ StartNetwork = Callable[[], AbstractContextManager[Target]]
 
 
 @click.command(
-    epilog="Example: shardnet bench load --kind mix --shards 2 --cross 10%   (or: shardnet bench load --against anvil)",
+    epilog="Example: shardnet bench load --kind mix --shards 2 --cross 10%\nOr: shardnet bench load --against anvil",
     context_settings=CONTEXT_SETTINGS,
 )
 @click.option("--kind", type=click.Choice([kind.value for kind in Kind]), default="transfer", show_default=True, help="Transaction type.")

@@ -99,6 +99,8 @@ _SECTIONS = {
 """The module and summary of each command, by its heading in --help."""
 _COMMANDS = {name: entry for section in _SECTIONS.values() for name, entry in section.items()}
 _ANVIL_NAME = "shardnet-anvil"
+_NO_WRAP = "\b\n"
+"""Click prints a paragraph that starts with this marker as it is written."""
 CONTEXT_SETTINGS: dict[str, object] = {"help_option_names": ["-h", "--help"], "max_content_width": 120}
 """Click settings shared by all commands, including the benchmarks."""
 
@@ -112,7 +114,7 @@ class _LazyGroup(click.Group):
             return None
         command = getattr(importlib.import_module(_COMMANDS[cmd_name][0]), cmd_name.replace("-", "_"))
         assert isinstance(command, click.Command)
-        return _with_whole_summaries(command)
+        return _with_whole_lines(command)
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
         try:
@@ -127,10 +129,12 @@ class _LazyGroup(click.Group):
                 formatter.write_dl([(name.ljust(width), summary) for name, (_, summary) in commands.items()])
 
 
-def _with_whole_summaries(command: click.Command) -> click.Command:
-    """Make a group's --help show each subcommand's first sentence in full, instead of truncating it. Return `command`."""
+def _with_whole_lines(command: click.Command) -> click.Command:
+    """Keep --help from wrapping examples, which users paste, and from truncating the summaries of subcommands. Return `command`."""
+    if command.epilog is not None:
+        command.epilog = _NO_WRAP + command.epilog.removeprefix(_NO_WRAP)
     for each in command.commands.values() if isinstance(command, click.Group) else ():
-        each.short_help = _with_whole_summaries(each).get_short_help_str(limit=sys.maxsize)
+        each.short_help = _with_whole_lines(each).get_short_help_str(limit=sys.maxsize)
     return command
 
 
@@ -181,7 +185,7 @@ def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
         emulated_release()  # A wrong value is refused before the command changes anything.
         # A command that returns an integer has printed its own output, and the integer is its exit code.
         with naming_hidden_packages(UserError):
-            code = _with_whole_summaries(command).main(args=list(arguments), prog_name=name, standalone_mode=False)
+            code = _with_whole_lines(command).main(args=list(arguments), prog_name=name, standalone_mode=False)
     except click.exceptions.NoArgsIsHelpError as error:
         error.show()
         return error.exit_code

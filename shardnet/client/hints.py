@@ -15,15 +15,21 @@ NAME = "shardnet"
 DEFAULT_FOLDER = Path(".shardnet")
 
 
+def shell_word(text: str) -> str:
+    """Return `text` as one word for bash and zsh. `shlex.quote` is not enough, because zsh expands `=name` to a program's path."""
+    word = shlex.quote(text)
+    return f"'{word}'" if word.startswith("=") else word
+
+
 def own_command(words: str, folder: Path | None = None) -> str:
     """Return the command line `shardnet <words>` for the user to copy. Add --data-dir if `folder` is not the default."""
-    place = "" if folder is None or folder.absolute() == DEFAULT_FOLDER.absolute() else f" --data-dir {shlex.quote(str(folder))}"
-    return f"{_program()} {words}{place}"
+    place = "" if folder is None or folder.absolute() == DEFAULT_FOLDER.absolute() else f" --data-dir {shell_word(str(folder))}"
+    return f"{shell_word(_program())} {words}{place}"
 
 
 def node_command(config: Path) -> str:
     """Return the command line that runs one node with this configuration file."""
-    return own_command(f"node --config {shlex.quote(str(config))}")
+    return own_command(f"node --config {shell_word(str(config))}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +45,7 @@ class CommandTarget:
     def command(self, words: str) -> str:
         """Return a full `shardnet` command line for this node, given a subcommand and its options."""
         if self.url is not None:
-            return own_command(f"{words} --rpc {shlex.quote(public_url(self.url))}")
+            return own_command(f"{words} --rpc {shell_word(public_url(self.url))}")
         return own_command(f"{words} --node {self.node}" if self.node else words, self.folder)
 
     @property
@@ -64,4 +70,6 @@ def _program() -> str:
         return NAME
     absolute = path.absolute()
     here = Path.cwd()
+    if absolute.parent == here:
+        return f"./{NAME}"
     return str(absolute.relative_to(here) if absolute.is_relative_to(here) else absolute)

@@ -1,8 +1,9 @@
 """A swap across two shards: the pool lives on shard 1, the trader on shard 0, and sends one transaction there.
 
-    .venv/bin/python docs/examples/swap/swap.py                                 (starts a network of its own, and stops it)
-    .venv/bin/python docs/examples/swap/swap.py --rpc http://127.0.0.1:8545     (uses one that runs; its test accounts pay)
+    .venv/bin/python docs/examples/swap/swap.py
+    .venv/bin/python docs/examples/swap/swap.py --rpc http://127.0.0.1:8545
 
+The first command starts its own network, and stops it. The second uses a running one, whose test accounts pay.
 Every figure is checked to the wei; the exit code is 0 only if all of them are right.
 """
 

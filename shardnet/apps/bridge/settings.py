@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from pathlib import Path
 from typing import Literal
 from urllib.parse import urlsplit
@@ -13,6 +12,7 @@ from primitives.errors import UserError
 from primitives.support.texts import read_text
 from shardnet.client.endpoints import public_url
 from shardnet.client.files import replace_file
+from shardnet.client.hints import shell_word
 
 FILE = "bridge.json"
 
@@ -38,7 +38,8 @@ class Settings(msgspec.Struct, frozen=True):
         """The options of `bridge up` that open this bridge, without the URL's credentials."""
         name = ["--name", self.name] if self.name else []
         protect = ["--protect-aliases"] if self.protects_aliases else []
-        return shlex.join(["--to", public_url(self.url), "--shard", str(self.shard), "--owner", self.owner, *name, *protect])
+        words = ["--to", public_url(self.url), "--shard", str(self.shard), "--owner", self.owner, *name, *protect]
+        return " ".join(map(shell_word, words))
 
     def is_same_bridge(self, other: Settings) -> bool:
         """Return whether two settings refer to the same bridge on the same server. Credentials in the URL are ignored."""

@@ -101,7 +101,7 @@ def send(
     """Send a transaction and print its progress, up to the stage given with --wait.
 
     FUNCTION is a name in the project's artifacts or the verified contract, such as buy, or a signature, such as 'buy(uint256)'. ARGS are
-    values such as 42, -1, 1.5ether, true, 0xabcd, [1,2] or (1,"text"). An address may be the number of a test account.
+    values such as 42, -1, 1.5ether, true, 0xabcd, '[1,2]' or '(1,"text")'. An address may be the number of a test account.
 
     To call a contract on another shard, use --to-shard and --gas. Twice the required fee is attached, and the unused part is refunded.
 

@@ -89,7 +89,7 @@ def rollup() -> None:
 @KEY
 @HOST
 @click.option("--port", type=click.IntRange(0, 65_535), default=SEQUENCER_PORT, show_default=True, help="JSON-RPC port; 0: any.")
-@click.option("--allowed-hosts", multiple=True, metavar="NAME", help="Host name that clients may use; *: any. May be repeated.")
+@click.option("--allowed-hosts", multiple=True, metavar="NAME", help="Host name that clients may use, or '*' for any. May be repeated.")
 @click.option("--window", type=click.IntRange(1, 10**8), default=120, show_default=True, help="Seconds in which a batch can be challenged.")
 @click.option("--window-blocks", type=click.IntRange(1, 10**8), default=60, show_default=True, help="Minimum blocks in that window.")
 @click.option("--bond", type=COINS, default="10", show_default=True, help="Coins that the sequencer loses for a false batch.")

@@ -124,7 +124,7 @@ class _Reader:
         return found[0] if found else ""
 
     def _malformed(self, parameter: Parameter) -> ValueError:
-        expected = "a struct: write it as (1,2)" if parameter["type"] == "tuple" else "a list: write it as [1,2]"
+        expected = "a struct: write it as '(1,2)'" if parameter["type"] == "tuple" else "a list: write it as '[1,2]'"
         hint = ", with quotes around a string that is empty or has commas or brackets" if "string" in abi_type(parameter) else ""
         return ValueError(f"{shortened(self._text, 80)!r} is not {expected}{hint}")
 

@@ -73,7 +73,7 @@ def call(
     FUNCTION is a name in the project's artifacts or the verified contract, such as sold, or a signature with the result's types, such as
     'sold()(uint256)'. If those types are unknown, the result is printed in hexadecimal.
 
-    ARGS are values such as 42, -1, 1.5ether, true, 0xabcd, [1,2] or (1,"text"). An address may be the number of a test account.
+    ARGS are values such as 42, -1, 1.5ether, true, 0xabcd, '[1,2]' or '(1,"text")'. An address may be the number of a test account.
 
     The exit code is 1 if the call reverts.
     """

@@ -32,7 +32,7 @@ def _salt(context: click.Context, parameter: click.Parameter, text: str) -> int:
 @click.option("--quiet", "-q", is_flag=True, help="Print only the address, for scripts. Warnings and errors go to stderr.")
 @click.option("--script", "is_script", is_flag=True, help="Run ARTIFACT as a forge script. It needs --shard and --chain-id.")
 @click.option("--chain-id", type=click.IntRange(1, 2**64 - 1), metavar="ID", help="Chain id that the script expects.")
-@click.option("--sig", help="The script's function, which gets ARGS in forge's notation, or call data. The default is run().")
+@click.option("--sig", help="The script's function, which gets ARGS in forge's notation, or call data. The default is 'run()'.")
 @click.option("--sender", type=ADDRESS, help="The script's sender in place of --from. On dev, it needs no key.")
 @timeout_option
 @on_network
@@ -59,7 +59,7 @@ def deploy(
     ARTIFACT is the name of a contract of this project, or a file of forge, Hardhat, solc, Vyper, Remix or Ape. Write FILE:NAME if the file
     has several contracts. Libraries are deployed first, and linked.
 
-    ARGS are the constructor's arguments, such as 42, -1, 1.5ether, true, 0xabcd, [1,2] or (1,"text"). An address may be the number of a
+    ARGS are the constructor's arguments, such as 42, -1, 1.5ether, true, 0xabcd, '[1,2]' or '(1,"text")'. An address may be the number of a
     test account.
 
     The address depends only on the code, ARGS and --salt. A second run skips the shards that have the contract.

@@ -5,7 +5,6 @@ from __future__ import annotations
 import importlib.util
 import json
 import os
-import shlex
 import shutil
 import sys
 from collections.abc import Iterator
@@ -16,7 +15,7 @@ import click
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.cli.options import as_json, print_json
-from shardnet.client.hints import NAME
+from shardnet.client.hints import NAME, shell_word
 
 PACKAGE = Path(__file__).parents[2]
 KIT_FOLDER = Path("lib/shardnet-kit")
@@ -129,12 +128,12 @@ def _workflow_notes(folder: Path, kept: list[Path]) -> Iterator[str]:
 def _next_commands(folder: Path) -> Iterator[str]:
     """Yield the shell commands that run the new project's tests, adapted to the way that shardnet is installed."""
     scripts = Path(sys.executable).parent
-    python = shlex.quote(sys.executable)
+    python = shell_word(sys.executable)
     is_exported = (scripts / NAME).exists() and not _is_on_path(scripts / NAME)
     if is_exported:
-        yield f'export PATH={shlex.quote(str(scripts))}:"$PATH"'
+        yield f'export PATH={shell_word(str(scripts))}:"$PATH"'
     if folder.resolve() != Path.cwd():
-        yield f"cd {shlex.quote(f'./{folder}' if str(folder).startswith('-') else str(folder))}"
+        yield f"cd {shell_word(f'./{folder}' if str(folder).startswith('-') else str(folder))}"
     yield "npm install"
     yield "npm test"
     if importlib.util.find_spec("pytest") is None:

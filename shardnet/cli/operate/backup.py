@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -18,12 +17,12 @@ from primitives.support.disks import disk_remedy, is_disk_full
 from primitives.support.texts import printable
 from shardnet.cli.options import as_json, data_dir, print_json
 from shardnet.client.format import counted
-from shardnet.client.hints import own_command
+from shardnet.client.hints import own_command, shell_word
 
 _FOLDER = click.Path(file_okay=False, path_type=Path)
 
 
-@click.command(epilog="Example: shardnet backup backup-1   (after shardnet down)")
+@click.command(epilog="Example: shardnet backup backup-1\nStop the network first: shardnet down")
 @click.argument("target", type=_FOLDER, required=False)
 @data_dir
 @as_json
@@ -43,7 +42,7 @@ def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
         print_json({"backup": str(target.resolve()), "nodes": nodes, "bytes": size})
         return
     click.echo(printable(f"backed up {counted(nodes, 'nodes')} to {target} ({size / 10**6:,.1f} MB, with secret keys)"))
-    words = f"restore {shlex.quote(str(target))}{given_id}"
+    words = f"restore {shell_word(str(target))}{given_id}"
     # A restore locks the folder, and renames it within its parent.
     if all(os.access(folder, os.W_OK) for folder in (data_dir, data_dir.resolve().parent)):
         click.echo(printable(f"restore it with {own_command(words, data_dir)}"))
@@ -52,7 +51,7 @@ def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
         click.echo(printable(f"{data_dir} or its parent is read-only, so restore the backup to a writable place with {elsewhere}"))
 
 
-@click.command(epilog="Example: shardnet restore backup-1   (after shardnet down)")
+@click.command(epilog="Example: shardnet restore backup-1\nStop the network first: shardnet down")
 @click.argument("source", metavar="BACKUP", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @data_dir
 @click.option("--id", "given_id", metavar="ID", help="On several machines: new on the first, and the id that it prints on the others.")

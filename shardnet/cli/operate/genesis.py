@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -17,7 +16,7 @@ from shardnet.cli.operate.access_options import access_options, apply_no_cors, n
 from shardnet.cli.operate.storage_option import new_storage
 from shardnet.cli.options import as_json, given_options, network_options, print_json
 from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, warn_of_low_message_limit, warn_of_open_access
-from shardnet.client.hints import node_command
+from shardnet.client.hints import node_command, shell_word
 from shardnet.cluster.accounts.stored import Accounts
 from shardnet.cluster.generation.default_storage import mark_default_storage
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery, forgery_fields
@@ -93,7 +92,7 @@ def _write_manifests(
     from shardnet.cluster.generation.kubernetes import accounts_file, write_manifests
 
     root = "0x" + write_manifests(folder, options, image, accounts, alloc).root.hex()
-    command = f"kubectl apply --server-side -f {shlex.quote(str(folder))}"
+    command = f"kubectl apply --server-side -f {shell_word(str(folder))}"
     if as_json:
         print_json({"manifests": str(folder), "genesis_root": root, "command": command} | _odds(options))
     else:

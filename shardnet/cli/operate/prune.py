@@ -16,7 +16,7 @@ from primitives.settings.retention import format_keep, is_unlimited, keep_second
 from primitives.support.texts import printable
 from shardnet.cli.options import as_json, data_dir, print_json
 from shardnet.client.format import counted
-from shardnet.client.hints import own_command
+from shardnet.client.hints import own_command, shell_word
 from shardnet.cluster.environment import node_environment
 from shardnet.cluster.layout import Layout, require_options
 from shardnet.cluster.processes import find_nodes
@@ -37,7 +37,7 @@ class _Job(NamedTuple):
     """None for a node that keeps all history."""
 
 
-@click.command(epilog="Example: shardnet prune --keep 24h   (or, for one node: shardnet prune --config network/node-0/node.toml)")
+@click.command(epilog="Example: shardnet prune --keep 24h\nFor one node: shardnet prune --config network/node-0/node.toml")
 @click.option("--keep", metavar="DURATION", help="History to keep, such as 24h. It is not saved.  [default: each node's setting]")
 @data_dir
 @click.option("--config", type=_FILE, help="In place of --data-dir: the TOML file of one node.")
@@ -84,7 +84,7 @@ def _load_configs(
     if find_supervisor(layout) is not None or find_nodes(layout, options):
         down = own_command("down", layout.folder)
         up = own_command("up", layout.folder)
-        up += f" --keep {printable(keep or '24h')}"
+        up += f" --keep {shell_word(printable(keep or '24h'))}"
         raise StartupRefused(f"the network in {layout.folder} is running: stop it with {down}, then prune again or auto-prune with {up}")
     present = [node for node in options.here if layout.node(node).exists()]
     environment = node_environment(usable_environment())

@@ -13,7 +13,7 @@ from shardnet.cli.options import as_json
 
 
 @click.command(
-    epilog="Example: shardnet bench load --nodes 4   (shardnet bench load --help lists its options)",
+    epilog="Example: shardnet bench load --nodes 4\nList its options: shardnet bench load --help",
     # Everything after NAME goes to the benchmark, including --help.
     context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False},
 )

@@ -53,7 +53,7 @@ def chaos() -> None:
 
 @chaos.command(
     short_help="Separate nodes into groups.",
-    epilog="Example: shardnet chaos partition 0,1/2,3 --for 30s   (or, one node against all others: shardnet chaos partition 3)",
+    epilog="Example: shardnet chaos partition 0,1/2,3 --for 30s\nOne node against all others: shardnet chaos partition 3",
 )
 @click.argument("groups", metavar="GROUPS")
 @for_seconds

@@ -19,7 +19,7 @@ _RECEIPT = re.compile("id=(0x[0-9a-fA-F]{64})")
 _CHANNEL = re.compile("([0-9]{1,4}):([0-9]{1,4})")
 
 
-@click.command(epilog="Example: shardnet fault drop --channel 0:1 --for 20s   (or: shardnet fault hold --channel 0:1 --match nonce=5-9)")
+@click.command(epilog="Example: shardnet fault drop --channel 0:1 --for 20s\nOr: shardnet fault hold --channel 0:1 --match nonce=5-9")
 @click.argument("kind", type=click.Choice(KINDS))
 @click.option("--channel", required=True, metavar="A:B", help="Messages from shard A to shard B.")
 @click.option("--node", "nodes", type=int, multiple=True, help="Affect only this node. May be repeated.  [default: all]")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import shutil
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,7 +9,7 @@ from pathlib import Path
 
 from primitives.errors import InvalidConfig
 from shardnet.client.files import sync
-from shardnet.client.hints import NAME
+from shardnet.client.hints import NAME, shell_word
 from shardnet.cluster.accounts.stored import own_accounts, write_accounts
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.machines import is_host, store_hosts
@@ -28,7 +27,7 @@ class Host:
     @property
     def command(self) -> str:
         """The command that starts this machine's nodes. The user runs it on that machine, in the parent directory of the copied folder."""
-        return f"{NAME} up --detach --data-dir {shlex.quote(self.folder.name)}"
+        return f"{NAME} up --detach --data-dir {shell_word(self.folder.name)}"
 
 
 def parse_hosts(text: str) -> list[str]:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import shlex
-
+from shardnet.client.hints import shell_word
 from shardnet.cluster.environment import PREFIX, SHARED
 
 Value = str | int | bool | list[str] | None
@@ -42,9 +41,9 @@ def spell(name: str, value: Value) -> str:
     """Return the options or the assignment with which a shell gives `up` this value."""
     texts = value if isinstance(value, list) else [_text(value)]
     if name in OPTIONS and texts:
-        return " ".join(f"{OPTIONS[name]} {shlex.quote(text)}" for text in texts)
+        return " ".join(f"{OPTIONS[name]} {shell_word(text)}" for text in texts)
     text = "[]" if name in PATH_LISTS else ",".join(texts)
-    return f"{variable_of(name)}={shlex.quote(text or ('all' if name == 'keep' else ''))}"
+    return f"{variable_of(name)}={shell_word(text or ('all' if name == 'keep' else ''))}"
 
 
 def _text(value: str | int | None) -> str:

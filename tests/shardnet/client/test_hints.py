@@ -62,3 +62,15 @@ def test_suggested_command_repeats_the_users_network_options(program: Path) -> N
 
 def test_suggested_node_command_quotes_its_config_path(program: Path) -> None:
     assert node_command(Path("my net/node-0/node.toml")) == ".venv/bin/shardnet node --config 'my net/node-0/node.toml'"
+
+
+@pytest.mark.parametrize(("folder", "word"), [("Mobile Documents (1)", "'Mobile Documents (1)/shardnet'"), (".", "./shardnet")])
+def test_suggested_program_is_one_word_that_the_shell_finds(folder: str, word: str, program: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    Path(folder).mkdir(exist_ok=True)
+    monkeypatch.setattr(sys, "argv", [str(program.rename(Path(folder, "shardnet")))])
+    assert own_command("up") == f"{word} up"
+
+
+def test_suggested_command_quotes_what_only_zsh_expands(program: Path) -> None:
+    assert own_command("up", Path("=net")).endswith(" --data-dir '=net'")
+    assert CommandTarget(url="http://[::1]:8545").status.endswith(" --rpc 'http://[::1]:8545'")

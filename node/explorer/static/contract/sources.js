@@ -50,12 +50,15 @@ function panelOf({ shard, chainId }, layer, title) {
   return { element: panel(title, instructions(shard, chainId, layer.address), pill("plain", "Not verified")) };
 }
 
+/** Return `url` as one word for a shell. An IPv6 address or a proxy's path may need quotes. */
+const shellWord = (url) => (/^[\w@%+=:,./-]+$/.test(url) ? url : `'${url.replaceAll("'", "%27")}'`);
+
 function instructions(shard, chainId, address) {
   const url = records.apiUrl(shard);
   const version = records.compilers.length === 1 ? records.compilers[0] : "VERSION";
   const command =
     `forge verify-contract ${withChecksum(address)} FILE:NAME --chain ${chainId} --watch ` +
-    `--verifier blockscout --verifier-url ${url} --compiler-version ${version} --compilation-profile default`;
+    `--verifier blockscout --verifier-url ${shellWord(url)} --compiler-version ${version} --compilation-profile default`;
   return [
     h(
       "p",
