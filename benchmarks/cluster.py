@@ -19,6 +19,7 @@ import psutil
 from prometheus_client.parser import text_string_to_metric_families
 from prometheus_client.samples import Sample
 
+from node.executors.process_table import family_of, scan_processes
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
@@ -119,8 +120,8 @@ class BenchmarkNetwork:
 
     def process_ids(self) -> list[int]:
         """Return the ids of the network's supervisor, node and executor processes."""
-        roots = [process for process in psutil.process_iter(["cmdline"]) if str(self.folder) in " ".join(process.info["cmdline"] or ())]
-        return sorted({process.pid for root in roots for process in (root, *root.children(recursive=True))})
+        roots = [process for process, words in scan_processes(psutil.Process.cmdline) if str(self.folder) in " ".join(words)]
+        return sorted({process.pid for root in roots for process in family_of(root.pid)})
 
     def samples(self, node: int, prefix: str = "") -> list[Sample]:
         """Return the samples of a node's metrics whose names start with `prefix`."""

@@ -11,11 +11,10 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-import psutil
-
 from benchmarks.age.costs import Cost, Meter
 from benchmarks.age.usage import Usage
 from benchmarks.cluster import BenchmarkNetwork
+from node.executors.process_table import family_of
 from primitives.errors import UserError
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import Layout
@@ -48,7 +47,7 @@ class _Observer:
 
     def usage(self) -> Usage:
         """Return the processor time of the node and its executors so far."""
-        return Usage.of([self._process.pid, *(child.pid for child in psutil.Process(self._process.pid).children(recursive=True))])
+        return Usage.of([process.pid for process in family_of(self._process.pid)])
 
 
 @contextmanager

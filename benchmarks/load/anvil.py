@@ -12,10 +12,9 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
-import psutil
-
 from benchmarks.cluster import find_ports
 from benchmarks.load.target import Target
+from node.executors.process_table import family_of
 from primitives.dev_accounts import FAUCET_COINS, TEST_ACCOUNTS, TEST_MNEMONIC
 from primitives.errors import UserError
 from shardnet.client.rpc import Client, Unreachable
@@ -51,7 +50,7 @@ def running_anvil(program: str, chain_id: int, block_seconds: float, gas_limit: 
 
 
 def _with_descendants(process_id: int) -> list[int]:
-    return [process_id, *(child.pid for child in psutil.Process(process_id).children(recursive=True))]
+    return [process.pid for process in family_of(process_id)]
 
 
 @contextmanager

@@ -15,6 +15,7 @@ from pathlib import Path
 import psutil
 
 from benchmarks.cluster import BenchmarkNetwork
+from node.executors.process_table import family_of
 from primitives.errors import UserError
 from primitives.settings.retention import KEEP_ALL
 from shardnet.client.rpc import Client
@@ -78,7 +79,7 @@ class Network:
     def processes(self, node: int) -> list[psutil.Process]:
         """Return a node's process, followed by its children."""
         own = psutil.Process(self._nodes[node].pid)
-        return [own, *own.children()]
+        return [own, *family_of(own.pid)[1:]]
 
     def cpu_seconds(self) -> float:
         """Return the processor time that all nodes have used, including their running and their exited children."""

@@ -13,6 +13,8 @@ from typing import NamedTuple
 
 import psutil
 
+from node.executors.process_table import PROCESS_ERRORS
+
 WHOLE_PROCESS = 0
 """Thread id of the single entry that stands for all threads, on a system that does not report them separately."""
 
@@ -48,7 +50,7 @@ _MACOS_THREADS_MAX = 1024
 
 def read_threads(process_id: int) -> dict[int, Thread]:
     """Return a process's threads by native id, or no threads if it has exited. May block."""
-    with suppress(OSError, psutil.Error):
+    with suppress(*PROCESS_ERRORS):
         threads = _macos_threads(process_id) if sys.platform == "darwin" else _linux_threads(process_id)
         if threads and sys.platform != "darwin":
             return threads

@@ -16,6 +16,7 @@ from consensus.economy.records import Validator
 from node.backend.versions import versions_of
 from node.core.core import Core
 from node.executors.executor import Executor
+from node.executors.process_table import PROCESS_ERRORS
 from shard.pool import DropReason
 
 FLOOD_MIN = 16
@@ -110,7 +111,7 @@ class UsageCollector(Collector):
                         used = process.memory_info().rss
                     cpu.add_metric((str(shard),), times.user + times.system)
                     memory.add_metric((str(shard),), used)
-            except psutil.NoSuchProcess:
+            except PROCESS_ERRORS:
                 continue
         fallbacks = GaugeMetricFamily(
             "shardnet_native_code_unavailable", "1 if the fast engine cannot run native code, and uses py-evm instead.", labels=("shard",)

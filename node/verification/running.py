@@ -10,8 +10,7 @@ import tempfile
 import time
 from collections.abc import Callable, Sequence
 
-import psutil
-
+from node.executors.process_table import PROCESS_ERRORS, family_of
 from node.verification.limits import MIB, JobLimits
 from node.verification.messages import VerificationError
 
@@ -41,8 +40,9 @@ class Runner:
                 try:
                     return self._read(process)
                 finally:
-                    for member in _family(process.pid):
-                        with contextlib.suppress(psutil.Error):
+                    # A compiler may be a script that starts the real one.
+                    for member in family_of(process.pid):
+                        with contextlib.suppress(*PROCESS_ERRORS):
                             member.kill()
 
     def _read(self, process: subprocess.Popen[bytes]) -> bytes:
@@ -66,8 +66,8 @@ class Runner:
         self._on_sample()
         limits = self._limits
         memory_bytes = 0
-        for member in _family(pid):
-            with contextlib.suppress(psutil.Error):
+        for member in family_of(pid):
+            with contextlib.suppress(*PROCESS_ERRORS):
                 times = member.cpu_times()
                 self._processor_seconds[member.pid] = times.user + times.system
                 memory_bytes += member.memory_info().rss
@@ -82,12 +82,3 @@ class Runner:
 
 def _exceeded(amount: str, limit: str) -> VerificationError:
     return VerificationError(f"the compiler exceeded {amount}: submit only the sources that the contract imports", limit)
-
-
-def _family(pid: int) -> list[psutil.Process]:
-    """Return a process and its descendants. A compiler may be a script that starts the real one."""
-    try:
-        process = psutil.Process(pid)
-        return [process, *process.children(recursive=True)]
-    except psutil.Error:
-        return []

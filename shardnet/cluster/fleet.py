@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 import psutil
 
+from node.executors.process_table import PROCESS_ERRORS
 from primitives.errors import StartupRefused, UserError
 from shard.database.locks import take_lock
 from shardnet.client.hints import node_command, own_command
@@ -45,6 +46,8 @@ class _Node:
             return not self.successor.is_running() or self.successor.status() == psutil.STATUS_ZOMBIE
         except psutil.NoSuchProcess:
             return True
+        except PROCESS_ERRORS:
+            return False  # The next check tries again.
 
     def cause(self) -> str:
         """Describe how the node's process exited. The exit code is known only if the supervisor itself started that process."""
@@ -107,7 +110,7 @@ class Fleet:
     def _adopt(self, node: _Node, process: int) -> None:
         try:
             node.successor = psutil.Process(process)
-        except psutil.NoSuchProcess:
+        except PROCESS_ERRORS:
             return
         node.is_down = False
         self._note(f"node {node.index} runs again (process {process})")

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import psutil
 
+from node.executors.process_table import PROCESS_ERRORS, scan_processes
 from node.monitoring.logs import aside
 from p2p.hosts import bind_all, resolve_host
 from primitives.errors import OutdatedRelease, StartupRefused
@@ -88,11 +89,7 @@ def find_nodes(layout: Layout, options: Options) -> dict[int, int]:
     """
     configs = {str(layout.config(index).resolve()): index for index in options.here}
     found: dict[int, int] = {}
-    for process in sorted(psutil.process_iter(), key=lambda process: process.pid):
-        try:
-            path = _config_of(process.cmdline(), process)
-        except psutil.Error:
-            continue
+    for process, path in scan_processes(lambda process: _config_of(process.cmdline(), process)):
         if path in configs:
             found.setdefault(configs[path], process.pid)
     return found
@@ -125,7 +122,7 @@ def is_paused(process: int) -> bool:
     """Return whether a process is suspended, for example by SIGSTOP."""
     try:
         return psutil.Process(process).status() == psutil.STATUS_STOPPED
-    except psutil.Error:
+    except PROCESS_ERRORS:
         return False
 
 
@@ -133,7 +130,7 @@ def environment_of(process: int) -> dict[str, str] | None:
     """Return the environment that a process was started with, or None if it cannot be read."""
     try:
         return psutil.Process(process).environ()
-    except psutil.Error:
+    except PROCESS_ERRORS:
         return None
 
 
@@ -159,7 +156,8 @@ def terminate(pids: Iterable[int]) -> list[int]:
             processes.append(process)
     _, alive = psutil.wait_procs(processes, timeout=STOP_TIMEOUT_SECONDS)
     for process in alive:
-        process.kill()
+        with suppress(psutil.NoSuchProcess):
+            process.kill()
     psutil.wait_procs(alive, timeout=1.0)
     return [process.pid for process in alive]
 
@@ -182,21 +180,20 @@ def require_free_ports(options: Options) -> None:
                 ) from error
 
 
+def _listening_ports(process: psutil.Process) -> set[int]:
+    return {connection.laddr.port for connection in process.net_connections("tcp") if connection.status == psutil.CONN_LISTEN}
+
+
 def how_to_free_port(port: int) -> str:
     """Return advice on how to free a port, naming the process or network that holds it if known."""
     try:
-        listening = [
-            connection
-            for connection in psutil.net_connections("tcp")
-            if connection.status == psutil.CONN_LISTEN and connection.laddr[1:2] == (port,)
-        ]
-        process = next((psutil.Process(connection.pid) for connection in listening if connection.pid is not None), None)
+        process = next((process for process, ports in scan_processes(_listening_ports) if port in ports), None)
         if process is None:
             return "stop the process that holds it"
         config = _config_of(process.cmdline(), process)
         if config is None:
             return f"stop process {process.pid} ({process.name()}), which holds it"
-    except psutil.Error:
+    except PROCESS_ERRORS:
         return "stop the process that holds it"
     folder = Path(config).parent.parent
     if not Layout(folder).network.exists():

@@ -9,17 +9,14 @@ from pathlib import Path
 import psutil
 import pytest
 
+from node.executors.process_table import scan_processes
 from tests.e2e.background import background
 from tests.e2e.harness import ROOT, run_command, wait_for
 
 
 def processes_of(folder: Path) -> list[int]:
     """Return the ids of the processes whose command line mentions `folder`."""
-    found = []
-    for process in psutil.process_iter(["cmdline"]):
-        if any(str(folder) in word for word in process.info["cmdline"] or ()):
-            found.append(process.pid)
-    return found
+    return [process.pid for process, words in scan_processes(psutil.Process.cmdline) if str(folder) in " ".join(words)]
 
 
 @pytest.mark.release

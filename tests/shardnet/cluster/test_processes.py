@@ -1,17 +1,21 @@
-"""The explanations for an unresponsive node and for a port in use."""
+"""The search for node processes, and the explanations for an unresponsive node and for a port in use."""
 
 import os
 import re
 import socket
+import subprocess
+import sys
 from pathlib import Path
 
+import psutil
 import pytest
 
+from node.executors.process_table import family_of
 from primitives.errors import StartupRefused
 from shardnet.cluster import processes
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
-from shardnet.cluster.processes import explain_unresponsive, require_free_ports
+from shardnet.cluster.processes import explain_unresponsive, find_nodes, require_free_ports
 
 
 @pytest.mark.parametrize(
@@ -31,6 +35,26 @@ def test_explanation_for_an_unresponsive_node_depends_on_its_process_state(runni
 
 def test_explanation_for_an_unresponsive_node_says_that_its_files_were_deleted(tmp_path: Path) -> None:
     assert re.match("the files of node 1 were deleted; ", explain_unresponsive(Layout(tmp_path), {0: 71}, 1))
+
+
+@pytest.mark.parametrize("error", [psutil.AccessDenied(), OSError(), RuntimeError(), SystemError()], ids=lambda error: type(error).__name__)
+@pytest.mark.parametrize("method", ["_init", "cmdline", "ppid"])
+def test_unreadable_process_hides_no_node(method, error, tmp_path, monkeypatch):
+    original = getattr(psutil.Process, method)
+
+    def fail_for_our_parent(process, *arguments, **options):
+        result = original(process, *arguments, **options)
+        if process.pid == os.getppid():
+            raise error
+        return result
+
+    layout = Layout(tmp_path)
+    command = [sys.executable, "-c", "import sys; print(flush=True); sys.stdin.read()", "shardnet", "node", "--config", layout.config(1)]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as node:
+        node.stdout.readline()
+        monkeypatch.setattr(psutil.Process, method, fail_for_our_parent)
+        assert find_nodes(layout, Options(nodes=2, shards=1)) == {1: node.pid}
+        assert node.pid in [process.pid for process in family_of(os.getpid())]
 
 
 @pytest.mark.network

@@ -9,6 +9,8 @@ from pathlib import Path
 import psutil
 import pytest
 
+from node.executors.process_table import scan_processes
+
 PLUGIN = tomllib.loads((Path(__file__).parents[3] / "pyproject.toml").read_text())["project"]["entry-points"]["pytest11"]["shardnet"]
 CONFTEST = '''
 import pytest
@@ -116,7 +118,7 @@ def run_pytest(folder, modules, *options):
     command = [sys.executable, "-m", "pytest", "-q", "-p", PLUGIN, *options]
     environment = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
-    assert [process for process in psutil.process_iter(["cwd"]) if process.info["cwd"] == str(folder)] == []
+    assert [process for process, cwd in scan_processes(psutil.Process.cwd) if cwd == str(folder)] == []
     return done.stdout + done.stderr
 
 
