@@ -14,6 +14,7 @@ import pytest
 import trio
 from hypothesis import HealthCheck, settings
 
+from node.open_files import raise_open_files_limit
 from primitives.support.hash_backend import ETH_HASH_BACKEND
 from shard.engine.native.loading.cache import installed_folder
 from shard.engine.native.loading.compiling import COMMAND
@@ -38,6 +39,8 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 # Without cached bytecode, every worker and each of several hundred child processes compiles the source again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
+# macOS allows 256 open files by default, and the reserved ports alone take up to 160.
+raise_open_files_limit()
 # Simulations allocate millions of small objects, and the default thresholds scan them far too often.
 gc.set_threshold(50_000, 10, 10)
 

@@ -8,12 +8,16 @@ While a port is reserved, connections to it are refused unless a server listens.
 fails. This also holds while the test's server is stopped. Only a program that names the port and sets SO_REUSEADDR can take it. So the
 ports come from a range that the project's other tools do not use.
 
+On macOS, a server cannot share its port with such a socket. There a UDP socket with the same number holds the reservation. It keeps
+other tests away, but not other programs.
+
 A test that binds a port of this range without reserving it collides with another worker only now and then. `forbid_unreserved_ports`
 makes it fail in every run. It sees the sockets of the test process, but not those of child processes.
 """
 
 import atexit
 import errno
+import platform
 import socket
 import sys
 from collections import deque
@@ -21,10 +25,11 @@ from collections.abc import Iterable
 from contextlib import ExitStack
 from typing import Any
 
-PORTS = range(61_000, 65_536)
-"""Ports above Linux's ephemeral range. Benchmarks, examples and scripts choose theirs below it."""
+PORTS = range(44_000, 49_152) if platform.system() == "Darwin" else range(61_000, 65_536)
+"""Ports outside the system's ephemeral range. Benchmarks, examples and scripts choose lower ones."""
 RESERVED_MAX = 160
 """Number of ports that one process holds. Later reservations release the oldest ones, whose tests have finished by then."""
+CAN_SHARE_PORTS = sys.platform == "linux"
 
 _holders: deque[socket.socket] = deque()
 _unchecked_bind = socket.SocketType.bind
@@ -43,8 +48,7 @@ def forbid_unreserved_ports() -> None:
             raise UnreservedPort(f"port {address[1]} is not reserved: reserve the ports of every node and shard that the test starts")
         _unchecked_bind(self, address)
 
-    if sys.platform == "linux":  # Other systems hold no ports.
-        socket.socket.bind = bind  # type: ignore[method-assign, assignment]
+    socket.socket.bind = bind  # type: ignore[method-assign, assignment]
 
 
 def reserve_port() -> int:
@@ -63,8 +67,7 @@ def reserve_ports(offsets: Iterable[int]) -> int:
             if error.errno != errno.EADDRINUSE:
                 raise
             continue
-        # On other systems, a server cannot share its port with the socket that holds it.
-        _release_oldest(RESERVED_MAX if sys.platform == "linux" else 0)
+        _release_oldest(RESERVED_MAX)
         return base
     raise AssertionError(f"no free ports from {PORTS.start} to {PORTS[-1]}: stop the programs that use them")
 
@@ -85,9 +88,13 @@ def _hold(ports: Iterable[int]) -> list[socket.socket]:
     holders = []
     with ExitStack() as cleanup:
         for port in ports:
-            holder = cleanup.enter_context(socket.socket())
+            holder = cleanup.enter_context(socket.socket(type=socket.SOCK_STREAM if CAN_SHARE_PORTS else socket.SOCK_DGRAM))
             _unchecked_bind(holder, ("", port))
-            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            if CAN_SHARE_PORTS:
+                holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            else:
+                with socket.socket() as probe:
+                    _unchecked_bind(probe, ("", port))
             holders.append(holder)
         cleanup.pop_all()
     return holders

@@ -15,7 +15,7 @@ from tests import ports
 from tests.ports import PORTS, UnreservedPort, is_free, reserve_port, reserve_ports
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux lets a server share a reserved port")
+NEEDS_SHARED_PORTS = pytest.mark.skipif(not ports.CAN_SHARE_PORTS, reason="only Linux lets a server share a reserved port")
 
 
 def assert_withheld(port: int) -> None:
@@ -23,6 +23,7 @@ def assert_withheld(port: int) -> None:
         squatter.bind(("127.0.0.1", port))
 
 
+@NEEDS_SHARED_PORTS
 def test_port_stays_reserved_before_and_between_the_runs_of_a_server() -> None:
     port = reserve_port()
     for _ in range(2):
@@ -37,6 +38,7 @@ def test_connection_to_a_reserved_port_is_refused() -> None:
         socket.create_connection(("127.0.0.1", reserve_port()), HANG_TIMEOUT_SECONDS)
 
 
+@NEEDS_SHARED_PORTS
 def test_every_offset_is_reserved() -> None:
     base = reserve_ports([0, 1, 900])
     for offset in (0, 1, 900):
@@ -62,6 +64,15 @@ def test_port_of_a_squatter_is_not_reserved(monkeypatch: pytest.MonkeyPatch) -> 
         monkeypatch.setattr(ports, "PORTS", range(taken, taken + 1))
         with pytest.raises(AssertionError, match="no free ports"):
             reserve_port()
+
+
+def test_ports_differ_where_a_server_cannot_share_them(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ports, "CAN_SHARE_PORTS", False)
+    monkeypatch.setattr(ports, "PORTS", PORTS[-100:])  # On Linux, other workers would not notice these reservations.
+    first = reserve_port()
+    assert reserve_port() != first
+    with socket.socket() as server:
+        server.bind(("127.0.0.1", first))
 
 
 def test_oldest_reservation_is_released_at_the_limit(monkeypatch: pytest.MonkeyPatch) -> None:

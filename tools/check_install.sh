@@ -3,6 +3,8 @@
 #
 #   wheels   the lock files resolve to wheels on every supported platform and Python
 #   clone    in a fresh clone of HEAD on Python 3.13: `make up`, a message between shards, the conformance suites, and LevelDB's forks
+#   quick    in such a clone: `make test` for an ordinary user without Node.js, a compiler or the public test vectors
+#   macos    the same, as far as Linux can imitate a Mac; runs only if it is named
 #   types    from a wheel of HEAD: every package has py.typed, and mypy reports a wrong argument in a user's test
 #   native   from a wheel of HEAD, with no program on the PATH: the native interpreter compiles, and then loads from the cache
 #   project  from a wheel of HEAD, installed as a uv tool: `shardnet init` with each template, then the commands it prints
@@ -16,6 +18,7 @@ root=$PWD
 uv=$root/.venv-uv/bin/uv
 port=${INSTALL_PORT:-32000}
 work=$(mktemp -d)
+chmod 755 "$work"
 clone=$work/shardnet
 # Variables of the calling make must not reach the clone's.
 unset MAKEFLAGS MFLAGS MAKELEVEL
@@ -42,15 +45,19 @@ check_wheels() {
     done
 }
 
-# Print the path of a Python 3.13: an installed one, else from conda-forge, else from uv.
+as_ordinary_user() {
+    if [ "$(id -u)" = 0 ]; then setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups "$@"; else "$@"; fi
+}
+
+# Print the path of a Python 3.13 that an ordinary user can run: an installed one, else from conda-forge, else from uv.
 find_python() {
     local show='import sys; print(sys._base_executable)'
-    PYENV_VERSION=3.13 python3.13 -c "$show" 2>/dev/null && return
+    as_ordinary_user env PYENV_VERSION=3.13 PATH="$PATH:$work/python/bin" python3.13 -c "$show" 2>/dev/null && return
     if command -v micromamba >/dev/null; then
         micromamba create --quiet --yes --prefix "$work/python" --channel conda-forge python=3.13 >&2
         echo "$work/python/bin/python3.13"
     else
-        "$uv" run --no-project --python 3.13 python -c "$show"
+        UV_PYTHON_INSTALL_DIR=$work/python "$uv" run --no-project --managed-python --python 3.13 python -c "$show"
     fi
 }
 
@@ -91,6 +98,42 @@ check_clone() {
     fi
     check_forks
     say "plyvel and its forks read each other's data"
+}
+
+# Create the home folder $1, with an installed clone, and links to the system's programs except Node.js and compilers.
+create_home() {
+    local python
+    python=$(find_python)
+    mkdir -p "$1/bin" "$1/private/tmp"
+    # As on macOS, the path of temporary files leads through a link.
+    ln -s private/tmp "$1/tmp"
+    ln -s /usr/bin/* "$1/bin"
+    [ -L /bin ] || ln -sf /bin/* "$1/bin"
+    (cd "$1/bin" && rm -f node nodejs npm npx cc c++ gcc* g++* clang* ./*-gcc* uv && cp "$uv" .)
+    git -c advice.detachedHead=false clone --quiet --no-hardlinks "$root" "$1/shardnet"
+    CI='' CC=false CXX=false UV=$uv UV_LINK_MODE=copy make --no-print-directory -C "$1/shardnet" setup-checks PYTHON="$python"
+    [ "$(id -u)" != 0 ] || chown -hR nobody: "$1"
+}
+
+# Run `make test` with no variables but those in "$@", and with macOS's default limit of open files.
+run_quick_tests() {
+    local home=$work/tester
+    [ -d "$home" ] || create_home "$home"
+    (
+        cd "$home/shardnet"
+        ulimit -S -n 256
+        as_ordinary_user env -i HOME="$home" PATH="$home/bin" TMPDIR="$home/tmp" "$@" make test
+    )
+}
+
+check_quick() {
+    run_quick_tests
+    say "make test passes for an ordinary user on Python 3.13"
+}
+
+check_macos() {
+    run_quick_tests IMITATE_MACOS=1 PYTHONPATH="$work/tester/shardnet/tests/e2e/not_linux"
+    say "make test passes on an imitation of macOS"
 }
 
 # Build a wheel of HEAD into $work/dist, unless an earlier part did.
@@ -178,10 +221,10 @@ check_template() {
     done
 }
 
-[ $# -gt 0 ] || set -- wheels clone types native project
+[ $# -gt 0 ] || set -- wheels clone quick types native project
 for part in "$@"; do
     case $part in
-        wheels | clone | types | native | project) "check_$part" ;;
-        *) echo "unknown part $part: use wheels, clone, types, native or project" >&2; exit 2 ;;
+        wheels | clone | quick | macos | types | native | project) "check_$part" ;;
+        *) echo "unknown part $part: use wheels, clone, quick, macos, types, native or project" >&2; exit 2 ;;
     esac
 done

@@ -1,13 +1,22 @@
-"""Makes every Python process with this folder on its PYTHONPATH lack what macOS or Linux on ARM lacks, with at most 256 open files."""
+"""Makes every Python process with this folder on its PYTHONPATH lack what macOS or Linux on ARM lacks, with at most 256 open files.
+
+With IMITATE_MACOS=1, the limit stays as it is, and macos.py applies too.
+"""
 
 import ctypes
 import hashlib
+import os
 import resource
 import select
 import socket
 import sys
 
-resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
+if os.environ.get("IMITATE_MACOS"):
+    import macos
+
+    macos.imitate()
+else:
+    resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
 vars(select).pop("POLLRDHUP", None)
 if vars(socket).pop("TCP_USER_TIMEOUT", None):
     socket.__all__.remove("TCP_USER_TIMEOUT")

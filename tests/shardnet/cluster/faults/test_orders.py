@@ -124,7 +124,7 @@ def test_ending_a_fault_on_a_paused_node_explains_how_to_resume_it(layout, proce
     fault = Partition(layout, OPTIONS, [[0], [1]])
     fault.inject(60.0)
     process.send_signal(signal.SIGSTOP)
-    os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WNOWAIT)
+    os.waitpid(process.pid, os.WUNTRACED)
     told = (
         rf"not fully restored: .*node 1 \(process {process.pid}\) is paused .* kill -CONT {process.pid}; the fault expires .* within 6\d s"
     )
