@@ -10,7 +10,7 @@
 #   tools/setup.sh uv           only the pinned uv (.venv-uv), which later runs use
 #   tools/setup.sh actionlint   only the linter of workflows (.venv-actionlint); needs micromamba
 #
-# PYTHON names the interpreter. UV names the uv to install with; an empty UV selects pip.
+# PYTHON names the interpreter. UV names the uv to install with; an empty UV forbids uv, and selects pip.
 # System packages are installed only by root with CI=true. This script must run under macOS's bash 3.2 and without GNU tools.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -19,8 +19,10 @@ cd "$(dirname "$0")/.."
 SECONDS=0
 mode=${1:-base}
 log=.venv-setup.log
-get_uv='curl -LsSf https://astral.sh/uv/install.sh | sh'
+pinned_uv=$PWD/.venv-uv/bin/uv
+get_pip="install your system's package (python3-venv on Debian and Ubuntu, else python3-pip), then run the same command again"
 releases='3.11, 3.12 (from 3.12.3) or 3.13'
+problem=
 
 say() { printf 'setup: %s\n' "$*"; }
 
@@ -79,25 +81,56 @@ print(os.path.realpath(sys._base_executable))' 2>/dev/null
 # Succeed if packages can be installed for the interpreter $1. Debian and Ubuntu ship Python without pip and ensurepip.
 has_installer() { [ -n "$uv" ] || "$1" -c 'import ensurepip' 2>/dev/null || "$1" -m pip --version >/dev/null 2>&1; }
 
-# Set `python`: from PYTHON, else from an existing .venv, else from the PATH, else from uv.
-choose_python() {
-    local candidate problem="Python $releases was not found: install uv, which provides it,"
+# Set `python`: from PYTHON, else from an existing .venv, else from the PATH. Fail if none of those can be used.
+find_python() {
+    local candidate
     if [ -n "${PYTHON:-}" ]; then
         python=$(supported_python "$PYTHON") ||
             fail "PYTHON=$PYTHON is not a native CPython $releases: name one, or leave PYTHON unset to have one found"
-        has_installer "$python" || fail "$PYTHON has no pip: install uv with \`$get_uv\`, then run the same command again"
-        return
+        has_installer "$python" || fail "$PYTHON has no pip: $get_pip"
+        return 0
     fi
     for candidate in .venv/bin/python python3.11 python3.12 python3.13 python3; do
         python=$(supported_python "$candidate") || continue
-        if has_installer "$python"; then return; fi
-        problem="$candidate has no pip: install uv"
+        if has_installer "$python"; then return 0; fi
+        problem="$candidate has no pip: $get_pip"
     done
-    [ -n "$uv" ] || fail "$problem with \`$get_uv\`, then run the same command again"
+    return 1
+}
+
+# Set `python` to any interpreter that can install uv, such as Python 3.14, or the 3.9 of Apple's command line tools.
+find_python_for_uv() {
+    local candidate
+    [ -n "${UV-allowed}" ] || fail "${problem:-Python $releases was not found: install one, or leave UV unset to let uv provide it}"
+    for candidate in python3 python3.14 python3.12; do
+        python=$("$candidate" -I -c 'import sys; assert sys.version_info >= (3, 8); print(sys.executable)' 2>/dev/null) || continue
+        if has_installer "$python"; then return 0; fi
+        problem="$candidate has no pip: $get_pip"
+    done
+    fail "${problem:-Python was not found: install Python $releases (python3-venv on Debian and Ubuntu), then run the same command again}"
+}
+
+# Set `python` to a supported interpreter. If there is none, uv provides it, and is first installed if necessary.
+choose_python() {
+    local candidate
+    if find_python; then return; fi
+    if [ -z "$uv" ]; then
+        find_python_for_uv
+        install_uv
+        uv=$pinned_uv
+        # Now a Python without pip suffices.
+        if find_python; then return; fi
+    fi
     say "Python 3.13 from uv"
     candidate=$("$uv" run --no-project --python 3.13 python -c 'import sys; print(sys._base_executable)') &&
         python=$(supported_python "$candidate") ||
-        fail "uv did not provide Python 3.13: run \`uv python install 3.13\`, or name an interpreter with PYTHON="
+        fail "uv did not provide Python 3.13: fix the cause above, or install Python $releases, then run the same command again"
+}
+
+# Only one setup at a time, because make targets may run in parallel. The lock lasts as long as this shell has the file open.
+lock() {
+    exec 9>.venv-setup.lock
+    "$python" -c 'import fcntl; fcntl.flock(9, fcntl.LOCK_EX)'
 }
 
 # Print a digest of the files "$@", this script, and the part of pyproject.toml that the installed package depends on.
@@ -127,10 +160,21 @@ install_locked() {
     install_into "$1" --require-hashes --only-binary :all: --no-binary varint --no-binary python-baseconv --no-binary lazyasd "${@:2}"
 }
 
+install_uv() {
+    lock
+    prepare .venv-uv "$(digest requirements/uv.lock)" install_locked .venv-uv -r requirements/uv.lock
+}
+
 install_project() {
+    local folder package
     install_locked .venv -r requirements/build.lock
     install_locked .venv -r requirements/runtime.lock -r requirements/dev.lock
     install_into .venv -e .
+    folder=$(.venv/bin/python -I -c 'import sysconfig; print(sysconfig.get_path("purelib"))')
+    for package in consensus node p2p primitives shard shardnet; do
+        mkdir -p "$folder/$package"
+        cp tools/clone_package.py "$folder/$package/__init__.py"
+    done
 }
 
 install_ape() {
@@ -235,23 +279,22 @@ require_platform
 # uv's installer writes to ~/.local/bin, which is on the PATH of new shells only.
 uv=${UV-$(PATH="$PWD/.venv-uv/bin:$PATH:${HOME:-}/.local/bin"; command -v uv || true)}
 [ -z "$uv" ] || command -v "$uv" >/dev/null || fail "UV=$uv was not found: name a uv, or set UV= to install with pip"
-# The pinned uv cannot install its own replacement.
-[ "$mode" != uv ] || [ "$uv" != "$PWD/.venv-uv/bin/uv" ] || uv=$(PATH="$PATH:${HOME:-}/.local/bin"; command -v uv || true)
-choose_python
-
-# Only one setup at a time, because make targets may run in parallel. The lock lasts as long as this shell has the file open.
-exec 9>.venv-setup.lock
-"$python" -c 'import fcntl; fcntl.flock(9, fcntl.LOCK_EX)'
-
 if [ "$mode" = uv ]; then
-    prepare .venv-uv "$(digest requirements/uv.lock)" install_locked .venv-uv -r requirements/uv.lock
+    # The pinned uv cannot install its own replacement.
+    [ "$uv" != "$pinned_uv" ] || uv=$(PATH="$PATH:${HOME:-}/.local/bin"; command -v uv || true)
+    if [ -n "$uv" ]; then choose_python; else find_python || find_python_for_uv; fi
+    install_uv
     exit
-elif [ "$mode" = actionlint ]; then
+fi
+choose_python
+lock
+
+if [ "$mode" = actionlint ]; then
     # actionlint passes the scripts in a workflow to shellcheck.
     install_from_conda_forge .venv-actionlint actionlint=1.7 shellcheck
     exit
 fi
-prepare .venv "$(digest requirements/build.lock requirements/runtime.lock requirements/dev.lock)" install_project
+prepare .venv "$(digest requirements/build.lock requirements/runtime.lock requirements/dev.lock tools/clone_package.py)" install_project
 if [ "$mode" = checks ]; then
     prepare .venv-vyper "$(digest requirements/vyper.lock)" install_locked .venv-vyper -r requirements/vyper.lock
     install_in_ci docker-compose:docker-compose ip:iproute2 nft:nftables wirefilter:vde-wirefilter vde_plug:vdeplug chromium:chromium

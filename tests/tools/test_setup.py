@@ -14,13 +14,16 @@ from packaging.specifiers import SpecifierSet
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 ROOT = Path(__file__).parents[2]
+FILES = ("tools/setup.sh", "tools/clone_package.py", "pyproject.toml", "Makefile", "requirements/*.lock")
 TOOLS = ("bash", "cat", "cksum", "cp", "dirname", "env", "grep", "head", "mkdir", "mv", "rm", "sed", "sleep", "tail", "tee")
 PYTHON = f"""
 case "$*" in
     "-m venv"*) mkdir -p "$4/bin" && cp "$0" "$4/bin/python" ;;
-    *_base_executable*) echo HERE ;;
+    *_base_executable* | *sys.executable*) echo HERE ;;
+    *purelib*) echo .venv/lib/python3/site-packages ;;
     "-c import pip" | "-c import ensurepip" | "-m pip --version" | "-m ensurepip"*) [ -z "$WITHOUT_PIP" ] ;;
     *"-m pip"*"-r requirements/runtime.lock"*) echo "pip $*" >>calls; echo "Collecting libp2p"; eval "$PIP" ;;
+    *"-m pip"*uv.lock*) echo "other pip $*" >>calls; [ ! -f bin/pinned-uv ] || cp bin/pinned-uv .venv-uv/bin/uv ;;
     *"-m pip"*) echo "other pip $*" >>calls ;;
     *"sys.exit(sys."*) exit 1 ;;
     *) exec {sys.executable} "$@" ;;
@@ -36,7 +39,7 @@ class Machine:
         (folder / "tools").mkdir()
         (folder / "bin").mkdir()
         (folder / "requirements").mkdir()
-        for path in (ROOT / "tools/setup.sh", ROOT / "pyproject.toml", ROOT / "Makefile", *ROOT.glob("requirements/*.lock")):
+        for path in (path for pattern in FILES for path in ROOT.glob(pattern)):
             shutil.copy(path, folder / path.relative_to(ROOT))
         for tool in TOOLS:
             (folder / "bin" / tool).symlink_to(shutil.which(tool))
@@ -129,6 +132,29 @@ def test_setup_passes_over_exactly_the_pythons_that_the_package_excludes(machine
     assert machine.interpreter() == ("python3.12" if release in supported else "python3")
 
 
+@pytest.mark.parametrize("release", ["3.9.6", "3.14.0"])
+def test_unsupported_python_installs_the_pinned_uv_which_provides_another(machine: Machine, release: str) -> None:
+    machine.add("python3", python_of_release(release))
+    machine.add("pinned-uv", f'[ "$1" != run ] || echo {machine.add("downloaded", PYTHON)}')
+    assert machine.run().returncode == 0
+    assert machine.interpreter() == "downloaded"
+    assert machine.run().stdout == ""
+    (call,) = machine.calls("other pip")
+    assert "--require-hashes" in call
+
+
+def test_every_package_is_imported_from_the_clone_without_pth_files(machine: Machine) -> None:
+    assert machine.run().returncode == 0
+    packages = [marker.parent.name for marker in ROOT.glob("*/py.typed")]
+    assert "shardnet" in packages
+    for package in packages:
+        (machine.folder / package).mkdir()
+        (machine.folder / package / "__init__.py").write_text("NAME = __file__")
+        (machine.folder / package / "__main__.py").write_text(f"from {package} import NAME; print(NAME)")
+        done = machine.run(sys.executable, "-SPm", package, PYTHONPATH=".venv/lib/python3/site-packages")
+        assert done.stdout == f"{machine.folder / package / '__init__.py'}\n", done.stderr
+
+
 def test_make_setup_uses_the_python_variable_and_remembers_it_for_later_runs(machine: Machine) -> None:
     make = shutil.which("make")
     for name in ("first", "second"):
@@ -144,16 +170,17 @@ def test_make_setup_uses_the_python_variable_and_remembers_it_for_later_runs(mac
 @pytest.mark.parametrize(
     ("python", "variables", "remedy"),
     [
-        ("exit 1", {}, "uv/install.sh"),
-        (PYTHON, {"WITHOUT_PIP": "1"}, "uv/install.sh"),
+        ("exit 1", {}, "python3-venv"),
+        (PYTHON, {"WITHOUT_PIP": "1"}, "python3-venv"),
         (PYTHON, {"PYTHON": "python2"}, "leave PYTHON unset"),
-        (python_of_release("3.12.2"), {}, "3.12.3"),
+        (python_of_release("3.14.0"), {"WITHOUT_PIP": "1"}, "python3-venv"),
+        (python_of_release("3.14.0"), {"UV": ""}, "leave UV unset"),
         (python_of_release("3.12.2"), {"PYTHON": "python3"}, "3.12.3"),
         (PYTHON, {"UV": "missing"}, "set UV="),
         (PYTHON, {"PROCESSOR": "x86_64"}, "docker compose up"),
         (PYTHON, {"SYSTEM": "Linux", "PROCESSOR": "x86_64"}, "without glibc"),
     ],
-    ids=["no Python", "no pip", "wrong PYTHON", "early 3.12", "early 3.12 as PYTHON", "wrong UV", "Intel Mac", "musl"],
+    ids=["no Python", "no pip", "wrong PYTHON", "3.14 without pip", "uv forbidden", "early 3.12", "wrong UV", "Intel Mac", "musl"],
 )
 def test_unsupported_machine_fails_with_a_one_line_remedy(machine: Machine, python: str, variables: dict[str, str], remedy: str) -> None:
     machine.add("python3", python)

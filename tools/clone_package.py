@@ -1,0 +1,18 @@
+"""Imports the package of this name from the clone. tools/setup.sh copies this file into .venv, as `__init__.py` of each package.
+
+An editable installation alone depends on a .pth file, which Python ignores if it has macOS's hidden flag. iCloud sets that flag on
+everything inside a folder such as .venv, also after the installation. Python imports a hidden package like any other.
+"""
+
+import os
+import sys
+from importlib.machinery import PathFinder
+from importlib.util import module_from_spec
+
+# The copy is CLONE/.venv/lib/python3.X/site-packages/NAME/__init__.py.
+_clone = os.path.realpath(__file__).rpartition("/.venv/")[0]
+_spec = PathFinder.find_spec(__name__, [_clone])
+if _spec is None or _spec.loader is None:
+    raise ModuleNotFoundError(f"{_clone} has no package {__name__}: run make setup in your clone of shardnet", name=__name__)
+sys.modules[__name__] = module_from_spec(_spec)
+_spec.loader.exec_module(sys.modules[__name__])
