@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNT_COINS, TEST_MNEMONIC
+from shardnet.cli.operate.next_steps import next_steps
 from shardnet.cli.options import print_json
 from shardnet.client.format import show_coins, show_gas_price
 from shardnet.cluster.accounts.stored import PUBLIC, own_accounts
@@ -165,6 +166,7 @@ class LineDisplay:
         """Print the network's endpoints and the startup time."""
         self._is_ready = True
         print_addresses(self._layout, self._options)
+        click.echo(next_steps(self._layout, self._options, is_detached=False))
         click.echo(ready_after(self._options, seconds, "Ctrl-C"))
 
     def note(self, sentence: str) -> None:
@@ -203,6 +205,7 @@ class TableDisplay:
         self._placeholder = "no answer"
         self._live.stop()
         print_addresses(self._layout, self._options)
+        click.echo(next_steps(self._layout, self._options, is_detached=False))
         click.echo(ready_after(self._options, seconds, "Ctrl-C"))
         # Create a new display: a restarted one would reclaim its old height and overwrite the endpoints.
         self._live = self._open()

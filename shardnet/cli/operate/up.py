@@ -21,6 +21,7 @@ from primitives.support.texts import printable
 from shardnet.cli.alloc import alloc_options
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts, new_alloc
 from shardnet.cli.operate.display import TableDisplay, choose_display, describe, print_addresses, ready_after
+from shardnet.cli.operate.next_steps import next_steps
 from shardnet.cli.operate.saving import plan_saving, print_start, saving_options
 from shardnet.cli.operate.storage_option import keeps_compact, new_storage, resumed_storage
 from shardnet.cli.options import as_json, compilers, data_dir, delivery_nonces, given_options, network_options, print_json, require_node
@@ -158,6 +159,7 @@ def up(
         print_json({"event": "ready", "seconds": round(seconds, 2)} | describe(layout, options))
     else:
         print_addresses(layout, options)
+        click.echo(next_steps(layout, options, is_detached=True))
         click.echo(ready_after(options, seconds, own_command("down", data_dir)))
 
 
