@@ -5,7 +5,6 @@ from __future__ import annotations
 import ipaddress
 import json
 import re
-import tomllib
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated, Literal, Self
@@ -13,6 +12,7 @@ from typing import Annotated, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_validator, model_validator
 
 from primitives.errors import InvalidConfig
+from primitives.settings.config_text import parse_config
 from primitives.settings.origins import ANY_ORIGIN, parse_origin
 from primitives.settings.retention import is_unlimited
 from primitives.settings.trust import TRUST_REMEDY, parse_trusted_root
@@ -270,7 +270,7 @@ def _read(path: Path) -> dict[str, object]:
     except ValueError as error:
         raise InvalidConfig("", f"the configuration {path} cannot be read: {error}") from error
     try:
-        return tomllib.loads(text)
+        return parse_config(text)
     except (ValueError, RecursionError) as error:
         raise InvalidConfig("", f"the configuration {path} is not TOML: {error}") from error
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import tomllib
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
@@ -13,6 +12,7 @@ from typing import Any, ClassVar, get_args, get_type_hints
 
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.rules import VERSIONS
+from primitives.settings.config_text import parse_config
 from primitives.settings.message_limit import SendingLimit
 from primitives.settings.origins import ANY_ORIGIN
 from primitives.settings.retention import KEEP_ALL
@@ -297,7 +297,7 @@ class Layout:
     def configured_key(self, index: int) -> Path:
         """Return the path of the key that a node uses: its `node_key`, or else `node.key`."""
         with suppress(OSError, ValueError, KeyError, TypeError):  # the node reports a bad configuration
-            return self.node(index) / str(tomllib.loads(read_text(self.config(index)))["node_key"])
+            return self.node(index) / str(parse_config(read_text(self.config(index)))["node_key"])
         return self.node_key(index)
 
     def validator_keys(self, index: int) -> Path:
@@ -323,7 +323,7 @@ class Layout:
     def log(self, index: int) -> Path:
         """Return the path of a node's log: its `log_file`, or else `node.log`. Rotated files are named `node.log.1` and so on."""
         with suppress(OSError, ValueError, KeyError, TypeError):  # the node reports a bad configuration
-            return self.node(index) / str(tomllib.loads(read_text(self.config(index)))["log_file"] or "node.log")
+            return self.node(index) / str(parse_config(read_text(self.config(index)))["log_file"] or "node.log")
         return self.node(index) / "node.log"
 
     def output(self, index: int) -> Path:
@@ -437,7 +437,7 @@ def read_copied(layout: Layout) -> Options:
     node = nodes[0]
     try:
         genesis = json.loads(layout.genesis.read_bytes())
-        settings = tomllib.loads(decode_text(layout.config(node).read_bytes()))
+        settings = parse_config(decode_text(layout.config(node).read_bytes()))
         hosted = len(json.loads((layout.node(node) / settings["validator_keys"]).read_bytes()))
         parameters = genesis["parameters"]
         count = len(genesis["validators"]) // hosted

@@ -8,11 +8,11 @@ from __future__ import annotations
 import ipaddress
 import json
 import re
-import tomllib
 from collections.abc import Sequence
 from pathlib import Path
 
 from primitives.errors import StartupRefused
+from primitives.settings.config_text import parse_config
 from primitives.support.texts import read_text
 from shardnet.client.files import replace_file
 
@@ -76,7 +76,7 @@ def _configured_hosts(folder: Path) -> dict[int, str]:
     try:
         # Each node lists all the others.
         for name in ("node-0", "node-1"):
-            settings = tomllib.loads(read_text(folder / name / "node.toml"))
+            settings = parse_config(read_text(folder / name / "node.toml"))
             hosts |= {peer["peer_id"]: peer["host"] for peer in settings["peers"] if peer["host"] in settings["allowed_hosts"]}
         return {node: hosts[read_text(path / "node.id").strip()] for path in folder.glob("node-*") if (node := _number(path)) is not None}
     except (OSError, ValueError, KeyError, TypeError):

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import tomllib
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path
 
 from node.hosting.names import STORE
 from primitives.errors import StartupRefused
+from primitives.settings.config_text import parse_config
 from primitives.support.texts import read_text
 from shard.database.files import find_damage, holds_database, is_in_use
 from shardnet.cluster.layout import Layout
@@ -51,7 +51,7 @@ def require_whole(folder: Path, home: Path, remedy: str) -> None:
         own = home / config.parent.name
         data = own
         with suppress(OSError, ValueError, KeyError):  # the node reports a bad configuration
-            data = own / str(tomllib.loads(read_text(config))["data_dir"])
+            data = own / str(parse_config(read_text(config))["data_dir"])
         if data.resolve() != own.resolve():
             raise StartupRefused(f"{config} keeps the node's data in {data}: name that folder instead, and copy this one with cp -a")
     for path in databases(folder):

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import json
-import tomllib
 from pathlib import Path
 
 from node.hosting.names import STORE
 from primitives.errors import StartupRefused
+from primitives.settings.config_text import parse_config
 from primitives.support.texts import read_text
 from shardnet.cluster.backups.folders import data_folders
 from shardnet.cluster.layout import Layout
@@ -72,7 +72,7 @@ def _parse(path: Path) -> object:
     """Return the content of a TOML or JSON file, or None if it is damaged."""
     try:
         text = read_text(path)
-        return tomllib.loads(text) if path.suffix == ".toml" else json.loads(text)
+        return parse_config(text) if path.suffix == ".toml" else json.loads(text)
     except (OSError, ValueError, RecursionError):
         return None
 

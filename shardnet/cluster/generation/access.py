@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import tomllib
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 
+from primitives.settings.config_text import parse_config
 from primitives.settings.origins import ANY_ORIGIN
 from primitives.support.texts import read_text
 from shardnet.cluster.accounts.stored import Accounts
@@ -42,12 +42,12 @@ def supply_faucet_keys(layout: Layout, options: Options, accounts: Accounts) -> 
 
 
 def _with_faucet_key(text: str) -> str:
-    return text if "faucet_key" in tomllib.loads(text) else add_setting(text, "faucet_key", Layout.FAUCET_KEY)
+    return text if "faucet_key" in parse_config(text) else add_setting(text, "faucet_key", Layout.FAUCET_KEY)
 
 
 def allows_any_origin(layout: Layout, node: int, environment: Mapping[str, str]) -> bool:
     """Return whether a node that starts with `environment` lets every web page call it."""
     configured = ANY_ORIGIN
     with suppress(OSError, ValueError):  # the node reports a bad configuration
-        configured = tomllib.loads(read_text(layout.config(node))).get("allow_origin", ANY_ORIGIN)
+        configured = parse_config(read_text(layout.config(node))).get("allow_origin", ANY_ORIGIN)
     return environment.get(f"{PREFIX}ALLOW_ORIGIN", configured) == ANY_ORIGIN

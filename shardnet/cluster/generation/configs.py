@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import re
 import stat
-import tomllib
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from primitives.errors import InvalidConfig
+from primitives.settings.config_text import parse_config
 from primitives.support.disks import disk_remedy
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.toml_edits import add_setting, comment_out
@@ -47,7 +47,7 @@ def update_configs(layout: Layout, options: Options, personas: Mapping[int, str]
 
         def edit(text: str, node: int = node) -> str:
             text = without_temporary(text)
-            settings = tomllib.loads(text)
+            settings = parse_config(text)
             if "persona" in settings:
                 text = comment_out(text, "persona")
                 again = f"--persona {settings['persona']}@{node}"

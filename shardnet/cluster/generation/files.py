@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import secrets
 import time
-import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -22,6 +21,7 @@ from primitives.errors import InvalidConfig, StartupRefused
 from primitives.genesis import ACCOUNTS_MAX, SUPPLY_LIMIT, Genesis, GenesisAccount, GenesisValidator
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
+from primitives.settings.config_text import parse_config
 from primitives.settings.retention import is_unlimited
 from shardnet.client.files import sole_writer
 from shardnet.cluster.accounts.alloc import save_alloc
@@ -157,7 +157,7 @@ def move_network(layout: Layout, options: Options) -> None:
 
         def edit(text: str, node: int = node) -> str:
             values: dict[Key, object] = {(name,): value for name, value in _ports(options, node).items() - _ports(before, node).items()}
-            for place, peer in enumerate(tomllib.loads(text).get("peers", ())):
+            for place, peer in enumerate(parse_config(text).get("peers", ())):
                 if (other := numbers.get(peer["peer_id"])) is not None:  # the operator may have added other peers
                     values |= {("peers", place, "host"): options.dial_host, ("peers", place, "port"): options.p2p_port + other}
             return set_values(text, values)

@@ -7,11 +7,11 @@ full. The hard fork and the rules change them by about 1%, so the estimate ignor
 from __future__ import annotations
 
 import math
-import tomllib
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from primitives.settings.config_text import parse_config
 from primitives.settings.retention import KEEP_ALL, is_unlimited, kept_blocks, parse_keep
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.forgery import DAY_MS
@@ -94,7 +94,7 @@ def configured_nodes(layout: Layout, options: Options, environment: Mapping[str,
     is_development = is_development_chain(layout)
     for node in options.here:
         with suppress(OSError, ValueError, TypeError):
-            config = tomllib.loads(read_text(layout.config(node)))
+            config = parse_config(read_text(layout.config(node)))
             keep = environment.get(KEEP_VARIABLE, str(config.get("keep", KEEP_ALL)))
             if not is_unlimited(keep):
                 parse_keep(keep)

@@ -6,11 +6,11 @@ nodes.
 
 from __future__ import annotations
 
-import tomllib
 from collections.abc import Mapping
 from contextlib import suppress
 
 from primitives.errors import InvalidConfig
+from primitives.settings.config_text import parse_config
 from primitives.settings.retention import is_unlimited, retention_of
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.configs import edit_config
@@ -35,7 +35,7 @@ def check_other_keeps(layout: Layout | None, options: Options, environment: Mapp
     elif layout is not None:
         for node in options.here:
             with suppress(OSError, ValueError, KeyError):  # a missing file is written again, and a damaged one is reported later
-                found[f"keep in {layout.config(node)}"] = str(tomllib.loads(read_text(layout.config(node)))["keep"])
+                found[f"keep in {layout.config(node)}"] = str(parse_config(read_text(layout.config(node)))["keep"])
     for source, keep in found.items():
         try:
             if not is_unlimited(keep):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 import tempfile
-import tomllib
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -16,6 +15,7 @@ import yaml
 from consensus.beacon.seats import sizes, tolerated
 from primitives.errors import InvalidConfig
 from primitives.genesis import Genesis, GenesisAccount
+from primitives.settings.config_text import parse_config
 from shardnet.client.files import sole_writer
 from shardnet.cluster.accounts.stored import Accounts, write_accounts
 from shardnet.cluster.generation.files import write_network
@@ -95,7 +95,7 @@ def _pod(node: int) -> str:
 
 def _settings(layout: Layout, options: Options, node: int) -> str:
     """Return a node's configuration as TOML. All nodes use the same ports, because each pod has its own address."""
-    settings = tomllib.loads(layout.config(node).read_text())
+    settings = parse_config(layout.config(node).read_text())
     key_file, validators_file = _KEY_FILES
     if "faucet_key" in settings:
         settings["faucet_key"] = f"{_KEYS}/{Layout.FAUCET_KEY}"

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import tomllib
 from pathlib import Path
 
 import tomlkit
 
 from primitives.errors import StartupRefused
+from primitives.settings.config_text import parse_config
 from primitives.support.texts import read_text
 from shardnet.client.hints import own_command
 from shardnet.cluster.generation.configs import edit_config
@@ -76,5 +76,5 @@ def _write_missing(layout: Layout, options: Options) -> None:
 def _with_peer_ids(text: str, peers: list[dict[str, object]]) -> str:
     """Return a node's configuration with the current ids of `peers`."""
     names = {(peer["host"], peer["port"]): peer["peer_id"] for peer in peers}
-    listed = enumerate(tomllib.loads(text).get("peers", ()))
+    listed = enumerate(parse_config(text).get("peers", ()))
     return set_values(text, {("peers", i, "peer_id"): names.get((peer["host"], peer["port"]), peer["peer_id"]) for i, peer in listed})

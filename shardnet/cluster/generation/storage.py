@@ -6,11 +6,11 @@ A node ignores the setting in two cases: a development chain is never compact, a
 from __future__ import annotations
 
 import json
-import tomllib
 from collections.abc import Sequence
 from contextlib import suppress
 
 from primitives.errors import StartupRefused
+from primitives.settings.config_text import parse_config
 from primitives.support.texts import read_text
 from shardnet.client.hints import own_command
 from shardnet.cluster.generation.configs import edit_config
@@ -35,7 +35,7 @@ def configured_compact(layout: Layout, options: Options) -> list[int]:
     nodes = []
     for node in options.here:
         with suppress(OSError, ValueError):  # a missing file is written again, and a damaged one is reported later
-            if tomllib.loads(read_text(layout.config(node))).get("storage") == COMPACT:
+            if parse_config(read_text(layout.config(node))).get("storage") == COMPACT:
                 nodes.append(node)
     return nodes
 

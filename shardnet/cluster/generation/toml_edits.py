@@ -7,13 +7,15 @@ from typing import Any
 
 import tomlkit
 
+from primitives.settings.config_text import without_repetitions
+
 Key = tuple[str | int, ...]
 """The path of a value: `("rpc_port",)`, or `("peers", 0, "port")`."""
 
 
 def set_values(text: str, values: Mapping[Key, object]) -> str:
     """Return the TOML `text` with each key in `values` updated. Add missing top-level keys, and raise KeyError for a missing table."""
-    document = tomlkit.parse(text)
+    document = tomlkit.parse(without_repetitions(text))
     missing = {}
     for (*path, name), value in values.items():
         table: Any = document
@@ -36,14 +38,14 @@ def add_setting(text: str, name: str, value: object, comment: str = "") -> str:
 
 def remove_setting(text: str, name: str) -> str:
     """Return the TOML `text` without the top-level setting `name`. It is no error if the setting is absent."""
-    document = tomlkit.parse(text)
+    document = tomlkit.parse(without_repetitions(text))
     document.pop(name, None)
     return document.as_string()
 
 
 def comment_out(text: str, name: str) -> str:
     """Return the TOML `text` with the top-level setting `name` commented out. Its value must be a string or a number."""
-    document = tomlkit.parse(text)
+    document = tomlkit.parse(without_repetitions(text))
     setting: Any = document.item(name)
     # tomlkit has no way to replace a setting with a comment, but it writes the indentation before the key.
     setting.trivia.indent += "# "

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import json
 import os
-import tomllib
 from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
 from primitives.errors import StartupRefused, UserError
+from primitives.settings.config_text import parse_config
 from primitives.support.disks import disk_remedy
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.configs import edit_config, without_temporary
@@ -78,7 +78,7 @@ def change_saved(layout: Layout, options: Options, values: Mapping[str, Value], 
             value: Any = values.get(name)
             if name == HOSTS:
                 # The file may have other names, such as those by which commands reach the machines of a network.
-                others = [host for host in tomllib.loads(text).get(HOSTS, ()) if host not in before.get(HOSTS, ())]
+                others = [host for host in parse_config(text).get(HOSTS, ()) if host not in before.get(HOSTS, ())]
                 value = list(dict.fromkeys([*others, *(value or ())])) or None
             text = remove_setting(text, name) if value is None else set_values(text, {(name,): value})
         return text

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import os
-import tomllib
 from collections.abc import Mapping
 from typing import Any
 
+from primitives.settings.config_text import parse_config
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.configs import without_temporary
 from shardnet.cluster.layout import Layout
@@ -23,7 +23,7 @@ def set_by_variables(environment: Mapping[str, str]) -> frozenset[str]:
 def read_configured(layout: Layout, node: int) -> dict[str, Any]:
     """Return the lasting settings in a node's file, with absolute paths. Return none if it is unreadable, which is reported elsewhere."""
     try:
-        settings = tomllib.loads(without_temporary(read_text(layout.config(node))))
+        settings = parse_config(without_temporary(read_text(layout.config(node))))
     except (OSError, ValueError):
         return {}
     for name in PATH_LISTS:
