@@ -14,6 +14,7 @@ from node.rpc.dispatch import Charge, Dispatcher
 from node.rpc.errors import RateLimitError
 from node.rpc.transport.exchange import Request
 from node.verification.chain import Chain
+from node.verification.creations import describe_creation
 from node.verification.form import ADDRESS, Form
 from node.verification.jobs import Jobs, Metrics
 from node.verification.limits import CREATIONS_MAX
@@ -113,7 +114,7 @@ class ContractApi:
         addresses = form.matching("contractaddresses", f"{ADDRESS}(,{ADDRESS})*", "addresses with commas between them").split(",")
         if len(addresses) > CREATIONS_MAX:
             raise VerificationError(f"there are over {CREATIONS_MAX} addresses: request them in parts", "contract_creations_max")
-        found = [creation for address in addresses if (creation := await chain.creation(address))]
+        found = [creation for address in addresses if (creation := await describe_creation(chain, self._lookup.deployments, address))]
         return success(found) if found else failure(None, "No data found")
 
     async def _submit(self, form: Form, chain: Chain) -> Body:

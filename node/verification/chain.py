@@ -41,11 +41,6 @@ class Chain:
             self.charge(1)
         return await self.code(address, hex(number))
 
-    async def creation(self, address: str) -> dict[str, object] | None:
-        """Return a contract's creator and creating transaction, in Etherscan's format."""
-        found = await self.call("ots_getContractCreator", address)
-        return None if found is None else {"contractAddress": address, "contractCreator": found["creator"], "txHash": found["hash"]}
-
     def charge_bytes(self, count: int) -> None:
         if self.charge is not None:
             self.charge(count // BYTES_PER_CALL)

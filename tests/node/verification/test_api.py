@@ -9,7 +9,7 @@ import pytest
 
 from node.verification.responses import NOT_VERIFIED
 from primitives.evm.proxies import IMPLEMENTATION_SLOT
-from shard.contracts import OUTBOX
+from shard.contracts import DEPLOYER_ADDRESS, OUTBOX
 from tests.node.verification.support import LAMP, SOLC, VERSION, Api, runtime_code, standard_input
 from tests.shardnet.dev.support import SENDER, running
 
@@ -104,7 +104,38 @@ def test_proxy_and_creator_are_reported(dev):
     (entry,) = Api(dev.url)("getsourcecode", address=proxy)["result"]
     assert (entry["Proxy"], entry["Implementation"], entry["SourceCode"]) == ("1", TWIN, "")
     creations = Api(dev.url)("getcontractcreation", contractaddresses=f"{proxy},{TWIN}")["result"]
-    assert creations == [{"contractAddress": proxy, "contractCreator": SENDER.lower(), "txHash": sent}]
+    assert creations == [creation(dev, proxy, sent, "", dev("eth_getTransactionByHash", sent)["input"])]
+
+
+def creation(dev, address, sent, factory, init_code):
+    block = dev("eth_getBlockByHash", dev("eth_getTransactionReceipt", sent)["blockHash"], False)
+    return {
+        "contractAddress": address,
+        "contractCreator": SENDER.lower(),
+        "txHash": sent,
+        "blockNumber": str(int(block["number"], 16)),
+        "timestamp": str(int(block["timestamp"], 16)),
+        "contractFactory": factory,
+        "creationBytecode": init_code,
+    }
+
+
+def test_creator_is_the_sender_and_the_factory_is_separate(dev):
+    call = {"from": SENDER, "to": f"0x{DEPLOYER_ADDRESS.hex()}", "data": f"0x{'00' * 32}60015ff3"}
+    address = dev("eth_call", call, "latest")
+    sent = dev("eth_sendTransaction", call)
+    creations = Api(dev.url)("getcontractcreation", contractaddresses=address)["result"]
+    assert creations == [creation(dev, address, sent, call["to"], "0x60015ff3")]
+    assert dev("ots_getContractCreator", address) == {"hash": sent, "creator": call["to"]}
+
+
+def test_constructor_can_be_a_factory(dev):
+    # The constructor creates a contract from the init code 60015ff3, and stores its address in slot 0.
+    sent = dev("eth_sendTransaction", {"from": SENDER, "data": "0x6360015ff35f526004601c5ff05f55", "gas": hex(500_000)})
+    factory = dev("eth_getTransactionReceipt", sent)["contractAddress"]
+    address = "0x" + dev("eth_getStorageAt", factory, "0x0", "latest")[-40:]
+    creations = Api(dev.url)("getcontractcreation", contractaddresses=address)["result"]
+    assert creations == [creation(dev, address, sent, factory, "0x60015ff3")]
 
 
 @pytest.mark.parametrize(("path", "target"), [(f"/shard/1/address/{TWIN}", f"1/address/{TWIN}"), ("/block/7/", "0/block/7")])
