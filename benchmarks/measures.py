@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import sys
 import time
 from collections.abc import Callable
 from functools import partial
@@ -102,7 +103,9 @@ def _cpu_seconds(process: int) -> float:
 
 def _pss_bytes(process: int) -> int:
     """Return a process's proportional set size, or its resident size on systems other than Linux."""
-    return psutil.Process(process).memory_full_info().pss if psutil.LINUX else psutil.Process(process).memory_info().rss
+    if sys.platform == "linux":
+        return psutil.Process(process).memory_full_info().pss
+    return psutil.Process(process).memory_info().rss
 
 
 def measure_throughput(cluster: BenchmarkNetwork) -> list[Figure]:

@@ -5,7 +5,8 @@
 #   clone    in a fresh clone of HEAD on Python 3.13: `make up`, a message between shards, the conformance suites, and LevelDB's forks
 #   quick    in such a clone: `make test` for an ordinary user without Node.js, a compiler or the public test vectors
 #   macos    the same, as far as Linux can imitate a Mac; runs only if it is named
-#   types    from a wheel of HEAD: every package has py.typed, and mypy reports a wrong argument in a user's test
+#   types    from a wheel of HEAD: every package has py.typed, and mypy reports a wrong argument in a user's test;
+#            mypy also accepts this tree for macOS
 #   native   from a wheel of HEAD, with no program on the PATH: the native interpreter compiles, and then loads from the cache
 #   project  from a wheel of HEAD, installed as a uv tool: `shardnet init` with each template, then the commands it prints
 #
@@ -170,6 +171,8 @@ EOF
         exit 1
     fi
     say "mypy reports a wrong argument in a user's test, against the installed wheel"
+    .venv/bin/mypy --platform darwin --cache-dir "$work/mypy" primitives consensus shard p2p node shardnet benchmarks
+    say "mypy accepts the source for macOS"
 }
 
 check_native() {

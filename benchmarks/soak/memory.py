@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import suppress
@@ -23,7 +24,9 @@ def own_bytes(process: psutil.Process) -> int:
     Resident memory on Linux also counts the pages of mapped files, such as LevelDB's tables. Those belong to the page cache.
     """
     used = process.memory_info()
-    return used.rss - used.shared if psutil.LINUX else used.rss
+    if sys.platform == "linux":
+        return used.rss - used.shared
+    return used.rss
 
 
 class Memory:

@@ -56,6 +56,8 @@ class AdoptedProcess:
             os.kill(self.pid, signal.SIGKILL)
 
     def wait(self) -> int:
+        if sys.platform != "linux":
+            raise AssertionError("only Linux adopts processes")
         if self._code is None:
             # Record the exit before releasing the process id, so that `kill` in another thread cannot hit a reused id.
             ended = os.waitid(os.P_PID, self.pid, os.WEXITED | os.WNOWAIT)

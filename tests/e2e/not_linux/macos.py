@@ -11,6 +11,7 @@ from pathlib import Path
 
 _LINUX_CALLS = ("eventfd", "fdatasync", "memfd_create", "pidfd_open", "pipe2", "sched_getaffinity", "sched_setaffinity", "waitid")
 _open = Path.open
+_exists = Path.exists
 
 
 def _attribute_of_sys(name):
@@ -20,9 +21,13 @@ def _attribute_of_sys(name):
     return "darwin" if package in ("tests", "shardnet", "benchmarks") else "linux"
 
 
-def _open_without_linux_files(path, *arguments, **options):
+def _is_linux_file(path):
     # The folder `task` stands in for libproc, which describes threads on macOS.
-    if str(path).startswith(("/proc/", "/sys/", "/dev/full")) and "task" not in path.parts:
+    return str(path).startswith(("/proc/", "/sys/", "/dev/full")) and "task" not in path.parts
+
+
+def _open_without_linux_files(path, *arguments, **options):
+    if _is_linux_file(path):
         raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(path))
     return _open(path, *arguments, **options)
 
@@ -42,4 +47,5 @@ def imitate():
     del sys.platform
     sys.__getattr__ = _attribute_of_sys
     Path.open = _open_without_linux_files
+    Path.exists = lambda path, **options: not _is_linux_file(path) and _exists(path, **options)
     sys.addaudithook(_refuse_other_loopback_addresses)
