@@ -6,11 +6,13 @@ from collections.abc import Iterator
 from typing import Any
 
 from tests.released import addresses, dialects
+from tests.released.devnet import command
 from tests.released.shapes import shape_of
 from tests.released.story import BOB
 from tests.shardnet.dev.support import SENDER, Dev, running, running_anvil
 
 TRANSFER = {"from": SENDER, "to": BOB, "value": "0x1"}
+CLONE = "0x" + "c1" * 20
 CONTROLS: dict[str, tuple[Any, ...]] = {
     "eth_sendTransactionSync": (TRANSFER,),
     "eth_sendUnsignedTransaction": (TRANSFER,),
@@ -43,6 +45,7 @@ def _controls(dev: Dev) -> dict[str, Any]:
     methods = sorted(method["name"] for method in dev("rpc.discover")["methods"])
     results = dict(_hold_message(dev))
     results |= {method: dev(method, *params) for method, params in CONTROLS.items()}
+    results |= {"dev_failMessage": _fail_message(dev), "shard_getImplementations": _implementations(dev)}
     shapes = {method: shape_of([result], method) for method, result in results.items()}
     return {"first line": shape_of([dev.info]), "methods": methods, "results": shapes}
 
@@ -56,3 +59,20 @@ def _hold_message(dev: Dev) -> Iterator[tuple[str, Any]]:
     yield "shard_getCrossShardTransaction", dev("shard_getCrossShardTransaction", sent)
     yield "dev_deliverMessage", dev("dev_deliverMessage", 0, 1)
     dev("dev_holdMessages", False)
+
+
+def _fail_message(dev: Dev) -> Any:
+    """Hold a call to another shard, and skip it. Return the result of `dev_failMessage`."""
+    dev("dev_holdMessages", True)
+    sent = command("send", "--from", "0", "--to", BOB, "--to-shard", "1", "--data", "0x01", "--gas", "80000", "--rpc", dev.url)
+    assert sent.code == 0, sent.lines
+    result = dev("dev_failMessage", 0, 1, "skip")
+    dev("dev_holdMessages", False)
+    return result
+
+
+def _implementations(dev: Dev) -> Any:
+    """Install an ERC-1167 clone of a contract. Return the result of `shard_getImplementations` for it."""
+    dev("anvil_setCode", BOB, "0x00")
+    dev("anvil_setCode", CLONE, f"0x363d3d373d3d3d363d73{BOB[2:]}5af43d82803e903d91602b57fd5bf3")
+    return dev("shard_getImplementations", CLONE, "latest")

@@ -19,6 +19,7 @@ VERSIONS = {
     "c7957ad": "0.5.0",
     "a73801b": "0.6.0",
     "ec18f11": "0.7.0",
+    "54633cc": "0.8.0",
 }
 """The number of each release by its commit, oldest first."""
 LAST = list(VERSIONS)[-1]
@@ -31,6 +32,7 @@ SINCE_0_4 = [release for release in SINCE_0_3 if release != "c632a9e"]
 SINCE_0_5 = [release for release in SINCE_0_4 if release != "9f190d7"]
 SINCE_0_6 = [release for release in SINCE_0_5 if release != "c7957ad"]
 SINCE_0_7 = [release for release in SINCE_0_6 if release != "a73801b"]
+SINCE_0_8 = [release for release in SINCE_0_7 if release != "ec18f11"]
 DATA = Path(__file__).parent / "data"
 """Holds archives of the data that releases stored."""
 CHANGES = "changes.txt"

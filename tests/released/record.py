@@ -4,7 +4,7 @@
     .venv/bin/python -m tests.released.record ../release
 
 It writes `record/COMMIT` and archives in `data`, and adds their hashes to `frozen.txt`. It never replaces a file. Names after the folder
-select parts, such as `programs exports`. Recording all parts needs release 0.7.0 or later.
+select parts, such as `programs exports`. Recording all parts needs release 0.8.0 or later.
 """
 
 from __future__ import annotations

@@ -12,6 +12,7 @@ from tests.released.shapes import shape_of
 JSON = {"content-type": "application/json"}
 FORM = {"content-type": "application/x-www-form-urlencoded"}
 ADDRESS = "0x" + "ac" * 20
+OUTBOX = f"0x{0x5A01:040x}"
 CALL = b'{"jsonrpc":"2.0","id":7,"method":"eth_chainId"}'
 BODY_BYTES_OVER = 5 * 1024 * 1024 + 1
 RPC: dict[str, tuple[str, str, bytes | None, dict[str, str]]] = {
@@ -38,6 +39,10 @@ RPC: dict[str, tuple[str, str, bytes | None, dict[str, str]]] = {
     "GET /api": ("GET", f"/api?module=contract&action=getsourcecode&address={ADDRESS}", None, {}),
     "GET /shard/1/api": ("GET", f"/shard/1/api?module=contract&action=getabi&address={ADDRESS}", None, {}),
     "POST /shard/1/api": ("POST", "/shard/1/api", b"module=contract&action=checkverifystatus&guid=0", FORM),
+    "GET /api for a search": ("GET", "/api?module=contract&action=searchcontracts&name=Lamp", None, {}),
+    "GET /api for logs": ("GET", f"/api?module=logs&action=getLogs&address={OUTBOX}&fromBlock=0&page=1&offset=1", None, {}),
+    "POST /api for a proxy": ("POST", "/api", f"module=contract&action=verifyproxycontract&address={ADDRESS}".encode(), FORM),
+    "GET /api for a proxy's status": ("GET", "/api?module=contract&action=checkproxyverification&guid=0", None, {}),
     "OPTIONS /": ("OPTIONS", "/", None, {"origin": "http://a.example", "access-control-request-method": "POST"}),
 }
 METRICS: dict[str, tuple[str, str, bytes | None, dict[str, str]]] = {

@@ -7,6 +7,7 @@ From 0.4.0 on, it holds `upgraded`, a node that moved from Osaka to Amsterdam, a
 From 0.5.0 on, it holds `restored`, a network with wide committees, adapters and a failed job, and the `backup` that it came from.
 From 0.6.0 on, those two also have strict adapters, and the backup has checksums, which test_backups.py uses.
 From 0.7.0 on, it holds `team`, a network with compact storage, code from genesis, short nonces of deliveries and a verified contract.
+From 0.8.0 on, it holds `fourth`, which moved to rules 4 and has saved settings, and `failed.state`, a state file with forced failures.
 """
 
 import json
@@ -18,7 +19,7 @@ import pytest
 
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
 from tests.e2e.harness import balance, make_options, run_command, wait_for
-from tests.released.kept import DATA, RELEASES, SINCE_0_2, SINCE_0_4, SINCE_0_5, SINCE_0_7
+from tests.released.kept import DATA, RELEASES, SINCE_0_2, SINCE_0_4, SINCE_0_5, SINCE_0_7, SINCE_0_8
 from tests.released.services import serving
 from tests.shardnet.dev.support import RECEIVER as DEV_RECEIVER
 from tests.shardnet.dev.support import running
@@ -38,8 +39,10 @@ CHECKED = {
     "restored": {"restored"},
     "backup": {"restored"},
     "team": {"team"},
+    "fourth": {"fourth"},
     "dev.state": {"dev"},
     "skipped.state": {"skipped"},
+    "failed.state": {"failed"},
 }
 """The folders and files that the tests open, each with its keys in `answers.json`."""
 
@@ -117,7 +120,7 @@ def test_network_data_written_by_a_release_still_opens_and_the_chains_advance(re
         shardnet(folder, "audit")
 
 
-@pytest.mark.parametrize(("release", "rules"), [*((release, 3) for release in RELEASES), ("253bf59", 4), ("ec18f11", 4)])
+@pytest.mark.parametrize(("release", "rules"), [*((release, 3) for release in RELEASES), ("253bf59", 4), ("ec18f11", 4), ("54633cc", 4)])
 def test_network_of_a_release_adopts_amsterdam_and_keeps_its_responses(release, rules, tmp_path):
     recorded, folder = unpack(release, tmp_path), tmp_path / "network"
     with started(folder) as (_, clients):
@@ -201,6 +204,18 @@ def test_compact_network_of_a_release_keeps_its_states_and_verified_sources(rele
         shardnet(folder, "audit")
 
 
+@pytest.mark.parametrize("release", SINCE_0_8)
+def test_network_that_a_release_moved_to_rules_4_keeps_its_rules_and_saved_settings(release, tmp_path):
+    recorded, folder = unpack(release, tmp_path), tmp_path / "fourth"
+    with started(folder) as (_, clients):
+        require_same_responses(clients, recorded["fourth"])
+        shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
+        assert clients[0].call("beacon_getParameters")["activeVersion"]["number"] == hex(41)
+        shardnet(folder, "audit")
+    # The release saved `--log-format json`.
+    assert "event" in json.loads((folder / "node-0/node.log").read_text().splitlines()[-1])
+
+
 @pytest.mark.parametrize("release", SINCE_0_2)
 def test_state_file_written_by_a_release_loads_and_the_chains_advance(release, tmp_path):
     recorded, state = unpack(release, tmp_path), str(tmp_path / "dev.state")
@@ -224,3 +239,15 @@ def test_state_file_with_skipped_blocks_of_a_release_loads_and_the_chains_advanc
         require_same_responses([dev.client], [row for row in recorded["skipped"] if row["method"] != "eth_blockNumber"])
         assert dev.balance(DEV_RECEIVER, shard=1) == 5
         assert dev("anvil_nodeInfo")["hardFork"].lower() == "amsterdam"
+
+
+@pytest.mark.parametrize("release", SINCE_0_8)
+def test_state_file_with_forced_failures_of_a_release_keeps_its_traces_and_the_chains_advance(release, tmp_path):
+    recorded, state = unpack(release, tmp_path), str(tmp_path / "failed.state")
+    with running("--state", state) as dev:
+        require_same_responses([dev.client], recorded["failed"])
+        dev.send_across(5)
+        dev("dev_settle")
+    with running("--state", state) as dev:
+        require_same_responses([dev.client], recorded["failed"])
+        assert dev.balance(DEV_RECEIVER, shard=1) == 5

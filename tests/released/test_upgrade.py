@@ -1,6 +1,6 @@
 """A running network of the last release is upgraded node by node under load.
 
-A node of that release follows a hard fork, and a node of 0.3.0 halts at it. Nodes adopt rules 4, at which a node of 0.7.0 exits.
+A node of that release follows a hard fork and rules 4. A node of 0.3.0 halts at the fork, and a node of 0.7.0 exits at rules 4.
 """
 
 import io
@@ -28,7 +28,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.timeout(900)]
 
-RELEASE = "ec18f11"
+RELEASE = "54633cc"
 """The last release."""
 RELEASE_0_7 = "ec18f11"
 """The last release that does not know rules 4."""
@@ -118,20 +118,21 @@ def final_hashes(client, heights):
     return [*(final_blocks(client, 1, heights[shard], shard) for shard in range(SHARDS)), [block["hash"] for block in beacon]]
 
 
-def test_nodes_of_the_release_follow_a_hard_fork_under_load(cluster, released):
+@pytest.mark.parametrize("rules", [3, 4])
+def test_nodes_of_the_release_follow_a_hard_fork_under_load(cluster, released, rules):
     # Every quorum needs a node of each release.
     cluster.start(0, 1)
     for node in (2, 3):
         start(cluster, node, released)
     cluster.wait_ready()
     with message_load(cluster):
-        upgraded = cluster.command("upgrade", "--hardfork", "amsterdam")
+        upgraded = cluster.command("upgrade", "--rules", str(rules), "--hardfork", "amsterdam")
         assert upgraded.returncode == 0, upgraded.stderr
         wait_for_new_messages(cluster, 3, 0)
     heights = [chain.finalized.number for chain in cluster.chains()]
     cluster.wait_in_step()
     for node in range(NODES):
-        assert cluster.client(node).call("beacon_getParameters")["activeVersion"]["hardfork"] == "amsterdam"
+        assert cluster.client(node).call("beacon_getParameters")["activeVersion"]["number"] == hex(10 * rules + 2)
         assert final_hashes(cluster.client(node), heights) == final_hashes(cluster.client(0), heights)
     cluster.audit()
     require_no_protocol_penalty(cluster)

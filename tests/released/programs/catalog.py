@@ -50,6 +50,7 @@ PROJECTS = (
     Project("tickets", "docs/examples/tickets/", None, _TICKETS),
     Project("lending", "docs/examples/lending/", "counter", _LENDING),
     Project("first-lender", "docs/examples/lending/", "counter", _LENDING, draft="first/"),
+    Project("auction", "docs/examples/auction/", "counter", packages=("@openzeppelin/contracts",)),
 )
 _NO_PROGRAMS = r".*/(README\.md|\.gitignore|\.npmrc|\.github/workflows/shardnet\.yml)"
 """Only GitHub can run the workflow. Its test commands are those of the runners."""

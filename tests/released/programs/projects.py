@@ -31,6 +31,8 @@ class Project:
     """Tests of the gate that run today's copy of the project."""
     draft: str | None = None
     """A folder of faulty sources that replace those in `src`. The Python test must then find a failing order."""
+    packages: tuple[str, ...] = ()
+    """The npm packages that its guide installs besides those of the template."""
 
     def files(self, archived: Files) -> Files:
         """Return the project's files, without the kit."""
@@ -77,7 +79,8 @@ def run_tests(stage: Stage, project: Project, runner: str, *, is_updated: bool) 
 
 def _install(stage: Stage, project: Project, folder: Path, *, is_updated: bool) -> None:
     files = project.files(stage.files)
-    packages = {name: _APPLICATION_PACKAGES / name for name in json.loads(files["package.json"]).get("dependencies", ())}
+    dependencies = json.loads(files["package.json"]).get("dependencies", ())
+    packages = {name: _APPLICATION_PACKAGES / name for name in (*dependencies, *project.packages)}
     packages |= {name: PACKAGES / name for name in ("solc", "viem")}
     require_installed("a package of the project", PACKAGES / ".bin/forge", *packages.values())
     unpack(files, folder)
