@@ -22,7 +22,7 @@ from node.rpc.rate_limits import UNLIMITED_HINT, ConnectionQuota, Rates
 from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
 from p2p.hosts import bind_all
 from p2p.limits import Rate
-from p2p.resolving import addresses_of
+from p2p.resolving import opening_port
 from primitives.errors import StartupRefused
 
 CONNECTIONS_MAX = 32
@@ -84,7 +84,8 @@ async def serve_metrics(
     that has no such setting.
     """
     try:
-        sockets = bind_all(await addresses_of(host), port, BACKLOG_MAX)
+        async with opening_port(host, port, "--metrics-port") as addresses:
+            sockets = bind_all(addresses, port, BACKLOG_MAX)
     except OSError as error:
         in_use = error.errno == errno.EADDRINUSE
         port_problem = "is in use by another program" if in_use else f"cannot be opened ({error.strerror})"

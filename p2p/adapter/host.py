@@ -22,7 +22,7 @@ from p2p.limits import MessageLimit
 from p2p.network import Decoder, NetworkSettings, Observe, PeerAddress, PeerId, RequestFailed, RequestFailure
 from p2p.node_key import load_or_create_identity
 from p2p.refusals import Refusal
-from p2p.resolving import addresses_of
+from p2p.resolving import opening_port
 
 
 class Network:
@@ -172,7 +172,8 @@ class Network:
             UnresolvedHost: the host is a name that does not resolve.
         """
         guard = Guard(self._observe, handlers.report, lambda peer: peer_id_from(peer) in self._targets.kept, self._bans)
-        listening = bind_exclusively(await addresses_of(self.host), self.port)
+        async with opening_port(self.host, self.port, "--p2p-port") as addresses:
+            listening = bind_exclusively(addresses, self.port)
         transport = SocketTcp(listening, guard.accepts, self._settings)
         self.port = listening[0].getsockname()[1]
         self.listen_addresses = [each.getsockname()[0] for each in listening]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import http.client
 import io
+import logging
 import socket
 import ssl
 import threading
@@ -19,6 +20,7 @@ from eth_abi.exceptions import EncodingError
 
 from p2p.hosts import resolve_host
 from p2p.ip_addresses import with_port
+from p2p.other_listeners import check_other_listener
 from primitives.errors import InvalidConfig, StartupRefused, UserError
 from primitives.support.json_depth import measure_json
 from primitives.support.texts import printable
@@ -26,6 +28,8 @@ from shardnet.apps.errors import Refused
 from shardnet.client.endpoints import Endpoint, public_url
 from shardnet.client.responses import BoundedStream, limit_responses
 from shardnet.client.rpc import describe_failure, tls_hint
+
+_LOG = logging.getLogger(__name__)
 
 BODY_BYTES_MAX = 256 * 1024
 HEAD_BYTES_MAX = 16 * 1024
@@ -129,12 +133,16 @@ class Server(ThreadingHTTPServer):
         self._slots = threading.BoundedSemaphore(CONNECTIONS_MAX)
         self.idle: OrderedDict[socket.socket, None] = OrderedDict()
         """The connections that have no complete request, longest idle first."""
-        is_ipv6 = host != "" and all(":" in address for address in resolve_host(host))  # An empty host is every IPv4 address.
+        addresses = resolve_host(host or "0.0.0.0")  # An empty host is every IPv4 address.
+        warning = check_other_listener(addresses, port, "--port")
+        is_ipv6 = all(":" in address for address in addresses)
         self.address_family = socket.AF_INET6 if is_ipv6 else socket.AF_INET
         try:
             super().__init__((host, port), _Connection)
         except OSError as error:
             raise StartupRefused(f"{with_port(host, port)} cannot be opened ({error.strerror}): choose another --port") from error
+        if warning is not None:
+            _LOG.warning(warning)
         self.url = f"http://{with_port(host, self.server_address[1])}"
 
     def process_request(self, request: Any, client_address: Any) -> None:

@@ -17,6 +17,7 @@ import psutil
 from node.executors.process_table import PROCESS_ERRORS, scan_processes
 from node.monitoring.logs import aside
 from p2p.hosts import bind_all, resolve_host
+from p2p.other_listeners import check_other_listener
 from primitives.errors import OutdatedRelease, StartupRefused
 from shardnet.client.hints import node_command, own_command
 from shardnet.cluster.environment import node_environment
@@ -162,8 +163,12 @@ def terminate(pids: Iterable[int]) -> list[int]:
     return [process.pid for process in alive]
 
 
-def require_free_ports(options: Options) -> None:
-    """Raise `StartupRefused` if a port of the network cannot be opened. The error names the option that changes the port."""
+def require_free_ports(options: Options) -> list[str]:
+    """Raise `StartupRefused` if a port of the network cannot be opened. Return a warning for each that opens beside another listener.
+
+    Both name the option that changes the port.
+    """
+    warnings = []
     addresses = resolve_host(options.listen_host)
     for node in options.here:
         for port, option in options.ports_of(node):
@@ -178,6 +183,9 @@ def require_free_ports(options: Options) -> None:
                 raise StartupRefused(
                     f"port {port} of node {node} cannot be opened on {options.listen_host}: {error.strerror}; try --host or {option}"
                 ) from error
+            if warning := check_other_listener(addresses, port, option):
+                warnings.append(str(warning))
+    return warnings
 
 
 def _listening_ports(process: psutil.Process) -> set[int]:

@@ -30,7 +30,7 @@ from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLi
 from node.rpc.transport.websocket import WebSockets
 from p2p.hosts import bind_all, resolve_host
 from p2p.ip_addresses import with_port
-from p2p.resolving import addresses_of
+from p2p.resolving import opening_port
 from primitives.errors import StartupRefused
 from primitives.support.log_events import LogEvent
 
@@ -166,7 +166,8 @@ async def serve_router(
     ports: list[int] = []
     try:
         for host, port, default_path in listeners:
-            sockets = _bind(host, await addresses_of(host), port, port_option)
+            async with opening_port(host, port, port_option) as addresses:
+                sockets = _bind(host, addresses, port, port_option)
             ports.append(sockets[0].getsockname()[1])
             bound += [(trio.SocketListener(trio.socket.from_stdlib_socket(sock)), default_path) for sock in sockets]
         await _Server(app, observe, connection_type, unlimited_clients).run(bound, ports, task_status)

@@ -128,7 +128,7 @@ def up(
         options, is_default_storage = new_storage(options, given, layout) if stored is None else (resumed_storage(layout, options), False)
         accounts, allocated = _check_accounts(layout, options, stored, mnemonic, funding, alloc, cap_coins)
         misbehaving = _check_personas(layout, options, stored, personas)
-        require_free_ports(options)
+        _warn(require_free_ports(options))
         followers = [] if stored is None else _check_and_rebuild(layout, stored, given)
         if stored is not None and "storage" not in given and not is_development_chain(layout):
             options = replace(options, storage=stored.storage)

@@ -174,7 +174,7 @@ def test_output_to_a_full_disk_gives_a_one_line_error() -> None:
 
 def test_up_command_reports_a_full_disk_before_starting_nodes(tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "statvfs", lambda path: os.statvfs_result((4096, 4096, 2048, 3, 3, 100, 50, 50, 0, 255)))
-    monkeypatch.setattr("shardnet.cli.operate.up.require_free_ports", lambda options: None)
+    monkeypatch.setattr("shardnet.cli.operate.up.require_free_ports", lambda options: [])
     monkeypatch.setattr("shardnet.cli.operate.up.start_detached", lambda *arguments: pytest.fail("it started"))
     assert run("up", "--detach", "--nodes", 1, "--data-dir", tmp_path) == 1
     assert capsys.readouterr().err == f"error: the disk is full, so {tmp_path} cannot be written: free some space, then try again\n"
