@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import sys
 from contextlib import redirect_stderr
 from pathlib import Path
 from typing import Any
 
 import click
 
-from shardnet.cli.develop.anvil_flags import dump_path
+from shardnet.cli.develop.anvil_flags import deferred_warnings, dump_path
 from shardnet.cli.develop.dev import Description, accounts_text, network_options, parse_settings, serve
 from shardnet.cli.develop.fork_flags import parse_forks, warn_of_failover
 from shardnet.dev.settings import ANVIL_CHAIN_ID, ANVIL_GAS_LIMIT
@@ -18,7 +17,7 @@ from shardnet.dev.settings import ANVIL_CHAIN_ID, ANVIL_GAS_LIMIT
 @click.command(context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120})
 @network_options(shards=1, chain_id=ANVIL_CHAIN_ID, host_variable="ANVIL_IP_ADDR")
 @click.option("--state", type=click.Path(path_type=Path), callback=dump_path, help="Both --dump-state and, if it exists, --load-state.")
-@click.option("-q", "--quiet", "--silent", "is_quiet", is_flag=True, help="Print only the address.")
+@click.option("-q", "--quiet", "--silent", "is_quiet", is_flag=True, help="Print only the address, and then any warnings.")
 @click.option("--json", is_flag=True, hidden=True, expose_value=False)
 @click.version_option(None, "-V", "--version", package_name="shardnet", message="%(prog)s %(version)s")
 def anvil(state: Path | None, **values: Any) -> None:
@@ -30,14 +29,16 @@ def anvil(state: Path | None, **values: Any) -> None:
     defaults = {"shards": 1, "chain_id_base": ANVIL_CHAIN_ID, "gas_limit": ANVIL_GAS_LIMIT}
     if values["fork_urls"]:  # A fork keeps its chain's id, and needs room for that chain's transactions.
         defaults = {"shards": 1 + max(fork.shard for fork in parse_forks(values["fork_urls"], None, None))}
-    # Launchers such as prool kill a process that writes to stderr.
-    with redirect_stderr(sys.stdout):
+    warnings = deferred_warnings(click.get_current_context())
+    with redirect_stderr(warnings):
         warn_of_failover(values["fork_urls"])
         settings = parse_settings(is_anvil=True, **values | {name: values[name] or value for name, value in defaults.items()})
 
     def on_ready(description: Description) -> None:
         port = description["url"].rpartition(":")[2]
         address = f"[{settings.host}]:{port}" if ":" in settings.host else f"{settings.host}:{port}"
-        click.echo("\n".join([*([] if settings.is_quiet else accounts_text(settings, description)), f"Listening on {address}"]))
+        accounts = [] if settings.is_quiet else accounts_text(settings, description)
+        # This is one write, because a launcher may close the pipe once it has the address.
+        click.echo("\n".join([*accounts, f"Listening on {address}", *warnings.getvalue().splitlines()]))
 
     serve(settings, on_ready)

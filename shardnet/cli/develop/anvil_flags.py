@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import io
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -19,6 +20,7 @@ from shardnet.dev.settings import ANVIL_GAS_LIMIT, DERIVATION_PATH, GAS_LIMIT
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
+DEFAULT_HOST = "127.0.0.1"
 # Limits of genesis and of the development controls. The modules that define them are too slow to import for --help.
 GAS_LIMIT_MIN = 21_000
 GAS_LIMIT_MAX = 2**64 - 1
@@ -63,8 +65,25 @@ _FORKS = {name: name for name in FORK_NAMES} | {"latest": _LATEST, "bpo1": "osak
 
 
 def warn(context: click.Context, sentence: str) -> None:
-    """Print a warning about a flag. `shardnet-anvil` prints it to stdout, because launchers of anvil kill a process that uses stderr."""
-    click.echo(f"warning: {sentence}", err=context.command.name != "anvil")
+    """Print a warning about a flag to stderr. For `shardnet-anvil`, add it to `deferred_warnings` instead."""
+    click.echo(f"warning: {sentence}", deferred_warnings(context) if context.command.name == "anvil" else None, err=True)
+
+
+def deferred_warnings(context: click.Context) -> io.StringIO:
+    """Return the buffer of warnings that `shardnet-anvil` prints to stdout after its address.
+
+    Launchers such as prool kill an anvil that writes to stderr. Others read the address from the first line.
+    """
+    buffer: io.StringIO = context.meta.setdefault("shardnet.deferred_warnings", io.StringIO())
+    return buffer
+
+
+def last_host(context: click.Context, option: click.Parameter, hosts: Sequence[str]) -> str:
+    """Return the last --host. Warn if there are others, because anvil listens on each."""
+    if len(set(hosts)) > 1:
+        remedy = "for several addresses, give one name that has them all, such as localhost"
+        warn(context, f"only the last --host is used, {hosts[-1]}, while anvil listens on each: {remedy}")
+    return hosts[-1] if hosts else DEFAULT_HOST
 
 
 def lenient_number(minimum: int, maximum: int, context: click.Context, option: click.Parameter, text: str | None) -> int | None:

@@ -18,7 +18,7 @@ from primitives.rules import DEFAULT, VERSIONS
 from primitives.settings.message_limit import SendingLimit
 from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
 from shardnet.cli.alloc import alloc_options, load_alloc
-from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, Decorator
+from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, DEFAULT_HOST, Decorator, last_host
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
@@ -55,7 +55,13 @@ def network_options(shards: int, chain_id: int, host_variable: str | None = None
             help="Port for the explorer and metrics.",
         ),
         click.option(
-            "--host", type=Host(), default="127.0.0.1", envvar=host_variable, show_default=True, help="Address that both ports listen on."
+            "--host",
+            type=Host(),
+            multiple=True,
+            callback=last_host,
+            envvar=host_variable,
+            show_default=DEFAULT_HOST,
+            help="Address that both ports listen on.",
         ),
         click.option(
             "--allowed-hosts",

@@ -41,7 +41,8 @@ CALLS_CACHED_MAX = 1024
 class Printer:
     """Writes records to a file descriptor. After a failed write, as to a closed pipe, it discards all further records."""
 
-    def __init__(self, descriptor: int, current_abis: Callable[[], Abis], encoding: str = "utf-8") -> None:
+    def __init__(self, descriptor: int, current_abis: Callable[[], Abis], encoding: str = "utf-8", *, is_paused: bool = False) -> None:
+        """Start the thread. With `is_paused`, records stay in the queue until `resume` or `close`."""
         self.on_drop: Callable[[str], None] = lambda limit: None
         """Called with the limit's name for each dropped record, on any thread."""
         self.url: str | None = None
@@ -52,6 +53,9 @@ class Printer:
         self._lock = threading.Lock()
         self._has_work = threading.Event()
         self._closing = threading.Event()
+        self._may_write = threading.Event()
+        if not is_paused:
+            self.resume()
         self._queue: list[Record | str] = []
         self._queued_bytes = 0
         self._dropped = 0
@@ -76,13 +80,19 @@ class Printer:
         if not self._has_work.is_set():
             self._has_work.set()
 
+    def resume(self) -> None:
+        """Let a paused printer write."""
+        self._may_write.set()
+
     def close(self) -> None:
         """Write the queued records and stop. Give up after `CLOSE_TIMEOUT_SECONDS`."""
         self._closing.set()
         self._has_work.set()
+        self.resume()
         self._thread.join(CLOSE_TIMEOUT_SECONDS)
 
     def _run(self) -> None:
+        self._may_write.wait()
         is_last = False
         while not is_last:
             self._has_work.wait()

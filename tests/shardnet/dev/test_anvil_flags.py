@@ -143,11 +143,11 @@ def test_every_flag_without_an_effect_is_classified_once(command: click.Command)
     ],
 )
 def test_flag_that_is_not_honoured_gives_a_warning(arguments: str, capsys: pytest.CaptureFixture[str]) -> None:
-    for command, stream in ((anvil, "out"), (dev_command, "err")):
-        command.make_context(command.name, arguments.split())
-        printed = capsys.readouterr()._asdict()
-        assert re.fullmatch(f"warning: .*{arguments.split()[0]} is .*\n", printed.pop(stream))
-        assert list(printed.values()) == [""]
+    warning = anvil_flags.deferred_warnings(anvil.make_context("anvil", arguments.split())).getvalue()
+    assert re.fullmatch(f"warning: .*{arguments.split()[0]} is .*\n", warning)
+    assert capsys.readouterr() == ("", "")
+    dev_command.make_context("dev", arguments.split())
+    assert capsys.readouterr() == ("", warning)
 
 
 def test_fork_chain_id_and_a_gas_price_without_a_tip_are_as_in_anvil() -> None:
