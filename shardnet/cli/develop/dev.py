@@ -24,6 +24,7 @@ from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
 from shardnet.cli.warnings import check_abis, is_exposed_here, warn_if_exposed, warn_of_low_message_limit
 from shardnet.client.adapters.placements import adapter_text, parse_placement
+from shardnet.client.hints import shell_word
 from shardnet.cluster.fork_options import RULES_MIN, fork_title
 from shardnet.cluster.layout import SHARDS_MAX
 from shardnet.dev import settings as defaults
@@ -157,7 +158,7 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
         gc.enable()
 
 
-@click.command(epilog="Example: shardnet dev --shards 3 --state chains.state   (or, in a test: shardnet dev --port 0 --json --quiet)")
+@click.command(epilog="Example: shardnet dev --shards 3 --state chains.state\nIn a test: shardnet dev --port 0 --json --quiet")
 @network_options(defaults.DEFAULT_SHARDS, defaults.DEFAULT_CHAIN_ID_BASE)
 @click.option(
     "--state",
@@ -212,7 +213,7 @@ def _print_text(settings: Settings, is_resumed: bool, description: Description) 
     if settings.state_file is not None:
         lines.append(f"the chains {'continue from' if is_resumed else 'start at genesis, and are saved to'} {settings.state_file}")
     if settings.port is not None:
-        lines.append(f"other shardnet commands need --rpc {description['url']}")
+        lines.append(f"other shardnet commands need --rpc {shell_word(description['url'])}")
     _print_ready(description, *lines)
 
 

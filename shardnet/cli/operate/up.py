@@ -60,7 +60,7 @@ if TYPE_CHECKING:
     from primitives.genesis import GenesisAccount
 
 
-@click.command(epilog='Example: shardnet up --nodes 4 --shards 2   (or: make up ARGS="--detach")')
+@click.command(epilog="Example: shardnet up --nodes 4 --shards 2\nIn a clone: make up ARGS=--detach")
 @network_options
 @access_options
 @alloc_options
