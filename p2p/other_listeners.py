@@ -13,15 +13,13 @@ import ipaddress
 import socket
 from collections.abc import Sequence
 
-from primitives.support.log_events import LogEvent
-
 PROBE_TIMEOUT_SECONDS = 0.1
 """The kernel accepts or refuses a loopback connection at once, unless it drops the packet."""
 _LOCALHOST = ("127.0.0.1", "::1")
 _WILDCARDS = ("0.0.0.0", "::")
 
 
-def check_other_listener(addresses: Sequence[str], port: int, option: str) -> LogEvent | None:
+def check_other_listener(addresses: Sequence[str], port: int, option: str) -> str | None:
     """Return a warning if a program listens where clients will look for a server on these IP addresses. This blocks.
 
     Call it before the server listens. `option` is the flag that changes the port.
@@ -29,14 +27,8 @@ def check_other_listener(addresses: Sequence[str], port: int, option: str) -> Lo
     taken = [address for address in _addresses_to_probe(addresses) if port and _is_listening(address, port)]
     if not taken:
         return None
-    return LogEvent(
-        "port_shared",
-        "another program listens on port {port} of {address}, so clients may reach the wrong one: "
-        "stop it, or choose another port with {option}",
-        port=port,
-        address=taken[0],
-        option=option,
-    )
+    cause = f"another program listens on port {port} of {taken[0]}, so clients may reach the wrong one"
+    return f"{cause}: stop it, or choose another port with {option}"
 
 
 def _addresses_to_probe(addresses: Sequence[str]) -> Sequence[str]:

@@ -11,6 +11,7 @@ import trio
 from p2p.hosts import resolve_host
 from p2p.ip_addresses import ip_or_none
 from p2p.other_listeners import check_other_listener
+from primitives.support.log_events import LogEvent
 
 _LOG = logging.getLogger(__name__)
 
@@ -32,4 +33,4 @@ async def opening_port(host: str, port: int, option: str) -> AsyncIterator[list[
     warning = await trio.to_thread.run_sync(check_other_listener, addresses, port, option) if port else None
     yield addresses
     if warning is not None:
-        _LOG.warning(warning)
+        _LOG.warning(LogEvent("port_shared", "{reason}", reason=warning))

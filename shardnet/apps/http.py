@@ -23,6 +23,7 @@ from p2p.ip_addresses import with_port
 from p2p.other_listeners import check_other_listener
 from primitives.errors import InvalidConfig, StartupRefused, UserError
 from primitives.support.json_depth import measure_json
+from primitives.support.log_events import LogEvent
 from primitives.support.texts import printable
 from shardnet.apps.errors import Refused
 from shardnet.client.endpoints import Endpoint, public_url
@@ -142,7 +143,7 @@ class Server(ThreadingHTTPServer):
         except OSError as error:
             raise StartupRefused(f"{with_port(host, port)} cannot be opened ({error.strerror}): choose another --port") from error
         if warning is not None:
-            _LOG.warning(warning)
+            _LOG.warning(LogEvent("port_shared", "{reason}", reason=warning))
         self.url = f"http://{with_port(host, self.server_address[1])}"
 
     def process_request(self, request: Any, client_address: Any) -> None:

@@ -184,7 +184,7 @@ def require_free_ports(options: Options) -> list[str]:
                     f"port {port} of node {node} cannot be opened on {options.listen_host}: {error.strerror}; try --host or {option}"
                 ) from error
             if warning := check_other_listener(addresses, port, option):
-                warnings.append(str(warning))
+                warnings.append(warning)
     return warnings
 
 

@@ -49,8 +49,9 @@ async def test_server_warns_only_if_it_starts_beside_another_listener(option, sh
     with socket.create_server((HOST, 0)) as taken, pytest.raises(UserError):
         await listen(taken.getsockname()[1])
     await listen(shared_port)
-    warnings = [record.msg.fields for record in caplog.records if record.levelname == "WARNING"]
-    assert warnings == [{"port": shared_port, "address": "::1", "option": option}]
+    (warning,) = (record.getMessage() for record in caplog.records if record.levelname == "WARNING")
+    assert f"port {shared_port} of ::1" in warning
+    assert warning.endswith(option)
 
 
 def test_up_warns_on_the_terminal(start, shared_port, capsys):
