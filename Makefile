@@ -99,7 +99,7 @@ test-kubernetes: ## Run the manifests of genesis --kubernetes on a private clust
 	@$(SETUP) kubernetes
 	$(PYTHON) -m pytest -o testpaths=tests/kubernetes $(ARGS)
 
-test-install: setup-uv setup ## Run a fresh clone on Python 3.13 without a compiler, and check the wheels of all platforms
+test-install: setup-uv setup ## Run a fresh clone and its quick tests on Python 3.13 without a compiler, and check the wheels of all platforms
 	@tools/check_install.sh $(ARGS)
 
 test-arm: setup-uv setup ## Run the native interpreter's known answers and the state tests as ARM64 code; needs Debian with qemu-user

@@ -29,7 +29,6 @@ make() {
         *) command make --dry-run "$@" >/dev/null ;;
     esac
 }
-docker() { :; }
 npm() {
     case $1 in
         install)

@@ -30,7 +30,7 @@ def coins_of(containers: Containers, address: str, shard: int = 0) -> int:
 
 def test_readme_purchase_runs_in_the_workspace(containers: Containers) -> None:
     (opener,) = re.findall(r"`(docker compose exec .*?)`", README)
-    (commands,) = [commands for commands, shown in EXAMPLES if shown]
+    (commands,) = [commands.partition("\n")[2] for commands, shown in EXAMPLES if shown]
     printed = containers.shell(f"{opener} <<'END'\nset -e\n{commands}END")
     assert "Tickets.buy{value: 2.01}(2)" in printed
     assert "event Completed(" in printed
