@@ -12,6 +12,7 @@ from pathlib import Path
 _LINUX_CALLS = ("eventfd", "fdatasync", "memfd_create", "pidfd_open", "pipe2", "sched_getaffinity", "sched_setaffinity", "waitid")
 _open = Path.open
 _exists = Path.exists
+_access = os.access
 
 
 def _attribute_of_sys(name):
@@ -23,7 +24,7 @@ def _attribute_of_sys(name):
 
 def _is_linux_file(path):
     # The folder `task` stands in for libproc, which describes threads on macOS.
-    return str(path).startswith(("/proc/", "/sys/", "/dev/full")) and "task" not in path.parts
+    return str(path).startswith(("/proc/", "/sys/", "/dev/full")) and "/task" not in str(path)
 
 
 def _open_without_linux_files(path, *arguments, **options):
@@ -48,4 +49,5 @@ def imitate():
     sys.__getattr__ = _attribute_of_sys
     Path.open = _open_without_linux_files
     Path.exists = lambda path, **options: not _is_linux_file(path) and _exists(path, **options)
+    os.access = lambda path, mode, **options: not _is_linux_file(path) and _access(path, mode, **options)
     sys.addaudithook(_refuse_other_loopback_addresses)
