@@ -211,7 +211,7 @@ class TableDisplay:
         self._live = self._open()
 
     def note(self, sentence: str) -> None:
-        self._live.console.print(sentence, markup=False)
+        self._live.console.print(sentence, markup=False, soft_wrap=True)
 
     def close(self) -> None:
         """Stop updating the status table and leave it on the screen."""
