@@ -12,3 +12,9 @@ The node receives the outcome as `shard.results`, and reads the chain as `shard.
 Invariants: execution is deterministic, delivering a receipt never invalidates a block, and no execution creates wei beyond what inbound
 receipts carry. This package knows nothing of consensus or networking. The rules are in docs/reference/protocol/shards.md#shard-blocks.
 """
+
+import os
+
+from primitives.support.arm_features import hide_unusable_sve2
+
+hide_unusable_sve2(os.environ)

@@ -8,10 +8,13 @@ At start-up, `compat` checks that the private libp2p names that the adapter reli
 modules that the adapter does not need.
 """
 
+import os
 import warnings
 
 from p2p.adapter.unused import skip_unused_modules
+from primitives.support.arm_features import hide_unusable_sve2
 
+hide_unusable_sve2(os.environ)
 skip_unused_modules()
 with warnings.catch_warnings():
     # libp2p imports a deprecated module. Our users cannot act on that warning.

@@ -18,6 +18,8 @@ for name in set(sys.modules) - before:
 WITHOUT_CONSTANTS = (
     "primitives/__init__.py",
     "primitives/evm/__init__.py",
+    "primitives/support/__init__.py",
+    "primitives/support/arm_features.py",
     "shard/__init__.py",
     "shard/engine/__init__.py",
     "shard/engine/library.py",
