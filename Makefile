@@ -102,7 +102,7 @@ test-kubernetes: ## Run the manifests of genesis --kubernetes on a private clust
 test-install: setup-uv setup ## Run a fresh clone and its quick tests on Python 3.13 without a compiler, and check the wheels of all platforms
 	@tools/check_install.sh $(ARGS)
 
-test-arm: setup-uv setup ## Run the native interpreter's known answers and the state tests as ARM64 code; needs Debian with qemu-user
+test-arm: setup-uv setup ## Run a whole node, the image's checks and the state tests as ARM64 code; needs Debian with qemu-user
 	@tools/check_arm.sh $(ARGS)
 
 npm-clients: setup ## Install the clients that docs/guide/wallets.md names, and the other npm packages of the tests
