@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import logging
 import socket
+import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, Final
@@ -27,6 +28,8 @@ log = logging.getLogger(__name__)
 
 KERNEL_UNSENT_BYTES_MAX: Final = 8 * 1024
 """A socket with this much unsent data is not writable (TCP_NOTSENT_LOWAT). Data in flight does not count."""
+TCP_NOTSENT_LOWAT: Final = 0x201 if sys.platform == "darwin" else 25
+"""Number of that socket option. A Python that is built for old Linux systems, such as conda-forge's, does not define it."""
 _LISTEN_BACKLOG: Final = 128
 _TCP_RTO_MAX_MS: Final = 44
 """Number of the Linux socket option TCP_RTO_MAX_MS, which Python does not define."""
@@ -64,8 +67,8 @@ def set_tcp_timeouts(stream: trio.SocketStream, settings: NetworkSettings) -> No
 
 def limit_unsent_data(stream: trio.SocketStream) -> None:
     """Keep little unsent data in the kernel, where a vote cannot overtake it. Do nothing if the system lacks the option."""
-    with suppress(AttributeError, OSError):
-        stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, KERNEL_UNSENT_BYTES_MAX)
+    with suppress(OSError):
+        stream.setsockopt(socket.IPPROTO_TCP, TCP_NOTSENT_LOWAT, KERNEL_UNSENT_BYTES_MAX)
 
 
 class SocketTcp(TCP):  # type: ignore[misc,unused-ignore]

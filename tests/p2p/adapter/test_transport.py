@@ -64,8 +64,10 @@ def test_tcp_user_timeout_is_set_when_retransmit_limit_option_is_unsupported():
     assert stream.options == {socket.TCP_USER_TIMEOUT: 20_000}
 
 
-async def test_both_ends_keep_little_unsent_data_in_the_kernel(tmp_path):
+async def test_both_ends_keep_little_unsent_data_in_the_kernel(tmp_path, monkeypatch):
+    option = getattr(socket, "TCP_NOTSENT_LOWAT", transport.TCP_NOTSENT_LOWAT)
+    monkeypatch.delattr(socket, "TCP_NOTSENT_LOWAT", raising=False)
     async with connected_pair(tmp_path) as (node, peer, _):
         for connection in (*connections_of(node), *connections_of(peer)):
-            limit = connection.muxed_conn._channel._socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT)
+            limit = connection.muxed_conn._channel._socket.getsockopt(socket.IPPROTO_TCP, option)
             assert limit == transport.KERNEL_UNSENT_BYTES_MAX
