@@ -43,6 +43,18 @@ def _check_rules(rules: int | None) -> int | None:
     return rules
 
 
+def _host_option(variable: str | None) -> Decorator:
+    return click.option(
+        "--host",
+        type=Host(),
+        multiple=True,
+        callback=last_host,
+        envvar=variable,
+        show_default=DEFAULT_HOST,
+        help="Address that both ports listen on.",
+    )
+
+
 def network_options(shards: int, chain_id: int, host_variable: str | None = None) -> Decorator:
     """Return a decorator that adds the options of `dev` and `shardnet-anvil`. `shards` and `chain_id` are the defaults shown in --help."""
     return stacked(
@@ -55,15 +67,7 @@ def network_options(shards: int, chain_id: int, host_variable: str | None = None
             show_default=f"{defaults.DEFAULT_METRICS_PORT}, or a free one",
             help="Port for the explorer and metrics.",
         ),
-        click.option(
-            "--host",
-            type=Host(),
-            multiple=True,
-            callback=last_host,
-            envvar=host_variable,
-            show_default=DEFAULT_HOST,
-            help="Address that both ports listen on.",
-        ),
+        _host_option(host_variable),
         click.option(
             "--allowed-hosts",
             default="",

@@ -154,13 +154,18 @@ def up(
             _run(layout, options, as_json)
             return
     # The lock is released here, so that the detached supervisor can take it.
+    _detach(layout, options, as_json)
+
+
+def _detach(layout: Layout, options: Options, as_json: bool) -> None:
+    """Start the network in the background, and print its addresses once it is ready."""
     seconds = start_detached(layout, lambda sentence: click.echo(sentence, err=True))
     if as_json:
         print_json({"event": "ready", "seconds": round(seconds, 2)} | describe(layout, options))
     else:
         print_addresses(layout, options)
         click.echo(next_steps(layout, options, is_detached=True))
-        click.echo(ready_after(options, seconds, own_command("down", data_dir)))
+        click.echo(ready_after(options, seconds, own_command("down", layout.folder)))
 
 
 def _export_settings(abi_paths: tuple[Path, ...], compilers: tuple[Path, ...], **texts: str | None) -> None:
