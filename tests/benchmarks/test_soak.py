@@ -6,6 +6,7 @@ import psutil
 import pytest
 
 from benchmarks.soak.memory import Memory, own_bytes
+from tests.needs import need_linux
 
 MIB = 1024 * 1024
 
@@ -24,6 +25,7 @@ def test_memory_growth_compares_last_quarter_of_the_run_with_second_quarter(used
 
 
 def test_memory_measurement_excludes_pages_of_mapped_files(tmp_path):
+    need_linux("telling mapped files apart")
     path, process = tmp_path / "table", psutil.Process()
     path.write_bytes(bytes(32 * MIB))
     with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as mapped:

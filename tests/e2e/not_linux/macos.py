@@ -44,6 +44,8 @@ def imitate():
     for name in _LINUX_CALLS:
         if vars(os).pop(name, None):
             os.__all__.remove(name)
+    if hasattr(os, "process_cpu_count"):
+        os.process_cpu_count = os.cpu_count
     del resource.prlimit
     del sys.platform
     sys.__getattr__ = _attribute_of_sys

@@ -21,6 +21,7 @@ vars(select).pop("POLLRDHUP", None)
 if vars(socket).pop("TCP_USER_TIMEOUT", None):
     socket.__all__.remove("TCP_USER_TIMEOUT")
 sys.modules.update(dict.fromkeys(("sha3", "blake2b", "fastecdsa", "miniupnpc", "grpc")))
+hashlib.algorithms_available.discard("ripemd160")
 _symbol, _new_hash = ctypes.CDLL.__getitem__, hashlib.new
 
 

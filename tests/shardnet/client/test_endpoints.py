@@ -148,7 +148,9 @@ def test_revert_mentioning_a_rate_limit_is_not_retried(pauses):
 
 def test_a_response_that_never_ends_times_out(monkeypatch):
     monkeypatch.setattr(responses, "time", type("Clock", (), {"monotonic": itertools.count(0, 10).__next__}))
-    with client_of_stream(itertools.repeat(b"HTTP/1.1 100 Continue\r\n\r\n")) as client, pytest.raises(Unreachable, match="too slow"):
+    # Recent releases of Python give up after 100 interim responses, so each takes several reads.
+    interim = b"HTTP/1.1 100 Continue\r\nA: " + b"a" * 30_000 + b"\r\n\r\n"
+    with client_of_stream(itertools.repeat(interim)) as client, pytest.raises(Unreachable, match="too slow"):
         client.call("any")
 
 

@@ -1,5 +1,7 @@
 """The ecrecover, hash, identity and BLAKE2 precompiles, compared with py-evm."""
 
+import hashlib
+
 import pytest
 from coincurve import PrivateKey
 from eth._utils.blake2.coders import extract_blake2b_parameters
@@ -13,13 +15,14 @@ from tests.shard.engine.precompiles.support import ours, theirs
 
 ECRECOVER, SHA256, RIPEMD160, IDENTITY, BLAKE2 = 1, 2, 3, 4, 9
 ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
+NEEDS_RIPEMD160 = pytest.mark.skipif("ripemd160" not in hashlib.algorithms_available, reason="py-evm needs an OpenSSL with RIPEMD-160")
 
 
 def word(value):
     return value.to_bytes(32, "big")
 
 
-@pytest.mark.parametrize("number", [SHA256, RIPEMD160, IDENTITY])
+@pytest.mark.parametrize("number", [SHA256, pytest.param(RIPEMD160, marks=NEEDS_RIPEMD160), IDENTITY])
 @given(st.binary(max_size=200))
 def test_hash_and_identity_precompiles_match_py_evm(number, data):
     assert ours(number, data) == theirs(number, data)
@@ -64,6 +67,8 @@ def test_blake2_rejects_malformed_input(data):
 
 
 def test_blake2_can_be_interrupted_only_above_the_round_limit_of_the_library():
+    pytest.importorskip("blake2b", reason="the library has no wheel for Linux on ARM")
+
     def stop():
         raise Interrupted("build_budget_ms")
 
