@@ -20,6 +20,8 @@ async def describe_creation(chain: Chain, deployments: Deployments, address: str
         return None
     sender = transaction["from"].lower()
     is_direct = transaction.get("to") is None and found["creator"] == sender
+    init_code = transaction["input"] if is_direct else await _traced_init_code(chain, deployments, address)
+    chain.charge_bytes(len(init_code))
     return {
         "contractAddress": address,
         "contractCreator": sender,
@@ -27,7 +29,7 @@ async def describe_creation(chain: Chain, deployments: Deployments, address: str
         "blockNumber": str(int(block["number"], 16)),
         "timestamp": str(int(block["timestamp"], 16)),
         "contractFactory": "" if is_direct else found["creator"],
-        "creationBytecode": transaction["input"] if is_direct else await _traced_init_code(chain, deployments, address),
+        "creationBytecode": init_code,
     }
 
 
