@@ -102,6 +102,7 @@ check_clone() {
 }
 
 # Create the home folder $1, with an installed clone, and links to the system's programs except Node.js and compilers.
+# The clone's path has a space, as that of iCloud Drive does.
 create_home() {
     local python
     python=$(find_python)
@@ -111,8 +112,8 @@ create_home() {
     ln -s /usr/bin/* "$1/bin"
     [ -L /bin ] || ln -sf /bin/* "$1/bin"
     (cd "$1/bin" && rm -f node nodejs npm npx cc c++ gcc* g++* clang* ./*-gcc* uv && cp "$uv" .)
-    git -c advice.detachedHead=false clone --quiet --no-hardlinks "$root" "$1/shardnet"
-    CI='' CC=false CXX=false UV=$uv UV_LINK_MODE=copy make --no-print-directory -C "$1/shardnet" setup-checks PYTHON="$python"
+    git -c advice.detachedHead=false clone --quiet --no-hardlinks "$root" "$1/my clone"
+    CI='' CC=false CXX=false UV=$uv UV_LINK_MODE=copy make --no-print-directory -C "$1/my clone" setup-checks PYTHON="$python"
     [ "$(id -u)" != 0 ] || chown -hR nobody: "$1"
 }
 
@@ -121,7 +122,7 @@ run_quick_tests() {
     local home=$work/tester
     [ -d "$home" ] || create_home "$home"
     (
-        cd "$home/shardnet"
+        cd "$home/my clone"
         ulimit -S -n 256
         as_ordinary_user env -i HOME="$home" PATH="$home/bin" TMPDIR="$home/tmp" "$@" make test
     )
@@ -133,7 +134,7 @@ check_quick() {
 }
 
 check_macos() {
-    run_quick_tests IMITATE_MACOS=1 PYTHONPATH="$work/tester/shardnet/tests/e2e/not_linux"
+    run_quick_tests IMITATE_MACOS=1 PYTHONPATH="$work/tester/my clone/tests/e2e/not_linux"
     say "make test passes on an imitation of macOS"
 }
 

@@ -43,7 +43,8 @@ def submission(given: dict | None = None, code: str = "00", name: str = "Lamp", 
 def stand_in(folder: Path, body: str) -> Path:
     """Write a program that prints solc's version, and otherwise runs Python code with the input in `given`."""
     path = folder / "solc"
-    path.write_text(f"""#!{sys.executable} -S
+    # The first line cannot hold a space, which the path of .venv may have.
+    path.write_text(f"""#!{Path(sys.executable).resolve()} -S
 import json, os, signal, sys
 if "--version" in sys.argv:
     sys.exit(print("Version: {VERSION}.Linux.g++"))

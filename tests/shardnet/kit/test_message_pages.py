@@ -50,7 +50,7 @@ def test_page_gives_the_signature_of_each_function_that_sends(function: str) -> 
 @pytest.mark.e2e
 def test_examples_of_calls_and_tokens_work_in_a_new_project(tmp_path: Path) -> None:
     require_installed("forge", PACKAGES / ".bin/forge", PACKAGES / "solc")
-    run(tmp_path, "bash", "-ec", f"shardnet init; rm src/* test/*; mkdir node_modules; ln -s {PACKAGES / 'solc'} node_modules")
+    run(tmp_path, "bash", "-ec", f"shardnet init; rm src/* test/*; mkdir node_modules; ln -s '{PACKAGES}/solc' node_modules")
     (tmp_path / "src/Notes.sol").write_text(blocks(CALLS, "solidity")[0])
     (tmp_path / "test/Pebble.t.sol").write_text(blocks(TOKENS, "solidity")[0])
     (tmp_path / "test/test_pebble.py").write_text(blocks(TOKENS, "python")[0])

@@ -54,7 +54,7 @@ def test_first_version_fails_only_the_search_and_the_mended_one_passes(tmp_path:
     require_installed("forge", PACKAGES / ".bin/forge", PACKAGES / "solc")
     start, commands = blocks("sh")
     trace, report = blocks("text")
-    run(tmp_path, "bash", "-ec", start.replace("npm install", f"mkdir node_modules; ln -s {PACKAGES / 'solc'} node_modules"))
+    run(tmp_path, "bash", "-ec", start.replace("npm install", f"mkdir node_modules; ln -s '{PACKAGES}/solc' node_modules"))
     project = tmp_path / "lending"
     for name, text in FILES.items():
         (project / name).write_text(text)

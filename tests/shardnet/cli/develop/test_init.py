@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import sys
 import tomllib
 from pathlib import Path
@@ -130,7 +131,8 @@ def test_init_suggests_commands_that_match_the_installation(tmp_path, capsys, mo
     links.mkdir()
     (links / "shardnet").symlink_to(scripts / "shardnet")
     monkeypatch.setattr(init.importlib.util, "find_spec", lambda name: None)
-    assert initialized(".", capsys)["next"][2:] == [f"uv pip install --python {sys.executable} pytest", f"{sys.executable} -m pytest"]
+    python = shlex.quote(sys.executable)
+    assert initialized(".", capsys)["next"][2:] == [f"uv pip install --python {python} pytest", f"{python} -m pytest"]
 
 
 def test_guide_example_matches_the_project_template():
