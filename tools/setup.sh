@@ -79,7 +79,8 @@ print(os.path.realpath(sys._base_executable))' 2>/dev/null
 }
 
 # Succeed if packages can be installed for the interpreter $1. Debian and Ubuntu ship Python without pip and ensurepip.
-has_installer() { [ -n "$uv" ] || "$1" -c 'import ensurepip' 2>/dev/null || "$1" -m pip --version >/dev/null 2>&1; }
+# A pip before 22.3 does not count, because it cannot install into another environment.
+has_installer() { [ -n "$uv" ] || "$1" -c 'import ensurepip' 2>/dev/null || "$1" -m pip --python "$1" --version >/dev/null 2>&1; }
 
 # Set `python`: from PYTHON, else from an existing .venv, else from the PATH. Fail if none of those can be used.
 find_python() {
@@ -87,13 +88,13 @@ find_python() {
     if [ -n "${PYTHON:-}" ]; then
         python=$(supported_python "$PYTHON") ||
             fail "PYTHON=$PYTHON is not a native CPython $releases: name one, or leave PYTHON unset to have one found"
-        has_installer "$python" || fail "$PYTHON has no pip: $get_pip"
+        has_installer "$python" || fail "$PYTHON has no usable pip: $get_pip"
         return 0
     fi
     for candidate in .venv/bin/python python3.11 python3.12 python3.13 python3; do
         python=$(supported_python "$candidate") || continue
         if has_installer "$python"; then return 0; fi
-        problem="$candidate has no pip: $get_pip"
+        problem="$candidate has no usable pip: $get_pip"
     done
     return 1
 }
@@ -105,14 +106,14 @@ find_python_for_uv() {
     for candidate in python3 python3.14 python3.12; do
         python=$("$candidate" -I -c 'import sys; assert sys.version_info >= (3, 8); print(sys.executable)' 2>/dev/null) || continue
         if has_installer "$python"; then return 0; fi
-        problem="$candidate has no pip: $get_pip"
+        problem="$candidate has no usable pip: $get_pip"
     done
     fail "${problem:-Python was not found: install Python $releases (python3-venv on Debian and Ubuntu), then run the same command again}"
 }
 
 # Set `python` to a supported interpreter. If there is none, uv provides it, and is first installed if necessary.
 choose_python() {
-    local candidate
+    local candidate wanted=3.13
     if find_python; then return; fi
     if [ -z "$uv" ]; then
         find_python_for_uv
@@ -122,7 +123,9 @@ choose_python() {
         if find_python; then return; fi
     fi
     say "Python 3.13 from uv"
-    candidate=$("$uv" run --no-project --python 3.13 python -c 'import sys; print(sys._base_executable)') &&
+    # A uv for Intel Macs runs under Rosetta, and would choose a Python for Intel.
+    [ "$(uname -s)" != Darwin ] || wanted=cpython-3.13-macos-aarch64-none
+    candidate=$("$uv" run --no-project --python "$wanted" python -c 'import sys; print(sys._base_executable)') &&
         python=$(supported_python "$candidate") ||
         fail "uv did not provide Python 3.13: fix the cause above, or install Python $releases, then run the same command again"
 }

@@ -1,6 +1,7 @@
 """tools/setup.sh on a PATH without GNU-only tools, with a Python and a uv that only pretend to install."""
 
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -21,12 +22,12 @@ case "$*" in
     "-m venv"*) mkdir -p "$4/bin" && cp "$0" "$4/bin/python" ;;
     *_base_executable* | *sys.executable*) echo HERE ;;
     *purelib*) echo .venv/lib/python3/site-packages ;;
-    "-c import pip" | "-c import ensurepip" | "-m pip --version" | "-m ensurepip"*) [ -z "$WITHOUT_PIP" ] ;;
+    "-c import pip" | "-c import ensurepip" | "-m pip --python"*--version | "-m ensurepip"*) [ -z "$WITHOUT_PIP" ] ;;
     *"-m pip"*"-r requirements/runtime.lock"*) echo "pip $*" >>calls; echo "Collecting libp2p"; eval "$PIP" ;;
     *"-m pip"*uv.lock*) echo "other pip $*" >>calls; [ ! -f bin/pinned-uv ] || cp bin/pinned-uv .venv-uv/bin/uv ;;
     *"-m pip"*) echo "other pip $*" >>calls ;;
     *"sys.exit(sys."*) exit 1 ;;
-    *) exec {sys.executable} "$@" ;;
+    *) exec {shlex.quote(sys.executable)} "$@" ;;
 esac
 """
 
@@ -121,7 +122,7 @@ def test_uv_provides_a_missing_python(machine: Machine) -> None:
 def python_of_release(release: str) -> str:
     """Return a Python that runs the script's own check of the interpreter, as if it were `release`."""
     pretend = f"import os, platform, sys, sysconfig; sys.version_info = ({release.replace('.', ',')}); exec(sys.argv[1])"
-    return PYTHON.replace("echo HERE", f"{sys.executable} -c '{pretend}' \"$3\" >/dev/null && echo HERE")
+    return PYTHON.replace("echo HERE", f"{shlex.quote(sys.executable)} -c '{pretend}' \"$3\" >/dev/null && echo HERE")
 
 
 @pytest.mark.parametrize("release", ["3.10.14", "3.11.0", "3.12.0", "3.12.2", "3.12.3", "3.13.0", "3.14.0"])
