@@ -22,12 +22,12 @@ _COMMAND = re.compile(rf"(?:\S*/)?(?:{_PROGRAMS}|{_SUBCOMMANDS}) (?!= )|--[a-z]|
 """The start of a code span that users type: a command, also without `shardnet`, an option or an assignment."""
 _IN_SENTENCE = re.compile(
     rf"(?:\bshardnet (?:{_SUBCOMMANDS})(?= -| [A-Z<]| [a-z]+ -)|\b(?:npm (?:install|run|test)|npx|pip install|docker compose|kubectl)\b"
-    r"|\bcast (?:rpc|send|call)\b|\bforge verify-contract|^cd |--(?:rpc|rpc-url|verifier-url|data-dir|config) (?=<))"
+    r"|\bcast (?:rpc|send|call)\b|\bforge verify-contract|^cd |\b(?:chmod|chown) |--(?:rpc|rpc-url|verifier-url|data-dir|config) (?=<))"
     r"""(?:'[^'\n]*'|(?<=[ =])"[^"\n]*"|\([^)\n]*\)|(?![,.:;] | \()[^`"'\n)])*"""
 )
 """A command in a message. It ends at the sentence's next punctuation."""
 _BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
-_FREE_TEXT = re.compile(r"(?<![a-z])(?:path|folder|dir|file|config|url|signature|executable)\W*$")
+_FREE_TEXT = re.compile(r"(?<![a-z])(?:path|folder|dir|file|config|url|signature|executable|target)(?:\(\w*\))?\W*$")
 
 
 def in_markdown(text: str) -> Iterator[str]:
@@ -71,7 +71,10 @@ def in_other_source(source: str) -> Iterator[str]:
 
 def may_print_commands(source: str) -> bool:
     """Return whether a module is worth parsing."""
-    return re.search(r"command\(|shardnet [a-z]+ |npm |npx |pip |docker |kubectl |cast |forge |--[a-z-]+ \{|[rR]un `", source) is not None
+    return (
+        re.search(r"command\(|shardnet [a-z]+ |chmod |chown |npm |npx |pip |docker |kubectl |cast |forge |--[a-z-]+ \{|[rR]un `", source)
+        is not None
+    )
 
 
 def _in_spans(text: str) -> Iterator[str]:
