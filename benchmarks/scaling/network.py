@@ -14,6 +14,7 @@ import psutil
 from benchmarks.cluster import CHAIN_ID_BASE, BenchmarkNetwork, temporary_cluster
 from benchmarks.load.request import GAS_LIMIT
 from benchmarks.load.target import Target
+from node.executors.process_table import family_of
 from primitives.errors import UserError
 from shardnet.client.rpc import Client
 from shardnet.cluster.generation.files import write_network
@@ -60,8 +61,7 @@ class RunningNetwork:
         process = find_nodes(Layout(self.cluster.folder), self.cluster.options).get(node)
         if process is None:
             raise UserError(f"node {node} exited during the measurement, perhaps from overload: double --block-time or --share")
-        found = psutil.Process(process)
-        return [process, *(child.pid for child in found.children(recursive=True))]
+        return [process, *(child.pid for child in family_of(process)[1:])]
 
     def groups(self) -> list[partial[list[int]]]:
         """Return one function per node that lists its processes, for `Shares.apply`."""
