@@ -24,6 +24,7 @@ from tests.e2e import harness
 from tests.e2e.extra_node import ExtraNode
 from tests.e2e.harness import NODES, ROOT, SHARDS, final_blocks, wait_for
 from tests.e2e.message_load import call_load, message_load, require_no_protocol_penalty, wait_for_new_messages
+from tests.released.kept import SINCE_0_8
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.timeout(900)]
@@ -64,15 +65,16 @@ def released(release, tmp_path):
 
 
 @pytest.fixture
-def cluster(tmp_path, released, monkeypatch):
-    """A stopped network whose files the release wrote."""
+def cluster(tmp_path, release, released, monkeypatch):
+    """A stopped network whose files the release wrote, with that release's default storage format."""
+    storage = {"storage": "compact"} if release in SINCE_0_8 else {}
 
     def write_network(folder, options, hosts):
-        values = json.dumps({name: getattr(options, name) for name in OPTIONS})
+        values = json.dumps({name: getattr(options, name) for name in OPTIONS} | storage)
         subprocess.run([sys.executable, "-P", "-c", WRITE_NETWORK, released["PYTHONPATH"], folder, values], env=released, check=True)
 
     monkeypatch.setattr(harness, "write_network", write_network)
-    cluster = harness.NodeCluster(tmp_path / "network", harness.make_options(storage="full"))
+    cluster = harness.NodeCluster(tmp_path / "network", harness.make_options(storage=storage.get("storage", "full")))
     yield cluster
     print(cluster.logs())
     cluster.stop()
