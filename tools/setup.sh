@@ -199,6 +199,7 @@ prepare() {
     say "installing $environment with ${uv:-pip} for $("$python" -V)"
     # Start over after an interrupted installation, a change of interpreter, or a move of the folder.
     if [ "$(head -n 1 "$stamp" 2>/dev/null)" != "$origin" ]; then
+        [ ! -f "$stamp" ] || say "starting over, because the clone has moved or its Python has changed"
         rm -rf "$environment"
         run "$python" -m venv --without-pip "$environment"
     fi

@@ -203,7 +203,7 @@ def require_network(layout: Layout) -> Options:
     """Return the saved options of the network in a folder. Raise an error if the folder holds no network."""
     if layout.folder == DEFAULT_FOLDER and not layout.folder.exists():
         remedy = f"start {own_command('dev')} or {own_command('up')}, or name a network with --rpc or --data-dir"
-        raise StartupRefused(f"there is no network in {layout.folder.absolute()}: {remedy}")
+        raise StartupRefused(f"there is no network in {layout.folder.absolute()}: change to the folder where you started one, {remedy}")
     return require_options(layout)
 
 

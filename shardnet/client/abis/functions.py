@@ -64,6 +64,8 @@ def find_function(text: str, count: int, owners: Owners, abis: Abis, *, needs_ou
     if not found:
         example = f"{text}({'uint256' if count else ''})"
         remedy = f"compile the project, name its artifacts with --abi, verify the contract, or write a signature, like '{example}'"
+        if count:
+            remedy += " with the function's own types"
         raise BadCall(f"no artifact has the code at this address or a function {text}: {remedy}")
     distinct = {_signature(entry, with_outputs=needs_outputs): entry for entry in found}
     entry = _only(list(distinct.values()), count, with_outputs=needs_outputs)
