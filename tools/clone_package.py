@@ -9,8 +9,9 @@ import sys
 from importlib.machinery import PathFinder
 from importlib.util import module_from_spec
 
-# The copy is CLONE/.venv/lib/python3.X/site-packages/NAME/__init__.py.
-_clone = os.path.realpath(__file__).rpartition("/.venv/")[0]
+# Setup records the clone's path, because .venv may be a link to a folder elsewhere.
+with open(os.path.join(os.path.dirname(__file__), "clone.txt"), "rb") as _file:
+    _clone = os.fsdecode(_file.read().removesuffix(b"\n"))
 _spec = PathFinder.find_spec(__name__, [_clone])
 if _spec is None or _spec.loader is None:
     raise ModuleNotFoundError(f"{_clone} has no package {__name__}: run make setup in your clone of shardnet", name=__name__)

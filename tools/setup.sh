@@ -177,6 +177,7 @@ install_project() {
     for package in consensus node p2p primitives shard shardnet; do
         mkdir -p "$folder/$package"
         cp tools/clone_package.py "$folder/$package/__init__.py"
+        pwd -P >"$folder/$package/clone.txt"
     done
 }
 

@@ -144,15 +144,20 @@ def test_unsupported_python_installs_the_pinned_uv_which_provides_another(machin
     assert "--require-hashes" in call
 
 
-def test_every_package_is_imported_from_the_clone_without_pth_files(machine: Machine) -> None:
+@pytest.mark.parametrize("place", [".venv", ".venv.nosync"])
+def test_every_package_is_imported_from_the_clone_without_pth_files(machine: Machine, place: str, tmp_path_factory) -> None:
     assert machine.run().returncode == 0
+    if place != ".venv":
+        (machine.folder / ".venv").symlink_to((machine.folder / ".venv").rename(machine.folder / place))
+    elsewhere = tmp_path_factory.mktemp("elsewhere")
     packages = [marker.parent.name for marker in ROOT.glob("*/py.typed")]
     assert "shardnet" in packages
     for package in packages:
         (machine.folder / package).mkdir()
         (machine.folder / package / "__init__.py").write_text("NAME = __file__")
         (machine.folder / package / "__main__.py").write_text(f"from {package} import NAME; print(NAME)")
-        done = machine.run(sys.executable, "-SPm", package, PYTHONPATH=".venv/lib/python3/site-packages")
+        variables = {"PYTHONPATH": str(machine.folder / ".venv/lib/python3/site-packages")}
+        done = subprocess.run([sys.executable, "-SPm", package], cwd=elsewhere, env=variables, capture_output=True, text=True)
         assert done.stdout == f"{machine.folder / package / '__init__.py'}\n", done.stderr
 
 
