@@ -25,10 +25,19 @@ def scan_processes(read: Callable[[psutil.Process], T]) -> Iterator[tuple[psutil
 
 
 def family_of(process_id: int) -> list[psutil.Process]:
-    """Return a process and its descendants, or nothing if it has exited.
+    """Return a process and its descendants, or nothing if it has exited."""
+    try:
+        process = psutil.Process(process_id)
+        return [process, *process.children(recursive=True)]
+    except psutil.NoSuchProcess:
+        return []
+    except PROCESS_ERRORS:
+        # `children` reads the parent of every process on the machine, and fails if it cannot read one of them.
+        return _scan_family(process_id)
 
-    `Process.children` reads the parent of every process on the machine, and fails if it cannot read one of them.
-    """
+
+def _scan_family(process_id: int) -> list[psutil.Process]:
+    """Return a process and its readable descendants. This is several times slower than `Process.children`."""
     family = []
     children: dict[int, list[psutil.Process]] = {}
     for process, parent_id in scan_processes(psutil.Process.ppid):

@@ -6,6 +6,7 @@ import socket
 import subprocess
 import sys
 from pathlib import Path
+from unittest.mock import Mock
 
 import psutil
 import pytest
@@ -54,6 +55,9 @@ def test_unreadable_process_hides_no_node(method, error, tmp_path, monkeypatch):
         node.stdout.readline()
         monkeypatch.setattr(psutil.Process, method, fail_for_our_parent)
         assert find_nodes(layout, Options(nodes=2, shards=1)) == {1: node.pid}
+        assert node.pid in [process.pid for process in family_of(os.getpid())]
+        # On macOS, `children` fails with the error of any process.
+        monkeypatch.setattr(psutil.Process, "children", Mock(side_effect=error))
         assert node.pid in [process.pid for process in family_of(os.getpid())]
 
 
