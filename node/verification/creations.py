@@ -20,7 +20,7 @@ async def describe_creation(chain: Chain, deployments: Deployments, address: str
         return None
     sender = transaction["from"].lower()
     is_direct = transaction.get("to") is None and found["creator"] == sender
-    init_code = transaction["input"] if is_direct else await _traced_init_code(chain, deployments, address)
+    init_code = transaction["input"] if is_direct else await _traced_init_code(chain, deployments, address, found["hash"])
     chain.charge_bytes(len(init_code))
     return {
         "contractAddress": address,
@@ -33,7 +33,7 @@ async def describe_creation(chain: Chain, deployments: Deployments, address: str
     }
 
 
-async def _traced_init_code(chain: Chain, deployments: Deployments, address: str) -> str:
+async def _traced_init_code(chain: Chain, deployments: Deployments, address: str, transaction_hash: str) -> str:
     """Return the init code that a factory ran, in hexadecimal. Return an empty string if it cannot be traced."""
-    target = await deployments.target(chain, address, keccak256(await chain.code(address)))
+    target = await deployments.target(chain, address, keccak256(await chain.code(address)), transaction_hash)
     return f"0x{target.init_code.hex()}" if target.init_code else ""

@@ -52,8 +52,8 @@ class Deployments:
         self._metrics = metrics
         self._cache: dict[tuple[int, str, bytes], _Creation] = {}
 
-    async def target(self, chain: Chain, address: str, code_hash: bytes) -> Target:
-        """Return the contract with this code at an address.
+    async def target(self, chain: Chain, address: str, code_hash: bytes, transaction_hash: str | None = None) -> Target:
+        """Return the contract with this code at an address. Passing the hash of the transaction that created it saves a search.
 
         Its init code is unknown if the block is pruned or cannot be traced now, or if no transaction on this shard created the code:
         it came from the genesis, from a move or from a development method.
@@ -62,7 +62,7 @@ class Deployments:
         key = (chain.dispatcher.chain, address, code_hash)
         creation = self._cache.get(key)
         if creation is None or not await _is_canonical(chain, creation):
-            creation = await _find_creation(chain, address, code_hash)
+            creation = await _find_creation(chain, address, code_hash, transaction_hash)
         self._cache.pop(key, None)
         if creation is None:
             return Target(chain.dispatcher.chain, address)
@@ -78,12 +78,14 @@ async def _is_canonical(chain: Chain, creation: _Creation) -> bool:
     return block is not None and block.hash == creation.block_hash
 
 
-async def _find_creation(chain: Chain, address: str, code_hash: bytes) -> _Creation | None:
-    transaction = await _call(chain, _Response[_Hashed], "ots_getContractCreator", address)
-    if transaction is None:
-        return None
+async def _find_creation(chain: Chain, address: str, code_hash: bytes, transaction_hash: str | None) -> _Creation | None:
+    if transaction_hash is None:
+        transaction = await _call(chain, _Response[_Hashed], "ots_getContractCreator", address)
+        if transaction is None:
+            return None
+        transaction_hash = transaction.hash
     # Earlier creations at this address were reverted.
-    for frame in reversed(await _call(chain, _Response[list[_Frame]], "trace_transaction", transaction.hash) or ()):
+    for frame in reversed(await _call(chain, _Response[list[_Frame]], "trace_transaction", transaction_hash) or ()):
         if frame.result is not None and frame.result.address.lower() == address:
             if keccak256(bytes.fromhex(frame.result.code[2:])) != code_hash:
                 return None

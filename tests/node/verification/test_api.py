@@ -127,6 +127,10 @@ def test_creator_is_the_sender_and_the_factory_is_separate(dev):
     creations = Api(dev.url)("getcontractcreation", contractaddresses=address)["result"]
     assert creations == [creation(dev, address, sent, call["to"], "0x60015ff3")]
     assert dev("ots_getContractCreator", address) == {"hash": sent, "creator": call["to"]}
+    # The trace no longer explains the code.
+    dev("anvil_setCode", address, "0x6001")
+    creations = Api(dev.url)("getcontractcreation", contractaddresses=address)["result"]
+    assert creations == [creation(dev, address, sent, call["to"], "")]
 
 
 def test_constructor_can_be_a_factory(dev):
