@@ -30,6 +30,19 @@ def anvil(state: Path | None, **values: Any) -> None:
     if values["fork_urls"]:  # A fork keeps its chain's id, and needs room for that chain's transactions.
         defaults = {"shards": 1 + max(fork.shard for fork in parse_forks(values["fork_urls"], None, None))}
     warnings = deferred_warnings(click.get_current_context())
+
+    def take_warnings() -> list[str]:
+        lines = warnings.getvalue().splitlines()
+        warnings.seek(0)
+        warnings.truncate()
+        return lines
+
+    @click.get_current_context().call_on_close
+    def explain_failed_start() -> None:
+        """Print the warnings that no address preceded, because they may explain the error."""
+        for line in take_warnings():
+            click.echo(line)
+
     with redirect_stderr(warnings):
         warn_of_failover(values["fork_urls"])
         settings = parse_settings(is_anvil=True, **values | {name: values[name] or value for name, value in defaults.items()})
@@ -39,6 +52,6 @@ def anvil(state: Path | None, **values: Any) -> None:
         address = f"[{settings.host}]:{port}" if ":" in settings.host else f"{settings.host}:{port}"
         accounts = [] if settings.is_quiet else accounts_text(settings, description)
         # This is one write, because a launcher may close the pipe once it has the address.
-        click.echo("\n".join([*accounts, f"Listening on {address}", *warnings.getvalue().splitlines()]))
+        click.echo("\n".join([*accounts, f"Listening on {address}", *take_warnings()]))
 
     serve(settings, on_ready)

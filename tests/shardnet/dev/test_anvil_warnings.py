@@ -24,6 +24,15 @@ def test_warnings_of_flags_settings_and_servers_follow_the_address(shared_port, 
     assert [sum(subject in line for line in warnings) for subject in subjects] == [1] * 4
 
 
+@pytest.mark.long
+def test_failed_start_still_prints_its_warnings(tmp_path):
+    (tmp_path / "state").write_text("damaged")
+    flags = "--silent --port 0 --prune-history --load-state state"
+    done = subprocess.run([ANVIL, *flags.split()], cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode != 0
+    assert (done.stdout.count("--prune-history"), done.stderr.count("error: ")) == (1, 1)
+
+
 @pytest.mark.parametrize(
     ("variable", "flags", "host", "warns"),
     [
