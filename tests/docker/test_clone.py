@@ -46,6 +46,14 @@ def test_git_ignores_secrets_in_any_folder_and_no_tracked_file() -> None:
     assert git("ls-files", "--cached", "--ignored", "--exclude-per-directory=.gitignore") == ""
 
 
+def test_new_projects_ignore_the_secrets_too(tmp_path: Path) -> None:
+    git("init", str(tmp_path))
+    (tmp_path / ".gitignore").write_text((ROOT / "shardnet/template-shared/gitignore.in").read_text())
+    # This name is only an example of one guide.
+    paths = [name for name in SECRETS if name != "fifth.json"]
+    assert git("-C", str(tmp_path), "check-ignore", *paths).splitlines() == paths
+
+
 def test_image_ignores_secrets_in_the_folders_that_it_copies() -> None:
     after_exceptions = (ROOT / ".dockerignore").read_text().rpartition("\n!")[2].splitlines()
     patterns = [line.removeprefix("**/") for line in after_exceptions if line.startswith("**/")]
