@@ -239,6 +239,8 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
         where = ".".join(str(part) for part in first["loc"])
         field = str(first["loc"][0]) if first["loc"] else ""
         sentence = _sentence(first["type"], str(first["msg"]))
+        if first["type"] == "extra_forbidden" and field == "peers" and first["loc"][-1] in NodeConfig.model_fields:
+            sentence = "this setting of the node is inside a peer's table: move it above the first [[peers]]"
         if field in options:
             raise InvalidConfig("--" + field.replace("_", "-"), sentence) from error
         source = f" (from the environment variable {ENVIRONMENT_PREFIX}{field.upper()})" if field in variables else ""

@@ -80,6 +80,12 @@ def test_config_error_names_the_invalid_field(write: Write, text: str, field: st
     assert "\n" not in str(caught.value)
 
 
+@pytest.mark.parametrize(("name", "remedy"), [("storage", "move it above"), ("storag", "correct its name")])
+def test_setting_at_the_end_of_the_file_is_told_from_a_misspelled_one(write: Write, name: str, remedy: str) -> None:
+    with pytest.raises(InvalidConfig, match=remedy):
+        load_config(write(f'{LEAST}[[peers]]\nhost = "a"\nport = 1\npeer_id = "{PEER}"\n{name} = "compact"'), {})
+
+
 def test_duplicate_ports_are_rejected(write: Write) -> None:
     with pytest.raises(InvalidConfig, match="are equal"):
         load_config(write(LEAST + "rpc_port = 9000"), {})
