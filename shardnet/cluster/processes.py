@@ -192,10 +192,24 @@ def _listening_ports(process: psutil.Process) -> set[int]:
     return {connection.laddr.port for connection in process.net_connections("tcp") if connection.status == psutil.CONN_LISTEN}
 
 
+def _holder_of(port: int) -> psutil.Process | None:
+    return next((process for process, ports in scan_processes(_listening_ports) if port in ports), None)
+
+
+def network_on_port(port: int) -> Path | None:
+    """Return the folder of the network whose node listens on a port, or None if there is none."""
+    with suppress(*PROCESS_ERRORS):
+        process = _holder_of(port)
+        config = None if process is None else _config_of(process.cmdline(), process)
+        if config is not None and Layout(folder := Path(config).parent.parent).network.exists():
+            return folder
+    return None
+
+
 def how_to_free_port(port: int) -> str:
     """Return advice on how to free a port, naming the process or network that holds it if known."""
     try:
-        process = next((process for process, ports in scan_processes(_listening_ports) if port in ports), None)
+        process = _holder_of(port)
         if process is None:
             return "stop the process that holds it"
         config = _config_of(process.cmdline(), process)

@@ -17,7 +17,7 @@ from shardnet.cli.options import as_json, data_dir, print_json, require_node, ru
 from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, how_to_start, require_options
 from shardnet.cluster.logfiles import LogFollower, has_log, parse_line, read_lines
-from shardnet.cluster.processes import find_nodes, terminate
+from shardnet.cluster.processes import find_nodes, network_on_port, terminate
 from shardnet.cluster.settings.last_start import read_last_start
 from shardnet.cluster.supervisor import find_supervisor
 
@@ -53,6 +53,8 @@ def down(data_dir: Path, as_json: bool) -> None:
         click.echo(f"stopped; {own_command('up', data_dir)} continues the chains" if was_running else f"no network runs on {data_dir}")
         for line in describe_unsaved(read_last_start(layout)) if was_running else ():
             click.echo(printable(line), err=True)
+        if not was_running and (other := network_on_port(options.rpc_port_of(options.here[0], 0))) is not None:
+            click.echo(f"the network in {other} keeps running on the same ports: stop it with {own_command('down', other)}", err=True)
 
 
 @click.command(epilog="Example: shardnet logs --node 2 -f")

@@ -10,9 +10,11 @@ from unittest.mock import Mock
 
 import psutil
 import pytest
+from click.testing import CliRunner
 
 from node.executors.process_table import family_of
 from primitives.errors import StartupRefused
+from shardnet.cli.operate.network import down
 from shardnet.cluster import processes
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
@@ -79,3 +81,15 @@ def test_port_in_use_error_identifies_its_holder(config: str | None, told: str, 
         taken.listen()
         with pytest.raises(StartupRefused, match=rf"is in use: {told}, or choose another with --rpc-port"):
             require_free_ports(Options(nodes=1, shards=1, rpc_port=taken.getsockname()[1]))
+
+
+@pytest.mark.network
+@pytest.mark.parametrize("config", [None, "other/node-0/node.toml"], ids=["a stranger", "another network"])
+def test_down_names_another_network_on_the_ports_of_a_stopped_one(config, tmp_path, monkeypatch):
+    monkeypatch.setattr(processes, "_config_of", lambda words, process: config and str(tmp_path / config))
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        for name in ("stopped", "other"):
+            write_network(tmp_path / name, Options(nodes=1, shards=1, rpc_port=taken.getsockname()[1]))
+        result = CliRunner().invoke(down, ["--data-dir", str(tmp_path / "stopped")])
+    assert (result.exit_code, result.stdout) == (0, f"no network runs on {tmp_path / 'stopped'}\n")
+    assert bool(re.search(r"down --data-dir \S+/other$", result.stderr)) == (config is not None)
