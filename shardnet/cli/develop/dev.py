@@ -184,7 +184,7 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
 @compilers
 @delivery_nonces
 @click.option("-q", "--quiet", "is_quiet", is_flag=True, help="Do not print transactions.")
-@click.option("--silent", "is_silent", is_flag=True, help="Print only the address.")
+@click.option("--silent", "is_silent", is_flag=True, help="Print only the address. Warnings go to stderr.")
 @as_json
 def dev(as_json: bool, is_quiet: bool, is_silent: bool, alloc: Path | None, delivery_nonces: str | None, **values: Any) -> None:
     """Run all chains in one process, in memory, until Ctrl-C. Each transaction is mined at once."""
