@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from statistics import median
@@ -12,6 +13,9 @@ from benchmarks.statistics import rounded
 
 BLOCKS_MIN = 10
 """Blocks per shard that each run of a comparison needs. In a shorter run, the timing of single blocks decides the ratio."""
+BLOCKS_ADVISED = 13
+"""Blocks that the advice for a short run aims at. The margin covers a next run that is faster."""
+TRANSACTIONS_STEP = 1_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +70,11 @@ class Comparison:
         """The number of blocks in the shortest run of either side."""
         return min(run.steady_blocks for pair in self.pairs for run in (pair.shardnet, pair.other))
 
+    @property
+    def advised_transactions(self) -> int:
+        """The number of transactions that gives each run enough blocks."""
+        return max(_advised_transactions(run, 1) for pair in self.pairs for run in (pair.shardnet, pair.other))
+
     def as_json(self) -> dict[str, object]:
         pairs = [pair.as_json(self.other_name) for pair in self.pairs]
         sides = {name: _side_as_json(runs) for name, runs in self.sides.items()}
@@ -90,6 +99,13 @@ def _side_as_json(runs: Sequence[Outcome]) -> dict[str, object]:
 def _spread(values: Sequence[float | None]) -> dict[str, object] | None:
     known = [value for value in values if value is not None]
     return {"median": round(median(known), 3), "range": [round(min(known), 3), round(max(known), 3)]} if known else None
+
+
+def _advised_transactions(run: Outcome, shards: int) -> int:
+    """Return a round number of transactions that lasts for `BLOCKS_ADVISED` blocks per shard, even if each is like the run's fullest."""
+    compared_share = 1.0 if run.tenths is None else 0.8
+    needed = max(run.transactions, BLOCKS_ADVISED * shards * run.fullest_block_transactions / compared_share)
+    return TRANSACTIONS_STEP * math.ceil(needed / TRANSACTIONS_STEP)
 
 
 def _length_as_json(fewest_blocks: int) -> dict[str, object]:
@@ -121,6 +137,11 @@ class ShardComparison:
     def fewest_blocks(self) -> int:
         """The number of blocks per shard in the shortest run."""
         return min(run.steady_blocks // shards for shards, runs in self.runs.items() for run in runs)
+
+    @property
+    def advised_transactions(self) -> int:
+        """The number of transactions that gives each run enough blocks."""
+        return max(_advised_transactions(run, shards) for shards, runs in self.runs.items() for run in runs)
 
     def as_json(self) -> dict[str, object]:
         networks = [

@@ -101,7 +101,7 @@ def _table_of_run(title: str, outcome: Outcome) -> Table:
 
 def _table_of_pairs(title: str, comparison: Comparison) -> Table:
     """Build a table with a section for each figure, and in it the median and range of each side and of their ratio."""
-    table = Table("", "median (range)", "in each pair", title=title, caption=_caption(comparison.fewest_blocks))
+    table = Table("", "median (range)", "in each pair", title=title, caption=_caption(comparison))
     sides = comparison.sides
     for name, runs in sides.items():
         table.add_row(f"{name}, per second", _median([run.steady_per_second for run in runs], 0), "; ".join(map(_rate, runs)))
@@ -133,7 +133,7 @@ def _add_tenths(table: Table, sides: Mapping[str, Sequence[Outcome]]) -> None:
 def _table_of_shards(title: str, comparison: ShardComparison) -> Table:
     columns = ("shards", "mined per second, in each round", "median ratio to the first row", "CPU us each")
     has_tenths = any(run.tenths for runs in comparison.runs.values() for run in runs)
-    table = Table(*columns, *["CPU, last / first tenth"] * has_tenths, title=title, caption=_caption(comparison.fewest_blocks))
+    table = Table(*columns, *["CPU, last / first tenth"] * has_tenths, title=title, caption=_caption(comparison))
     for shards, runs in comparison.runs.items():
         cpu = _median([run.network_cpu_us_per_transaction for run in runs], 0)
         growth = _median([run.tenths.cpu_ratio for run in runs if run.tenths], 2)
@@ -141,9 +141,12 @@ def _table_of_shards(title: str, comparison: ShardComparison) -> Table:
     return table
 
 
-def _caption(fewest_blocks: int) -> str:
+def _caption(comparison: Comparison | ShardComparison) -> str:
+    fewest_blocks = comparison.fewest_blocks
     if fewest_blocks < BLOCKS_MIN:
-        return f"TOO SHORT to compare: a run had {fewest_blocks} of the {BLOCKS_MIN} blocks that it needs. Raise --transactions."
+        # The first and the last block are partly filled, so only a third one shows how much a block can take.
+        remedy = f"Use --transactions {comparison.advised_transactions}{' or more' if fewest_blocks < 3 else ''}."
+        return f"TOO SHORT to compare: a run had {fewest_blocks} of the {BLOCKS_MIN} blocks that it needs. {remedy}"
     return f"Every run had at least {fewest_blocks} blocks. Rates leave out the last, partly filled one."
 
 

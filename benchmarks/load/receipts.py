@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
 from benchmarks.load.watching import CALL_TIMEOUT_SECONDS, ObservedBlock, ShardObservations
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shardnet.client.rpc import Client
+from shardnet.client.rpc import CallRefused, Client
 
 BLOCK_RECEIPTS_MAX = 10_000
-"""Largest block whose receipts are fetched in one call. A response may have 25 MiB, and a receipt takes up to 2 KiB."""
+"""Largest block whose receipts are fetched in one call. A node also refuses a smaller block if its receipts have many logs."""
 SAMPLE = 20
 """Number of receipts in a block's sample. Fetching all of them from anvil would take longer than the run."""
 BATCH_CALLS = 200
@@ -59,7 +60,9 @@ def _receipts_of(client: Client, block: ObservedBlock, is_sampled: bool) -> Iter
         return
     if len(block.ours) + len(block.others) <= BLOCK_RECEIPTS_MAX:
         ours = set(block.ours)
-        yield from (receipt for receipt in client.call("eth_getBlockReceipts", hex(block.number)) if receipt["transactionHash"] in ours)
-        return
+        with suppress(CallRefused):
+            receipts = client.call("eth_getBlockReceipts", hex(block.number))
+            yield from (receipt for receipt in receipts if receipt["transactionHash"] in ours)
+            return
     for first in range(0, len(block.ours), BATCH_CALLS):
         yield from client.batch([("eth_getTransactionReceipt", (name,)) for name in block.ours[first : first + BATCH_CALLS]])

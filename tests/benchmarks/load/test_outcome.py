@@ -1,11 +1,13 @@
 """The summary of a load run, and the comparison of two runs."""
 
+import re
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from benchmarks.load import receipts
-from benchmarks.load.compare import compare, compare_shards
+from benchmarks.load.compare import BLOCKS_MIN, compare, compare_shards
 from benchmarks.load.display import make_table
 from benchmarks.load.outcome import Outcome, summarize
 from benchmarks.load.receipts import Receipts
@@ -14,6 +16,7 @@ from benchmarks.load.sending import Sent
 from benchmarks.load.watching import ObservedBlock, ShardObservations
 from benchmarks.load.workload import Kind, Workload
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.client.rpc import CallRefused
 
 WORKLOAD = Workload(Kind.TRANSFER, 8, 2, 2, 10, 735_700, b"")
 PLACES = index_places([["a", "b", "c", "d"], ["e", "f", "g", "h"]])
@@ -77,6 +80,16 @@ def test_comparison_says_whether_every_run_had_ten_blocks(count: int, blocks: in
     for found in (compare(*runs, 1), compare(*runs[::-1], 1), compare_shards({2: runs[0], 1: runs[1]}, 1)):
         assert (found.as_json()["fewest_blocks"], found.as_json()["is_long_enough"]) == (blocks, is_long_enough)
         assert ("TOO SHORT" in str(make_table("", found).caption)) != is_long_enough
+
+
+@pytest.mark.parametrize("first_at", [0.05, 1.0])
+@pytest.mark.parametrize("count", [250, 800])
+def test_short_comparison_names_a_number_of_transactions_that_suffices(count: int, first_at: float) -> None:
+    def compare_runs(transactions):
+        return compare(lambda: even_run(transactions, 1.0), lambda: even_run(transactions, first_at), 1)
+
+    (advised,) = re.findall(r"--transactions (\d+)\.$", str(make_table("", compare_runs(count)).caption))
+    assert BLOCKS_MIN <= compare_runs(int(advised)).fewest_blocks <= 3 * BLOCKS_MIN
 
 
 def test_comparison_reports_cpu_time_per_transaction_of_both_sides() -> None:
@@ -143,6 +156,14 @@ def test_receipts_of_large_blocks_are_read_one_by_one(at_once_max: int, monkeypa
     monkeypatch.setattr(receipts, "Client", Node)
     monkeypatch.setattr(receipts, "BLOCK_RECEIPTS_MAX", at_once_max)
     seen = ShardObservations("", [ObservedBlock(4, 1.0, 0, (), ("x",)), ObservedBlock(5, 2.0, 0, ("a", "b"), ("stranger",))])
+    assert receipts.read_receipts([seen]) == Receipts(failed={"b"})
+
+
+def test_receipts_are_read_one_by_one_if_the_node_refuses_their_block(monkeypatch: pytest.MonkeyPatch) -> None:
+    refusal = CallRefused("eth_getBlockReceipts", -32003, "response too large")
+    monkeypatch.setattr(receipts, "Client", Node)
+    monkeypatch.setattr(Node, "call", Mock(side_effect=refusal))
+    seen = ShardObservations("", [ObservedBlock(5, 2.0, 0, ("a", "b"), ())])
     assert receipts.read_receipts([seen]) == Receipts(failed={"b"})
 
 
