@@ -71,6 +71,14 @@ def test_replay_of_old_messages_does_not_suppress_one_that_was_overtaken(seen, b
     assert receive(seen, [START - behind]) == [START - behind]
 
 
+def test_page_that_is_evicted_inside_an_earlier_range_does_not_shorten_it(seen):
+    # The pages arrive out of order: the first two leave one range, and the third lies between them.
+    early = [START, START + 4 * PAGE_NUMBERS, START + 2 * PAGE_NUMBERS]
+    later = range(START + 5 * PAGE_NUMBERS, START + 5 * PAGE_NUMBERS + WINDOW, PAGE_NUMBERS)
+    assert receive(seen, [*early, *later]) == [*early, *later]
+    assert receive(seen, early) == []
+
+
 def test_scattered_numbers_take_bounded_memory_and_affect_no_other_author(seen):
     receive(seen, [START])
     random = Random(2)

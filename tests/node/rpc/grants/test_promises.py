@@ -1,5 +1,7 @@
 """During a stall, or for programs of 0.6.0, a hash comes before its block. The grant is still paid once. Sleeps move a mock clock."""
 
+from functools import partial
+
 import pytest
 import trio
 
@@ -8,7 +10,8 @@ from node.rpc.grants import promises, waiting
 from node.rpc.limits import FAUCET_REPLACED_SECONDS
 from primitives.errors import ExecutorLost
 from shard.pool import DropReason
-from tests.node.rpc.grants.network import ANN, BEN, SLOW, USERS
+from shard.transactions import decode_transaction
+from tests.node.rpc.grants.network import ANN, BEN, SLOW, USERS, PoolShard
 
 VIEM_SECONDS = 10
 
@@ -82,6 +85,20 @@ async def test_client_that_misses_its_receipt_gets_the_new_hash_of_the_same_gran
     await network.request(0, ANN)
     await network.mine(0)
     network.assert_paid(ANN, ANN, BEN)
+
+
+async def test_request_on_another_shard_takes_no_grant_over(start, nursery):
+    network = await collide(start)
+    await network.mine(1)
+    client = network.clients[0]
+    other_shard = client.node.shards[1] = PoolShard(start())
+    nursery.start_soon(partial(client.call, "dev_faucet", ANN, path="/shard/1"))
+    await trio.sleep(0.001)
+    assert ["0x" + decode_transaction(raw).to.hex() for raw in other_shard.submitted] == [ANN]
+    network.responses[:] = [each for each in network.responses if each["result"]["address"] != ANN]
+    await network.request(0, ANN)
+    await network.mine(0, 0)
+    network.assert_paid(ANN, BEN)
 
 
 async def test_client_that_sees_the_lost_nonce_before_the_faucet_is_paid_once(start):
