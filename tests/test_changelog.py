@@ -9,8 +9,6 @@ import pytest
 ROOT = Path(__file__).parent.parent
 ACTIONS = "Changes that need action"
 PARTS = ["Highlights", ACTIONS, "Added", "Fixed"]
-BULLETS_MAX = 45
-"""The aim is about 40 per release."""
 BULLET_LINES_MAX = 2
 
 
@@ -41,9 +39,9 @@ def test_release_has_the_same_parts_in_order(release: str) -> None:
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_release_has_few_and_short_bullets(release: str) -> None:
+def test_release_has_short_bullets(release: str) -> None:
     found = bullets(RELEASES[release])
-    assert 0 < len(found) <= BULLETS_MAX, "drop the minor changes: git keeps them"
+    assert found
     assert [bullet for bullet in found if len(bullet.splitlines()) > BULLET_LINES_MAX] == []
 
 

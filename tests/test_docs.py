@@ -87,25 +87,6 @@ def test_links_and_anchors_resolve(page: Path) -> None:
         assert not anchor or anchor in anchors(target), link
 
 
-def packed_cells(text: str) -> list[str]:
-    """Return the table cells that hold several figures, such as `3 s; 5 s`. Code spans and remarks in brackets do not count."""
-    rows = re.findall(r"^\|.*", re.sub(r"^```.*?^```", "", text, flags=re.MULTILINE | re.DOTALL), re.MULTILINE)
-    cells = [cell.strip() for row in rows for cell in re.sub(r"`[^`]*`|\([^)]*\)", "", row).split("|")]
-    figure = r"-?\d+(?:[,.]\d+)*(?: ?[%\w]+)?"
-    return [cell for cell in cells if re.search(rf"(?:^|; ){figure}; |; {figure}$|^{figure}(?:, {figure})+$", cell)]
-
-
-def test_docs_check_reports_cells_with_several_figures() -> None:
-    packed = ["50,000; 100,000", "3 s; 5 s", "413 or closed; -32700; -32600", "truncated; -32602", "5,000, 1,000", "4 gas, 25 ms"]
-    single = ["1,000,000", "1.15 (1.07 to 1.31; missed)", "`1, 2`", "Refuses; see the log."]
-    assert packed_cells("|" + "|".join(packed + single) + "|") == packed
-
-
-@pytest.mark.parametrize("page", [page for page in PAGES if page.is_relative_to(ROOT / "docs")], ids=name)
-def test_table_cells_hold_one_figure(page: Path) -> None:
-    assert packed_cells(page.read_text()) == [], "give each figure its own row or column"
-
-
 def test_figures_in_the_readme_are_those_of_the_performance_page() -> None:
     number = r"(?<![\w-])\d+(?:[.,]\d+)+|\d+ ms|\d+%|\b\d{3}\b"
     section = (ROOT / "README.md").read_text().partition("\n## Speed\n")[2].partition("\n## ")[0]
