@@ -7,6 +7,8 @@ from hypothesis import strategies as st
 from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, World, paid
 from tests.shard.engine.support import address
 
+pytestmark = pytest.mark.usefixtures("both_versions")
+
 ANN, BEN, EVE = range(3)
 FEE, VOTING, DELAY = 10, 100, 50
 GRANTEE = b"\x6a" * 20
@@ -16,7 +18,7 @@ class Place:
     """Ann and Ben have locked 60 and 40 tokens; the treasury has 1,000 wei."""
 
     def __init__(self, quorum_bp=5000, votes=(60, 40)):
-        self.world = World()
+        self.world = World(payees=[GRANTEE])
         self.token = self.world.deploy("token", "Vote", "VOTE", 10**6, address(ANN), 0, FIRST_CHAIN)
         self.dao = self.world.deploy("kit/dao", self.token, FEE, VOTING, DELAY, quorum_bp)
         for i in range(3):

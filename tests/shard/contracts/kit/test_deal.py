@@ -1,5 +1,6 @@
 """Storage deals: the provider is paid for each proof of the challenged leaf, submitted within its period."""
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -7,6 +8,8 @@ from primitives.hashing import keccak256
 from shardnet.apps.scenarios.trees import Tree, drawn_leaf
 from tests.shard.contracts.kit.world import COINS, World, header_of, mix_of, paid
 from tests.shard.engine.support import address
+
+pytestmark = pytest.mark.usefixtures("both_versions")
 
 CLIENT, PROVIDER, STRANGER = range(3)
 PRICE, COLLATERAL, PERIOD, PERIODS = 10, 70, 8, 5

@@ -7,6 +7,8 @@ from hypothesis import strategies as st
 from tests.shard.contracts.kit.world import COINS, HOSTILE, World, paid
 from tests.shard.engine.support import address
 
+pytestmark = pytest.mark.usefixtures("both_versions")
+
 CREATOR = b"\xc4" * 20
 OPEN, PATIENCE = 1000, 500
 

@@ -7,6 +7,8 @@ from hypothesis import strategies as st
 from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, HOSTILE, Contract, World, paid
 from tests.shard.engine.support import address
 
+pytestmark = pytest.mark.usefixtures("both_versions")
+
 ARTIST, OWNER, SELLER, PAYEE = 0, b"\x0e" * 20, 1, b"\xa1" * 20
 BUYER = 2
 PRICE = 40 * 10**18
@@ -16,7 +18,7 @@ class Fair:
     """A market, and a seller's NFT that the market is approved to transfer."""
 
     def __init__(self, codes=None, fee_bp=250, royalty_bp=500, is_capped=False, receiver=PAYEE):
-        self.world = World(codes)
+        self.world = World(codes, payees=[PAYEE, OWNER])
         self.market = self.world.deploy("kit/market", OWNER, fee_bp, is_capped)
         self.art = self.world.deploy("kit/nft", "Art", "ART", address(ARTIST), 0, FIRST_CHAIN, receiver, royalty_bp)
         self.world.must(ARTIST, self.art, "mint", address(SELLER), "ipfs://a")
@@ -47,7 +49,7 @@ def test_a_sale_pays_the_royalty_the_fee_and_the_seller():
     assert fair.art.ask("ownerOf", 1) == "0x" + address(BUYER).hex()
     assert outcome.gas_used < 260_000
     for account in (PAYEE, OWNER, address(SELLER)):
-        fair.world.must(0, fair.market, "withdraw", account, COINS, account)
+        fair.world.must(SELLER, fair.market, "withdraw", account, COINS, account)
     assert (fair.world.balance(PAYEE), fair.world.balance(fair.market)) == (2 * 10**18, 0)
     assert fair.buy().status == 0, "sold already"
 
@@ -153,7 +155,7 @@ def test_payee_that_reverts_or_burns_gas_does_not_block_the_sale_or_the_sellers_
     fair.offer()
     assert fair.buy().status == 1
     assert fair.world.act(0, fair.market, "withdraw", HOSTILE, COINS, HOSTILE).status == 0
-    fair.world.must(0, fair.market, "withdraw", address(SELLER), COINS, address(SELLER))
+    fair.world.must(SELLER, fair.market, "withdraw", address(SELLER), COINS, address(SELLER))
     assert fair.world.reason(0, fair.market, "withdraw", HOSTILE, COINS, PAYEE) == "only the account names another receiver"
 
 

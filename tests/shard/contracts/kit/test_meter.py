@@ -9,6 +9,8 @@ from hypothesis import strategies as st
 from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, World, paid
 from tests.shard.engine.support import address, key
 
+pytestmark = pytest.mark.usefixtures("both_versions")
+
 USER, PROVIDER, STRANGER = 0, 1, 2
 NOTICE = 3600
 KINDS = {"Voucher": [

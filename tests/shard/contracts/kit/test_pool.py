@@ -7,6 +7,8 @@ from hypothesis import strategies as st
 from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, HOSTILE, World, paid
 from tests.shard.engine.support import address
 
+pytestmark = pytest.mark.usefixtures("both_versions")
+
 MAKER, TRADER, OTHER = 0, 1, 2
 RECEIVER = b"\x0f" * 20
 COIN = 10**18
@@ -16,7 +18,7 @@ class Place:
     """A pool of coins and tokens, with liquidity from the maker."""
 
     def __init__(self, liquidity_bp=25, fee_bp=5):
-        self.world = World()
+        self.world = World(payees=[RECEIVER])
         self.token = self.world.deploy("token", "Pebble", "PBL", 10**36, address(MAKER), 0, FIRST_CHAIN)
         self.pool = self.world.deploy("kit/pool", COINS, self.token, RECEIVER, liquidity_bp, fee_bp)
         for i in (TRADER, OTHER):

@@ -6,6 +6,8 @@ from tests.shard.contracts.kit import hostile
 from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, HOSTILE, World
 from tests.shard.engine.support import address
 
+pytestmark = pytest.mark.usefixtures("both_versions")
+
 A, B = 0, b"\xbb" * 20
 DEPOSITS = {
     "dao": ((HOSTILE, 0, 100, 0, 0), "lock", (100,)),
@@ -58,7 +60,7 @@ def test_reentrant_withdrawal_pays_the_payee_only_once(name):
     """Otherwise it would take the shares of other payees."""
 
     def owing(codes=None):
-        world = World(codes)
+        world = World(codes, payees=[B])
         if name == "split":
             place = world.deploy("kit/split", [HOSTILE, B], [1, 1], 0, FIRST_CHAIN)
             world.pay(A, place, 200)

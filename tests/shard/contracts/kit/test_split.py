@@ -14,6 +14,8 @@ from tests.shard.contracts.peers import ADDRESS, Peers
 from tests.shard.engine.support import address
 from tests.shardnet.apps.scenarios.network import PAYER, Network
 
+pytestmark = pytest.mark.usefixtures("both_versions")
+
 PAYEES = [bytes([0xA0 + i]) * 20 for i in range(4)]
 REFUSES = b"\xfe" * 20
 
@@ -23,7 +25,7 @@ def make(world, payees, shares, home=0):
 
 
 def test_income_is_split_by_shares_and_anyone_can_trigger_payouts():
-    world = World()
+    world = World(payees=PAYEES)
     split = make(world, PAYEES[:2], [70, 30])
     world.pay(0, split, 1001)
     assert [split.ask("due", payee, COINS) for payee in (*PAYEES[:2], PAYEES[2])] == [700, 301, 0]
@@ -36,7 +38,7 @@ def test_income_is_split_by_shares_and_anyone_can_trigger_payouts():
 
 
 def test_only_the_payee_can_redirect_its_share_to_another_address():
-    world = World()
+    world = World(payees=PAYEES)
     split = make(world, [address(0), address(1)], [1, 1])
     world.pay(2, split, 10)
     assert world.reason(1, split, "withdraw", address(0), COINS, address(1)) == "only the payee names another receiver"
@@ -47,7 +49,7 @@ def test_only_the_payee_can_redirect_its_share_to_another_address():
 
 @pytest.mark.parametrize("code", ["5f5ffd", "fe"])
 def test_payee_that_reverts_or_burns_gas_does_not_block_withdrawals_by_other_payees(code):
-    world = World({REFUSES: bytes.fromhex(code)})
+    world = World({REFUSES: bytes.fromhex(code)}, payees=PAYEES)
     split = make(world, [REFUSES, PAYEES[0]], [1, 1])
     world.pay(0, split, 10)
     assert world.act(0, split, "withdraw", REFUSES, COINS, REFUSES).status == 0
@@ -56,7 +58,7 @@ def test_payee_that_reverts_or_burns_gas_does_not_block_withdrawals_by_other_pay
 
 
 def test_tokens_are_divided_like_coins():
-    world = World()
+    world = World(payees=PAYEES)
     split = make(world, PAYEES[:3], [1, 1, 1])
     token = world.deploy("token", "Pebble", "PBL", 10**6, address(0), 0, FIRST_CHAIN)
     world.must(0, token, "transfer", split.at, 100)
@@ -81,7 +83,7 @@ AMOUNTS = st.integers(0, 10**30)
 def test_split_distributes_all_income_regardless_of_withdrawal_order(shares, steps):
     # limit amounts to what the accounts can pay
     steps = [(amount % 10**20, who) for amount, who in steps]
-    world = World()
+    world = World(payees=PAYEES)
     payees = PAYEES[: len(shares)]
     early, late = make(world, payees, shares), make(world, payees, shares)
     for amount, who in steps:
@@ -98,17 +100,17 @@ def test_split_distributes_all_income_regardless_of_withdrawal_order(shares, ste
 
 
 def test_coins_received_on_another_shard_are_forwarded_to_the_home_shard():
-    peers = Peers("kit/split", (PAYEES[:2], [70, 30], 0, FIRST_CHAIN))
+    peers = Peers(f"kit/split{World.suffix}", ([PAYEES[0], address(0)], [70, 30], 0, FIRST_CHAIN))
     away = peers.shards[1]
     block = away.begin()
     away.send(block, 0, ADDRESS, 1000)
     away.finish(block)
-    assert peers.act(1, 0, "withdraw", PAYEES[0], COINS, PAYEES[0]).status == 0
+    assert peers.act(1, 0, "withdraw", address(0), COINS, PAYEES[1]).status == 0
     assert peers.act(0, 0, "sendHome", COINS).status == 0
     assert peers.act(1, 0, "sendHome", COINS).status == 1
     peers.drain()
     assert (peers.shards[0].balance(ADDRESS), away.balance(ADDRESS), away.balance(OUTBOX)) == (1000, 0, 0)
-    assert peers.act(0, 0, "withdraw", PAYEES[1], COINS, PAYEES[1]).status == 1
+    assert peers.act(0, 0, "withdraw", address(0), COINS, PAYEES[1]).status == 1
     assert peers.shards[0].balance(PAYEES[1]) == 300
 
 
@@ -118,7 +120,7 @@ def test_tokens_received_on_another_shard_are_split_on_the_home_shard():
     ida, jon = stage.actor("Ida", 0), stage.actor("Jon", 1)
     fund([stage], Account.from_key(PAYER), 10**20)
     token = stage.create_token(ida, "Pebble", "PBL", 1000)
-    split = stage.deploy(ida, "kit/split", [ida, jon], [70, 30], 0, stage.first_chain)
+    split = stage.deploy(ida, f"kit/split{World.suffix}", [ida, jon], [70, 30], 0, stage.first_chain)
     stage.cross([(ida, token, 1000)], 0, 1)
     ida.calls(token, "transfer", split, 1000, shard=1)
     sent = jon.calls(split, "sendHome", token, value=2 * token.ask("quoteTo", 0, shard=1))
@@ -131,7 +133,7 @@ def test_reentrant_token_cannot_trigger_a_second_withdrawal():
     """The token withdraws another payee's share during the first payout."""
     again = make(World(), PAYEES[:2], [1, 1])
     code = calls_back(again.at, again.data("withdraw", PAYEES[1], HOSTILE, PAYEES[1]))
-    world = World({HOSTILE: code})
+    world = World({HOSTILE: code}, payees=PAYEES)
     split = make(world, PAYEES[:2], [1, 1])
     assert split.at == again.at
     world.must(0, split, "withdraw", PAYEES[0], HOSTILE, PAYEES[0])

@@ -91,8 +91,13 @@ class LaterShard(Shard):
 class World:
     """A shard on which accounts 0, 1 and 2 are funded."""
 
-    def __init__(self, codes=None, shard=0, engine=FastEngine, **parameters):
-        self.shard = LaterShard(codes or {}, shard, engine, **parameters)
+    suffix = ""
+    """Selects the version of each superseded contract that `deploy` uses. The fixture `both_versions` sets it."""
+
+    def __init__(self, codes=None, shard=0, engine=FastEngine, payees=(), **parameters):
+        """Create the shard. Under `_v2`, `payees` get code, because a stranger can withdraw only for a contract."""
+        accepting = dict.fromkeys(payees if self.suffix else (), b"\0")
+        self.shard = LaterShard(accepting | (codes or {}), shard, engine, **parameters)
 
     def wait(self, seconds):
         self.shard.later += seconds
@@ -103,6 +108,8 @@ class World:
         return self.shard.context().timestamp
 
     def deploy(self, name, *arguments, i=0):
+        if name.removeprefix("kit/") in build.SUPERSEDED:
+            name += self.suffix
         artefact = json.loads((Path(build.__file__).parent / f"{name}.json").read_text())
         constructor = next((entry for entry in artefact["abi"] if entry["type"] == "constructor"), {"inputs": []})
         kinds = [_kind(each) for each in constructor["inputs"]]
