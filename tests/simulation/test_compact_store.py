@@ -6,6 +6,7 @@ import pytest
 
 from node.core.records import GENESIS_KEY, compact_beacon, marked_version
 from shardnet.simulator import drawn
+from shardnet.simulator.rules import NO_CHOICE, RulesChoice
 from shardnet.simulator.runs import play
 
 NODES = 4
@@ -28,7 +29,8 @@ def run(seed, monkeypatch, compact_from_ms):
 
     monkeypatch.setattr(drawn, "COMPACT_SHARE", 0)
     monkeypatch.setattr(drawn, "play", play_with_switches)
-    return drawn.run_drawn(seed, NODES, views=VIEWS), [node.store for node in worlds[0].nodes]
+    rules = NO_CHOICE if seed % 2 else RulesChoice(rules_version=4)
+    return drawn.run_drawn(seed, NODES, views=VIEWS, rules=rules), [node.store for node in worlds[0].nodes]
 
 
 @pytest.mark.parametrize(

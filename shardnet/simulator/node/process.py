@@ -69,7 +69,6 @@ class NodeProcess:
         """Open the databases in `folder`, and load the core from them. The caller takes the first turn, `Core.start`."""
         self._clock = clock
         self._callbacks = callbacks
-        self._admits_batches = settings.admits_batches
         self._decode = world.transaction
         self._is_withheld = functools.partial(world.network.withholds, index)
         folder.store.records.is_requested = settings.is_compact
@@ -212,11 +211,8 @@ class NodeProcess:
                 self._port.send_request(request_id, peer, request)
             case fx.CancelRequest(request_id):
                 self._port.cancel_request(request_id)
-            case fx.Admit(shard, peer, transactions) if self._admits_batches:
-                self.submit_batch(shard, transactions, is_local=peer is None, peer=peer)
             case fx.Admit(shard, peer, transactions):
-                for raw in transactions:
-                    self.submit(shard, raw, is_local=peer is None, peer=peer)
+                self.submit_batch(shard, transactions, is_local=peer is None, peer=peer)
             case fx.Execute() | fx.Build() | fx.Finalize() | fx.Truncate():
                 self._work_on(effect.shard, effect)
             case fx.Withdraw(shard, root):

@@ -29,7 +29,5 @@ class Settings:
     accepted_version: int | None = None
     unknown_versions: frozenset[int] = frozenset()
     """The block versions that the node's release lacks."""
-    admits_batches: bool = False
-    """True to admit gossiped transactions in one turn, as the daemon does. The digests of released seeds depend on a turn for each."""
     persona_type: type[Persona] | None = None
     """The class that implements the node's misbehaviour, or None if the node is honest."""

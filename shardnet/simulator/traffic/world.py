@@ -42,7 +42,6 @@ class TrafficWorld(World):
             self.transport = LimitedTransport(self, lambda _: Bandwidth(rate, rate))
         for node in self.nodes:
             node.settings.follows_seats = plan.committees is not Committees.EVERYONE
-            node.settings.admits_batches = True
             self.machines[node.index].job_ms = JOB_MS
 
     def _make_genesis(self, parameters: Parameters, key_seeds: Sequence[bytes]) -> Genesis:
