@@ -126,7 +126,8 @@ def test_init_suggests_commands_that_match_the_installation(tmp_path, capsys, mo
     scripts, links = Path(sys.executable).parent, tmp_path / "bin"
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", str(links))
-    assert initialized(".", capsys)["next"] == [f'export PATH={scripts}:"$PATH"', "npm install", "npm test", "pytest"]
+    export = f'export PATH={shlex.quote(str(scripts))}:"$PATH"'
+    assert initialized(".", capsys)["next"] == [export, "npm install", "npm test", "pytest"]
     # `uv tool install` links only shardnet's own command, and installs neither pip nor pytest.
     links.mkdir()
     (links / "shardnet").symlink_to(scripts / "shardnet")
