@@ -33,7 +33,18 @@ PACKAGES = {
     "Kubernetes": "kubernetes-server",
 }
 """The package that is pinned for each row."""
-UNPINNED = {"Linux x86-64", "Python", "Node", "Docker", "Compose", "Caddy", "Prometheus", "Hyperlane CLI", "LayerZero toolbox-hardhat"}
+UNPINNED = {
+    "Linux x86-64",
+    "Linux ARM64",
+    "Python",
+    "Node",
+    "Docker",
+    "Compose",
+    "Caddy",
+    "Prometheus",
+    "Hyperlane CLI",
+    "LayerZero toolbox-hardhat",
+}
 """Rows whose version is that of the machine, of its Debian packages, or of a run outside the test suite."""
 VERSION = r"\d+(?:\.\d+)*"
 
