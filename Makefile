@@ -15,9 +15,12 @@ TEST_JOBS ?= auto
 REPORTS ?=
 PYTEST = $(PYTHON) -m pytest $(if $(REPORTS),--reports="$(REPORTS)" --junitxml="$(REPORTS)/junit.xml" --durations=15)
 PARALLEL = $(PYTEST) -n $(TEST_JOBS) --dist loadgroup
+AREA ?=
+RELEASE_SUITES = $(addprefix --suite=,$(or $(AREA),release))
+HAS_DEPLOY = $(filter deploy,$(or $(AREA),deploy))
 WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 
-.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy require-root test-install test-arm up test test-long test-gate durations test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes npm-clients clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy require-root test-install test-arm up test test-long test-gate durations test-release release-parallel release-real-time areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes npm-clients clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -58,26 +61,22 @@ test-gate: setup-checks ## Run the tests of both targets above, with one collect
 durations: setup ## Divide the tests between test and test-long by their durations in the last .ci/run
 	$(PYTHON) -m tests.durations build/reports/ci/test-gate/durations.json
 
-test-release: setup ## Run all other tests, one network at a time; as root; AREA="faults apps" selects areas
-	@set -eo pipefail; \
-	all=$$($(PYTHON) -m tests.touched | xargs); \
-	steps=clients; \
-	for area in $(or $(AREA),$$all); do \
+test-release: setup ## Run all other tests; as root; AREA="faults apps" selects areas
+	@all=$$($(PYTHON) -m tests.touched | xargs); \
+	for area in $(AREA); do \
 		[[ " $$all " == *" $$area "* ]] || { echo "there is no area $$area: choose from $$all" >&2; exit 2; }; \
-		[ $$area != deploy ] || steps+=" test-install"; \
-		steps+=" area-$$area"; \
-	done; \
-	tools/run_steps.sh release $$steps
+	done
+	@tools/run_steps.sh release clients $(if $(HAS_DEPLOY),setup-deploy test-install) release-parallel release-real-time
+
+release-parallel: setup-checks
+	$(PARALLEL) $(RELEASE_SUITES) -m "not real_time" $(ARGS)
+
+# Exit code 5 means that these areas have no such test.
+release-real-time: setup-checks
+	$(PYTEST) $(RELEASE_SUITES) -m real_time $(ARGS) || [ $$? = 5 ]
 
 areas: setup ## Print the areas of test-release that the changes since SINCE=COMMIT touch, or all areas
 	@$(PYTHON) -m tests.touched $(SINCE)
-
-area-%: setup-checks
-	$(PYTEST) --suite=$* $(AREA_OPTIONS) $(ARGS)
-
-area-deploy: setup-deploy
-# Simulated networks read no clock, so they can share the machine.
-area-simulation: AREA_OPTIONS = -n $(TEST_JOBS) --dist worksteal
 
 test-unit: setup ## Run the tests that start no node process
 	$(PARALLEL) -m "not e2e" $(foreach folder,$(WITH_PROCESSES) tests/simulation,--ignore $(folder)) $(ARGS)

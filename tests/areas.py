@@ -9,6 +9,8 @@ QUICK = "quick"
 LONG = "long"
 GATE = "gate"
 """Selects the quick and the long tests in one run."""
+RELEASE = "release"
+"""Selects all areas in one run."""
 
 
 @dataclass(frozen=True)
@@ -151,7 +153,8 @@ AREAS = {
         sources=("benchmarks/",),
     ),
 }
-SUITES = (QUICK, LONG, GATE, *AREAS)
+SUITES = {QUICK: {QUICK}, LONG: {LONG}, GATE: {QUICK, LONG}, RELEASE: set(AREAS)} | {name: {name} for name in AREAS}
+"""The suites that each value of `--suite` selects."""
 
 RELEASE_MARKERS = ("release", "real_time")
 RELEASE_PATHS = (

@@ -20,10 +20,10 @@ from shard.engine.native.loading.cache import installed_folder
 from shard.engine.native.loading.compiling import COMMAND
 from shard.engine.native.loading.key import ROOT, current_key
 from tests import solc_cache
-from tests.areas import AREAS, GATE, LONG, QUICK, SUITES, function_of, suite_of
+from tests.areas import AREAS, QUICK, SUITES, function_of, suite_of
 from tests.ports import forbid_unreserved_ports
 from tests.reports import Reports
-from tests.scheduling import Scheduler
+from tests.scheduling import NETWORK_WORKERS_MAX, Scheduler, yield_to_networks
 from tests.stopwatch import Stopwatch
 from tests.workers import workers_of_this_machine
 
@@ -57,16 +57,25 @@ SUITE_OF_TEST = pytest.StashKey[dict[str, str | None]]()
 """The suite of every collected test, including those that this run leaves out."""
 
 
+def _chosen_suites(config: pytest.Config) -> set[str]:
+    """Return the suites that `--suite` selects. Without that option, the set is empty and all tests run."""
+    return {suite for name in config.getoption("suite") for suite in SUITES[name]}
+
+
+def _is_release_run(config: pytest.Config) -> bool:
+    return not _chosen_suites(config).isdisjoint(AREAS)
+
+
 def _is_announced(config: pytest.Config, name: str, message: str) -> bool:
     """Return whether the list of skips names a test, or a part of the message with which it was skipped."""
     entries = tomllib.loads(SKIPS.read_text()).get("skip", [])
-    if os.geteuid() == 0 or config.getoption("suite") in AREAS:
+    if os.geteuid() == 0 or _is_release_run(config):
         entries = [entry for entry in entries if not entry.get("only_without_root")]
     return any(entry["test"] == name if "test" in entry else entry["message"] in message for entry in entries)
 
 
 def _forbids_skips(config: pytest.Config) -> bool:
-    return os.environ.get("CI", "").lower() == "true" or config.getoption("suite") in AREAS
+    return os.environ.get("CI", "").lower() == "true" or _is_release_run(config)
 
 
 def _install_interpreter() -> None:
@@ -77,13 +86,16 @@ def _install_interpreter() -> None:
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--suite", choices=SUITES, help="run the gate, one part of it, or one area of the release suite (tests/areas.py)")
+    parser.addoption("--suite", choices=SUITES, action="append", default=[], help="run these suites or areas only (tests/areas.py)")
     parser.addoption("--reports", metavar="FOLDER", help="save the report and the logs of each failed test in this folder")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.import_plugin("tests.leaks")
+    config.pluginmanager.import_plugin("tests.shardnet.forked")
     forbid_unreserved_ports()
+    if hasattr(config, "workerinput") and _is_release_run(config):
+        yield_to_networks(config.workerinput["workerid"])
     if not hasattr(config, "workerinput"):
         _install_interpreter()
         solc_cache.evict_oldest(solc_cache.FOLDER)
@@ -95,7 +107,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Spare `make test` the import of files without quick tests. The gate imports all, so it notices a broken import in any area."""
-    if config.getoption("suite") != QUICK or not collection_path.is_relative_to(config.rootpath):
+    if _chosen_suites(config) != {QUICK} or not collection_path.is_relative_to(config.rootpath):
         return None
     return suite_of(collection_path.relative_to(config.rootpath).as_posix(), ()) != QUICK or None
 
@@ -104,14 +116,13 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     suites = {item.nodeid: suite_of(item.nodeid, {marker.name for marker in item.iter_markers()}) for item in items}
     config.stash[SUITE_OF_TEST] = suites
-    if chosen := config.getoption("suite"):
-        wanted = (QUICK, LONG) if chosen == GATE else (chosen,)
+    if wanted := _chosen_suites(config):
         config.hook.pytest_deselected(items=[item for item in items if suites[item.nodeid] not in wanted])
         items[:] = [item for item in items if suites[item.nodeid] in wanted]
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatus: int, config: pytest.Config) -> None:
-    if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and (suite := config.getoption("suite")):
+    if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and (suite := " or ".join(config.getoption("suite"))):
         terminalreporter.line(f"The suite {suite} has no such test: run `.venv/bin/python -m pytest PATH`, which looks in all suites.")
 
 
@@ -132,8 +143,9 @@ def pytest_collection_finish() -> None:
 
 
 @pytest.hookimpl(optionalhook=True)
-def pytest_xdist_auto_num_workers() -> int:
-    return workers_of_this_machine()
+def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
+    # In the release suite, two workers wait for networks nearly all the time.
+    return workers_of_this_machine(waiting=NETWORK_WORKERS_MAX if _is_release_run(config) else 1)
 
 
 @pytest.hookimpl(optionalhook=True)

@@ -1,10 +1,11 @@
 """The order in which pytest-xdist workers get tests, for `--dist loadgroup`.
 
 Tests of real nodes mostly wait, and the others mostly compute, so both kinds run side by side. Only two workers start networks:
-with more, nodes on a two-core machine miss their timeouts.
-Slow groups start first, so that no worker is left alone at the end.
+with more, nodes on a two-core machine miss their timeouts. In the release suite, the other workers have a low priority.
+Slow groups start first, and then those with many tests, so that no worker is left alone at the end.
 """
 
+import os
 from pathlib import Path
 
 from xdist.scheduler import LoadScopeScheduling
@@ -13,7 +14,24 @@ from xdist.workermanage import WorkerController
 from tests.areas import MEASURED, file_of
 
 NETWORK_WORKERS_MAX = 2
-NETWORKS = ("tests/e2e/", "tests/network/", "tests/released/test_network.py")
+COMPUTING_NICENESS = 5
+CONTAINERS = ("tests/docker/engine/", "tests/kubernetes/")
+"""Tests that share one image, and start several networks in containers. They form one group."""
+NETWORKS = (
+    *CONTAINERS,
+    "tests/benchmarks/load/test_command.py",
+    "tests/e2e/",
+    "tests/network/",
+    "tests/released/test_applications.py",
+    "tests/released/test_compact_states.py",
+    "tests/released/test_compact_store.py",
+    "tests/released/test_data.py",
+    "tests/released/test_default_storage.py",
+    "tests/released/test_network.py",
+    "tests/released/test_pruned.py",
+    "tests/released/test_upgrade.py",
+    "tests/released/test_wide.py",
+)
 """Tests that start node processes."""
 SHARED_NETWORKS = ("tests/e2e/controls", "tests/e2e/serving", "tests/e2e/explorer", "tests/network/faults")
 """Folders whose tests share one network."""
@@ -24,8 +42,20 @@ SLOWEST = MEASURED["slowest"]
 def group_of(test: str) -> str:
     """Return the name of the group of tests that one worker runs in a row, because they may share fixtures."""
     file = file_of(test)
+    if file.startswith(CONTAINERS):
+        return CONTAINERS[0]
     folder = Path(file).parent.as_posix()
     return folder if folder in SHARED_NETWORKS else file
+
+
+def _number_of(worker_id: str) -> int:
+    return int(worker_id.removeprefix("gw"))
+
+
+def yield_to_networks(worker_id: str) -> None:
+    """Lower the priority of this process and its children, unless it is one of the workers that run networks."""
+    if _number_of(worker_id) >= NETWORK_WORKERS_MAX:
+        os.nice(COMPUTING_NICENESS)
 
 
 def next_group(groups: list[str], *, may_run_networks: bool) -> str | None:
@@ -56,7 +86,7 @@ class Scheduler(LoadScopeScheduling):
 
     def _assign_work_unit(self, node: WorkerController) -> None:
         # The replacement of a crashed worker has a new id, so the oldest running workers are the ones that run networks.
-        running = [each for each in self.nodes if not each.shutting_down]
+        running = sorted((each for each in self.nodes if not each.shutting_down), key=lambda each: _number_of(each.gateway.id))
         group = next_group(list(self.workqueue), may_run_networks=node in running[:NETWORK_WORKERS_MAX])
         if group is None:
             node.shutdown()

@@ -20,6 +20,11 @@ def test_tests_that_share_a_network_are_scheduled_as_one_group() -> None:
         assert (group_of(f"{folder}/test_a.py::test_b") == folder) == ('scope="package"' in conftest.read_text()), folder
 
 
+def test_containers_run_on_one_of_the_workers_for_networks() -> None:
+    [group] = {group_of("tests/docker/engine/test_a.py::test_b"), group_of("tests/kubernetes/test_a.py::test_b")}
+    assert next_group([group], may_run_networks=False) is None
+
+
 def test_network_tests_start_first_and_only_on_workers_that_may_run_them() -> None:
     groups = ["tests/p2p/test_a.py", "tests/shard/test_a.py", "tests/e2e/test_a.py", "tests/e2e/serving"]
     assert next_group(groups, may_run_networks=True) == groups[3]

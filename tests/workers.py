@@ -12,9 +12,9 @@ WORKERS_MAX = 16
 """Every worker collects all tests and reserves ports, and no run is shorter than its longest group of tests."""
 
 
-def worker_count(cores: float, memory_bytes: float) -> int:
-    """Return one worker per core, and one more because tests of real nodes often wait. Return fewer if memory is short."""
-    return max(1, min(math.ceil(cores) + 1, int(memory_bytes // WORKER_MEMORY_BYTES), WORKERS_MAX))
+def worker_count(cores: float, memory_bytes: float, waiting: int = 1) -> int:
+    """Return one worker per core, and `waiting` more because tests of real nodes often wait. Return fewer if memory is short."""
+    return max(1, min(math.ceil(cores) + waiting, int(memory_bytes // WORKER_MEMORY_BYTES), WORKERS_MAX))
 
 
 def control_group_limits(membership: Path, mount: Path) -> tuple[float, float]:
@@ -32,10 +32,10 @@ def control_group_limits(membership: Path, mount: Path) -> tuple[float, float]:
     return min(cores), min(memory)
 
 
-def workers_of_this_machine() -> int:
+def workers_of_this_machine(waiting: int = 1) -> int:
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     cores_max, memory_bytes_max = control_group_limits(Path("/proc/self/cgroup"), Path("/sys/fs/cgroup"))
-    return worker_count(min(cores, cores_max), min(psutil.virtual_memory().total, memory_bytes_max))
+    return worker_count(min(cores, cores_max), min(psutil.virtual_memory().total, memory_bytes_max), waiting)
 
 
 def _lines(*files: Path) -> list[str]:

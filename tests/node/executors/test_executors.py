@@ -347,6 +347,7 @@ async def test_thread_executor_that_cannot_start_releases_its_database(tmp_path)
         assert (await executor.request(work.Head())).result.number == 0
 
 
+@pytest.mark.real_start
 async def test_executor_process_imports_nothing_from_the_working_directory(tmp_path, monkeypatch):
     (tmp_path / "node.py").write_text("raise SystemExit(9)")
     monkeypatch.chdir(tmp_path)

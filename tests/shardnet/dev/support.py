@@ -17,7 +17,6 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.rpc import Client
 from shardnet.testing.process import DevProcess
 from tests.shardnet import deadlines
-from tests.shardnet.forked import ForkedCommand
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 COMMAND = (sys.executable, "-m", "shardnet")
@@ -30,18 +29,6 @@ POLL_SECONDS = 0.02
 RECEIVER = b"\x77" * 20
 ENDLESS = bytes.fromhex("60015f5260026020525f196040525b5f5f60605f60075afa50600e56")
 """Code that calls the precompile ecMul until it runs out of gas. That takes many seconds. A loop of instructions takes under one."""
-
-
-class ForkedDevProcess(DevProcess):
-    """A `DevProcess` that starts as a `ForkedCommand`."""
-
-    def __init__(self, args: Sequence[str], *, command: Sequence[str], **popen: Any) -> None:
-        self.process = ForkedCommand([*command, "--json", *args], stdout=subprocess.PIPE, **popen)
-        try:
-            self.ready = self._read_ready_line()
-        except BaseException:
-            self.stop()
-            raise
 
 
 class Dev:
@@ -85,8 +72,7 @@ def wait_until(what: str, is_done: Callable[[], object], process: subprocess.Pop
 def running(*options: str, command: Sequence[str] = UNHURRIED_COMMAND, env: Mapping[str, str] | None = None) -> Iterator[Dev]:
     """Run `dev`, on a free port unless `command` is a special one. It must stop cleanly."""
     port = ("--port", "0") if command in (COMMAND, UNHURRIED_COMMAND) else ()
-    start = ForkedDevProcess if command == UNHURRIED_COMMAND else DevProcess
-    with start(("--quiet", *options), command=(*command, "dev", *port), env=env) as started, closing((dev := Dev(started)).client):
+    with DevProcess(("--quiet", *options), command=(*command, "dev", *port), env=env) as started, closing((dev := Dev(started)).client):
         yield dev
     assert started.process.returncode == 0
 

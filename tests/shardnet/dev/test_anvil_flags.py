@@ -159,6 +159,7 @@ def test_fork_chain_id_and_a_gas_price_without_a_tip_are_as_in_anvil() -> None:
                 assert (call(url, "eth_chainId"), call(url, "eth_gasPrice")) == (hex(77), "0x384")
 
 
+@pytest.mark.real_start
 def test_shardnet_anvil_has_anvils_defaults_and_ignores_harmless_flags() -> None:
     harmless = "--steps-tracing --prune-history -vvv --gas-price 0 --order fees --code-size-limit 24576 --hardfork Latest --json -j 2"
     with running_anvil("-a", "11", "--no-cors", *harmless.split()) as url:

@@ -55,6 +55,7 @@ def load(path: Path, **options: int) -> object:
         file.close()
 
 
+@pytest.mark.real_start
 def test_a_state_file_restores_options_chains_and_pools(saved: bytes, tmp_path: Path) -> None:
     (tmp_path / "state").write_bytes(saved)
     with running("--state", str(tmp_path / "state")) as dev:

@@ -1,12 +1,12 @@
 """The environment of the shared suite: a chain, a provider in front of it, and the application's processes."""
 
+import subprocess
 import time
 
 from node.hosting.predeployed import DETERMINISTIC_DEPLOYER
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.client.rpc import ShardClient
 from tests.shardnet.dev.support import COMMAND
-from tests.shardnet.forked import ForkedCommand
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 OLD_TIMESTAMP = 1_700_000_000
@@ -21,7 +21,7 @@ class Process:
         self.may_exit = False
         """True once the test has killed the process or waited for its exit."""
         with log.open("wb") as file:
-            self.process = ForkedCommand([*COMMAND, *map(str, words)], cwd=folder, stdout=file, stderr=file)
+            self.process = subprocess.Popen([*COMMAND, *map(str, words)], cwd=folder, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
 
     @property
     def output(self):
