@@ -1,13 +1,11 @@
-"""The payment channel and the zk rollup that a release stored continue to pay, and the output of `shardnet zk` stays compatible."""
+"""The zk rollup that a release stored continues to pay, and the output of `shardnet zk` stays compatible."""
 
 import json
-import sqlite3
-from contextlib import closing
 
 import pytest
 
-from primitives.dev_accounts import COIN, TEST_ACCOUNTS
-from tests.e2e.harness import balance, wait_for
+from primitives.dev_accounts import COIN
+from tests.e2e.harness import balance
 from tests.released import zk
 from tests.released.kept import SINCE_0_3, SINCE_0_4, compare, released, require_kept
 from tests.released.services import serving
@@ -16,32 +14,13 @@ from tests.released.test_data import shardnet, started, unpack
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.parametrize("release", SINCE_0_3)]
 
-PAYER = "5"
-PAYEE = "6"
 ZK_DEPOSIT_WEI = 5 * COIN
 ZK_FEE_WEI = COIN // 1000
 
 
-def set_payee_url(folder, url):
-    """Replace the URL in the payer's stored channel, because another program may have the recorded port."""
-    path = folder / "payments" / f"{TEST_ACCOUNTS[int(PAYER)].address[2:].lower()}.sqlite"
-    with closing(sqlite3.connect(path)) as database, database:
-        [(body,)] = database.execute("select body from channels")
-        database.execute("update channels set body = ?", [body.replace(json.loads(body)["url"].encode(), url.encode())])
-
-
-def test_payment_channel_stored_by_a_release_takes_another_payment_and_pays_out(release, tmp_path):
-    [listing] = unpack(release, tmp_path)["commands"]
-    [channel] = listing["answer"]["channels"]
-    folder = tmp_path / "network"
-    address = TEST_ACCOUNTS[int(PAYEE)].address
-    with started(folder) as (_, clients), serving(folder, "pay", "serve", "--from", PAYEE, "--shard", "1") as payee:
-        set_payee_url(folder, payee["url"])
-        before = balance(clients[1], address)
-        shardnet(folder, "pay", "send", channel["channel"], "--from", PAYER, "--amount", "1")
-        shardnet(folder, "pay", "close", channel["channel"], "--from", PAYER)
-        wait_for("payout", lambda: balance(clients[1], address) > before)
-        assert balance(clients[1], address) == before + channel["balance"] + COIN
+@pytest.fixture(scope="module")
+def described(tmp_path_factory):
+    return zk.describe(tmp_path_factory.mktemp("described"))
 
 
 def test_zk_rollup_stored_by_a_release_proves_a_withdrawal_with_its_stored_key(release, tmp_path):
@@ -69,5 +48,5 @@ def test_zk_rollup_stored_by_a_release_proves_a_withdrawal_with_its_stored_key(r
     assert key.read_bytes() == stored_key
 
 
-def test_zk_commands_stay_compatible_with_each_release(release, tmp_path):
-    require_kept(release, "zk", compare(released(release, "zk"), zk.describe(tmp_path), "zk", strange))
+def test_zk_commands_stay_compatible_with_each_release(release, described):
+    require_kept(release, "zk", compare(released(release, "zk"), described, "zk", strange))

@@ -2,7 +2,7 @@
 
 Each archive in `data` holds two stopped networks, `network` and `solo`, and `answers.json` with the release's own responses.
 From 0.2.0 on, it also holds `pruned`, a node whose first blocks are gone, and `dev.state`, a state file of `shardnet dev`.
-From 0.3.0 on, it holds `zk`, a node with a zk rollup and its proving key. test_applications.py uses that, and the payment channel.
+From 0.3.0 on, it holds `zk`, a node with a zk rollup and its proving key. test_applications.py uses that.
 From 0.4.0 on, it holds `upgraded`, a node that moved from Osaka to Amsterdam, and `skipped.state`, a state file with skipped blocks.
 From 0.5.0 on, it holds `restored`, a network with wide committees, adapters and a failed job, and the `backup` that it came from.
 From 0.6.0 on, those two also have strict adapters, and the backup has checksums, which test_backups.py uses.
@@ -11,15 +11,17 @@ From 0.8.0 on, it holds `fourth`, which moved to rules 4 and has saved settings,
 """
 
 import json
+import sqlite3
 import tarfile
 from contextlib import closing, contextmanager
 from urllib.request import urlopen
 
 import pytest
 
+from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
 from tests.e2e.harness import balance, make_options, run_command, wait_for
-from tests.released.kept import DATA, RELEASES, SINCE_0_2, SINCE_0_4, SINCE_0_5, SINCE_0_7, SINCE_0_8
+from tests.released.kept import DATA, RELEASES, SINCE_0_2, SINCE_0_3, SINCE_0_4, SINCE_0_5, SINCE_0_7, SINCE_0_8
 from tests.released.services import serving
 from tests.shardnet.dev.support import RECEIVER as DEV_RECEIVER
 from tests.shardnet.dev.support import running
@@ -30,6 +32,8 @@ pytestmark = [pytest.mark.e2e, pytest.mark.release]
 RECEIVER = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
 RECEIVER_WEI = 10_005 * 10**18
 """The receiver's balance on shard 1 after five messages of one coin each, which were in flight when the network stopped."""
+PAYER = "5"
+PAYEE = "6"
 CHECKED = {
     "network": {"network", "commands", "rollup"},
     "solo": {"solo", "solo_snapshot"},
@@ -99,6 +103,28 @@ def require_rollup_continues(folder, rollup):
         wait_for("stored deposit", lambda: balance(client, rollup["holder"]) == int(rollup["balance"], 16))
 
 
+def set_payee_url(folder, url):
+    """Replace the URL in the payer's stored channel, because another program may have the recorded port."""
+    path = folder / "payments" / f"{TEST_ACCOUNTS[int(PAYER)].address[2:].lower()}.sqlite"
+    with closing(sqlite3.connect(path)) as database, database:
+        [(body,)] = database.execute("select body from channels")
+        database.execute("update channels set body = ?", [body.replace(json.loads(body)["url"].encode(), url.encode())])
+
+
+def require_channel_pays(folder, client, rows):
+    """Pay through the stored channel and close it. `client` is on the payee's shard."""
+    [listing] = rows
+    [channel] = listing["answer"]["channels"]
+    address = TEST_ACCOUNTS[int(PAYEE)].address
+    with serving(folder, "pay", "serve", "--from", PAYEE, "--shard", "1") as payee:
+        set_payee_url(folder, payee["url"])
+        before = balance(client, address)
+        shardnet(folder, "pay", "send", channel["channel"], "--from", PAYER, "--amount", "1")
+        shardnet(folder, "pay", "close", channel["channel"], "--from", PAYER)
+        wait_for("payout", lambda: balance(client, address) > before)
+        assert balance(client, address) == before + channel["balance"] + COIN
+
+
 @pytest.mark.parametrize("release", RELEASES)
 def test_archive_of_a_release_holds_nothing_that_the_tests_ignore(release, tmp_path):
     recorded = unpack(release, tmp_path)
@@ -107,36 +133,38 @@ def test_archive_of_a_release_holds_nothing_that_the_tests_ignore(release, tmp_p
     assert recorded.keys() <= {key for name in stored for key in CHECKED[name]}
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_network_data_written_by_a_release_still_opens_and_the_chains_advance(release, tmp_path):
-    recorded, folder = unpack(release, tmp_path), tmp_path / "network"
-    with started(folder) as (_, clients):
-        require_same_responses(clients, recorded["network"])
-        require_same_outputs(folder, recorded.get("commands", []))
-        if "rollup" in recorded:
-            require_rollup_continues(folder, recorded["rollup"])
-        wait_for("messages in flight", lambda: balance(clients[1], RECEIVER) >= RECEIVER_WEI)
-        shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
-        shardnet(folder, "audit")
-
-
 @pytest.mark.parametrize(("release", "rules"), [*((release, 3) for release in RELEASES), ("253bf59", 4), ("ec18f11", 4), ("54633cc", 4)])
-def test_network_of_a_release_adopts_amsterdam_and_keeps_its_responses(release, rules, tmp_path):
-    recorded, folder = unpack(release, tmp_path), tmp_path / "network"
-    with started(folder) as (_, clients):
-        genesis_rules = clients[0].call("beacon_getParameters").get("rulesVersion")
-        rules = 1 if genesis_rules is None else rules
-        shardnet(folder, "upgrade", "--rules", str(rules), "--hardfork", "amsterdam")
-        parameters = clients[0].call("beacon_getParameters")
-        assert (parameters["activeVersion"]["number"], parameters.get("rulesVersion")) == (hex(10 * rules + 2), genesis_rules)
+def test_network_of_a_release_keeps_its_responses_and_advances_before_and_after_an_upgrade(release, rules, tmp_path):
+    recorded = unpack(release, tmp_path)
+    folder = tmp_path / "network"
+
+    def require_continues():
         require_same_responses(clients, recorded["network"])
-        require_same_outputs(folder, recorded.get("commands", []))
         if "rollup" in recorded:
             require_rollup_continues(folder, recorded["rollup"])
         wait_for("messages in flight", lambda: balance(clients[1], RECEIVER) >= RECEIVER_WEI)
         assert balance(clients[1], RECEIVER) == RECEIVER_WEI
         shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
         shardnet(folder, "audit")
+
+    def use_channel():
+        require_same_outputs(folder, recorded.get("commands", []))
+        if release in SINCE_0_3:
+            require_channel_pays(folder, clients[1], recorded["commands"])
+
+    with started(folder) as (_, clients):
+        # A channel closes only once. So it does that before the upgrade to rules 3, and after the upgrade to rules 4.
+        if rules == 3:
+            use_channel()
+            require_continues()
+        genesis_rules = clients[0].call("beacon_getParameters").get("rulesVersion")
+        new_rules = 1 if genesis_rules is None else rules
+        shardnet(folder, "upgrade", "--rules", str(new_rules), "--hardfork", "amsterdam")
+        parameters = clients[0].call("beacon_getParameters")
+        assert (parameters["activeVersion"]["number"], parameters.get("rulesVersion")) == (hex(10 * new_rules + 2), genesis_rules)
+        if rules == 4:
+            use_channel()
+        require_continues()
 
 
 @pytest.mark.parametrize("release", RELEASES)
