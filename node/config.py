@@ -15,6 +15,7 @@ from primitives.errors import InvalidConfig
 from primitives.settings.config_text import parse_config
 from primitives.settings.origins import ANY_ORIGIN, parse_origin
 from primitives.settings.retention import is_unlimited
+from primitives.settings.table import OF_OTHER_COMMANDS, SETTINGS
 from primitives.settings.trust import TRUST_REMEDY, parse_trusted_root
 from primitives.support.texts import decode_text
 from primitives.upgrades import parse_version, version_name
@@ -23,10 +24,10 @@ from shard.pool import PoolLimits
 CONFIG_FILE_BYTES_MAX = 1024 * 1024
 ENVIRONMENT_PREFIX = "SHARDNET_"
 PEERS_MAX = 256
-_OTHER_VARIABLES = ("SHARDNET_KEY", "SHARDNET_MNEMONIC", "SHARDNET_VYPER")
-"""`SHARDNET_*` environment variables that are not node settings. They belong to other commands, so the node ignores them."""
-_PATHS = ("genesis", "data_dir", "node_key", "validator_keys", "faucet_key", "log_file")
-_PATH_LISTS = ("abi", "compilers")
+_OTHER_VARIABLES = tuple(ENVIRONMENT_PREFIX + name.upper() for name in OF_OTHER_COMMANDS)
+_TYPES = {each.name: each.type for each in SETTINGS}
+_PATHS = tuple(each.name for each in SETTINGS if each.type == "path")
+_PATH_LISTS = tuple(each.name for each in SETTINGS if each.type == "paths")
 _DEFAULT_POOL = PoolLimits()
 _SENTENCES = {
     "extra_forbidden": "there is no such setting: correct its name, or remove it",
@@ -290,9 +291,9 @@ def _from_environment(environment: Mapping[str, str]) -> dict[str, object]:
 
 
 def _parse_variable(name: str, variable: str, text: str) -> object:
-    if name in ("allowed_hosts", "shards", "unlimited_clients"):
+    if _TYPES[name] in ("texts", "numbers"):
         return tuple(part.strip() for part in text.split(",") if part.strip())
-    if name not in (*_PATH_LISTS, "peers"):
+    if _TYPES[name] not in ("paths", "tables"):
         return text
     try:
         return json.loads(text)

@@ -1,1 +1,1 @@
-"""The values of node settings, shared by the node's core and the command-line tools."""
+"""The table of node settings and their values, shared by the node's core and the command-line tools."""

@@ -4,57 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-PREFIX = "SHARDNET_"
-SHARED = frozenset(
-    {
-        "abi",
-        "allow_origin",
-        "allowed_hosts",
-        "checkpoint_start",
-        "compilers",
-        "delivery_nonces",
-        "engine",
-        "executor",
-        "faucet",
-        "log_file_bytes_max",
-        "log_files_max",
-        "log_format",
-        "log_level",
-        "mempool_bytes_max",
-        "mempool_transactions_max",
-        "mempool_transactions_per_sender_max",
-        "replay_blocks_max",
-        "keep",
-        "storage",
-        "trusted_root",
-        "unlimited_clients",
-        "upgrade_to",
-    }
-)
-"""Settings that can have the same value for all nodes. Their `SHARDNET_*` variables are passed on to the node processes."""
-PER_NODE = frozenset(
-    {
-        "data_dir",
-        "faucet_key",
-        "genesis",
-        "log_file",
-        "metrics_port",
-        "node_key",
-        "p2p_port",
-        "peers",
-        "persona",
-        "rpc_port",
-        "shards",
-        "validator_keys",
-    }
-)
-"""Settings that differ per node. Their `SHARDNET_*` environment variables are not passed on to the node processes."""
-HOST_SETTING = "listen_host"
-"""Name of the setting for the listen address. Nodes do not inherit its environment variable.
+from primitives.settings.table import OF_OTHER_COMMANDS, SETTINGS
 
-Instead, `shardnet up` treats the variable like --host and saves the address, so that other commands can find the nodes.
-"""
-_OF_OTHER_COMMANDS = frozenset({"key", "mnemonic", "vyper"})
+PREFIX = "SHARDNET_"
+SHARED = frozenset(each.name for each in SETTINGS if each.scope == "shared")
+"""Settings that can have the same value for all nodes. Their `SHARDNET_*` variables are passed on to the node processes."""
+PER_NODE = frozenset(each.name for each in SETTINGS if each.scope == "node")
+"""Settings that differ per node. Their `SHARDNET_*` environment variables are not passed on to the node processes."""
+_KNOWN = frozenset(each.name for each in SETTINGS).union(OF_OTHER_COMMANDS)
 
 
 def node_environment(environment: Mapping[str, str]) -> dict[str, str]:
@@ -66,7 +23,7 @@ def explain_ignored(environment: Mapping[str, str]) -> list[str]:
     """Return warnings about ignored `SHARDNET_*` variables: per-node settings, unknown names, and URLs in place of host names."""
     names = sorted(name for name in environment if name.startswith(PREFIX))
     own = [name for name in names if _setting(name) in PER_NODE]
-    unknown = [name for name in names if _setting(name) not in SHARED | PER_NODE | {HOST_SETTING} | _OF_OTHER_COMMANDS]
+    unknown = [name for name in names if _setting(name) not in _KNOWN]
     sentences = []
     if own:
         sentences.append(f"{', '.join(own)} ignored: each node needs its own value, use the options of shardnet up or the node's node.toml")

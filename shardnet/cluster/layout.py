@@ -16,6 +16,7 @@ from primitives.settings.config_text import parse_config
 from primitives.settings.message_limit import SendingLimit
 from primitives.settings.origins import ANY_ORIGIN
 from primitives.settings.retention import KEEP_ALL
+from primitives.settings.table import SETTINGS
 from primitives.support.disks import disk_remedy
 from primitives.support.fields import declare_fields
 from primitives.support.texts import decode_text, read_text
@@ -51,13 +52,14 @@ GENESIS_OPTIONS = (
     "committees",
 )
 """Fields of `Options` that cannot change once the genesis file exists. The `FORK_OPTIONS` cannot change either."""
-NODE_OPTIONS = ("storage", "delivery_nonces", "allow_origin", "faucet")
-"""Fields of `Options` that are also settings of each node. Files hold them only if they differ from their defaults."""
+_SAVED_SETTINGS = tuple(each.name for each in SETTINGS if each.scope == "shared" and each.lifetime in ("saved", "saved option"))
+NODE_OPTIONS = tuple(name for name in _SAVED_SETTINGS if name != "keep")
+"""Fields of `Options` that are also settings of each node, except `keep`. Files hold them only if they differ from their defaults."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that come from the folder's other files, and are not stored in `network.json`."""
 _SPARSE_FIELDS = ("epochs_per_year", "messages_per_block", *NODE_OPTIONS)
 """Fields of `Options` that `network.json` holds only if they differ from their defaults."""
-_FLAGS = {"listen_host": "--host"}
+_FLAGS = {each.name: each.flag for each in SETTINGS if each.flag}
 
 
 @dataclass(frozen=True, slots=True)
@@ -220,7 +222,7 @@ def changed_settings(options: Options) -> dict[str, object]:
 
 def is_same_place(options: Options, stored: Options) -> bool:
     """Return whether the options differ at most in `keep` and the `NODE_OPTIONS`, which each machine may choose for itself."""
-    return replace(options, **{name: getattr(stored, name) for name in ("keep", *NODE_OPTIONS)}) == stored
+    return replace(options, **{name: getattr(stored, name) for name in _SAVED_SETTINGS}) == stored
 
 
 def _bracketed(host: str) -> str:

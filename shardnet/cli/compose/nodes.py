@@ -14,21 +14,23 @@ import click
 
 from node.config import NodeConfig, load_config
 from primitives.errors import InvalidConfig, UserError
+from primitives.settings.table import REQUIRED, SETTINGS
 from primitives.support.texts import printable
 from shardnet.cli.compose.compilers import usable_compilers
 from shardnet.cli.compose.privacy import MARKER, is_privacy_requested, is_public, public_network_error
 from shardnet.cli.compose.variables import WITHHELD
 from shardnet.cli.warnings import check_abis
 from shardnet.client.abis.files import artifact_files, read_file
-from shardnet.cluster.environment import PREFIX, SHARED
+from shardnet.cluster.environment import SHARED
 from shardnet.cluster.layout import Layout
+from shardnet.cluster.settings.names import variable_of
 
 _ABI = "SHARDNET_ABI"
 _HOSTS = "SHARDNET_ALLOWED_HOSTS"
-_STRICT = ("SHARDNET_ALLOW_ORIGIN", "SHARDNET_FAUCET", "SHARDNET_KEEP", "SHARDNET_UNLIMITED_CLIENTS", *WITHHELD)
-_LENIENT = frozenset(PREFIX + name.upper() for name in SHARED).difference(_STRICT)
+_STRICT = (*(variable_of(each.name) for each in SETTINGS if each.is_strict), *WITHHELD)
+_LENIENT = frozenset(map(variable_of, SHARED)).difference(_STRICT)
 """Variables that earlier Compose files did not pass on. Nodes started with any value of them in the shell, and still must."""
-_REQUIRED_SETTINGS = dict.fromkeys(("genesis", "data_dir", "node_key"), "unused")
+_REQUIRED_SETTINGS = dict.fromkeys(REQUIRED, "unused")
 
 
 def load_compose_config(config: Path | None, flags: Mapping[str, object], workspace: Path) -> NodeConfig:

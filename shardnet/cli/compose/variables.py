@@ -17,6 +17,7 @@ from primitives.settings.phrases import resembles_file_name
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE
 from shardnet.cli.operate.genesis import genesis
 from shardnet.cli.warnings import FAUCET_OFF_OPTION
+from shardnet.cluster.settings.names import OF_ONE_CHAIN, variable_of
 
 FAUCET_VARIABLE = "SHARDNET_FAUCET"
 _FALSE = ("false", "f", "no", "n", "off", "0")
@@ -39,7 +40,7 @@ VARIABLES = {
     "--alloc": ALLOC_VARIABLE,
     "--cap-balances": "GENESIS_CAP_BALANCES",
 }
-WITHHELD = ("SHARDNET_CHECKPOINT_START", "SHARDNET_TRUSTED_ROOT", "SHARDNET_UPGRADE_TO")
+WITHHELD = tuple(map(variable_of, sorted(OF_ONE_CHAIN)))
 """Settings that the nodes do not get. A value that was exported for another network would halt this one, or upgrade it for good.
 
 A checkpoint start needs the trusted root.

@@ -2,28 +2,30 @@
 
 from __future__ import annotations
 
+from primitives.settings.table import SETTINGS
 from shardnet.client.hints import shell_word
-from shardnet.cluster.environment import PREFIX, SHARED
+from shardnet.cluster.environment import PREFIX
 
 Value = str | int | bool | list[str] | None
 
-TRACKED = SHARED - {"storage"}
+_SHARED = tuple(each for each in SETTINGS if each.scope == "shared")
+TRACKED = frozenset(each.name for each in _SHARED if each.lifetime != "saved")
 """Settings whose variables last for one start. `up` treats the variable of `storage` like its option, which is saved."""
-WITH_SAVED_OPTION = frozenset({"allow_origin", "delivery_nonces", "faucet", "keep"})
+WITH_SAVED_OPTION = frozenset(each.name for each in _SHARED if each.lifetime == "saved option")
 """Settings with an option that is always saved. `--save` treats their variables like those options."""
-OF_ONE_CHAIN = frozenset({"checkpoint_start", "trusted_root", "upgrade_to"})
+OF_ONE_CHAIN = frozenset(each.name for each in _SHARED if each.lifetime == "one start")
 """Settings that are never saved. After `--fresh`, they would halt the new network, or upgrade it for good."""
-SAVABLE = TRACKED - WITH_SAVED_OPTION - OF_ONE_CHAIN
+SAVABLE = frozenset(each.name for each in _SHARED if each.lifetime == "savable")
 """Settings that `--save` stores and `--forget` removes."""
 
 HOSTS = "allowed_hosts"
-PATH_LISTS = ("abi", "compilers")
-LISTS = (*PATH_LISTS, HOSTS, "unlimited_clients")
+PATH_LISTS = tuple(each.name for each in _SHARED if each.type == "paths")
+LISTS = tuple(each.name for each in _SHARED if each.type in ("paths", "texts"))
 PERSONA = "persona"
 EMULATION = "emulation"
 """Stands for `EMULATION_VARIABLE`, which reaches the nodes but is not one of their settings."""
 EMULATION_VARIABLE = "EMULATE_SHARDNET"
-OPTIONS = {"abi": "--abi", "compilers": "--compiler", "engine": "--engine", "log_format": "--log-format", PERSONA: "--persona"}
+OPTIONS = {each.name: each.flag for each in SETTINGS if each.flag and each.lifetime in ("savable", "one start")}
 """The options of `up` that last for one start, by the names of their settings."""
 
 

@@ -7,12 +7,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from primitives.settings.config_text import parse_config
+from primitives.settings.table import REQUIRED
 from primitives.support.texts import read_text
 from shardnet.cluster.generation.configs import without_temporary
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.settings.names import PATH_LISTS, TRACKED, Value, variable_of
 
-_REQUIRED = dict.fromkeys(("genesis", "data_dir", "node_key"), "unused")
+_REQUIRED = dict.fromkeys(REQUIRED, "unused")
 
 
 def set_by_variables(environment: Mapping[str, str]) -> frozenset[str]:

@@ -6,15 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from node.config import NodeConfig
 from shardnet.cli.operate.up import up
-from shardnet.cluster.environment import HOST_SETTING, PER_NODE, SHARED, explain_ignored, node_environment
+from shardnet.cluster.environment import PER_NODE, SHARED, explain_ignored, node_environment
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.processes import environment_of, start_node
-
-
-def test_every_setting_is_classified_as_shared_or_per_node() -> None:
-    assert sorted([*SHARED, *PER_NODE, HOST_SETTING]) == sorted(NodeConfig.model_fields)
 
 
 def test_only_shared_settings_reach_nodes_through_the_environment() -> None:
