@@ -29,6 +29,7 @@ STREAMS = 3
 
 def preload() -> list[str]:
     """Import the modules. Return the names of the environment variables that they looked up."""
+    importlib.import_module("wsgiref.handlers")  # It copies all variables, for a CGI server that shardnet does not use.
     names = set()
     look_up = os._Environ.__getitem__
 

@@ -44,7 +44,7 @@ def test_forked_command_has_the_output_and_exit_code_of_a_real_one(arguments, va
 
 
 def test_forked_command_is_a_child_with_its_own_folder_and_session_and_reports_a_signal(tmp_path):
-    with dev(cwd=tmp_path, start_new_session=True, env=os.environ | {"UNREAD": "1"}) as process:
+    with dev(cwd=tmp_path, start_new_session=True, env=os.environ | {"PATH": ""}) as process:
         assert is_forked(process) == CAN_FORK
         assert process.stdout.readline()
         child = psutil.Process(process.pid)
