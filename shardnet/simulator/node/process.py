@@ -132,12 +132,8 @@ class NodeProcess:
         if self._clock.is_running:
             self.turns.take(lambda: self.core.handle(event, self._clock.now()))
 
-    def submit(self, shard: int, raw: bytes, *, is_local: bool, peer: str | None = None) -> None:
-        """Submit a signed transaction to a shard's pool. `peer` is the node that has gossiped it, if any."""
-        self.submit_batch(shard, (raw,), is_local=is_local, peer=peer)
-
     def submit_batch(self, shard: int, raws: Sequence[bytes], *, is_local: bool, peer: str | None = None) -> None:
-        """Submit several transactions in one turn."""
+        """Submit signed transactions to a shard's pool in one turn. `peer` is the node that has gossiped them, if any."""
         if self._clock.is_running:
             self.turns.take(lambda: self._submit(shard, raws, is_local, peer))
 

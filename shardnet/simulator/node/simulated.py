@@ -156,10 +156,10 @@ class SimulatedNode:
         if self.is_alive:
             self.process.inbox.add(event)
 
-    def submit(self, shard: int, raw: bytes, *, is_local: bool, peer: str | None = None) -> None:
-        """Submit a signed transaction to a shard's pool. `peer` is the node that has gossiped it, if any."""
+    def submit(self, shard: int, raw: bytes, *, is_local: bool) -> None:
+        """Submit a signed transaction to a shard's pool."""
         if self.is_alive:
-            self.process.submit(shard, raw, is_local=is_local, peer=peer)
+            self.process.submit_batch(shard, (raw,), is_local=is_local)
 
     def respond(self, peer: str, request: Any) -> Any:
         """Return this running node's response to a peer's request."""
