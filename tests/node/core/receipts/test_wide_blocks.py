@@ -98,10 +98,11 @@ def awaited(monkeypatch):
 
 
 @pytest.mark.usefixtures("awaited")
-@pytest.mark.parametrize(("parameters", "is_early"), [(WIDE, True), (DEFAULT, False)], ids=["wide", "default"])
-def test_only_a_wide_block_of_deliveries_is_sealed_early(parameters, is_early):
+@pytest.mark.parametrize("parameters", [WIDE, DEFAULT], ids=["wide", "default"])
+@pytest.mark.parametrize(("deliveries", "is_early"), [(BLOCK // 2, True), (BUNDLE_RECEIPTS_MAX, False)])
+def test_only_a_large_block_of_deliveries_is_sealed_early(parameters, deliveries, is_early):
     node = Destination(parameters)
-    node.receive(BLOCK // 2)
+    node.receive(deliveries)
     node.start(5000)
     assert (node.chain.builder.early_seal_ms is not None) == is_early
 
