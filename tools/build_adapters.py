@@ -2,15 +2,18 @@
 
 `python -m tools.build_adapters` writes them, and `--check` compares them with the sources. It needs the solc of `make clients`.
 An adapter's address depends on its code. The code has no metadata, so comments do not change it.
+The hashes of the basic adapters' inputs and outputs go to tools/adapters/hashes.txt, which the gate checks without compiling.
 """
 
 from __future__ import annotations
 
 import argparse
+import json
 import sys
 from pathlib import Path
 
-from tools.adapters.compiler import KIT, Artifact, compile_contracts
+from shard.contracts.hashes import list_hashes
+from tools.adapters.compiler import KIT, ROOT, Artifact, compile_contracts
 from tools.adapters.files import artifact_files, code_constant, default_address, solidity_header
 from tools.adapters.strict import generate_strict
 from tools.adapters.table import STRICT
@@ -18,6 +21,7 @@ from tools.adapters.table import STRICT
 DIRECTORY = "AdapterDirectory"
 ADAPTERS = {"LayerZeroEndpoint": "LAYERZERO", "HyperlaneMailbox": "HYPERLANE", "Erc7786Gateway": "ERC7786"}
 """The name of each basic adapter's constant in forge tests."""
+HASHES = ROOT / "tools" / "adapters" / "hashes.txt"
 _DIRECTORY_CODE = "contracts/adapters/DirectoryCode.sol"
 _HEADER = solidity_header("0.8.24")
 
@@ -28,10 +32,22 @@ def _directory_source(artifact: Artifact) -> str:
     return _HEADER + declaration + code_constant("DIRECTORY", artifact)
 
 
+def _basic_sources() -> list[Path]:
+    """Return all files that solc gets for the basic adapters. Two of them are generated."""
+    return [*KIT.glob("contracts/I*box.sol"), *KIT.glob("contracts/adapters/*.sol"), *KIT.glob("contracts/adapters/layerzero/*.sol")]
+
+
+def basic_hashes() -> str:
+    """Return the hashes of the basic adapters' sources and generated files, and of the modules that set solc's options and output."""
+    version = json.loads((ROOT / "node_modules" / "solc" / "package.json").read_text())["version"]
+    artifacts = [path for name in (DIRECTORY, *ADAPTERS) for path in artifact_files({"contractName": name})]
+    modules = [ROOT / "tools" / name for name in ("build_adapters.py", "adapters/compiler.py", "adapters/files.py")]
+    return list_hashes(f"solc {version}", ROOT, [*_basic_sources(), *artifacts, *modules])
+
+
 def generate_basic() -> dict[Path, str]:
     """Return the text of each generated file of the directory and the basic adapters."""
-    paths = [*KIT.glob("contracts/I*box.sol"), *KIT.glob("contracts/adapters/*.sol"), *KIT.glob("contracts/adapters/layerzero/*.sol")]
-    sources = {path.relative_to(KIT).as_posix(): path.read_text() for path in paths}
+    sources = {path.relative_to(KIT).as_posix(): path.read_text() for path in _basic_sources()}
     own = f"contracts/adapters/{DIRECTORY}.sol"
     artifacts = compile_contracts([own], {own: sources[own]})
     sources[_DIRECTORY_CODE] = _directory_source(artifacts[DIRECTORY])
@@ -61,6 +77,8 @@ def main() -> int:
         return 1
     for path, text in stale.items():
         path.write_text(text)
+    if not options.standard and not options.check:
+        HASHES.write_text(basic_hashes())
     return 0
 
 

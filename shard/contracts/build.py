@@ -1,7 +1,8 @@
 """Compile the Vyper sources of the system contracts, of the contracts that users can deploy, and of the examples and benchmarks.
 
-`python -m shard.contracts.build` writes the JSON artefacts, and `--check` compares them with the sources. The compiler is taken from
-SHARDNET_VYPER, then from .venv-vyper (created by `make setup-checks`), then from the PATH.
+`python -m shard.contracts.build` writes the JSON artefacts, and records their hashes and those of their inputs in hashes.txt. `--check`
+only compares these hashes. The compiler is taken from SHARDNET_VYPER, then from .venv-vyper (created by `make setup-checks`), then from
+the PATH.
 """
 
 from __future__ import annotations
@@ -16,9 +17,12 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from shard.contracts.hashes import changed_since, list_hashes
 from shard.contracts.solidity_abi import complete_abi
 
 HERE = Path(__file__).parent
+ROOT = HERE.parents[1]
+HASHES = HERE / "hashes.txt"
 CONTRACTS = ("outbox", "outbox_v1", "inbox", "inbox_v2", "staking", "mover")
 READY_MADE = ("token", "nft", "token_v1", "nft_v1")
 """Names of the standard tokens. They import the modules peer.vy and token_support.vy.
@@ -35,10 +39,10 @@ LIBRARY_CONTRACTS = (*_OTHERS, *SUPERSEDED, *(f"{name}_v2" for name in SUPERSEDE
 
 The address of a released contract depends on its text and on that of its modules, so not even a comment may change.
 """
-EXAMPLES = HERE.parents[1] / "docs" / "examples"
+EXAMPLES = ROOT / "docs" / "examples"
 EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders"), ("moving", "shop"))
 """Folder and name of each example contract under docs/examples."""
-TRADERS = HERE.parents[1] / "benchmarks" / "load"
+TRADERS = ROOT / "benchmarks" / "load"
 TRADER_CONTRACTS = ("kit_trader", "uniswap_trader")
 """Names of the helper contracts that perform token swaps in the `shardnet bench load` benchmark."""
 _MODULE = re.compile(r"^import (\w+)", re.MULTILINE)
@@ -46,7 +50,7 @@ _MODULE = re.compile(r"^import (\w+)", re.MULTILINE)
 
 def find_compiler() -> str | None:
     """Return the path of the Vyper compiler, or None if it is not installed."""
-    local = HERE.parents[1] / ".venv-vyper" / "bin" / "vyper"
+    local = ROOT / ".venv-vyper" / "bin" / "vyper"
     return os.environ.get("SHARDNET_VYPER") or (str(local) if local.exists() else shutil.which("vyper"))
 
 
@@ -96,28 +100,38 @@ def vyper_version(compiler: str) -> str:
     return subprocess.run([compiler, "--version"], capture_output=True, text=True, check=True).stdout.split("+")[0].strip()
 
 
+def compile_all(compiler: str) -> dict[Path, str]:
+    """Compile every contract, and return the text of each artefact."""
+    for_users = [(HERE, name) for name in READY_MADE] + [(LIBRARY, name) for name in LIBRARY_CONTRACTS]
+    for_users += [(EXAMPLES / folder, name) for folder, name in EXAMPLE_CONTRACTS] + [(TRADERS, name) for name in TRADER_CONTRACTS]
+    artefacts = {HERE / f"{name}.json": compile_contract(compiler, name) for name in CONTRACTS}
+    return artefacts | {folder / f"{name}.json": compile_for_users(compiler, folder, name) for folder, name in for_users}
+
+
+def current_hashes(compiler: str) -> str:
+    """Return the hashes of the artefacts, of all files that Vyper could import, and of the modules that set its options and output."""
+    folders = (HERE, LIBRARY, TRADERS, *(EXAMPLES / folder for folder, _ in EXAMPLE_CONTRACTS))
+    files = [file for folder in folders for pattern in ("**/*.vy", "**/*.vyi", "*.json") for file in folder.glob(pattern)]
+    return list_hashes(f"vyper {vyper_version(compiler)}", ROOT, [*files, HERE / "build.py", HERE / "solidity_abi.py"])
+
+
 def main(arguments: list[str] | None = None) -> int:
     """Write or check the artefacts and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m shard.contracts.build", description=__doc__)
-    parser.add_argument("--check", action="store_true", help="compare the artefacts with the sources instead of writing them")
+    parser.add_argument("--check", action="store_true", help="compare the hashes of sources and artefacts with those of the last build")
     check = parser.parse_args(arguments).check
     compiler = find_compiler()
     if compiler is None:
         print("No Vyper compiler: run `make setup-checks`, or set SHARDNET_VYPER to its path.", file=sys.stderr)
         return 2
-    stale = []
-    compiled = [(HERE / f"{name}.json", compile_contract(compiler, name)) for name in CONTRACTS]
-    for_users = [(HERE, name) for name in READY_MADE] + [(LIBRARY, name) for name in LIBRARY_CONTRACTS]
-    for_users += [(EXAMPLES / folder, name) for folder, name in EXAMPLE_CONTRACTS] + [(TRADERS, name) for name in TRADER_CONTRACTS]
-    compiled += [(folder / f"{name}.json", compile_for_users(compiler, folder, name)) for folder, name in for_users]
-    for path, text in compiled:
-        if not check:
+    if not check:
+        for path, text in compile_all(compiler).items():
             path.write_text(text)
-        elif not path.exists() or path.read_text() != text:
-            stale.append(path.name)
-    if stale:
-        print(f"{', '.join(stale)}: out of date with the Vyper sources. Run `python -m shard.contracts.build`.", file=sys.stderr)
-    return 1 if stale else 0
+        HASHES.write_text(current_hashes(compiler))
+    elif changed := changed_since(HASHES, current_hashes(compiler)):
+        print(f"{', '.join(changed)}: changed since the last build. Run `python -m shard.contracts.build`.", file=sys.stderr)
+        return 1
+    return 0
 
 
 if __name__ == "__main__":

@@ -1,8 +1,5 @@
 """The Outbox and Inbox contracts on the EVM: accepted calls, revert errors, and recorded state."""
 
-import shutil
-from pathlib import Path
-
 import pytest
 from eth_abi import decode
 
@@ -11,7 +8,7 @@ from primitives.hashing import keccak256
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind, alias_of
 from primitives.rules import DEFAULT, DRAFT, VERSIONS
 from shard import system
-from shard.contracts import INBOX, INBOX_CONTRACT, OUTBOX, OUTBOX_CONTRACT, SYSTEM_ADDRESS, build
+from shard.contracts import INBOX, INBOX_CONTRACT, OUTBOX, OUTBOX_CONTRACT, SYSTEM_ADDRESS
 from shard.views import CallRequest, big
 from tests.shard.engine.support import GWEI, Shard, address
 
@@ -291,21 +288,3 @@ def test_inbox_reports_nonce_and_totals_of_delivered_receipts(shard):
     assert number(ask(shard, INBOX_CONTRACT, "nextNonce", 2).output) == 3
     taken = ask(shard, INBOX_CONTRACT, "taken", 2).output
     assert (number(taken[:32]), number(taken[32:64]), taken[64:]) == (3, 21, totals.accumulator)
-
-
-@pytest.mark.long
-def test_build_check_names_the_stale_contract_artifact(tmp_path, monkeypatch, capsys):
-    """`make check` compiles every contract. One is enough here."""
-    if build.find_compiler() is None:
-        pytest.skip("no Vyper compiler: make setup-checks installs it")
-    for source in (*Path(build.HERE).glob("*.vy"), *Path(build.HERE).glob("*.json")):
-        shutil.copy(source, tmp_path)
-    (tmp_path / "inbox.json").write_text("{}")
-    compiler = build.find_compiler()
-    monkeypatch.setattr(build, "find_compiler", lambda: compiler)
-    monkeypatch.setattr(build, "HERE", tmp_path)
-    monkeypatch.setattr(build, "CONTRACTS", ("inbox",))
-    for others in ("READY_MADE", "LIBRARY_CONTRACTS", "EXAMPLE_CONTRACTS"):
-        monkeypatch.setattr(build, others, ())
-    assert build.main(["--check"]) == 1
-    assert "inbox.json: out of date with the Vyper sources" in capsys.readouterr().err

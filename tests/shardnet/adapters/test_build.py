@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from shard.contracts.hashes import changed_since
 from shard.operations import CODE_BYTES_MAX
 from shardnet.client.abis.adapters import ADAPTER_NAMES, adapter_builds, kit_contracts
 from shardnet.client.adapters.directory import default_address, directory_address
@@ -12,15 +13,20 @@ from tests.e2e.clients import PACKAGES, require_installed
 from tools.adapters import strict
 from tools.adapters.compiler import KIT
 from tools.adapters.table import STRICT
-from tools.build_adapters import generate_basic
+from tools.build_adapters import HASHES, basic_hashes, generate_basic
 
 
 def stale(files):
     return [path.name for path, text in files.items() if path.read_text() != text]
 
 
-@pytest.mark.long
-def test_the_generated_files_are_up_to_date():
+def test_the_basic_adapters_were_built_from_their_current_sources():
+    require_installed("solc", PACKAGES / "solc")
+    assert changed_since(HASHES, basic_hashes()) == [], "run python -m tools.build_adapters"
+
+
+@pytest.mark.release
+def test_compiling_the_basic_adapters_again_gives_the_same_files():
     require_installed("solc", PACKAGES / "solc")
     assert stale(generate_basic()) == [], "run python -m tools.build_adapters"
 
