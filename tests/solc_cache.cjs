@@ -5,25 +5,36 @@ const { basename, dirname, join } = require("node:path");
 const TIERING_BUDGET_BYTES = 200_000_000;
 
 function cacheCompiler(entry, folder) {
-  const { createHash } = require("node:crypto");
+  const { createHash, randomUUID } = require("node:crypto");
   const fs = require("node:fs");
   const compiler = fs.readFileSync(join(dirname(entry), "soljson.js"));
 
-  function cached(method, ...parameters) {
-    const file = join(
-      folder,
-      createHash("sha256")
-        .update(compiler)
-        .update(JSON.stringify([method, parameters]))
-        .digest("hex"),
-    );
-    // A callback may read further sources, which the key does not cover.
-    if (parameters.length <= 1 && fs.existsSync(file)) return fs.readFileSync(file, "utf8");
+  function run(method, parameters) {
     require("node:v8").setFlagsFromString(`--wasm-tiering-budget=${TIERING_BUDGET_BYTES}`);
     delete require.cache[entry];
-    const result = require(entry)[method](...parameters);
-    fs.writeFileSync(`${file}.${process.pid}`, result);
-    fs.renameSync(`${file}.${process.pid}`, file);
+    return require(entry)[method](...parameters);
+  }
+
+  function cached(method, ...parameters) {
+    // A callback may read further sources, which the key does not cover.
+    if (parameters.length > 1) return run(method, parameters);
+    // Clones with other versions of this script share the folder.
+    const key = createHash("sha256").update(fs.readFileSync(__filename)).update(compiler);
+    const file = join(folder, key.update(JSON.stringify([method, parameters])).digest("hex"));
+    try {
+      fs.utimesSync(file, new Date(), new Date());
+      return fs.readFileSync(file, "utf8");
+    } catch {
+      // The result is new, or another run has just evicted it.
+    }
+    const result = run(method, parameters);
+    const partial = `${file}.${randomUUID()}`;
+    try {
+      fs.writeFileSync(partial, result, { flush: true });
+      fs.renameSync(partial, file);
+    } catch {
+      // The disk is full, or the folder was deleted, or this process runs as another user.
+    }
     return result;
   }
 

@@ -5,22 +5,26 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-FOLDER = Path(__file__).parents[1] / ".pytest_cache" / "solc"
+from shard.engine.native.loading.cache import user_folder
+
+FOLDER = user_folder().path.with_name("solc")
+"""All clones of a user share this folder."""
 BYTES_MAX = 500_000_000
 
 
 def cache_variables(folder: Path) -> dict[str, str]:
-    """Return the environment variables with which child processes cache in `folder`. Return none if it is not writable."""
-    with suppress(OSError):
-        folder.mkdir(parents=True, exist_ok=True)
-    if not os.access(folder, os.W_OK):
-        return {}
+    """Return the environment variables with which child processes cache in `folder`. Return none unless it is the user's own."""
     script = json.dumps(str(Path(__file__).with_suffix(".cjs")), ensure_ascii=False)
-    return {"TEST_SOLC_CACHE": str(folder), "NODE_OPTIONS": f"{os.environ.get('NODE_OPTIONS', '')} --require {script}".strip()}
+    with suppress(OSError):
+        if folder.is_absolute():
+            folder.mkdir(0o700, parents=True, exist_ok=True)
+            if folder.stat().st_uid == os.geteuid():
+                return {"TEST_SOLC_CACHE": str(folder), "NODE_OPTIONS": f"{os.environ.get('NODE_OPTIONS', '')} --require {script}".strip()}
+    return {}
 
 
 def evict_oldest(folder: Path, bytes_max: int = BYTES_MAX) -> None:
-    """Delete the oldest results, until the others fit in `bytes_max`."""
+    """Delete the least recently used files, until the others fit in `bytes_max`. Partial files of killed runs count too."""
     with suppress(OSError):  # Another run may rename or delete a file meanwhile.
         total = 0
         for file in sorted(folder.iterdir(), key=os.path.getmtime, reverse=True):

@@ -1,6 +1,7 @@
 """The cache of Solidity compilations returns a result only for the same compiler and input."""
 
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -18,16 +19,23 @@ def test_compiler_runs_again_only_if_it_or_the_input_has_changed(tmp_path):
     package = tmp_path / "node_modules/solc"
     package.mkdir(parents=True)
     (package / "index.js").write_text("exports.compile = (input) => input + process.pid;")
+    environment = os.environ | cache_variables(tmp_path / "cache")
 
-    def output(compiler, source):
+    def output(compiler, source, script=ROOT / "shardnet/kit/solc.cjs"):
         (package / "soljson.js").write_text(compiler)
-        command = ["node", ROOT / "shardnet/kit/solc.cjs", "--standard-json"]
-        return subprocess.check_output(command, input=source, cwd=tmp_path, env=os.environ | cache_variables(tmp_path / "cache"))
+        return subprocess.check_output(["node", script, "--standard-json"], input=source, cwd=tmp_path, env=environment)
 
     first = output("old", b"a")
     assert first.startswith(b"a")
     assert len({first, output("old", b"b"), output("new", b"a")}) == 3
     assert output("old", b"a") == first
+
+    with_callback = tmp_path / "solc.cjs"
+    with_callback.write_text('console.log(require("solc").compile("a", { import() {} }));')
+    assert output("old", b"", with_callback) != output("old", b"", with_callback)
+
+    shutil.rmtree(tmp_path / "cache")
+    assert output("old", b"a").startswith(b"a"), "an unusable folder is no error"
 
 
 def test_oldest_results_are_evicted(tmp_path):
