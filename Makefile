@@ -104,10 +104,11 @@ test-install: setup-uv setup ## Run a fresh clone and its quick tests on Python 
 test-arm: setup-uv setup ## Run a whole node, the image's checks and the state tests as ARM64 code; needs Debian with qemu-user
 	@tools/check_arm.sh $(ARGS)
 
-npm-clients: setup ## Install the clients that docs/guide/wallets.md names, and the other npm packages of the tests
+npm-clients: setup ## Install the clients that docs/guide/wallets.md names, and the other npm packages of the gate
 	@tools/clients.sh
 
-clients: npm-clients ## Run npm-clients, and then install Ape and Wake
+clients: setup ## Install those, the npm packages of the release suite, Ape and Wake
+	@tools/clients.sh all
 	@$(SETUP) ape
 	@$(SETUP) wake
 

@@ -57,8 +57,6 @@ def pinned_versions() -> dict[str, set[str]]:
     text = "".join((ROOT / name).read_text() for name in (*sources, "requirements/ape.in", "requirements/wake.in"))
     for package, version in re.findall(rf"(@?[\w/-]+)(?:@|==?)({VERSION})", text):
         pins[package].add(version)
-    for versions, package in re.findall(r"^for version in ([\d. ]+); do.*?(@[\w/-]+)@\$version", text, re.MULTILINE | re.DOTALL):
-        pins[package].update(versions.split())
     listing = ["git", "-c", f"safe.directory={ROOT}", "ls-files", "*package.json"]
     for name in subprocess.run(listing, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split():
         project = json.loads((ROOT / name).read_text())
