@@ -42,6 +42,7 @@ def basic_hashes() -> str:
     version = json.loads((ROOT / "node_modules" / "solc" / "package.json").read_text())["version"]
     artifacts = [path for name in (DIRECTORY, *ADAPTERS) for path in artifact_files({"contractName": name})]
     modules = [ROOT / "tools" / name for name in ("build_adapters.py", "adapters/compiler.py", "adapters/files.py")]
+    modules.append(ROOT / "shard" / "contracts" / "artefacts.py")
     return list_hashes(f"solc {version}", ROOT, [*_basic_sources(), *artifacts, *modules])
 
 
