@@ -43,8 +43,11 @@ PIPES = ("p2cread", "p2cwrite", "c2pread", "c2pwrite", "errread", "errwrite")
 _execute_child = subprocess.Popen._execute_child
 
 
-def _program(words: tuple[str, ...]) -> list[str] | None:
-    """Return what the server runs for a command line, or None if it is not one to fork."""
+def _program(words: tuple[str, ...], folder: Path) -> list[str] | None:
+    """Return what the server runs for a command line in `folder`, or None if it is not one to fork."""
+    # Without -P, the folder's own modules can hide ours.
+    if words[1:2] == ("-m",) and folder != ROOT and any(any(folder.glob(pattern)) for pattern in ("*.py", "*/__init__.py")):
+        return None
     if words == EXECUTOR:
         return list(words[2:])
     for start, program in PROGRAMS.items():
@@ -82,17 +85,13 @@ class ForkServer:
         pipes = [options[name] for name in PIPES]
         streams = [number if stream == -1 else stream for number, stream in enumerate((pipes[0], pipes[3], pipes[5]))]
         environment = dict(os.environ if options["env"] is None else options["env"])
-        program = _program(tuple(map(str, options["args"]))) if isinstance(options["args"], list | tuple) else None
+        folder = Path(options["cwd"] or ".").absolute()
+        program = _program(tuple(map(str, options["args"])), folder) if isinstance(options["args"], list | tuple) else None
         is_plain = all(options[name] == value for name, value in USUAL_OPTIONS.items()) and not any(map(os.isatty, streams))
         if not (self.is_wanted and program and is_plain and _inherited_state() == self._state and self._has_same_startup(environment)):
             _execute_child(popen, *parameters)
             return
-        request = {
-            "program": program,
-            "folder": os.path.abspath(options["cwd"] or "."),
-            "environment": environment,
-            "has_new_session": options["start_new_session"],
-        }
+        request = {"program": program, "folder": folder, "environment": environment, "has_new_session": options["start_new_session"]}
         popen.pid = self._fork(json.dumps(request, default=str).encode(), streams)
         popen._child_created = True
         popen._close_pipe_fds(*pipes)
@@ -118,7 +117,8 @@ class ForkServer:
         self._socket, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
         with theirs:
             command = [sys.executable, "-P", fork_server.__file__]
-            self._process = subprocess.Popen(command, stdin=theirs, stdout=subprocess.DEVNULL, env=self._environment)
+            path = os.pathsep.join(filter(None, (str(ROOT), self._environment.get("PYTHONPATH"))))
+            self._process = subprocess.Popen(command, stdin=theirs, stdout=subprocess.DEVNULL, env=self._environment | {"PYTHONPATH": path})
         self._read_variables = json.loads(self._receive())
 
     def _fork(self, request: bytes, streams: list[int]) -> int:

@@ -10,8 +10,6 @@ import pytest
 
 from shardnet.hidden_packages import PACKAGES, naming_hidden_packages
 
-pytestmark = pytest.mark.real_start
-
 IMPORTS = ("-c", "from shardnet.testing import start_network")
 USES_FIXTURE = ("-m", "pytest", "-q", "-p", "shardnet.testing.plugin")
 
