@@ -22,6 +22,7 @@ NETWORKS = (
     "tests/benchmarks/load/test_command.py",
     "tests/e2e/",
     "tests/network/",
+    "tests/released/programs/test_all.py",
     "tests/released/test_applications.py",
     "tests/released/test_compact_states.py",
     "tests/released/test_compact_store.py",

@@ -21,7 +21,7 @@ import pytest
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
 from tests.e2e.harness import balance, make_options, run_command, wait_for
-from tests.released.kept import DATA, RELEASES, SINCE_0_2, SINCE_0_3, SINCE_0_4, SINCE_0_5, SINCE_0_7, SINCE_0_8
+from tests.released.kept import DATA, LAST, RELEASES, SINCE_0_2, SINCE_0_3, SINCE_0_4, SINCE_0_5, SINCE_0_7, SINCE_0_8
 from tests.released.services import serving
 from tests.shardnet.dev.support import RECEIVER as DEV_RECEIVER
 from tests.shardnet.dev.support import running
@@ -103,6 +103,25 @@ def require_rollup_continues(folder, rollup):
         wait_for("stored deposit", lambda: balance(client, rollup["holder"]) == int(rollup["balance"], 16))
 
 
+def require_network_continues(folder, clients, recorded):
+    require_same_responses(clients, recorded["network"])
+    require_same_outputs(folder, recorded.get("commands", []))
+    if "rollup" in recorded:
+        require_rollup_continues(folder, recorded["rollup"])
+    wait_for("messages in flight", lambda: balance(clients[1], RECEIVER) >= RECEIVER_WEI)
+    assert balance(clients[1], RECEIVER) == RECEIVER_WEI
+    shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
+
+
+def upgrade_to_amsterdam(folder, client, rules):
+    """Upgrade to Amsterdam and to `rules`. A genesis without a version of the rules stays on the first."""
+    genesis_rules = client.call("beacon_getParameters").get("rulesVersion")
+    rules = 1 if genesis_rules is None else rules
+    shardnet(folder, "upgrade", "--rules", str(rules), "--hardfork", "amsterdam")
+    parameters = client.call("beacon_getParameters")
+    assert (parameters["activeVersion"]["number"], parameters.get("rulesVersion")) == (hex(10 * rules + 2), genesis_rules)
+
+
 def set_payee_url(folder, url):
     """Replace the URL in the payer's stored channel, because another program may have the recorded port."""
     path = folder / "payments" / f"{TEST_ACCOUNTS[int(PAYER)].address[2:].lower()}.sqlite"
@@ -133,38 +152,29 @@ def test_archive_of_a_release_holds_nothing_that_the_tests_ignore(release, tmp_p
     assert recorded.keys() <= {key for name in stored for key in CHECKED[name]}
 
 
-@pytest.mark.parametrize(("release", "rules"), [*((release, 3) for release in RELEASES), ("253bf59", 4), ("ec18f11", 4), ("54633cc", 4)])
-def test_network_of_a_release_keeps_its_responses_and_advances_before_and_after_an_upgrade(release, rules, tmp_path):
+@pytest.mark.parametrize(
+    ("release", "steps"),
+    [
+        *((release, ("use", 3, "use")) for release in RELEASES),
+        # These upgrade while the stored messages are still in flight.
+        *((release, (4, "use")) for release in ("253bf59", "ec18f11", "54633cc")),
+        # A channel closes only once, so only these close it under their own rules.
+        *((release, ("use",)) for release in ("c632a9e", LAST)),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "-".join(map(str, value)),
+)
+def test_network_of_a_release_keeps_its_responses_and_advances_before_and_after_an_upgrade(release, steps, tmp_path):
     recorded = unpack(release, tmp_path)
     folder = tmp_path / "network"
-
-    def require_continues():
-        require_same_responses(clients, recorded["network"])
-        if "rollup" in recorded:
-            require_rollup_continues(folder, recorded["rollup"])
-        wait_for("messages in flight", lambda: balance(clients[1], RECEIVER) >= RECEIVER_WEI)
-        assert balance(clients[1], RECEIVER) == RECEIVER_WEI
-        shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
-        shardnet(folder, "audit")
-
-    def use_channel():
-        require_same_outputs(folder, recorded.get("commands", []))
+    with started(folder) as (_, clients):
+        for step in steps:
+            if step == "use":
+                require_network_continues(folder, clients, recorded)
+            else:
+                upgrade_to_amsterdam(folder, clients[0], rules=step)
         if release in SINCE_0_3:
             require_channel_pays(folder, clients[1], recorded["commands"])
-
-    with started(folder) as (_, clients):
-        # A channel closes only once. So it does that before the upgrade to rules 3, and after the upgrade to rules 4.
-        if rules == 3:
-            use_channel()
-            require_continues()
-        genesis_rules = clients[0].call("beacon_getParameters").get("rulesVersion")
-        new_rules = 1 if genesis_rules is None else rules
-        shardnet(folder, "upgrade", "--rules", str(new_rules), "--hardfork", "amsterdam")
-        parameters = clients[0].call("beacon_getParameters")
-        assert (parameters["activeVersion"]["number"], parameters.get("rulesVersion")) == (hex(10 * new_rules + 2), genesis_rules)
-        if rules == 4:
-            use_channel()
-        require_continues()
+        shardnet(folder, "audit")
 
 
 @pytest.mark.parametrize("release", RELEASES)
