@@ -245,8 +245,3 @@ def suite_of(test: str, markers: Collection[str]) -> str | None:
     if test.startswith(RELEASE_PATHS) or any(marker in markers for marker in RELEASE_MARKERS):
         return area_of(test)
     return LONG if "long" in markers or {file_of(test), function_of(test)} & MEASURED_LONG else QUICK
-
-
-def may_hold_gate_tests(path: str) -> bool:
-    """Return False for a file that only the release suite uses."""
-    return suite_of(path, ()) in (QUICK, LONG)

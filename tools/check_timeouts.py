@@ -1,4 +1,4 @@
-"""Rejects short real-time limits in the tests of the gate, because a slow machine can reach them. `make check` runs it.
+"""Rejects short real-time limits in tests, because a slow or busy machine can reach them. `make check` runs it.
 
 Usage: `python -m tools.check_timeouts [PATH...]`. A wait uses `HANG_TIMEOUT_SECONDS` from tests/waiting.py.
 Tests marked `real_time` are exempt, and so are trio's limits in tests on a mock clock.
@@ -13,8 +13,6 @@ import re
 import sys
 from collections.abc import Iterator
 from pathlib import Path
-
-from tests.areas import may_hold_gate_tests
 
 LIMIT_SECONDS_MIN = 120
 _TRIO_LIMITS = ("fail_after", "move_on_after", "current_time")
@@ -122,10 +120,10 @@ def file_problems(root: Path, name: str) -> Iterator[str]:
 
 
 def problems(root: Path, paths: list[Path]) -> list[str]:
-    """Return the messages for all files at or below `paths` that may hold tests of the gate or their support code."""
+    """Return the messages for all files at or below `paths`."""
     files = {file for path in paths for file in (path.rglob("*.py") if path.is_dir() else [path]) if "node_modules" not in file.parts}
     names = sorted(file.resolve().relative_to(root.resolve()).as_posix() for file in files)
-    return [problem for name in names if may_hold_gate_tests(name) for problem in file_problems(root, name)]
+    return [problem for name in names for problem in file_problems(root, name)]
 
 
 if __name__ == "__main__":

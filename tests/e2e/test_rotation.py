@@ -19,6 +19,7 @@ from shardnet.client.rpc import Client
 from tests.e2e.accounts import known_account, new_account, sign
 from tests.e2e.harness import SHARDS, NodeCluster, make_options, running, try_call, wait_for
 from tests.e2e.sockets import Socket, open_websocket
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 EPOCHS_MIN = int(os.environ.get("ROTATION_EPOCHS", "2"))
 EPOCHS_MAX = EPOCHS_MIN + 20
@@ -43,12 +44,12 @@ class Sender:
             self._send(itertools.cycle([stack.enter_context(closing(Client(url))) for url in self._urls]))
 
     def _send(self, turns: Iterator[Client]) -> None:
-        while not self._stopping.wait(PAUSE_SECONDS):
+        while not self._stopping.wait(PAUSE_SECONDS):  # expires: a pause
             raw = self._signed(len(self.hashes))
             name = "0x" + keccak(hexstr=raw).hex()
             # A node may have accepted the transaction and exited before it responded.
             while not any(try_call(next(turns), *call) for call in (("eth_sendRawTransaction", raw), ("eth_getTransactionByHash", name))):
-                if self._stopping.wait(PAUSE_SECONDS):
+                if self._stopping.wait(PAUSE_SECONDS):  # expires: a pause
                     return
             self.hashes.append(name)
 
@@ -67,7 +68,7 @@ class Sender:
             yield
         finally:
             self._stopping.set()
-            self._thread.join(60)
+            self._thread.join(HANG_TIMEOUT_SECONDS)
 
 
 class Listener:
@@ -91,7 +92,7 @@ class Listener:
     def stop(self) -> list[int]:
         """Stop after the next block, and return the heights received."""
         self._stopping.set()
-        self._thread.join(60)
+        self._thread.join(HANG_TIMEOUT_SECONDS)
         return self.heights
 
 

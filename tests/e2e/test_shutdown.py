@@ -10,6 +10,7 @@ from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from pathlib import Path
 
 import psutil
+import pytest
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect
 
@@ -24,6 +25,7 @@ from shardnet.cluster.status import StatusPoller
 from tests.e2e.accounts import SLOW_LOOP_INIT, known_account, new_account, next_nonce, sign
 from tests.e2e.background import Background, background
 from tests.e2e.harness import ROOT, command_line, make_options, wait_for
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 STOP_SECONDS_MAX = 10.0
 CALLS = 8
@@ -173,9 +175,10 @@ def stop_and_time(command: Background, number: signal.Signals) -> None:
     assert len(everybody) >= 2
     began = time.monotonic()
     process.send_signal(number)
-    code = process.wait(STOP_SECONDS_MAX)
+    code = process.wait(HANG_TIMEOUT_SECONDS)
     _, alive = psutil.wait_procs(everybody, timeout=max(0.0, STOP_SECONDS_MAX - (time.monotonic() - began)))
     assert (code, alive) == (0, [])
+    assert time.monotonic() - began <= STOP_SECONDS_MAX
 
 
 def require_quiet_logs(layout: Layout, nodes: int) -> None:
@@ -190,6 +193,7 @@ def require_quiet(log: str) -> None:
     assert events[-1]["event"] == "stopped"
 
 
+@pytest.mark.real_time
 def test_up_command_stops_cleanly_under_load_and_loses_no_finalized_blocks(tmp_path: Path) -> None:
     options, folder = make_options(nodes=2), tmp_path / "network"
     with network_up(folder, options) as up:
@@ -213,6 +217,7 @@ def is_ready(watcher: StatusPoller) -> bool:
     return status is not None and status.is_ready
 
 
+@pytest.mark.real_time
 def test_single_node_stops_cleanly_under_load(tmp_path: Path) -> None:
     options, layout = make_options(nodes=1), Layout(tmp_path / "network")
     write_network(layout.folder, options)

@@ -1,4 +1,4 @@
-"""A short slice of `make soak`. Caches are still filling and the machine is shared, so memory and times have no limits here."""
+"""A short slice of `make soak`. Caches are still filling, so memory and restart times have no limits here. The load must keep its rate."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from benchmarks.soak.run import Plan, run
 from shardnet.cluster.layout import Options
 
 
-@pytest.mark.release
+@pytest.mark.real_time
 def test_pruning_node_survives_a_short_soak_test_with_load_a_restart_and_committee_changes(tmp_path):
     # With eight validators, every second epoch moves one to the other shard.
     options = Options(nodes=1, validators_per_node=8, shards=2, block_time_ms=30, epoch_length=8, keep="5s")

@@ -121,7 +121,7 @@ class Bridged:
             mouth = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         with ear, mouth:
             ear.bind((address_of(listener), 0))
-            ear.settimeout(HEAR_SECONDS_MAX)
+            ear.settimeout(HEAR_SECONDS_MAX)  # expires: the packet may be dropped
             try:
                 mouth.sendto(b"?", ear.getsockname())
                 return ear.recv(1) == b"?"

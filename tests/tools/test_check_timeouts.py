@@ -63,7 +63,3 @@ def test_long_or_exempt_limit_is_accepted(tmp_path, source):
 def test_message_names_the_file_and_line(tmp_path):
     [problem] = check(tmp_path, "import trio\ntrio.fail_after(5)", name="tests/node/support.py")
     assert problem.startswith("tests/node/support.py:2: ")
-
-
-def test_files_of_the_release_suite_are_not_checked(tmp_path):
-    assert check(tmp_path, "trio.fail_after(5)", name="tests/network/test_example.py") == []

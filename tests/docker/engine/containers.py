@@ -15,6 +15,7 @@ from tests.docker.engine import images
 from tests.docker.engine.engine import Engine
 from tests.e2e.harness import wait_for
 from tests.network.namespaces import Namespace
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 NODES = ("node-0", "node-1", "node-2", "node-3")
 SERVICES = ("genesis", *NODES, "prometheus")
@@ -61,7 +62,7 @@ class Containers:
 
     def fetch(self, address: str, body: bytes | None = None) -> bytes:
         request = urllib.request.Request(address, body, {"Content-Type": "application/json"})
-        with self._namespace.inside(), urllib.request.urlopen(request, timeout=10) as response:
+        with self._namespace.inside(), urllib.request.urlopen(request, timeout=HANG_TIMEOUT_SECONDS) as response:
             return bytes(response.read())
 
     def ask_too_much(self) -> None:
@@ -73,7 +74,7 @@ class Containers:
     def prometheus(self, query: str) -> list[Any]:
         """Run a Prometheus query and return its series."""
         address = f"http://127.0.0.1:9090/api/v1/query?{urllib.parse.urlencode({'query': query})}"
-        with self._namespace.inside(), urllib.request.urlopen(address, timeout=10) as answer:
+        with self._namespace.inside(), urllib.request.urlopen(address, timeout=HANG_TIMEOUT_SECONDS) as answer:
             found = json.load(answer)
         assert found["status"] == "success", query
         return list(found["data"]["result"])

@@ -20,9 +20,8 @@ import pytest
 from tests.docker.dockerfile import ROOT
 from tests.docker.engine.images import run
 from tests.network.namespaces import Namespace
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
-START_SECONDS_MAX = 60
-STOP_SECONDS_MAX = 60
 ONLY_BUILDS = ("--bridge=none", "--iptables=false", "--ip-forward=false")
 NEEDS_ENGINE = [
     pytest.mark.skipif(os.geteuid() != 0, reason="a Docker engine needs root: run make test-docker as root"),
@@ -64,7 +63,7 @@ class Engine:
             yield
         finally:
             process.send_signal(signal.SIGTERM)
-            process.wait(STOP_SECONDS_MAX)
+            process.wait(HANG_TIMEOUT_SECONDS)
             self._unmount()
 
     def _unmount(self) -> None:
@@ -74,7 +73,7 @@ class Engine:
             run("umount", mountpoint)
 
     def _await_answer(self, process: subprocess.Popen[bytes], log: Path) -> None:
-        deadline = time.monotonic() + START_SECONDS_MAX
+        deadline = time.monotonic() + HANG_TIMEOUT_SECONDS
         while subprocess.run(["docker", "--host", self._socket, "version"], capture_output=True).returncode:
             assert process.poll() is None and time.monotonic() < deadline, log.read_text()[-3000:]  # noqa: PT018
             time.sleep(0.1)

@@ -53,7 +53,7 @@ class Sender:
 def make_traffic(cluster: NodeCluster) -> None:
     """Send waves of transfers and messages in both directions for a while."""
     senders = [Sender(cluster, index, shard) for index in range(4) for shard in range(2)]
-    end, turn = time.monotonic() + TRAFFIC_SECONDS, 0
+    end, turn = time.monotonic() + TRAFFIC_SECONDS, 0  # expires: the length of the traffic
     while time.monotonic() < end:
         for place, sender in enumerate(senders):
             for _ in range((turn + 3 * place) % 7):

@@ -45,7 +45,7 @@ def test_hung_executors_are_named_and_replaced_and_those_of_a_suspended_node_are
     sleepers = [psutil.Process(cluster.processes[SLEEPER].pid), *spared]
     for process in (*sleepers, *hung):
         process.suspend()
-    wake_at = time.monotonic() + EXECUTOR_IDLE_SECONDS_MAX + 3 * CHECK_SECONDS
+    wake_at = time.monotonic() + EXECUTOR_IDLE_SECONDS_MAX + 3 * CHECK_SECONDS  # expires: the length of the suspension
     try:
         wait_for("the report", lambda: is_named(cluster))
         assert cluster.scrape(VICTIM)["shardnet_executor_unresponsive", (("shard", "0"),)] == 1

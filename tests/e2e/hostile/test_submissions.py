@@ -20,6 +20,7 @@ def lost_views(cluster):
     return sum(value for (name, labels), value in samples if name == "shardnet_views_total" and ("outcome", "nullified") in labels)
 
 
+@pytest.mark.real_time
 def test_flood_of_submissions_costs_no_view_and_the_compiler_ends_with_a_killed_node(tmp_path, monkeypatch):
     compiler = str(stand_in(tmp_path, ENDLESS))
     monkeypatch.setenv("SHARDNET_COMPILERS", json.dumps([compiler]))

@@ -130,7 +130,7 @@ class Load:
         receiver = new_account().address
         nonce = 0
         call = OUTBOX_CONTRACT.encode_call("transfer", (shard + 1) % SHARDS, bytes.fromhex(receiver[2:]))
-        while not self._stopping.wait(PAUSE_SECONDS):
+        while not self._stopping.wait(PAUSE_SECONDS):  # expires: a pause
             raws = []
             for index in SENDERS:
                 fields = (

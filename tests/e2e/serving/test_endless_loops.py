@@ -41,7 +41,7 @@ class Progress:
         self._thread.join()
 
     def _watch(self) -> None:
-        while not self._stop.wait(0.25):
+        while not self._stop.wait(0.25):  # expires: a pause
             for node in range(self._cluster.options.nodes):
                 samples = self._cluster.scrape(node)
                 for chain in map(str, range(SHARDS + 1)):
@@ -92,7 +92,7 @@ def calling(cluster: NodeCluster, shard: int, loop: str) -> Iterator[list[int]]:
                     cut_off[0] += error.code == CUT_OFF
                 except Unreachable:
                     pass
-                stop.wait(RETRY_SECONDS)
+                stop.wait(RETRY_SECONDS)  # expires: a pause
 
     threads = [threading.Thread(target=keep_calling, args=(number,)) for number in range(LOOPING_CALLS)]
     for thread in threads:

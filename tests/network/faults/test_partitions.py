@@ -27,7 +27,7 @@ def test_partition_into_equal_halves_stalls_both_until_it_heals(cluster: Network
     assert not fabric.hears(0, 2)
     wait_peers(cluster, 1, *range(4))
     before = {node: cluster.heights(node) for node in range(4)}
-    threading.Event().wait(ALONE_SECONDS)
+    threading.Event().wait(ALONE_SECONDS)  # expires: the length of the partition
     assert {node: cluster.heights(node) for node in range(4)} == before
     fabric.heal()
     seconds = max(cluster.wait_resumed(before))
