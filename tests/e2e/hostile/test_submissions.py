@@ -3,6 +3,7 @@
 import json
 
 import psutil
+import pytest
 
 from tests.e2e.accounts import KEEPER_INIT, known_account, sign
 from tests.e2e.harness import make_options, running, wait_for
