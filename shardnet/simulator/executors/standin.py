@@ -203,7 +203,7 @@ class StandIn:
         )
         for receipt in required:
             ledger.deliver(receipt)
-        # Optional receipts under earlier rules would change the digests of their seeds.
+        # Under earlier rules, only the reference executor delivers optional receipts.
         if parameters.block_rules(context.version).counts_actual_usage:
             _deliver_optional(ledger, choose_more(*channels, required, parameters, context.version))
         receipts = tuple(ledger.taken)
