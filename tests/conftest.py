@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import pytest_timeout
 import trio
 from hypothesis import HealthCheck, settings
 
@@ -23,7 +24,7 @@ from tests import solc_cache
 from tests.areas import AREAS, QUICK, SUITES, function_of, suite_of
 from tests.ports import forbid_unreserved_ports
 from tests.reports import Reports
-from tests.scheduling import NETWORK_WORKERS_MAX, Scheduler, yield_to_networks
+from tests.scheduling import NETWORK_WORKERS_MAX, RELEASE_TIMEOUT_FACTOR, Scheduler, yield_to_networks
 from tests.stopwatch import Stopwatch
 from tests.workers import workers_of_this_machine
 
@@ -140,6 +141,12 @@ def pytest_collection_finish() -> None:
     """Keep the imported modules and collected tests out of all later garbage collections."""
     gc.collect()
     gc.freeze()
+
+
+@pytest.hookimpl(optionalhook=True, tryfirst=True)
+def pytest_timeout_set_timer(item: pytest.Item, settings: pytest_timeout.Settings) -> bool:
+    factor = RELEASE_TIMEOUT_FACTOR if hasattr(item.config, "workerinput") and _is_release_run(item.config) else 1
+    return pytest_timeout.pytest_timeout_set_timer(item, settings._replace(timeout=factor * settings.timeout))
 
 
 @pytest.hookimpl(optionalhook=True)
