@@ -26,6 +26,7 @@ from tests.ports import forbid_unreserved_ports
 from tests.reports import Reports
 from tests.scheduling import NETWORK_WORKERS_MAX, RELEASE_TIMEOUT_FACTOR, Scheduler, yield_to_networks
 from tests.stopwatch import Stopwatch
+from tests.waiting import TIMEOUT_FACTOR, TIMEOUT_FACTOR_VARIABLE
 from tests.workers import workers_of_this_machine
 
 # Chosen before anything imports eth_hash, which falls back to a slow implementation without it.
@@ -98,6 +99,8 @@ def pytest_configure(config: pytest.Config) -> None:
     if hasattr(config, "workerinput") and _is_release_run(config):
         yield_to_networks(config.workerinput["workerid"])
     if not hasattr(config, "workerinput"):
+        if _is_release_run(config) and config.getoption("numprocesses", None):
+            os.environ[TIMEOUT_FACTOR_VARIABLE] = str(RELEASE_TIMEOUT_FACTOR)
         _install_interpreter()
         solc_cache.evict_oldest(solc_cache.FOLDER)
         os.environ.update(solc_cache.cache_variables(solc_cache.FOLDER))
@@ -145,8 +148,7 @@ def pytest_collection_finish() -> None:
 
 @pytest.hookimpl(optionalhook=True, tryfirst=True)
 def pytest_timeout_set_timer(item: pytest.Item, settings: pytest_timeout.Settings) -> bool:
-    factor = RELEASE_TIMEOUT_FACTOR if hasattr(item.config, "workerinput") and _is_release_run(item.config) else 1
-    return pytest_timeout.pytest_timeout_set_timer(item, settings._replace(timeout=factor * settings.timeout))
+    return pytest_timeout.pytest_timeout_set_timer(item, settings._replace(timeout=TIMEOUT_FACTOR * settings.timeout))
 
 
 @pytest.hookimpl(optionalhook=True)

@@ -16,7 +16,7 @@ from tests.areas import MEASURED, file_of
 NETWORK_WORKERS_MAX = 2
 COMPUTING_NICENESS = 5
 RELEASE_TIMEOUT_FACTOR = 4
-"""Extends each test's time limit in the parallel release run. Beside two busy networks, a worker may get only a tenth of a core."""
+"""Extends the limits of tests and waits in the parallel release run. Beside two busy networks, a worker may get only a tenth of a core."""
 CONTAINERS = ("tests/docker/engine/", "tests/kubernetes/")
 """Tests that share one image, and start several networks in containers. They form one group."""
 NETWORKS = (
