@@ -6,8 +6,10 @@ import signal
 import subprocess
 import sys
 import textwrap
+from contextlib import suppress
 from pathlib import Path
 
+import psutil
 import pytest
 import trio
 import trio.testing
@@ -415,6 +417,13 @@ async def test_waiting_for_an_executor_that_cannot_restart_times_out(tmp_path, m
     assert executor.process_id is None
 
 
+async def exit_of(process: psutil.Process) -> None:
+    """Wait until a process has exited. Some builds of Python for Linux, such as conda-forge's, lack `os.pidfd_open`."""
+    with trio.fail_after(HANG_TIMEOUT_SECONDS), suppress(psutil.NoSuchProcess):
+        while process.status() != psutil.STATUS_ZOMBIE:  # noqa: ASYNC110
+            await trio.sleep(0.01)
+
+
 async def test_executor_process_exits_with_its_parent(tmp_path):
     script = """
         import sys, trio
@@ -435,11 +444,9 @@ async def test_executor_process_exits_with_its_parent(tmp_path):
     command = [sys.executable, "-c", textwrap.dedent(script), str(tmp_path / "shard")]
     environment = {**os.environ, "PYTHONPATH": str(root)}
     with subprocess.Popen(command, stdout=subprocess.PIPE, env=environment) as parent:  # noqa: ASYNC220
-        child = os.pidfd_open(int(await trio.to_thread.run_sync(parent.stdout.readline)))
+        child = psutil.Process(int(await trio.to_thread.run_sync(parent.stdout.readline)))
         parent.kill()
-        with trio.fail_after(HANG_TIMEOUT_SECONDS):
-            await trio.lowlevel.wait_readable(child)
-    os.close(child)
+        await exit_of(child)
 
 
 async def test_cancelling_the_nursery_stops_the_executor_process(tmp_path):
@@ -447,9 +454,7 @@ async def test_cancelling_the_nursery_stops_the_executor_process(tmp_path):
         async with trio.open_nursery() as nursery:
             executor = make("link", tmp_path)
             await executor.start(nursery)
-            process = os.pidfd_open(executor.process_id)
+            process = psutil.Process(executor.process_id)
             scope.cancel()
-    with trio.fail_after(HANG_TIMEOUT_SECONDS):
-        await trio.lowlevel.wait_readable(process)
-    os.close(process)
+    await exit_of(process)
     assert executor.process_id is None
