@@ -368,6 +368,10 @@ class RateLimiter:
         bucket.bytes -= size_bytes
         return True
 
+    def has_message(self, owner: str, scope: str, limit: MessageLimit, now_seconds: float) -> bool:
+        """Return whether a token bucket has a message left, without counting anything. Arguments are as in `take`."""
+        return self._refilled(owner, scope, limit, now_seconds, 1).messages >= 1
+
     def has_bytes(self, owner: str, scope: str, limit: MessageLimit, now_seconds: float, factor: float = 1) -> bool:
         """Return whether a token bucket has bytes left, without counting anything. Arguments are as in `take`."""
         return self._refilled(owner, scope, limit, now_seconds, factor).bytes > 0

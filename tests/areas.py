@@ -36,7 +36,7 @@ AREAS = {
         sources=(*_CORE, *_DAEMON, "node/hosting/", "shard/sync/", "shard/pruning/", "docs/guide/sizing.md"),
     ),
     "rotation": Area(
-        tests=("tests/e2e/recovery/", "tests/e2e/test_rotation.py", "tests/e2e/test_economy.py"),
+        tests=("tests/e2e/recovery/", "tests/e2e/test_rotation.py", "tests/e2e/test_economy.py", "tests/node/peers/forwarding/"),
         sources=(*_CORE, *_DAEMON, "node/hosting/", "shard/sync/", "shard/contracts/", "shardnet/cli/staking/"),
     ),
     "hostile": Area(

@@ -13,6 +13,7 @@ from node.backend.controls_interface import ControlsBackend
 from node.backend.feed import Feed
 from node.backend.finality import FinalityReads, FinalityView
 from node.backend.health import HealthMonitor, conflict_problems, stall_timeout_ms
+from node.backend.joining import JoinedShards
 from node.backend.receipt_proofs import ReceiptProofs
 from node.backend.replays import ReplayMonitor
 from node.backend.shard_reads import ShardReads, Submit
@@ -39,14 +40,15 @@ from shard.views import OutgoingReceipt
 class ChannelReads:
     """The daemon's implementation of `node.backend.beacon_interface.ChannelBackend`."""
 
-    def __init__(self, core: Core, links: Mapping[int, Executor]) -> None:
+    def __init__(self, core: Core, links: Mapping[int, Executor], is_hosted: Callable[[int], bool]) -> None:
         self._core = core
         self._links = links
+        self._is_hosted = is_hosted
 
     def _summary(self, shard: int) -> Summary:
         """Return a shard's cross-shard message counters. If the shard is not hosted here, they come from its last crosslink."""
         state = self._core.beacon.final_state
-        if shard not in self._core.shards:
+        if not self._is_hosted(shard):
             return state.summary_of(shard)
         return self._core.shards[shard].tree.head.executed.summary
 
@@ -59,10 +61,10 @@ class ChannelReads:
         return ChannelView(sent, recorded, delivered, bool(state.shards[source].closed[destination]))
 
     async def pending(self, source: int, destination: int, first: int, count: int) -> tuple[CrossShardReceipt, ...] | None:
-        if source in self._core.shards:
+        if self._is_hosted(source):
             bundle = await self._links[source].request(OutgoingBundle(destination, first, count))
             return () if bundle is None else Bundle.decode(bundle).receipts
-        if destination not in self._core.shards:
+        if not self._is_hosted(destination):
             return None
         return self._core.shards[destination].inbound.channels[source].available(first, first + count)
 
@@ -92,6 +94,7 @@ class NodeBackend:
         `more_problems` returns the reasons why the node takes no part in its network. It is then neither healthy nor ready.
         """
         self._kept = frozenset(core.shards) if kept is None else kept
+        self._joined = JoinedShards(core, self._kept)
         self._submit = submit
         self._controls = controls
         self._state_sync = state_sync
@@ -107,7 +110,7 @@ class NodeBackend:
         self._peers = peers
         self.feed = feed
         self.beacon = BeaconReads(core.beacon, store.read)
-        self.channels = ChannelReads(core, links)
+        self.channels = ChannelReads(core, links, lambda shard: self.shard(shard) is not None)
         self._proofs = ReceiptProofs(core, links, store)
         self._shards: dict[int, ShardReads] = {}
         for shard in core.shards:
@@ -118,6 +121,7 @@ class NodeBackend:
         chain = self._core.shards[shard]
         link = self._links[shard]
         self._shards[shard] = ShardReads(chain, link, self._submit, lambda: self._now().wall_ms, self._gates.get(shard))
+        self._joined.update()
 
     async def release(self, shard: int) -> None:
         """Stop serving JSON-RPC for a shard that the node is about to stop hosting."""
@@ -134,8 +138,10 @@ class NodeBackend:
         return self._replay_monitor.claimed_height(shard)
 
     def serves(self, shard: int) -> bool:
-        if shard not in self._shards or shard in self._kept:
-            return shard in self._shards
+        if self.shard(shard) is None:
+            return False
+        if shard in self._kept:
+            return True
         chain = self._core.shards[shard]
         return not chain.is_behind and any(chain.committee.position(index) is not None for index in self._core.context.local)
 
@@ -156,7 +162,7 @@ class NodeBackend:
         return self._controls
 
     def shard(self, shard: int) -> ShardReads | None:
-        return self._shards.get(shard)
+        return self._shards[shard] if shard in self._shards and self._joined.has(shard) else None
 
     def on_revert(self) -> None:
         """Switch to the core's new chain objects after a snapshot revert."""
@@ -168,6 +174,7 @@ class NodeBackend:
     def after_turn(self) -> None:
         """Notify subscribers of new heads and update the monitors. Called after the core handles each batch of events."""
         self.feed.after_turn()
+        self._joined.update()
         now = self._now()
         self._health_monitor.update(now)
         self._replay_monitor.update(now.monotonic_ms)

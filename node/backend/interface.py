@@ -131,7 +131,7 @@ class NetworkBackend(Protocol):
         ...
 
     def shard(self, shard: int) -> ShardBackend | None:
-        """Return a shard's backend, or None if this node does not host the shard."""
+        """Return a shard's backend, or None if this node does not host the shard, or is still catching up after getting a seat on it."""
         ...
 
     def beacon_head(self) -> BeaconHead:

@@ -28,7 +28,7 @@ from node.executors.executor import Executor
 from node.faults.bundle_gate import BundleGate
 from node.faults.personas.persona import Persona
 from node.hosting.names import store_of
-from node.peers.forwarding import Forwarder
+from node.peers.forwarding.forwarder import Forwarder
 from node.rpc.remote_shards import fetch_leaving
 from p2p.adapter.host import Network
 from shard.pool import Pool

@@ -31,7 +31,8 @@ from node.monitoring.health import log_problems, public_health_fields
 from node.monitoring.http_metrics import serve_metrics
 from node.monitoring.pending_receipts import PendingReceipts
 from node.peers.addresses import AddressBook
-from node.peers.forwarding import Forwarder, PeerRpc
+from node.peers.forwarding.forwarder import Forwarder
+from node.peers.forwarding.server import PeerRpc
 from node.peers.serving import Server
 from node.rpc.faucet import load_faucet_key
 from node.rpc.operator import OperatorMethods, upgrade_methods
@@ -122,6 +123,7 @@ def create_router(base: Base, services: Services, forwarder: Forwarder) -> RpcRo
     """Create the router of JSON-RPC. `forwarder` takes the calls for shards that the node does not host."""
     config = base.config
     operator = services.operator
+    forwarder.serves = services.backend.serves
     upgrades = upgrade_methods(operator.authorize, services.acceptance.refusal, services.acceptance.set)
     return RpcRouter(
         services.backend,
@@ -131,6 +133,7 @@ def create_router(base: Base, services: Services, forwarder: Forwarder) -> RpcRo
         faucet_key=load_faucet_key(config.faucet, config.faucet_key),
         observe=base.metrics,
         remote=forwarder,
+        shown=forwarder.shown,
         has_short_nonces=config.delivery_nonces == "short",
         call_gate=services.call_gate,
         more_health=lambda: (

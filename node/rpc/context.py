@@ -17,6 +17,7 @@ from node.rpc.limits import CLIENT_EXECUTIONS_MAX, EXECUTIONS_QUEUED_MAX
 from node.rpc.rate_limits import ClientUsage
 from node.rpc.remote_shards import RemoteShards
 from node.rpc.render import DeliveryFormat
+from node.rpc.shown import Shown
 from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.subscriptions.session import Notifier
 from primitives.forks import ChainConfig
@@ -61,6 +62,8 @@ class ShardCache:
     """Cache for the suggested priority fee: the hash of the head block when it was computed, and the fee in wei per gas."""
     starting_block: int | None = None
     """The shard's block height when eth_syncing was first called. That method reports it as `startingBlock`."""
+    shown: Shown | None = None
+    """What clients have been shown of the shard, if peers may serve its calls."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +119,7 @@ class Context:
         return shard
 
     def hosted(self) -> Sequence[tuple[int, ShardBackend | None]]:
-        """Return every shard's number with its backend, or with None if this node does not host it."""
+        """Return every shard's number with its backend, or with None if this node does not host it or is still joining it."""
         return [(s, self.backend.shard(s)) for s in range(self.backend.genesis.parameters.shard_count)]
 
     async def execute(self, request: ClientRequest[Result]) -> Result:

@@ -15,14 +15,14 @@ from node.rpc.history import has_pruned_history
 from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data
 from node.rpc.shard_reads import stored_logs
-from primitives.errors import Interrupted, InvalidQuery, Unavailable
+from primitives.errors import Interrupted, InvalidQuery
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.moving.stubs import decode_stub
 from shard.transactions.rlp import creation_address
 from shard.views import LogFilter, LogView
 
-LOOKUP_ERRORS = (RpcError, InvalidQuery, Unavailable, Interrupted, ValueError, KeyError, TypeError)
-"""Exceptions which mean that a shard is unavailable, or that a peer's response is malformed."""
+LOOKUP_ERRORS = (RpcError, InvalidQuery, Interrupted, ValueError, KeyError, TypeError)
+"""Exceptions which mean that a shard cannot be reached, or that a peer's response is malformed. A busy shard fails the call instead."""
 CREATIONS_MAX = 32
 """Number of a deployer's most recent transactions that are checked for contract creations."""
 

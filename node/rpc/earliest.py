@@ -25,7 +25,7 @@ ATTEMPTS_MAX = 3
 
 
 async def earliest_height(context: Context, chain: int) -> int:
-    """Return the block height that the tag `earliest` resolves to on a chain. Raise `RpcError` if peers are too busy to respond."""
+    """Return the block height that the tag `earliest` resolves to on a chain. Raise `PeerBusy` if peers are too busy to respond."""
     is_beacon = chain == context.backend.genesis.parameters.beacon
     own = context.backend.beacon.begins() if is_beacon else await _shard_begins(context, chain)
     if own is not None and own <= 1:

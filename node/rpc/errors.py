@@ -105,6 +105,17 @@ class Unhosted(RpcError):
         super().__init__(SERVER, message)
 
 
+class PeerBusy(Unavailable):
+    """Raised when a peer that may have the answer cannot give it now. The client gets `error`, which says to retry.
+
+    Like the error of a busy local executor, it is no `RpcError`. So code that does without an absent peer does not take it for "unknown".
+    """
+
+    def __init__(self, error: RpcError) -> None:
+        super().__init__(error.message)
+        self.error = error
+
+
 class Rejected(RpcError):
     """Raised when a transaction or a call would not be valid in the next block."""
 
@@ -127,6 +138,16 @@ def invalid_params(message: str) -> RpcError:
 
 BATCH_PAUSED = "batch too slow: old states had to be rebuilt, so send this call again"
 """Tells a forwarding peer to send the rest of its batch again. That peer waits only a fixed time for each response."""
+
+
+def is_paused(result: object) -> bool:
+    """Return whether a peer has left a call for the next request, because it had to rebuild old states."""
+    return isinstance(result, RpcError) and result.code == TIMEOUT and result.message == BATCH_PAUSED
+
+
+def is_overload(result: object) -> bool:
+    """Return whether a peer's result says that it lacked the room or the time for a call."""
+    return isinstance(result, RpcError) and result.code in (BUSY, TIMEOUT)
 
 
 def batch_too_slow() -> RpcError:
@@ -222,6 +243,8 @@ def timeout_error(error: Interrupted) -> RpcError:
 
 def unavailable_error(error: Unavailable) -> RpcError:
     """Return the "busy" error for a shard that is temporarily unavailable."""
+    if isinstance(error, PeerBusy):
+        return error.error
     message = str(error)
     return RpcError(BUSY, message if message.startswith("busy") or isinstance(error, OriginFailed) else f"busy: {message or 'try again'}")
 

@@ -8,14 +8,15 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from node.executors.rebuild_time import BatchDeadline
-from node.rpc import history
+from node.rpc import history, sync_send
 from node.rpc.context import Context, Handler, ManyHandler, Method
 from node.rpc.declarations import DECLARED, Forwarding
 from node.rpc.earliest import from_earliest, with_earliest
-from node.rpc.errors import SERVER, NotFound, RpcError, Unhosted, batch_too_slow
+from node.rpc.errors import SERVER, NotFound, PeerBusy, RpcError, Unhosted, batch_too_slow
 from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from node.rpc.methods import peer_requests
 from node.rpc.methods.registry import ALIASES, EVERYWHERE, SHARD
+from node.rpc.own_answers import in_step
 from node.rpc.remote_shards import SEARCH_PROOF, RemoteShards, ShortNonces
 from primitives.errors import ExecutorLost, InvalidQuery
 
@@ -30,6 +31,8 @@ _FROM_EARLIEST = frozenset({"trace_filter"})
 def with_forwarding(methods: Mapping[str, Method]) -> dict[str, Method]:
     """Wrap a shard's methods so that they are forwarded to a peer when this node cannot serve them."""
     table = {name: method if name in LOCAL_ONLY else with_earliest(_local_or_forwarded(name, method)) for name, method in methods.items()}
+    if sync_send.NAME in methods:
+        table[sync_send.NAME] = sync_send.in_two_steps(methods[sync_send.NAME])
     return table | {name: from_earliest(table[name]) for name in _FROM_EARLIEST & table.keys()}
 
 
@@ -66,6 +69,8 @@ def _forwarded(name: str, method: Method) -> Method:
     async def many(context: Context, calls: list[list[object]]) -> list[object]:
         try:
             outcomes = await _remote(context).call(context.chain, name, [trimmed(arguments) for arguments in calls])
+        except PeerBusy as error:
+            return [error] * len(calls)
         except Unhosted:
             if context.backend.shard(context.chain) is None:
                 raise
@@ -77,6 +82,7 @@ def _forwarded(name: str, method: Method) -> Method:
 
 def _local_or_forwarded(name: str, method: Method) -> Method:
     """Wrap a method to run locally, or at a peer if this node does not serve the shard or lacks the history."""
+    method = in_step(name, method)
     forwarded = _forwarded(name, method)
 
     async def one(context: Context, arguments: list[object]) -> object:

@@ -170,7 +170,7 @@ AUTHORIZATIONS_MAX = 1_000
 OVERRIDE_ENTRIES_MAX = 10_000
 """Maximum number of accounts and storage slots, counted together, in the state overrides of a call."""
 SYNC_SEND_MS_DEFAULT = 8_000
-"""Default wait of eth_sendRawTransactionSync. It ends before a node that has forwarded the call gives up."""
+"""Default wait of eth_sendRawTransactionSync. It ends before a node of 0.8.0 that has forwarded the call gives up."""
 SYNC_SEND_MS_MAX = 20_000
 """Longest wait of eth_sendRawTransactionSync for a receipt."""
 OVERRIDE_BYTES_MAX = 1024 * 1024
@@ -286,6 +286,8 @@ If blocks may send more messages than by default, it grows in proportion.
 """
 SEPARATE_STATUSES_MAX = 64
 """Number of a block's deliveries whose status is read singly for subscribers. For more, all its transaction receipts are read at once."""
+REMOTE_STATUSES_MAX = 400
+"""Number of a block's transaction receipts that are requested from peers in one step, to learn the statuses of deliveries."""
 POOLED_PER_TURN = 16
 """Number of pending transactions that are announced to subscribers before yielding to the event loop."""
 

@@ -11,7 +11,7 @@ from node.executors.requests.calls import Call
 from node.executors.requests.reads import Load
 from node.rpc.context import Context
 from node.rpc.contracts import read_code
-from node.rpc.errors import RpcError
+from node.rpc.errors import PeerBusy, RpcError
 from node.rpc.history import has_pruned_history
 from node.rpc.params.forms import data
 from node.rpc.remote_shards import RemoteShards, request_remote
@@ -78,7 +78,7 @@ async def _remote_load(remote: RemoteShards, shard: int) -> ShardLoad | None:
     load = None
     async with trio.open_nursery() as nursery:
         nursery.start_soon(time_out, nursery.cancel_scope)
-        with suppress(RpcError, InvalidQuery):
+        with suppress(RpcError, InvalidQuery, PeerBusy):
             load = await request_remote(remote, shard, Load())
         nursery.cancel_scope.cancel()
     return load

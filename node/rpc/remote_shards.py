@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import takewhile
 from typing import Any, Protocol
 
 import msgspec
@@ -17,11 +18,12 @@ from node.backend.values import PooledTransaction
 from node.executors.requests.base import Request, Result, result_decoder
 from node.executors.requests.calls import Creator, Logs
 from node.executors.requests.reads import Block, BlockLogs, Header, LeavingStorage, Load, OutgoingIn, Receipt
-from node.rpc.errors import BUSY, RESPONSE_TOO_LARGE, RpcError
+from node.rpc.errors import BUSY, RESPONSE_TOO_LARGE, PeerBusy, RpcError, is_overload
 from node.rpc.nesting import is_packed_deeper
 from primitives.errors import InvalidQuery, QueryReason
 from shard.deliveries import short_nonce
 from shard.results import Leaving
+from shard.views import ReceiptView
 
 ASK = "peer_ask"
 SEARCH = "peer_search"
@@ -58,7 +60,7 @@ class RemoteShards(Protocol):
         """Call method `name` at a peer that hosts `shard`, once per argument list. Return each result as `msgspec.Raw`, or its `RpcError`.
 
         With `is_pruned_here`, the requested block is known to exist. If a peer has not reached it, the next peer is asked.
-        Raise `Unhosted` if no such peer responds, and `RpcError` if too many forwarded calls are in flight.
+        Raise `Unhosted` if no such peer can be reached, and `PeerBusy` if one that may have the answer cannot give it now.
         """
         ...
 
@@ -89,7 +91,10 @@ def _shortened(found: re.Match[bytes]) -> bytes:
 async def request_remote(
     remote: RemoteShards, shard: int, request: Request[Result], method: str = ASK, *, is_pruned_here: bool = False
 ) -> Result:
-    """Run a request on a peer's executor. Raise `InvalidQuery` if the shard rejects it, and `RpcError` if no valid response arrives."""
+    """Run a request on a peer's executor.
+
+    Raise `InvalidQuery` if the shard rejects it, `PeerBusy` if the caller should retry, and `RpcError` if no valid response arrives.
+    """
     requests: list[Request[Any]] = [request]
     if isinstance(request, BlockLogs | OutgoingIn):
         # These return nothing for a block that the peer does not have yet, so check that it has the header.
@@ -111,6 +116,17 @@ async def request_remote(
     return result
 
 
+async def fetch_receipts(remote: RemoteShards, shard: int, hashes: Sequence[bytes]) -> list[ReceiptView | None]:
+    """Return the receipts of the first transactions, as many as a peer supplies at once, but at least one. Raise like `request_remote`."""
+    responses = await remote.call(shard, ASK, [(Receipt.__name__, _encode(Receipt(each))) for each in hashes])
+    supplied = takewhile(lambda response: not isinstance(response, RpcError), responses)
+    try:
+        found = [result_decoder(Receipt).decode(await _bytes(response)) for response in supplied]
+    except UNDECODABLE as error:
+        raise _malformed(shard) from error
+    return found or [await request_remote(remote, shard, Receipt(hashes[0]))]
+
+
 async def fetch_pooled(remote: RemoteShards, shard: int, age_ms: int) -> tuple[PooledTransaction, ...]:
     """Return the transactions that entered a peer's pool in the last `age_ms`, oldest first. Raise `RpcError` if no peer responds."""
     (response,) = await remote.call(shard, POOLED, [(age_ms,)])
@@ -124,13 +140,13 @@ async def fetch_leaving(remote: RemoteShards, shard: int) -> tuple[Leaving, ...]
     """Return the contracts that, according to a peer, are about to leave a shard. The result is empty if no peer responds."""
     try:
         return await request_remote(remote, shard, LeavingStorage())
-    except (RpcError, InvalidQuery):
+    except (RpcError, InvalidQuery, PeerBusy):
         return ()
 
 
 async def _bytes(response: object) -> bytes:
     if isinstance(response, RpcError):
-        raise response
+        raise PeerBusy(response) if is_overload(response) else response
     assert isinstance(response, msgspec.Raw), "a result is JSON"
     packed = msgspec.json.decode(response, type=bytes)
     if await is_packed_deeper(packed, RESULT_LEVELS_MAX):

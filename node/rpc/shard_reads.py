@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 
 import msgspec
+import trio
 
 from node.executors.requests.base import ClientCall, ClientRead, Result
 from node.executors.requests.calls import Call, Logs
@@ -13,7 +14,7 @@ from node.rpc.context import Context
 from node.rpc.errors import REVERTED, SERVER, RpcError, history_start, query_error
 from node.rpc.params.forms import data
 from node.rpc.remote_shards import request_remote
-from primitives.errors import InvalidQuery, QueryReason
+from primitives.errors import InvalidQuery, QueryReason, Unavailable
 from shard.executor.queries.reads import INDEXED_BLOCKS_MAX
 from shard.views import OLDEST, CallRequest, LogFilter, LogView
 
@@ -35,6 +36,25 @@ async def read(context: Context, shard: int, request: ClientRead[Result] | Clien
         return await _request(context, shard, request, asks_peers=True)
     except InvalidQuery as error:
         raise query_error(error) from error
+
+
+async def on_each_shard(context: Context, look: Callable[[int], Awaitable[Result]]) -> dict[int, Result]:
+    """Call `look` for all shards at once, and return the results in their order. Raise `Unavailable` if a shard is busy."""
+    found: dict[int, Result] = {}
+    busy: list[Unavailable] = []
+
+    async def run(shard: int) -> None:
+        try:
+            found[shard] = await look(shard)
+        except Unavailable as error:
+            busy.append(error)
+
+    async with trio.open_nursery() as nursery:
+        for shard, _ in context.hosted():
+            nursery.start_soon(run, shard)
+    if busy:
+        raise busy[0]
+    return {shard: found[shard] for shard in sorted(found)}
 
 
 async def stored_logs(

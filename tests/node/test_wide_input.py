@@ -23,7 +23,7 @@ import trio.testing
 
 from node import config, wiring
 from node.hosting.genesis import load_genesis
-from node.peers.forwarding import decode_responses
+from node.peers.forwarding.encoding import decode_responses
 from node.rpc import dispatch
 from node.rpc.errors import BUSY, RpcError
 from node.rpc.limits import BODY_BYTES_MAX, JSON_VALUES_MAX

@@ -12,13 +12,11 @@ import msgspec
 from consensus.economy.messages import Outcome
 from node.backend.interface import NetworkBackend, RpcObserver
 from node.backend.values import BlockRef
-from node.executors.requests.reads import BlockReceipts
-from node.rpc.limits import ITEMS_PER_TURN, RECEIPTS_REMEMBERED_MAX, SEPARATE_STATUSES_MAX, SUBSCRIBERS_PER_TURN
+from node.rpc.limits import ITEMS_PER_TURN, RECEIPTS_REMEMBERED_MAX, SUBSCRIBERS_PER_TURN
 from node.rpc.params.forms import data, moment, quantity
 from node.rpc.render import Json
 from node.rpc.subscriptions.pacing import NotificationPacer
 from node.rpc.subscriptions.session import Subscription, Topic
-from node.rpc.subscriptions.source import ShardSource
 from primitives.headers import ShardHeader
 from primitives.receipts import CrossShardReceipt
 from primitives.rules import RECEIPT_TYPES
@@ -61,26 +59,13 @@ class ReceiptTopic(Topic[ReceiptFilter]):
         return [subscription for choice in choices for subscription in self._by_criteria.get(ReceiptFilter(*choice), {}).values()]
 
 
-class _Statuses:
-    """Reads the statuses of one block's deliveries. Thousands of separate reads would take longer than a block."""
+class Delivery(NamedTuple):
+    """A delivered cross-shard message."""
 
-    def __init__(self, shard: ShardSource, block_hash: bytes) -> None:
-        self._shard = shard
-        self._block_hash = block_hash
-        self._reads = 0
-        self._known: dict[bytes, int] = {}
-
-    async def of(self, transaction_hash: bytes) -> int | None:
-        """Return a delivery's status, or None if its block has been undone."""
-        self._reads += 1
-        # The receipts of a full block do not fit into a peer's response.
-        if self._reads == SEPARATE_STATUSES_MAX + 1 and self._shard.is_here:
-            views = await self._shard.request(BlockReceipts(self._block_hash))
-            self._known = {view.transaction.hash: view.status for view in views or ()}
-        if transaction_hash in self._known:
-            return self._known[transaction_hash]
-        view = await self._shard.receipt(transaction_hash)
-        return None if view is None else view.status
+    hash: bytes
+    receipt: CrossShardReceipt
+    status: int | None
+    """None if the block has been undone."""
 
 
 class CrossShardEvents:
@@ -131,11 +116,23 @@ class CrossShardEvents:
             await self._notify_received(shard, pacer)
         await self._notify_processed(pacer)
 
+    async def wanted_deliveries(self, view: BlockView, pacer: NotificationPacer) -> dict[bytes, CrossShardReceipt]:
+        """Return the messages that a block has delivered and that have a subscriber, by transaction hash."""
+        wanted = {}
+        for transaction in view.transactions:
+            if transaction.raw[0] not in RECEIPT_TYPES:
+                break  # deliveries come first
+            receipt = CrossShardReceipt.from_transaction_bytes(transaction.raw, self._backend.genesis.parameters.receipt_form)
+            await pacer.spend(count=_ITEM_COUNT)
+            if self.receipts.matching(receipt, transaction.hash):
+                wanted[transaction.hash] = receipt
+        return wanted
+
     async def on_block(
-        self, shard: ShardSource, view: BlockView, header: ShardHeader, sent: Sequence[OutgoingReceipt], pacer: NotificationPacer
+        self, number: int, view: BlockView, sent: Sequence[OutgoingReceipt], delivered: Sequence[Delivery], pacer: NotificationPacer
     ) -> None:
-        """Handle a new final shard block: notify subscribers of its outgoing and its delivered cross-shard messages."""
-        number = shard.number
+        """Handle a new final block of shard `number`: notify subscribers of its outgoing and its delivered cross-shard messages."""
+        header = ShardHeader.decode(view.header)
         width = self._backend.genesis.parameters.limits(header.version).width
         self._remembered_max = max(self._remembered_max, width * RECEIPTS_REMEMBERED_MAX)
         place: Json = {"block": _place(BlockRef(header.number, view.hash)), "timestamp": hex(header.timestamp)}
@@ -148,17 +145,10 @@ class CrossShardEvents:
             await self._notify_crosslinked(sent[0].source, pacer)
             await self._notify_processed(pacer)
         await self._notify_received(number, pacer)
-        statuses = _Statuses(shard, view.hash)
-        for transaction in view.transactions:
-            if transaction.raw[0] not in RECEIPT_TYPES:
-                break  # deliveries come first
-            delivered = CrossShardReceipt.from_transaction_bytes(transaction.raw, self._backend.genesis.parameters.receipt_form)
-            await pacer.spend(count=_ITEM_COUNT)
-            if self.receipts.matching(delivered, transaction.hash):
-                found = await statuses.of(transaction.hash)
-                status = None if found is None else hex(found)
-                details = place | {"transactionHash": data(transaction.hash), "status": status} | self._final(number, header.number)
-                await self._notify("delivered", delivered, transaction.hash, details, pacer)
+        for each in delivered:
+            status = None if each.status is None else hex(each.status)
+            details = place | {"transactionHash": data(each.hash), "status": status} | self._final(number, header.number)
+            await self._notify("delivered", each.receipt, each.hash, details, pacer)
 
     def _final(self, chain: int, height: int) -> Json:
         return {"final": moment(self._backend.final_at(chain, height))}

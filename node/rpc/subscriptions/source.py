@@ -10,10 +10,11 @@ from typing import TypeVar
 
 from node.backend.interface import NetworkBackend, ShardBackend
 from node.backend.values import PooledTransaction
-from node.executors.requests.base import ClientRequest, Request, Result
-from node.executors.requests.reads import Header, Receipt, StoredHeights
+from node.executors.requests.base import ClientRequest, Result
+from node.executors.requests.reads import BlockReceipts, Header, StoredHeights
 from node.rpc.errors import BUSY, PRUNED, RpcError, Unhosted
-from node.rpc.remote_shards import RemoteShards, fetch_pooled, request_remote
+from node.rpc.limits import REMOTE_STATUSES_MAX, SEPARATE_STATUSES_MAX
+from node.rpc.remote_shards import RemoteShards, fetch_pooled, fetch_receipts, request_remote
 from primitives.errors import InvalidQuery, QueryReason
 from primitives.headers import ShardHeader
 from shard.views import ReceiptView
@@ -68,17 +69,10 @@ class ShardSource:
 
         Raise `InvalidQuery` if it is rejected, `Unavailable` or `Interrupted` if the local executor fails, `RpcError` if no peer responds.
         """
-        return await self._request(request, lambda shard: shard.request(request))
-
-    async def receipt(self, hash: bytes) -> ReceiptView | None:
-        """Return a transaction's receipt, locally or from a peer, or None if it is unknown. Errors are as in `ShardSource.request`."""
-        return await self._request(Receipt(hash), lambda shard: shard.receipt(hash))
-
-    async def _request(self, request: Request[Result], local: Callable[[ShardBackend], Awaitable[Result]]) -> Result:
         shard = self._local
         if shard is not None:
             try:
-                return await local(shard)
+                return await shard.request(request)
             except InvalidQuery as error:
                 if error.reason is not QueryReason.HISTORY_BEGINS or self._peers is None:
                     raise
@@ -88,7 +82,27 @@ class ShardSource:
                     if isinstance(refusal, Unhosted) or refusal.code == PRUNED:
                         raise error from None
                     raise
-        return await self._remote_or_local(lambda peers: request_remote(peers, self.number, request), local)
+        return await self._remote_or_local(lambda peers: request_remote(peers, self.number, request), lambda here: here.request(request))
+
+    async def statuses(self, block_hash: bytes, hashes: Sequence[bytes]) -> dict[bytes, int | None]:
+        """Return the statuses of at least one of a block's transactions, None for an undone one. Errors are as in `request`."""
+
+        async def of_local(shard: ShardBackend) -> dict[bytes, int | None]:
+            if len(hashes) <= SEPARATE_STATUSES_MAX:
+                return _statuses(hashes, [await shard.receipt(each) for each in hashes])
+            views = {view.transaction.hash: view for view in await shard.request(BlockReceipts(block_hash)) or ()}
+            return _statuses(hashes, [views.get(each) for each in hashes])
+
+        async def of_peers(peers: RemoteShards) -> dict[bytes, int | None]:
+            return _statuses(hashes, await fetch_receipts(peers, self.number, hashes[:REMOTE_STATUSES_MAX]))
+
+        if (shard := self._local) is not None:
+            try:
+                return await of_local(shard)
+            except InvalidQuery as error:
+                if error.reason is not QueryReason.HISTORY_BEGINS:
+                    raise
+        return await self._remote_or_local(of_peers, of_local)
 
     async def pooled(self, age_ms: int) -> tuple[PooledTransaction, ...]:
         """Fetch the transactions that entered a peer's pool in the last `age_ms`. If no peer responds, a local shard returns ()."""
@@ -108,3 +122,7 @@ class ShardSource:
             if shard is None:
                 raise
             return await local(shard)
+
+
+def _statuses(hashes: Sequence[bytes], views: Sequence[ReceiptView | None]) -> dict[bytes, int | None]:
+    return {each: None if view is None else view.status for each, view in zip(hashes, views, strict=False)}

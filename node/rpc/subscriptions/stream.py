@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 
 import msgspec
 import trio
@@ -16,7 +17,6 @@ from node.executors.requests.reads import Block, BlockLogs, Header, OutgoingIn
 from node.rpc.errors import RpcError
 from node.rpc.limits import (
     BLOCK_HASHES_REMEMBERED_MAX,
-    HEADS_BEHIND_MAX,
     LIVE_READ_ATTEMPTS_MAX,
     LIVE_READ_PAUSE_SECONDS,
     POOLED_PAUSE_SECONDS,
@@ -24,12 +24,13 @@ from node.rpc.limits import (
 )
 from node.rpc.params.forms import data
 from node.rpc.render import render_header, render_log, render_pooled
-from node.rpc.subscriptions.cross_shard import CrossShardEvents
+from node.rpc.subscriptions.cross_shard import CrossShardEvents, Delivery
+from node.rpc.subscriptions.follower import BlockFollower, BlockUnavailableError
 from node.rpc.subscriptions.pacing import NotificationPacer
 from node.rpc.subscriptions.pooled import PooledTransactions, RemotePool
 from node.rpc.subscriptions.session import Subscription, Topic
 from node.rpc.subscriptions.source import ShardSource
-from primitives.errors import Interrupted, InvalidQuery, QueryReason, Unavailable
+from primitives.errors import Interrupted, Unavailable
 from primitives.headers import ShardHeader
 from primitives.support.log_events import LogEvent
 from shard.executor.store.index import LogMatcher
@@ -39,12 +40,11 @@ _LOG = logging.getLogger(__name__)
 encode = msgspec.json.Encoder().encode
 
 
-class _BlockUnavailableError(Exception):
-    """Raised when a block cannot be read at the moment."""
-
-
 class ShardStream:
-    """Sends notifications to the subscribers of one shard."""
+    """Sends notifications to the subscribers of one shard.
+
+    Cross-shard messages need many reads, so a second task reports them. It follows the task that reports heads and logs.
+    """
 
     def __init__(self, source: ShardSource, cross_shard: CrossShardEvents, observe: RpcObserver, call_gate: CallGate | None = None) -> None:
         self._call_gate = call_gate or CallGate()
@@ -60,10 +60,13 @@ class ShardStream:
         self.remote_pool = RemotePool(source, self._on_remote_pooled)
         self._pool_subscribed = trio.Event()
         self._newest: HeadMoved | None = None
-        self._notified_height = source.known_height
+        self._blocks = BlockFollower(source.known_height, observe, lambda: bool(self.heads or self.logs))
+        self._messages = BlockFollower(source.known_height, observe, lambda: bool(cross_shard.receipts))
+        self._messages_due = source.known_height
+        """The block up to which heads and logs have been reported."""
+        self._wake_messages = trio.Event()
         self._local_height = source.known_height if source.is_permanent and source.is_here else None
         """Height of the last reported head, or None if that head was not a block of the local chain."""
-        self._rollbacks = 0
         self._notified_pooled = 0
         self._hashes: dict[int, bytes] = {}
         self._wake = trio.Event()
@@ -81,7 +84,9 @@ class ShardStream:
         """Reset the stream after the chains were reverted to a snapshot, so that notifications continue from the shard's new head."""
         self._newest = None
         self._hashes.clear()
-        self._notified_height = self.source.known_height
+        self._blocks.height = self.source.known_height
+        self._messages.height = self.source.known_height
+        self._messages_due = self.source.known_height
         self._local_height = None
 
     def is_rollback(self, event: HeadMoved) -> bool:
@@ -91,9 +96,10 @@ class ShardStream:
 
     def on_rollback(self, height: int) -> None:
         """Rewind the stream after the blocks above `height` were undone, so that their replacements are reported."""
-        self._rollbacks += 1
         self._hashes.clear()
-        self._notified_height = min(self._notified_height, height)
+        self._blocks.rewind(height)
+        self._messages.rewind(height)
+        self._messages_due = min(self._messages_due, height)
 
     def on_pooled(self, event: TransactionPooled) -> None:
         """Record a transaction that entered the local pool."""
@@ -119,6 +125,7 @@ class ShardStream:
         """Send notifications until cancelled."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._follow_pool)
+            nursery.start_soon(self._follow_messages)
             await self._notify()
 
     async def _follow_pool(self) -> None:
@@ -136,14 +143,21 @@ class ShardStream:
         while True:
             await self._wake.wait()
             self._wake = trio.Event()
-            try:
-                async with self._call_gate.passed():
-                    pacer = NotificationPacer()
-                    await self._notify_pooled(pacer)
-                    await self._notify_blocks(pacer)
-            except Exception:
-                # A bug in notifying subscribers must not stop a validator.
-                _LOG.exception(LogEvent("live_fault", chain=self.source.number))
+            await self._guarded(self._notify_pooled_and_blocks)
+
+    async def _follow_messages(self) -> None:
+        while True:
+            await self._wake_messages.wait()
+            self._wake_messages = trio.Event()
+            await self._guarded(lambda pacer: self._messages.advance(self._messages_due, partial(self._notify_messages, pacer)))
+
+    async def _guarded(self, notify: Callable[[NotificationPacer], Awaitable[None]]) -> None:
+        try:
+            async with self._call_gate.passed():
+                await notify(NotificationPacer())
+        except Exception:
+            # A bug in notifying subscribers must not stop a validator.
+            _LOG.exception(LogEvent("live_fault", chain=self.source.number))
 
     async def block_hash(self, number: int) -> bytes | None:
         """Return the hash of the final block at a height, or None if there is none yet."""
@@ -167,34 +181,24 @@ class ShardStream:
             if i % POOLED_PER_TURN == POOLED_PER_TURN - 1:
                 await trio.lowlevel.checkpoint()
 
-    async def _notify_blocks(self, pacer: NotificationPacer) -> None:
-        newest = self._newest
-        rollbacks = self._rollbacks
-        if newest is None:
+    async def _notify_pooled_and_blocks(self, pacer: NotificationPacer) -> None:
+        await self._notify_pooled(pacer)
+        if (newest := self._newest) is None:
             return
-        if newest.number - self._notified_height > HEADS_BEHIND_MAX:
-            self._observe.limit_hit("heads_behind_max")
-            self._notified_height = newest.number - 1
-        for number in range(self._notified_height + 1, newest.number + 1):
-            if self._rollbacks != rollbacks:
-                return  # `newest` was undone, and the new head has woken the task again
-            self._notified_height = number
-            if not (self.heads or self.logs or self._cross_shard.receipts):
-                continue
-            try:
-                await self._notify_block(number, newest, pacer)
-            except InvalidQuery as error:
-                if error.reason is not QueryReason.HISTORY_BEGINS:
-                    raise
-                # The shard has skipped this block, and no peer has it.
-                self._observe.limit_hit("heads_behind_max")
-            except _BlockUnavailableError:
-                # Nothing was sent for this block, so retry it at the next head.
-                if self._notified_height == number:
-                    self._notified_height = number - 1
-                return
+        try:
+            await self._blocks.advance(newest.number, partial(self._notify_block, newest, pacer))
+        finally:
+            self._release_messages(self._blocks.height)
 
-    async def _notify_block(self, number: int, newest: HeadMoved, pacer: NotificationPacer) -> None:
+    def _release_messages(self, height: int) -> None:
+        self._messages_due = height
+        if self._cross_shard.receipts:
+            self._wake_messages.set()
+        else:
+            self._messages.height = height
+
+    async def _notify_block(self, newest: HeadMoved, pacer: NotificationPacer, number: int) -> None:
+        self._release_messages(number - 1)
         encoded = newest.header if number == newest.number else None
         if not encoded:
             encoded = await self._read(Header(number))
@@ -204,19 +208,25 @@ class ShardStream:
         block_hash = header.chain_hash()
         candidates = await self._log_candidates(header, pacer)
         logs = await self._read(BlockLogs(block_hash)) if candidates else ()
-        sent = None
-        view = None
-        if self._cross_shard.receipts:
-            sent = await self._read(OutgoingIn(block_hash))
-            view = await self._read(Block(block_hash))
-        if self._notified_height < number:
+        if self._blocks.height < number:
             return  # The block was undone during the reads, which may have returned its replacement. That is reported in its turn.
         # Notify only after the reads above succeeded, so that a retry sends no duplicates.
         if self.heads:
             await pacer.notify(self.heads, encode(render_header(block_hash, header)))
         await self._notify_logs(logs, candidates, pacer)
-        if sent is not None and view is not None:
-            await self._cross_shard.on_block(self.source, view, header, sent, pacer)
+
+    async def _notify_messages(self, pacer: NotificationPacer, number: int) -> None:
+        view = await self._read(Block(number))
+        if view is None:
+            return
+        sent = await self._read(OutgoingIn(view.hash))
+        wanted = await self._cross_shard.wanted_deliveries(view, pacer)
+        statuses: dict[bytes, int | None] = {}
+        while unread := [each for each in wanted if each not in statuses]:
+            statuses |= await self._retried(partial(self.source.statuses, view.hash, unread))
+        if self._messages.height >= number:
+            delivered = [Delivery(each, receipt, statuses[each]) for each, receipt in wanted.items()]
+            await self._cross_shard.on_block(self.source.number, view, sent, delivered, pacer)
 
     async def _log_candidates(self, header: ShardHeader, pacer: NotificationPacer) -> list[Subscription[LogMatcher]]:
         """Return the log subscriptions that may match a block, according to its bloom filter."""
@@ -242,10 +252,13 @@ class ShardStream:
         await NotificationPacer().notify(self.syncing, encode(result))
 
     async def _read(self, request: ClientRequest[Result]) -> Result:
-        """Run a request on the shard, with retries. Raise `_BlockUnavailableError` if all attempts fail."""
+        return await self._retried(partial(self.source.request, request))
+
+    async def _retried(self, read: Callable[[], Awaitable[Result]]) -> Result:
+        """Read from the shard, with retries. Raise `BlockUnavailableError` if all attempts fail."""
         for _ in range(LIVE_READ_ATTEMPTS_MAX):
             try:
-                found = await self.source.request(request)
+                found = await read()
                 if found is not None or (self.source.is_permanent and self.source.is_here):
                     return found
                 # One peer announced the block, but the responding peer does not have it yet.
@@ -253,4 +266,4 @@ class ShardStream:
                 _LOG.debug(LogEvent("live_read_failed", chain=self.source.number, error=error))
             await trio.sleep(LIVE_READ_PAUSE_SECONDS)
         self._observe.limit_hit("live_read_attempts_max")
-        raise _BlockUnavailableError
+        raise BlockUnavailableError

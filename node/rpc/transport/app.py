@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import replace
 
@@ -19,6 +19,7 @@ from node.rpc.dispatch import Charge, Dispatcher, error_response
 from node.rpc.errors import BUSY, RateLimitError, RpcError
 from node.rpc.faucet import PUBLIC_KEY, Faucet
 from node.rpc.forwarding import BEACON_PEER_METHODS, PEER_METHODS, with_beacon_history, with_forwarding
+from node.rpc.large_results import LargeResults
 from node.rpc.limits import (
     ANSWERS_BYTES_MAX,
     BODIES_BYTES_MAX,
@@ -40,6 +41,7 @@ from node.rpc.limits import (
 from node.rpc.methods.registry import EVERYWHERE, SHARD, existing
 from node.rpc.rate_limits import ClientUsage, ConnectionQuota
 from node.rpc.remote_shards import RemoteShards
+from node.rpc.shown import Shown
 from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.transport.etherscan import API_PATH, NO_SNIFFING, ContractApi, link_redirect
 from node.rpc.transport.exchange import EXPLORER_PATH, Connection, DisconnectedError, Header, HttpError, Request, Response
@@ -78,6 +80,7 @@ class RpcRouter:
         allowed_hosts: Iterable[str],
         observe: RpcObserver,
         remote: RemoteShards | None = None,
+        shown: Sequence[Shown] = (),
         call_gate: CallGate | None = None,
         nonce_base: int = 0,
         has_short_nonces: bool = False,
@@ -91,7 +94,8 @@ class RpcRouter:
         """Create the JSON-RPC endpoints of all chains. `Context` explains `remote`, `call_gate`, `nonce_base` and the flags.
 
         `adapt` receives each endpoint's methods by name, and returns the methods to serve. `more_health` returns extra /health fields.
-        Without `origins`, every web page may call. A `faucet_key` of None turns the faucet off.
+        `shown` has the records that `remote` keeps for each chain. Without `origins`, every web page may call.
+        A `faucet_key` of None turns the faucet off.
         """
         call_gate = call_gate or CallGate()
         self._backend = backend
@@ -110,6 +114,7 @@ class RpcRouter:
         self._served: dict[int, Dispatcher] = {}
         self.faucet = Faucet(observe, backend.genesis, faucet_key)
         self.hub = SubscriptionHub(backend, observe, call_gate, remote)
+        large_results = LargeResults(observe)
         for chain in range(parameters.shard_count + 1):
             is_beacon = chain == parameters.beacon
             context = Context(
@@ -117,7 +122,7 @@ class RpcRouter:
                 observe=observe,
                 version=version,
                 chain=chain,
-                cache=ShardCache(),
+                cache=ShardCache(shown=shown[chain] if shown else None),
                 faucet=self.faucet,
                 hub=self.hub,
                 call_gate=call_gate,
@@ -133,9 +138,9 @@ class RpcRouter:
                 table = with_forwarding(table)
             dispatcher = Dispatcher(context, adapt(table))
             for_peers = BEACON_PEER_METHODS if is_beacon else PEER_METHODS
-            self._served[chain] = Dispatcher(
-                replace(context, remote=None), for_peers, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, is_for_peers=True
-            )
+            local = replace(context, remote=None)
+            paging = large_results.methods(Dispatcher(local, for_peers, is_for_peers=True).dispatch)
+            self._served[chain] = Dispatcher(local, for_peers | paging, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, is_for_peers=True)
             path = "/beacon" if is_beacon else f"/shard/{chain}"
             self._addresses[path] = dispatcher
             self._addresses[path + "/"] = dispatcher

@@ -12,9 +12,12 @@ import trio
 from node.core.sync.ranges import WALK_BLOCKS_MAX
 from node.executors.rebuild_time import count_rebuild_since
 from node.executors.requests.calls import Call
-from node.peers import forwarding
-from node.peers.forwarding import Forwarder, PeerRpc, decode_responses
-from node.rpc.errors import RpcError
+from node.peers.forwarding import encoding, forwarder, line, server
+from node.peers.forwarding.encoding import decode_responses
+from node.peers.forwarding.exchange import RESPONSE_TIMEOUT_SECONDS
+from node.peers.forwarding.forwarder import Forwarder
+from node.peers.forwarding.server import PeerRpc
+from node.rpc.errors import PeerBusy, RpcError
 from node.rpc.forwarding import LOCAL_ONLY, PEER_METHODS, with_forwarding
 from node.rpc.limits import BRACKETS_UNCHECKED_MAX, NESTING_MAX
 from node.rpc.methods.registry import EVERYWHERE, SHARD
@@ -59,9 +62,20 @@ def host(node: FakeNode | None = None) -> Answer:
     return answer
 
 
-def saying(body: bytes) -> Answer:
+def verbatim(body: bytes) -> Answer:
     async def answer(payload: bytes) -> bytes:
         return RpcAnswer(body).encode()
+
+    return answer
+
+
+def saying(head: object = "0xa", **outcome: object) -> Answer:
+    """A peer at the height `head`, which responds to every call with `outcome`: a `result` or an `error`."""
+
+    async def answer(payload: bytes) -> bytes:
+        count = len(json.loads(decode_request(payload).body))  # type: ignore[union-attr]
+        outcomes = [{"result": head}, *[outcome] * (count - 2), {"result": head}]
+        return RpcAnswer(json.dumps([{"jsonrpc": "2.0", "id": i} | each for i, each in enumerate(outcomes)]).encode()).encode()
 
     return answer
 
@@ -91,7 +105,12 @@ class Guest:
         self.client = Client()
         self.client.node.shards[1] = None
         self.client.app = RpcRouter(
-            self.client.node, version="guest", allowed_hosts=["node.example"], observe=self.client.observer, remote=self.forwarder
+            self.client.node,
+            version="guest",
+            allowed_hosts=["node.example"],
+            observe=self.client.observer,
+            remote=self.forwarder,
+            shown=self.forwarder.shown,
         )
 
     async def ask(self, *calls: dict[str, object], path: str = "/shard/1") -> list[dict[str, object]]:
@@ -131,7 +150,7 @@ async def test_calls_of_one_method_are_forwarded_in_bounded_batches(monkeypatch:
     guest = Guest(host=host())
     await guest.ask(*(call(i, "eth_getBalance", ADDRESS) for i in range(100)))
     together = len(guest.network.asked)
-    monkeypatch.setattr(forwarding, "CALLS_PER_REQUEST_MAX", 10)
+    monkeypatch.setattr(encoding, "CALLS_PER_REQUEST_MAX", 10)
     guest.network.asked.clear()
     answers = await guest.ask(*(call(i, "eth_getBalance", ADDRESS) for i in range(100)))
     assert [answer["id"] for answer in answers] == list(range(100))
@@ -151,13 +170,13 @@ async def test_forwarding_fails_over_to_the_next_peer_and_then_prefers_it() -> N
 
 
 async def test_already_known_error_counts_as_success_when_forwarding_is_retried_after_a_timeout() -> None:
-    known = saying(b'[{"jsonrpc":"2.0","id":0,"error":{"code":-32000,"message":"already known"}}]')
+    known = saying(error={"code": -32000, "message": "already known"})
     raw = SIGNED["dynamic fee"]
     sent = (await Guest(a=silent, b=known).ask(call(1, "eth_sendRawTransaction", "0x" + raw.hex())))[0]
     assert sent["result"] == "0x" + keccak256(raw).hex()
     again = (await Guest(b=known).ask(call(1, "eth_sendRawTransaction", "0x" + raw.hex())))[0]
     assert again["error"]["message"] == "already known"  # type: ignore[index]
-    other = saying(b'[{"jsonrpc":"2.0","id":0,"error":{"code":-32000,"message":"nonce too low"}}]')
+    other = saying(error={"code": -32000, "message": "nonce too low"})
     assert "error" in (await Guest(a=silent, b=other).ask(call(1, "eth_sendRawTransaction", "0x" + raw.hex())))[0]
 
 
@@ -217,7 +236,10 @@ async def test_forwarding_tries_a_lagging_peer_last() -> None:
     ids=lambda body: body[:60].decode("latin1"),
 )
 async def test_malformed_forwarded_response_penalizes_the_peer_and_is_retried_elsewhere(body: bytes) -> None:
-    guest = Guest(a=saying(body), b=host())
+    """Each body would be the response to one call. The forwarded request has three, because it also reads the peer's height."""
+    with pytest.raises(InvalidEncoding):
+        await decode_responses(body, 1)
+    guest = Guest(a=verbatim(body), b=host())
     assert (await guest.ask(call(1, "eth_blockNumber")))[0]["result"] == "0xa"
     assert guest.blamed in ([("a", EncodingReason.MALFORMED)], [("a", EncodingReason.TOO_LARGE)])
 
@@ -260,7 +282,7 @@ async def test_peer_is_not_penalized_for_returning_an_error_to_a_forwarded_reque
 @pytest.mark.parametrize("extra", [{}, {"innerOutOfGas": True}, {"advice": "send less"}])
 async def test_forwarded_error_is_returned_unchanged(extra: dict[str, object]) -> None:
     error = {"code": 3, "message": "execution reverted: no", "data": "0x08", **extra}
-    guest = Guest(a=saying(json.dumps([{"jsonrpc": "2.0", "id": 0, "error": error}]).encode()))
+    guest = Guest(a=saying(error=error))
     assert (await guest.ask(call("x", "eth_call", {}, "latest")))[0] == {"jsonrpc": "2.0", "id": "x", "error": error}
 
 
@@ -269,11 +291,11 @@ async def test_unknown_error_codes_from_peers_are_returned_but_share_one_metric_
 
     async def inventive(payload: bytes) -> bytes:
         error["code"] += 1  # type: ignore[operator]
-        return await saying(json.dumps([{"jsonrpc": "2.0", "id": 0, "error": error}]).encode())(payload)
+        return await saying(error=error)(payload)
 
     guest = Guest(a=inventive)
     told = [(await guest.ask(call(1, "eth_blockNumber")))[0]["error"] for _ in range(5)]
-    assert told == [{"code": code, "message": "m" * forwarding.MESSAGE_CHARACTERS_MAX} for code in range(1, 6)]
+    assert told == [{"code": code, "message": "m" * encoding.MESSAGE_CHARACTERS_MAX} for code in range(1, 6)]
     assert {outcome for _, outcome in guest.client.observer.requests} == {"peer_error", "3", "4"}
 
 
@@ -298,7 +320,7 @@ async def test_peer_cuts_a_slow_forwarded_batch_short_to_respond_before_the_time
     began = trio.current_time()
     answers = await guest.ask(*(call(i, "eth_call", {"to": ADDRESS}) for i in range(5)))
     assert [answer.get("error", {}).get("code") for answer in answers] == [None, None, -32002, -32002, -32002]  # type: ignore[attr-defined]
-    assert trio.current_time() - began < forwarding.RESPONSE_TIMEOUT_SECONDS
+    assert trio.current_time() - began < RESPONSE_TIMEOUT_SECONDS
 
 
 @pytest.mark.parametrize("path", ["/shard/0", "/shard/1"], ids=["local", "forwarded"])
@@ -346,7 +368,7 @@ async def test_batch_forwarding_stops_at_the_batch_deadline(
 
     answer = host()
     guest = Guest(a=slow)
-    monkeypatch.setattr(forwarding, "CALLS_PER_REQUEST_MAX", 2)
+    monkeypatch.setattr(encoding, "CALLS_PER_REQUEST_MAX", 2)
     answers = await guest.ask(*(call(i, "eth_blockNumber") for i in range(6)))
     assert [answer.get("error", {}).get("code") for answer in answers] == [None] * 4 + [-32002] * 2  # type: ignore[attr-defined]
     assert len(guest.network.asked) == 2
@@ -369,11 +391,11 @@ async def test_concurrent_forwarded_calls_are_limited_and_limit_hits_counted(
 
     answer = host()
     guest = Guest(a=slow)
-    monkeypatch.setattr(forwarding, "FORWARDED_PER_PEER_MAX", 2)
+    monkeypatch.setattr(line, "FORWARDED_PER_PEER_MAX", 2)
     codes: list[object] = []
 
     async def ask() -> None:
-        told = (await guest.ask(call(1, "eth_blockNumber")))[0]
+        told = (await guest.ask(call(1, "eth_call", {"to": ADDRESS})))[0]
         codes.append(told.get("error", {}).get("code"))  # type: ignore[attr-defined]
 
     async with trio.open_nursery() as nursery:
@@ -381,8 +403,8 @@ async def test_concurrent_forwarded_calls_are_limited_and_limit_hits_counted(
             nursery.start_soon(ask)
     assert sorted(codes, key=str) == [-32005, *[None] * 6], "requests wait for room, but only for ten seconds"
     assert ("limit_hits", {"limit": "rpc_forwarded_per_peer_max"}) in guest.seen
-    monkeypatch.setattr(forwarding, "FORWARDED_MAX", 0)
-    with pytest.raises(RpcError, match="busy"):
+    monkeypatch.setattr(forwarder, "FORWARDED_MAX", 0)
+    with pytest.raises(PeerBusy, match="busy"):
         await guest.forwarder.call(1, "eth_blockNumber", [[]])
 
 
@@ -396,11 +418,11 @@ async def test_peer_refuses_forwarded_calls_for_unhosted_shards_and_over_its_con
     assert await serving.answer("peer", 3, body) == b""
     assert await serving.answer("peer", 77, body) == b""
     assert RpcAnswer.decode(await serving.answer("peer", 0, body)).body == b'[{"jsonrpc":"2.0","id":0,"result":"0xa"}]'
-    monkeypatch.setattr(forwarding, "SERVED_PER_PEER_MAX", 0)
-    assert await serving.answer("peer", 0, body) == b""
-    monkeypatch.setattr(forwarding, "SERVED_PER_PEER_MAX", 1)
-    monkeypatch.setattr(forwarding, "SERVED_MAX", 0)
-    assert await serving.answer("peer", 0, body) == b""
+    monkeypatch.setattr(server, "SERVED_PER_PEER_MAX", 0)
+    assert b'"code":-32005' in await serving.answer("peer", 0, body)
+    monkeypatch.setattr(server, "SERVED_PER_PEER_MAX", 1)
+    monkeypatch.setattr(server, "SERVED_MAX", 0)
+    assert b'"code":-32005' in await serving.answer("peer", 0, body)
     assert seen == [{"limit": "rpc_served_per_peer_max"}, {"limit": "rpc_served_max"}]
 
 
@@ -445,7 +467,7 @@ async def test_filter_on_a_remote_shard_is_kept_on_the_local_node() -> None:
 async def test_fee_queries_do_not_wait_for_forwarded_slow_calls(autojump_clock: trio.testing.MockClock) -> None:
     async def slow_for_calls(payload: bytes) -> bytes:
         await trio.sleep(5 if b"eth_call" in decode_request(payload).body else 0)  # type: ignore[union-attr]
-        return RpcAnswer(b'[{"jsonrpc":"2.0","id":0,"result":"0x1"}]').encode()
+        return await saying(result="0x1")(payload)
 
     guest = Guest(a=slow_for_calls)
     async with trio.open_nursery() as nursery:
@@ -454,4 +476,4 @@ async def test_fee_queries_do_not_wait_for_forwarded_slow_calls(autojump_clock: 
         await trio.sleep(1)
         with trio.fail_after(1):
             for name in ("eth_gasPrice", "eth_feeHistory", "eth_sendRawTransaction"):
-                await guest.forwarder.call(1, name, [[]])
+                await guest.forwarder.call(1, name, [["0x"]])

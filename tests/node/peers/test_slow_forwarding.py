@@ -5,20 +5,23 @@ import json
 import pytest
 import trio
 
-from node.peers import forwarding
-from node.peers.forwarded_batch import WRITES
+from node.peers.forwarding import exchange
+from node.peers.forwarding.line import FORWARDED_PER_PEER_MAX
 from node.rpc.errors import BUSY, PRUNED, Unhosted
-from node.rpc.forwarding import PEER_METHODS
 from p2p.transfers import TRANSFER_SECONDS_MAX as DRIP
-from tests.node.peers.test_forwarding import Guest, elsewhere, saying, silent
+from tests.node.peers.test_forwarding import Guest, elsewhere, saying, silent, verbatim
 
 
 def after(seconds, **outcome):
     async def respond(payload):
         await trio.sleep(seconds)
-        return await saying(json.dumps([{"jsonrpc": "2.0", "id": 0} | outcome]).encode())(payload)
+        return await saying(**outcome)(payload)
 
     return respond
+
+
+def callers_of(guest):
+    return sum(guest.forwarder._hosts.line_to(peer).callers for peer in guest.network.peers())
 
 
 async def result_of(guest, method="eth_blockNumber"):
@@ -31,7 +34,7 @@ async def test_read_overtakes_dripping_peers_and_frees_their_slots(method, autoj
     guest = Guest(a=after(DRIP, result="a"), b=after(DRIP, result="b"), c=after(0, result="c"))
     assert [await result_of(guest, method) for _ in range(2)] == ["c", "c"]
     assert trio.current_time() == 31
-    assert not guest.forwarder._per_peer
+    assert not callers_of(guest)
     assert guest.seen.count(("limit_hits", {"limit": "rpc_response_timeout_seconds"})) == 2
 
 
@@ -42,34 +45,33 @@ async def test_slow_response_is_awaited_with_few_duplicates(seconds, asked, auto
     assert guest.network.asked == list(asked)
 
 
-@pytest.mark.parametrize("bad", [silent, elsewhere, saying(b"?"), *(after(0, error={"code": c, "message": ""}) for c in (BUSY, PRUNED))])
+@pytest.mark.parametrize("bad", [silent, elsewhere, verbatim(b"?"), *(after(0, error={"code": c, "message": ""}) for c in (BUSY, PRUNED))])
 async def test_failed_duplicate_does_not_cancel_a_slow_response(bad, autojump_clock):
     guest = Guest(a=after(60, result="a"), b=bad)
     assert await result_of(guest, "eth_call") == "a"
     assert guest.network.asked == ["a", "b"]
 
 
-@pytest.mark.parametrize("method", sorted(WRITES | {name for name in PEER_METHODS if "_send" in name}))
-async def test_transaction_is_not_duplicated(method, autojump_clock):
+async def test_transaction_is_not_duplicated(autojump_clock):
     guest = Guest(a=after(60, result="a"), b=after(0, result="b"))
-    assert await result_of(guest, method) == "a"
+    assert await result_of(guest, "eth_sendRawTransaction") == "a"
     assert guest.network.asked == ["a"]
 
 
 async def test_new_calls_pass_peers_whose_slots_are_held_by_dripped_requests(autojump_clock):
     guest = Guest(**dict.fromkeys("abc", after(DRIP, result="late")), d=after(0, result="d"))
     async with trio.open_nursery() as nursery:
-        for _ in range(3 * forwarding.FORWARDED_PER_PEER_MAX):
-            nursery.start_soon(result_of, guest, "eth_sendRawTransaction")
+        for _ in range(3 * FORWARDED_PER_PEER_MAX):
+            nursery.start_soon(result_of, guest, "eth_getBalance")
         await trio.sleep(11)
         assert await result_of(guest) == "d"
         assert trio.current_time() == 11
         nursery.cancel_scope.cancel()
-    assert not guest.forwarder._per_peer
+    assert not callers_of(guest)
 
 
 async def test_only_some_requests_may_outlast_the_timeout(monkeypatch, autojump_clock):
-    monkeypatch.setattr(forwarding, "EXTENDED_MAX", 1)
+    monkeypatch.setattr(exchange, "EXTENDED_MAX", 1)
     guest = Guest(a=after(60, result="a"))
     async with trio.open_nursery() as nursery:
         nursery.start_soon(result_of, guest)

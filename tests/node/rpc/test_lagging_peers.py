@@ -33,7 +33,7 @@ def lagging(head=3):
 
 def finding(head, found):
     """Return a peer that reports `head` as its newest block, and `found` as the result of a search."""
-    return saying(json.dumps([{"jsonrpc": "2.0", "id": i, "result": result} for i, result in enumerate((head, found))]).encode())
+    return saying(head, result=found)
 
 
 def with_crosslink(node, height):

@@ -17,7 +17,7 @@ from node.core import records
 from node.core.gossip import consensus_batches, transaction_batches
 from node.core.history.checkpoints import _handovers, checkpoint_of_head
 from node.executors.requests import work
-from node.peers.forwarding import CALLS_PER_REQUEST_MAX, decode_responses
+from node.peers.forwarding.encoding import CALLS_PER_REQUEST_MAX, decode_responses
 from node.peers.serving import Server, _pooled
 from node.rpc.errors import RESPONSE_TOO_LARGE
 from p2p import greetings, messages

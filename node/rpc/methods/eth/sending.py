@@ -42,8 +42,13 @@ async def send_raw_transaction(context: Context, arguments: list[object]) -> obj
 async def send_raw_transaction_sync(context: Context, arguments: list[object]) -> object:
     """Sends a signed transaction and returns its receipt (EIP-7966). `timeout` is in ms, at most 20,000."""
     raw = parse_data(arguments[0], "argument 0")
-    timeout_ms = min(parse_optional(arguments[1], "argument 1", 0) or SYNC_SEND_MS_DEFAULT, SYNC_SEND_MS_MAX)
+    timeout_ms = parse_timeout(arguments[1])
     return await wait_for_receipt(context, await context.shard().submit(raw), timeout_ms)
+
+
+def parse_timeout(argument: object) -> int:
+    """Return the milliseconds for which eth_sendRawTransactionSync waits."""
+    return min(parse_optional(argument, "argument 1", 0) or SYNC_SEND_MS_DEFAULT, SYNC_SEND_MS_MAX)
 
 
 async def wait_for_receipt(context: Context, sent: bytes, timeout_ms: int = SYNC_SEND_MS_DEFAULT) -> object:
@@ -55,10 +60,20 @@ async def wait_for_receipt(context: Context, sent: bytes, timeout_ms: int = SYNC
         if (receipt := await shard.receipt(sent)) is not None:
             return await render_receipt(receipt)
         if (dropped := shard.dropped_transaction(sent)) is not None:
-            raise RpcError(SERVER, f"the transaction was dropped because {dropped.explain()}", data(sent))
+            raise dropped_error(sent, dropped.explain())
         async with context.call_gate.released():
             with trio.move_on_at(deadline) as scope:
                 await moved.wait()
         if scope.cancelled_caught:
-            context.observe.limit_hit("sync_send_ms_max")
-            raise RpcError(NOT_MINED, f"the transaction is still in the pool after {timeout_ms} ms: poll for its receipt", data(sent))
+            raise not_mined_error(context, sent, timeout_ms)
+
+
+def dropped_error(sent: bytes, reason: str) -> RpcError:
+    """Return the error for an awaited transaction that has left the pool."""
+    return RpcError(SERVER, f"the transaction was dropped because {reason}", data(sent))
+
+
+def not_mined_error(context: Context, sent: bytes, timeout_ms: int) -> RpcError:
+    """Count a wait for a transaction that has timed out, and return its error."""
+    context.observe.limit_hit("sync_send_ms_max")
+    return RpcError(NOT_MINED, f"the transaction is still in the pool after {timeout_ms} ms: poll for its receipt", data(sent))

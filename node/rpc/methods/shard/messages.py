@@ -10,7 +10,7 @@ from node.backend.interface import ShardBackend
 from node.executors.requests.reads import Storage
 from node.rpc.context import Context
 from node.rpc.declarations import network_method
-from node.rpc.errors import SERVER, RpcError, invalid_params
+from node.rpc.errors import SERVER, RpcError, Unhosted, invalid_params
 from node.rpc.history import has_pruned_history
 from node.rpc.limits import MESSAGES_PER_TRANSACTION_MAX
 from node.rpc.methods.shard.message_status import complete_status, message_status, time_of
@@ -40,13 +40,13 @@ async def get_cross_shard_transaction(context: Context, arguments: list[object])
     if found is not None or context.remote is None:
         return found
     for number, shard in context.hosted():
-        if shard is None or await has_pruned_history(shard):
+        if shard is None or not context.backend.serves(number) or await has_pruned_history(shard):
             try:
                 (response,) = await context.remote.call(number, "shard_getCrossShardTransaction", [[data(wanted)]])
-            except RpcError:
+            except Unhosted:
                 if shard is None:
                     raise
-                break
+                continue
             if isinstance(response, msgspec.Raw) and bytes(response) != b"null":
                 return await complete_status(context, response)
     return None

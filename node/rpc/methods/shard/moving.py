@@ -14,7 +14,7 @@ from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.moving import Record, find_derivation, read_events, read_record
 from node.rpc.params.forms import data, parse_address, parse_hash, parse_quantity
 from node.rpc.render import Json
-from node.rpc.shard_reads import view
+from node.rpc.shard_reads import on_each_shard, view
 from primitives.hashing import keccak256
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.moving.records import ASSETS_MAX, GROUP_MAX, Stage
@@ -119,19 +119,14 @@ async def _invitation(context: Context, contract: bytes, source: int, target: in
 async def get_move(context: Context, arguments: list[object]) -> object:
     """Completed steps of a contract's move between shards, and the transactions for the next step; null for an unknown move."""
     move_id = parse_hash(arguments[0], "argument 0")
-    records = dict[int, Record]()
 
-    async def look(shard: int) -> None:
+    async def look(shard: int) -> Record | None:
         try:
-            found = await read_record(context, shard, move_id)
+            return await read_record(context, shard, move_id)
         except RpcError:
-            return
-        if found is not None:
-            records[shard] = found
+            return None
 
-    async with trio.open_nursery() as nursery:
-        for shard, _ in context.hosted():
-            nursery.start_soon(look, shard)
+    records = {shard: record for shard, record in (await on_each_shard(context, look)).items() if record is not None}
     source = next((shard for shard, record in records.items() if record.is_source), None)
     if source is None:
         return None

@@ -12,6 +12,7 @@ from node.rpc.errors import RpcError, invalid_params
 from node.rpc.params.forms import data, parse_address, parse_quantity
 from node.rpc.placement import has_left, read_loads, shared_contracts, warnings_for
 from node.rpc.render import Json
+from node.rpc.shard_reads import on_each_shard
 from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
 from shard.placement.advice import Move, State, advise, graph_of
@@ -136,15 +137,8 @@ async def advise_placement(context: Context, arguments: list[object]) -> object:
 
 
 async def _homes(context: Context, address: bytes) -> list[Home]:
-    found: dict[int, Home | None] = {}
-
-    async def look(number: int) -> None:
-        found[number] = await find_home(context, number, address)
-
-    async with trio.open_nursery() as nursery:
-        for number, _ in context.hosted():
-            nursery.start_soon(look, number)
-    return [home for _, home in sorted(found.items()) if home is not None]
+    found = await on_each_shard(context, lambda shard: find_home(context, shard, address))
+    return [home for home in found.values() if home is not None]
 
 
 @network_method("shard_locate(address) -> array")

@@ -7,8 +7,9 @@ import trio.testing
 from node.backend.values import BlockRef, HeadMoved
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Block, Header, Outline
-from node.peers.forwarding import decode_responses
-from node.rpc.errors import RpcError, Unhosted
+from node.peers.forwarding.encoding import decode_responses
+from node.rpc.errors import BUSY, PeerBusy, RpcError, Unhosted
+from node.rpc.limits import REMOTE_STATUSES_MAX
 from node.rpc.remote_shards import ASK, POOLED, request_remote
 from node.rpc.subscriptions import pooled, stream
 from node.rpc.transport.app import RpcRouter
@@ -16,7 +17,7 @@ from primitives.errors import ExecutorLost, InvalidQuery, QueryReason
 from primitives.hashing import keccak256
 from tests.node.rpc.fake import ALICE, DYNAMIC, Client, Observer, sign
 from tests.node.rpc.fake import POOLED as TRANSACTION
-from tests.node.rpc.subscriptions.support import Node, make_node, running
+from tests.node.rpc.subscriptions.support import Node, make_node, replace_view, running
 from tests.node.rpc.subscriptions.test_subscriptions import delivery, log, outgoing
 
 NOBODY = "shard 0 is not hosted by this node or its peers"
@@ -210,6 +211,33 @@ async def test_receipt_subscription_covers_shards_hosted_by_peers(peer, mover):
         assert told[1]["status"] == "0x1"
         mover.crosslink(0, 11)
         assert (await socket.notification())[1]["event"] == "crosslinked"
+
+
+async def test_deliveries_wait_for_a_busy_peer_without_a_gap_and_without_delaying_heads(peer, mover):
+    class Limited(Peers):
+        is_busy = True
+        requests = 0
+
+        async def call(self, shard, name, calls, *, is_pruned_here=False):
+            if calls[0][0] == "Receipt":
+                if self.is_busy:
+                    raise PeerBusy(RpcError(BUSY, "busy: try again"))
+                self.requests += 1
+            return await super().call(shard, name, calls)
+
+    peers = Limited(peer)
+    deliveries = [replace_view(delivery(), hash=number.to_bytes(32)) for number in range(REMOTE_STATUSES_MAX + 1)]
+    async with running(mover, peers) as it:
+        receipts, heads = await it.socket(), await it.socket()
+        await receipts.subscribe("shard_subscribe", "receipts", {})
+        await heads.subscribe("eth_subscribe", "newHeads")
+        mover.hear(peer.block(transactions=deliveries))
+        mover.hear(peer.block())
+        assert await numbers(heads, 2) == [11, 12]
+        peers.is_busy = False
+        mover.hear(peer.block())
+        assert [(await receipts.notification())[1]["id"] for _ in deliveries] == ["0x" + each.hash.hex() for each in deliveries]
+        assert peers.requests == 2
 
 
 async def test_node_serves_its_own_shard_through_peers_while_state_sync_runs(peer, mover):

@@ -9,7 +9,7 @@ import trio.testing
 
 from node.backend.values import BlockRef, HeadMoved
 from node.executors.requests.reads import BlockLogs
-from node.rpc.subscriptions import session, stream
+from node.rpc.subscriptions import follower, session, stream
 from primitives.errors import Busy
 from shard.views import LogView, OutgoingReceipt, TransactionView, big
 from tests.node.rpc.fake import ALICE, BASE_FEE, CONTRACT, DYNAMIC, FORM, RECEIPT, RECEIPT_ID, TOPIC, Client, sign
@@ -71,7 +71,7 @@ async def test_after_a_revert_subscribers_get_new_blocks_at_already_notified_hei
 
 
 async def test_subscribers_get_only_the_newest_head_after_a_large_block_backlog(monkeypatch):
-    monkeypatch.setattr(stream, "HEADS_BEHIND_MAX", 3)
+    monkeypatch.setattr(follower, "HEADS_BEHIND_MAX", 3)
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("eth_subscribe", "newHeads")

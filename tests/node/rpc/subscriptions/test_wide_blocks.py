@@ -6,9 +6,8 @@ import pytest
 
 from node.rpc.limits import SEPARATE_STATUSES_MAX
 from node.rpc.subscriptions import cross_shard
-from node.rpc.subscriptions.cross_shard import CrossShardEvents, ReceiptFilter
+from node.rpc.subscriptions.cross_shard import CrossShardEvents, Delivery, ReceiptFilter
 from node.rpc.subscriptions.source import ShardSource
-from primitives.headers import ShardHeader
 from primitives.limits import WIDE_LIMITS
 from tests.node.rpc.fake import Observer
 from tests.node.rpc.subscriptions.support import make_node, replace_view
@@ -36,7 +35,10 @@ class Watched:
     async def block(self, **content):
         self.node.block(transactions=content.get("transactions", ()), told=False)
         view = self.node.shards[0].blocks[-1]
-        await self.events.on_block(ShardSource(self.node, 0, None), view, ShardHeader.decode(view.header), content.get("sent", ()), self)
+        wanted = await self.events.wanted_deliveries(view, self)
+        statuses = await ShardSource(self.node, 0, None).statuses(view.hash, list(wanted))
+        delivered = [Delivery(each, receipt, statuses[each]) for each, receipt in wanted.items()]
+        await self.events.on_block(0, view, content.get("sent", ()), delivered, self)
 
     async def send_and_crosslink(self, count):
         await self.block(sent=[outgoing(nonce=100 + nonce, block_number=11) for nonce in range(count)])
@@ -84,4 +86,4 @@ async def test_statuses_of_many_deliveries_are_read_together():
     shard.receipts |= {each.hash: SimpleNamespace(transaction=each, status=number % 2) for number, each in enumerate(deliveries)}
     await watched.block(transactions=deliveries)
     assert [b'"status":"0x1"' in result for result in watched.notified] == [False, True] * (count // 2)
-    assert len(shard.asked) == SEPARATE_STATUSES_MAX + 1
+    assert len(shard.asked) == 1

@@ -21,9 +21,8 @@ from node.rpc.history import NOTHING
 from node.rpc.remote_shards import ASK, UNDECODABLE
 from primitives.errors import QueryReason
 
-HEAD_CALL = b'{"id":0,"jsonrpc":"2.0","method":"eth_blockNumber","params":[]}'
-"""The first call of a forwarded batch of searches."""
 _BEYOND_HEAD = "block range extends beyond current head block"
+_NULL = msgspec.Raw(b"null")
 _PACKED_NONE = msgspec.Raw(msgspec.json.encode(msgspec.msgpack.encode(None)))
 _QUANTITY = re.compile(r"0x[0-9a-fA-F]{1,64}")
 _HEAD = re.compile(rb'"0x([0-9a-f]{1,16})"')
@@ -32,8 +31,8 @@ _HEAD = re.compile(rb'"0x([0-9a-f]{1,16})"')
 class _LacksStart(RpcError):
     """The peer has reached none of the requested blocks."""
 
-    def __init__(self) -> None:
-        super().__init__(PRUNED, "the peer is behind")
+    def __init__(self, data: str | None = None) -> None:
+        super().__init__(PRUNED, "the peer is behind", data)
 
 
 class _LacksEnd(RpcError):
@@ -49,7 +48,7 @@ def is_search(name: str, calls: Sequence[Sequence[object]]) -> bool:
 
 
 def parse_head(result: object) -> int:
-    """Return the height in a peer's response to `HEAD_CALL`, or 0 if there is none."""
+    """Return the height in a peer's result of eth_blockNumber, or 0 if there is none."""
     found = _HEAD.fullmatch(bytes(result)) if isinstance(result, msgspec.Raw) else None
     return 0 if found is None else int(found[1], 16)
 
@@ -73,6 +72,12 @@ def judge(name: str, arguments: Sequence[object], result: object, head: int, rea
         return result
     is_refused = isinstance(result, RpcError) and result.message == _BEYOND_HEAD
     return _LacksEnd(name) if is_short or is_refused else result
+
+
+def judge_unknown(result: object, head: int, reached: int) -> object:
+    """Return a peer's `result` for a hash that a pruned node did not find, or an error if the peer is too far behind to deny it."""
+    is_denied = result == _NULL or (isinstance(result, RpcError) and result.message == header_not_found().message)
+    return _LacksStart(NOTHING) if is_denied and is_far(reached, head) else result
 
 
 def proves_existence(result: object) -> bool:
@@ -100,7 +105,7 @@ def _denies_block(name: str, arguments: Sequence[object], result: object) -> boo
             # A header that is requested by hash vouches for the other results of the same peer, so no other peer may supply it.
             return result == _PACKED_NONE and isinstance(request_decoder(Header).decode(packed).selector, int)
         case _:
-            return result == msgspec.Raw(b"null") and not name.endswith("AndIndex")  # for these methods, the index may be too high
+            return result == _NULL and not name.endswith("AndIndex")  # for these methods, the index may be too high
 
 
 def _has_count(arguments: Sequence[object], result: object) -> bool:
