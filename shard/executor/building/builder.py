@@ -17,10 +17,10 @@ from shard.executor.blocks.timers import Clocks
 from shard.executor.building.body import Candidates, Checked
 from shard.executor.building.code_gas import CodeGas
 from shard.executor.building.delivery import deliver_more
+from shard.executor.building.delivery_room import DeliveryRoom
 from shard.executor.building.open_block import OpenBlock
 from shard.executor.building.outbox_room import Needs, OutboxRoom
 from shard.inbound import choose_inbound, choose_more
-from shard.inbound_budget import GasRoom
 from shard.moving.openings import OpeningThrottle
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
 from shard.time_limits import transaction_timeout_ms
@@ -190,7 +190,7 @@ class BlockBuilder:
         code_gas = CodeGas(context.code_gas_max)
         outbox = OutboxRoom(execution, self._outbox_needs)
         outbox.reserve(context.outbox_share, context.outbox_turn)
-        room = GasRoom(self._parameters, extra.version, execution)
+        room = DeliveryRoom(self._parameters, extra.version, execution, terms.gas_limit)
         crashes = self._runner.crashes
         chosen += tuple(
             deliver_more(execution, more, context.work_ms_max, code_gas, self._parameters, crashes, self._monotonic, outbox, room)

@@ -1,0 +1,34 @@
+"""The gas that a leader gives to optional deliveries. It may be less than the rules allow, so validators never check it."""
+
+from __future__ import annotations
+
+from primitives.parameters import Parameters
+from primitives.receipts import CrossShardReceipt
+from shard.engine.interface import BlockExecution
+from shard.inbound_budget import GasRoom, InboundBudget
+
+
+def delivery_share(parameters: Parameters, gas_limit: int) -> int:
+    """Return the gas for deliveries in a block with this gas limit. It follows a limit that a developer has lowered."""
+    return min(gas_limit, parameters.gas_limit) * parameters.inbound_gas_share_percent // 100
+
+
+class DeliveryRoom:
+    """Decides whether a leader takes the next optional receipt.
+
+    A receipt that never fits still arrives, because each block must deliver the first waiting one.
+    """
+
+    def __init__(self, parameters: Parameters, version: int, execution: BlockExecution, gas_limit: int) -> None:
+        """Start with a block that has delivered exactly its required receipts."""
+        self._execution = execution
+        self._rules = GasRoom(parameters, version, execution)
+        self._budget = InboundBudget.of(parameters)
+        self._budget.credit_gas = parameters.block_rules(version).credit_gas
+        self._lowered_share = delivery_share(parameters, gas_limit) if gas_limit < parameters.gas_limit else None
+
+    def fits(self, receipt: CrossShardReceipt) -> bool:
+        """Return whether the block has the gas for this receipt."""
+        if self._lowered_share is not None and self._execution.gas_used + self._budget.gas_of(receipt) > self._lowered_share:
+            return False
+        return self._rules.fits(receipt)
