@@ -2,6 +2,7 @@
 
 import msgspec
 
+from node.core.receipts.samples import sample_backlogs
 from primitives.blocks import ShardBlock
 from primitives.forks import AMSTERDAM, GENESIS_VERSION, OSAKA, genesis_times
 from primitives.genesis import GenesisAccount
@@ -9,6 +10,7 @@ from primitives.limits import limit_parameters
 from primitives.receipts import EMPTY_CHANNEL, Summary
 from primitives.upgrades import version_of
 from shard.contracts import OUTBOX
+from shard.views import small
 from tests.shard.executor import support
 from tests.shard.executor.proposer import CODES
 from tests.shard.executor.support import COINBASE, ROOM_MS, make_executor, reference, without_time
@@ -43,6 +45,8 @@ class Chain:
         totals = tuple(EMPTY_CHANNEL.add(self.inbound.get(source, ()), form) for source in range(3))
         available = {source: sent[taken[source].count :] for source, sent in self.inbound.items()}
         context = msgspec.structs.replace(support.context(head.number + 1, available=available, inbound=totals), version=self.version)
+        if self.genesis.parameters.block_rules(self.version).counts_actual_usage:
+            context = msgspec.structs.replace(context, waiting=sample_backlogs(list(available.values()), small(head.next_base_fee)))
         built = self.builder.build(head.hash, context, transactions, ROOM_MS)
         assert len(built.result.transaction_hashes) == len(transactions), built.rejected
         return built, (built.block, reference(inbound=totals), COINBASE, available)

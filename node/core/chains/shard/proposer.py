@@ -5,6 +5,8 @@ from __future__ import annotations
 import functools
 from typing import Protocol
 
+import msgspec
+
 from consensus.simplex import events as simplex
 from node.core.building.builder import Builder
 from node.core.building.outbid import reachable_fee
@@ -146,6 +148,11 @@ class ShardProposer:
 
     def _start_block(self, parent: BlockEntry[ShardOutcome], context: BuildContext) -> PendingBlock:
         only = self._policy.only_sender(parent.info.height)
+        if context.available and self._context.parameters.block_rules(context.version).counts_actual_usage:
+            reference = ShardReference.decode(context.reference)
+            base_fee = small(parent.executed.result.next_base_fee)
+            waiting = self._chain.inbound.samples(parent.executed.summary, reference, context.available, base_fee)
+            context = msgspec.structs.replace(context, waiting=waiting)
         return self._builder.start(parent.executed.result, self._above_head(parent), context, only)
 
     def block_filled(self, parent_root: bytes, view: View, filled: FillProgress | None) -> None:

@@ -1,0 +1,41 @@
+"""Samples the calls and callbacks of a backlog, so that the executor can tell whether a rising base fee endangers them.
+
+The executor gets only one block's receipts, and must read each callback's price from the state. So each channel is divided into parts
+that double in length. A part is represented by its cheapest call, and by its first and last callback. Callbacks prepay a fixed multiple
+of the base fee, so neighbours have similar prices.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from primitives.receipts import CALL_KINDS, CrossShardReceipt, ReceiptKind
+from shard.prices import PRICE_FLOOR_QUOTIENT
+from shard.results import WaitingCall
+from shard.views import big
+
+SCANNED_RECEIPTS = 40_960
+"""Number of receipts that a leader scans per block, which is one full channel. The channels with a backlog share it equally."""
+FIRST_PART_RECEIPTS = 16
+
+
+def sample_backlogs(backlogs: Sequence[Sequence[CrossShardReceipt]], base_fee: int) -> tuple[WaitingCall, ...]:
+    """Return samples of each channel's waiting receipts. Leave out the calls that are too cheap for `base_fee` already."""
+    samples: list[WaitingCall] = []
+    for backlog in backlogs:
+        first = 0
+        while first < len(backlog):
+            end = min(len(backlog), max(FIRST_PART_RECEIPTS, 2 * first))
+            place = sum(min(end, len(each)) for each in backlogs)  # Channels take turns.
+            samples += _sample_part(backlog[first:end], place, base_fee)
+            first = end
+    return tuple(samples)
+
+
+def _sample_part(part: Sequence[CrossShardReceipt], place: int, base_fee: int) -> Iterator[WaitingCall]:
+    prices = {each.fee // each.gas_limit for each in part if each.kind in CALL_KINDS and each.gas_limit}
+    if payable := [price for price in prices if PRICE_FLOOR_QUOTIENT * price >= base_fee]:
+        yield WaitingCall(place, price=big(min(payable)))
+    results = [each for each in part if each.kind == ReceiptKind.RESULT]
+    for result in results[:1] + results[1:][-1:]:
+        yield WaitingCall(place, call_id=result.data[:32])
