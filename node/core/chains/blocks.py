@@ -103,6 +103,8 @@ class BlockStore(Generic[Outcome]):
         """Notarized or finalized blocks that still have to be executed. Maps each block root to the view of its certificate."""
         self._missing_in_range: bytes | None = None
         """Root of the last block that a verified range has lacked."""
+        self._missing_in_engine: bytes | None = None
+        """Root of the last certified block that the engine has lacked. A proposal may extend it, although it is not the newest."""
 
     @property
     def is_waiting(self) -> bool:
@@ -113,6 +115,8 @@ class BlockStore(Generic[Outcome]):
         tips = self._handler.certified_tips()
         checks = {root: check for root, check in self._checks.items() if check.view >= tips.view}
         parents = [check.parent.root for check in checks.values()]
+        if self._missing_in_engine is not None:
+            parents.append(self._missing_in_engine)
         return replace(tips, notarized=(*tips.notarized, *parents, *reversed(self._required)), proposed=checks)
 
     def load(self) -> None:
@@ -192,6 +196,8 @@ class BlockStore(Generic[Outcome]):
 
     def fetch_block(self, root: bytes, prefer: Peer | None = None, *, is_for_range: bool = False) -> None:
         """Request a block from peers. Repeat the call until it arrives, because only a block that a range needs is never skipped."""
+        if not is_for_range and not self.room.may_fetch(root):
+            return
         fetcher = self._context.fetcher
         is_new = not fetcher.is_overdue(BlockNeed(self._number, root))
         is_full = is_new and fetcher.blocks_in_flight(self._number) >= FETCHES_WHILE_BEHIND_MAX
@@ -294,6 +300,11 @@ class BlockStore(Generic[Outcome]):
             self._report_verdict(entry)
         if root == self._tree.head.info.root:
             self._report_verdict(self._tree.head)
+
+    def fetch_for_engine(self, root: bytes) -> None:
+        """Request a certified block that the consensus engine lacks."""
+        self._missing_in_engine = root
+        self.fetch_block(root)
 
     def fetch_for_range(self, root: bytes) -> bool:
         """Request a block that a verified range lacks. Return True if the range lacked another one before, which is progress."""

@@ -297,7 +297,7 @@ class Chain(BlockHandler[Outcome]):
                 case simplex.CertificateAdded(certificate):
                     self._on_certificate(certificate)
                 case simplex.FetchBlock(root):
-                    self.blocks.fetch_block(root)
+                    self.blocks.fetch_for_engine(root)
                 case simplex.FetchCertificates(first, last):
                     need = CertificatesNeed(self.number)
                     self.context.request(need, CertificatesByView(self.instance, first, last))

@@ -3,6 +3,9 @@
 Only a finalization shrinks the tree, and only a new block can be finalized. So a full tree must still take that block, with all of its
 ancestors, however many there are. It first evicts the blocks that consensus does not need. It then *unloads* the oldest of the others:
 their bodies move to the node's store, and are read from there when they are needed.
+
+A block that the tree has dropped is fetched again only once the tree would keep it. Otherwise the downloads would evict each other for
+as long as the node waits.
 """
 
 from __future__ import annotations
@@ -11,11 +14,14 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
+from consensus.simplex.events import BlockInfo
 from node.core.chains.tree import BlockEntry, BlockTree, Status
 from node.core.context import Context
 from node.core.records import body_key
 
 Outcome = TypeVar("Outcome")
+DROPPED_BLOCKS_MAX = 1024
+"""Maximum number of dropped blocks that a chain remembers. It is several times the number of blocks that it can wait for."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,6 +85,8 @@ class Room(Generic[Outcome]):
         self._needs = needs
         self._is_left_to_ranges = is_left_to_ranges
         self._unwritten: dict[bytes, _StoredBody] = {}
+        self._dropped: dict[bytes, BlockInfo] = {}
+        """The blocks that the tree has evicted or rejected, oldest first."""
 
     def add(self, entry: BlockEntry[Outcome], *, is_urgent: bool = False) -> bool:
         """Store a block. Return False if it is not above the head, or if the tree is full and the block can wait.
@@ -86,7 +94,9 @@ class Room(Generic[Outcome]):
         A block is urgent if the next commit needs it. Set `is_urgent` if `NeededBlocks` does not show that yet.
         """
         tree = self._tree
+        self._dropped.pop(entry.info.root, None)
         if not tree.insert(entry):
+            self._drop(entry.info)
             return False
         if not tree.is_overfull:
             return True
@@ -101,12 +111,35 @@ class Room(Generic[Outcome]):
                 return True
         # While a commit is under way, later blocks wait. A node that executes too slowly would otherwise collect them without end.
         if not is_urgent and entry.info.root not in (needed if needs.finalized is None else final):
-            tree.drop(entry.info.root)
+            self._drop(entry.info)
             return False
         oldest = iter(sorted(tree.loaded(), key=lambda each: each.info.height))
         while tree.is_overfull:
             self._unload(next(oldest))
         return True
+
+    def may_fetch(self, root: bytes) -> bool:
+        """Return whether a missing block is worth a download. A dropped block is only if `add` would keep it in a full tree."""
+        tree = self._tree
+        info = self._dropped.get(root)
+        if info is None:
+            return True
+        if info.height <= tree.head.info.height:
+            return False
+        needs = self._needs()
+        if needs.finalized is None and root in needs.proposed:
+            return True
+        ancestors, missing = tree.path(info.parent)
+        if missing is not None and self._is_left_to_ranges((ancestors[0].info if ancestors else info).height - 1):
+            return False
+        tips = needs.notarized if needs.finalized is None else [needs.finalized]
+        return root in tips or any(tree.path(tip)[1] == root for tip in tips)
+
+    def _drop(self, info: BlockInfo) -> None:
+        self._tree.drop(info.root)
+        self._dropped[info.root] = info
+        if len(self._dropped) > DROPPED_BLOCKS_MAX:
+            del self._dropped[next(iter(self._dropped))]
 
     def _branches(self, tips: Iterable[bytes]) -> set[bytes]:
         """Return the roots of the stored blocks that lead to `tips`."""
@@ -128,7 +161,7 @@ class Room(Generic[Outcome]):
     def _evict(self, entry: BlockEntry[Outcome]) -> None:
         """Drop a block. If this node has voted for it, keep its body on disk, because a late certificate may make all nodes need it."""
         if not entry.is_on_disk:
-            self._tree.drop(entry.info.root)
+            self._drop(entry.info)
             return
         self._unload(entry)
         if entry.status is not Status.INVALID:

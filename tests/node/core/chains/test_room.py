@@ -145,3 +145,47 @@ def test_gossip_far_above_the_head_stays_within_the_limit(store):
         store.needs = replace(store.needs, notarized=[root(number)])
         assert store.room.add(block(number, number - 1))
     assert (len(store.tree), store.writes) == (HELD, {})
+
+
+@pytest.mark.parametrize("field", ["finalized", "notarized", "proposed"])
+def test_evicted_block_is_fetched_again_only_once_consensus_needs_it(store, field):
+    assert store.room.may_fetch(root(50))
+    assert store.room.add(block(50, 0, height=1))
+    store.grow(HELD)
+    assert not store.room.may_fetch(root(50))
+    store.needs = replace(store.needs, **{field: root(50) if field == "finalized" else [root(50)]})
+    assert store.room.may_fetch(root(50))
+    assert store.room.add(block(50, 0, height=1))
+
+
+def test_rejected_blocks_are_fetched_again_only_after_the_commit(store):
+    store.grow(HELD)
+    store.needs = NeededBlocks(root(HELD), [root(6)], [root(7)], VIEW)
+    assert not any(store.room.add(block(number, number - 1)) for number in (5, 6, 7))
+    assert not any(store.room.may_fetch(root(number)) for number in (5, 6, 7))
+    store.needs = replace(store.needs, finalized=None)
+    for number in (7, 6, 5):
+        assert store.room.may_fetch(root(number))
+        assert store.room.add(block(number, number - 1))
+
+
+@pytest.mark.parametrize(("stored", "is_fetched"), [(HELD, False), (19, True)])
+def test_far_block_is_fetched_again_only_if_its_branch_is_not_left_to_ranges(store, stored, is_fetched):
+    store.grow(stored)
+    assert not store.room.add(block(20, 19))
+    store.needs = replace(store.needs, notarized=[root(stored), root(20)])
+    assert store.room.may_fetch(root(20)) == is_fetched
+    assert store.room.add(block(20, 19)) == is_fetched
+
+
+def test_block_that_is_not_above_the_head_is_not_fetched_again(store):
+    store.needs = replace(store.needs, proposed=[root(50)])
+    assert not store.room.add(block(50, height=0))
+    assert not store.room.may_fetch(root(50))
+
+
+def test_only_the_newest_dropped_blocks_are_remembered(store, monkeypatch):
+    monkeypatch.setattr("node.core.chains.room.DROPPED_BLOCKS_MAX", 2)
+    for number in (1, 2, 3):
+        assert not store.room.add(block(number, height=0))
+    assert [store.room.may_fetch(root(number)) for number in (1, 2, 3)] == [True, False, False]
