@@ -173,7 +173,7 @@ def _try_check(state: State, turn: Turn, entry: Entry) -> None:
             continue
         missing = state.certificates.missing_nullification(parent.view, state.view)
         block = state.block(parent.root)
-        if missing is not None:
+        if missing is not None and not state.certificates.is_evicted(missing, VoteKind.NULLIFY):
             state.fetch_certificates(turn, parent.view + 1, missing)
         if block is None:
             state.fetch_block(turn, parent.root)

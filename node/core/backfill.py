@@ -265,7 +265,9 @@ class Backfill:
                 self._request(sent.peer, gap)
             return
         blocks, certificate = delivery.run
-        if not self._queue and blocks[0].info.height <= gap.state.height + 1 and not self._is_dripping(gap, blocks[-1].info.height):
+        if blocks[0].info.height > gap.state.height + 1:
+            requests.scan_below(blocks[-1].info.height)
+        elif not self._queue and not self._is_dripping(gap, blocks[-1].info.height):
             self._queue.extend(block.data for block in blocks if gap.state.height < block.info.height <= gap.end)
             self._source = sent.peer, gap.end, certificate
 

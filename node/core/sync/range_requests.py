@@ -78,6 +78,8 @@ class RangeRequests:
         self.run = Run(0)
         self._last = 0
         self._proven = 0
+        self._too_far: int | None = None
+        """Height of the nearest finalization whose run is too large for the caller."""
         self._first_ms = 0
         """Time since which the run's first block is the next one needed."""
         self._was_cut = False
@@ -96,12 +98,15 @@ class RangeRequests:
         if first != self.run.first:
             self.restart(first)
             self._first_ms = now_ms
+        if self._too_far is not None:
+            self._last = min(self._last, self._too_far - 1)
         self._scanned.intersection_update(self._fetcher.peers)
         self._scans = {peer: scan for peer, scan in self._scans.items() if peer in self._fetcher.peers}
 
     def restart(self, first: int) -> None:
         self.run = Run(first)
         self._scans.clear()
+        self._too_far = None
         self._was_cut = False
 
     def request(self, peer: Peer, last: int, now_ms: int) -> BlocksByRange | BlocksByRoot:
@@ -144,6 +149,10 @@ class RangeRequests:
         """Start to scan a peer, unless it has no block after the next one needed."""
         if self.run.first < self._last_of(peer):
             self._scans.setdefault(peer, _Scan(self.run.first + 1, None))
+
+    def scan_below(self, height: int) -> None:
+        """Keep scans below a finalization whose run is too large for the caller. They would download that run again and again."""
+        self._too_far = min(height, self._too_far or height)
 
     def _last_of(self, peer: Peer) -> int:
         return min(self._last, self._fetcher.height_of(peer, self._chain) or 0)

@@ -43,6 +43,17 @@ def test_evicted_certificate_is_not_relayed_again():
     assert bench.of(e.Broadcast) == []
 
 
+@pytest.mark.usefixtures("small_store")
+def test_evicted_nullifications_are_not_fetched_for_a_proposal():
+    bench = Bench()
+    view = other(10)
+    skip(bench, range(1, view))
+    bench.tell(certificate_of(VOTERS, NOTARIZE, view - 1, bench.block(view - 1)[0].root))
+    bench.tell(bench.proposal(view)[1])
+    assert bench.engine._state.proposals.of(view)
+    assert bench.of(e.FetchCertificates) == []
+
+
 def test_validator_fetches_more_nullifications_than_fit_a_response():
     view = other(CERTIFICATES_PER_RESPONSE_MAX + 50)
     bench = Bench()
