@@ -49,13 +49,14 @@ class ExecutorScheduler:
         In order of priority: finish `pending_block` if its proposal is due; execute a queued block whose root `needed` returns;
         build `pending_block` ahead of time. Queued blocks for which `is_stored` returns False are dropped.
         """
+        # A hung executor stays busy for many views, and each queued job holds the body of a block.
+        self._executions = {root: execution for root, execution in self._executions.items() if is_stored(root)}
         if self._running is not None:
             return None
         work: Build | Execute | None = None
         if pending_block is not None and pending_block.is_due:
             work = pending_block.next(now_ms)
         if work is None and self._executions:
-            self._executions = {root: execution for root, execution in self._executions.items() if is_stored(root)}
             root = next((root for root in needed() if root in self._executions), None)
             work = None if root is None else self._executions.pop(root)
         if work is None and pending_block is not None:

@@ -115,3 +115,12 @@ def test_scheduler_never_cancels_a_local_build_or_a_certified_block():
     desk.on_done()
     assert ask(desk, Assembly(is_due=True)) == build(is_sealed=True)
     assert desk.withdraw(needed_by()) is None
+
+
+def test_evicted_block_leaves_the_queue_while_the_executor_is_busy():
+    desk = ExecutorScheduler()
+    for number in (1, 2, 3):
+        desk.add(execution(number))
+    assert ask(desk, needed=(1,)) == execution(1)
+    assert ask(desk, held=(1, 3)) is None
+    assert list(desk._executions.values()) == [execution(3)]
