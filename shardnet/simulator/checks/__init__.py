@@ -4,6 +4,7 @@
 - `value`: the supply balances to the wei, and receipts are delivered at most once, in channel order
 - `conduct`: no honest node is penalized or slashed, and every equivocating validator is slashed
 - `progress`: blocks become final once the faults end, and memory stays bounded
+- `repeats`: with low limits, no node downloads or executes the same item over and over
 - `versions`: an upgrade needs a quorum, reaches every shard, and stops the nodes that do not know it
 - `history`: pruning removes what has expired, and nothing that is still needed
 """

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from node.core import effects as fx
 from node.driver.pruning import Step
@@ -12,6 +12,7 @@ from shardnet.simulator.checks.agreement import Agreement
 from shardnet.simulator.checks.conduct import Conduct
 from shardnet.simulator.checks.history import History
 from shardnet.simulator.checks.progress import Progress
+from shardnet.simulator.checks.repeats import Repeats
 from shardnet.simulator.checks.value import Value
 from shardnet.simulator.checks.versions import Versions
 from shardnet.simulator.node import SimulatedNode
@@ -37,6 +38,8 @@ class Checks:
         self.conduct = Conduct(self.report, personas)
         self.progress = Progress(self.report, self.corrupted)
         self.history = History(self.report)
+        self.repeats: Repeats | None = None
+        """Only a network with low limits sets this check."""
 
     def report(self, what: str) -> None:
         """Record a violation with the current simulated time, unless it is a duplicate."""
@@ -63,6 +66,8 @@ class Checks:
         if node.index not in self.personas:
             self.agreement.after_restart(node)
             self.conduct.after_restart(node)
+            if self.repeats is not None:
+                self.repeats.after_restart(node.index)
 
     def after_pruning(self, node: SimulatedNode, step: Step, now_ms: int) -> None:
         """Run the checks after a node has completed one pruning step."""
@@ -74,8 +79,10 @@ class Checks:
         """Record that a node stopped hosting a shard. If it hosts the shard again, its blocks are checked again from the start."""
         self.agreement.on_release(node, shard)
 
-    def after_events(self, node: SimulatedNode, events: Iterable[fx.Event]) -> None:
-        """Record the consensus votes that a node just received, to detect equivocation. Called before the node writes to disk."""
+    def after_events(self, node: SimulatedNode, events: Sequence[fx.Event]) -> None:
+        """Record the votes and data that a node just received, to detect equivocation and repeats. Called before it writes to disk."""
+        if self.repeats is not None and node.index not in self.personas:
+            self.repeats.after_events(node.index, events)
         if not self.personas or node.index in self.personas:
             return
         for event in events:

@@ -19,6 +19,8 @@ ABSENCE_SHARE = 0.4
 """Probability that a validator misses the faults, and is needed for a quorum afterwards."""
 RESTART_SHARE = 0.3
 """Probability that a node restarts during a fault. As often, all nodes do."""
+HANG_SHARE = 0.4
+"""Probability that one node's executors hang during a fault."""
 ENDLESS_EPOCH_BLOCKS = 10_000
 """Epoch length of a network with an absence. The absent validator would lose its seat at the end of an epoch."""
 
@@ -42,6 +44,8 @@ class LongFault:
     chain: int
     views: int
     restarted: frozenset[int]
+    hung: int | None = None
+    """The node whose executors hang while the fault lasts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +70,8 @@ def draw_low_limits(seed: int, rules_version: int | None = None) -> LowLimitsPla
     absent = rng.randrange(nodes) if nodes > 3 and rng.random() < ABSENCE_SHARE else None
     if absent is not None:
         network = replace(network, personas={}, epoch_length=ENDLESS_EPOCH_BLOCKS, second_epoch=None, is_sampled=False)
-    faults = tuple(_draw_fault(rng, nodes, shards) for _ in range(rng.randint(1, 2)))
+    hangs = Random(f"hangs {seed}")
+    faults = tuple(_draw_fault(rng, hangs, nodes, shards) for _ in range(rng.randint(1, 2)))
     drawn = {name: (Random(f"{name} {seed}"), limit.values) for name, limit in LIMITS.items()}
     limits = {name: own.choice(values) for name, (own, values) in drawn.items() if own.random() < LOWERED_SHARE}
     network = network.under(rules_version, seed)
@@ -76,11 +81,12 @@ def draw_low_limits(seed: int, rules_version: int | None = None) -> LowLimitsPla
     return LowLimitsPlan(nodes, shards, network, limits, faults, absent)
 
 
-def _draw_fault(rng: Random, nodes: int, shards: int) -> LongFault:
+def _draw_fault(rng: Random, hangs: Random, nodes: int, shards: int) -> LongFault:
     restarts_all = rng.random() < RESTART_SHARE
     return LongFault(
         symptom=rng.choice(list(Symptom)),
         chain=rng.randint(0, shards),
         views=rng.randint(*FAULT_VIEWS),
         restarted=frozenset(node for node in range(nodes) if restarts_all or rng.random() < RESTART_SHARE),
+        hung=hangs.randrange(nodes) if hangs.random() < HANG_SHARE else None,
     )

@@ -10,6 +10,7 @@ from shardnet.simulator.low_limits.limits import DELTA_MAX_MS, lowered
 from shardnet.simulator.low_limits.plan import LongFault, LowLimitsPlan, Symptom, draw_low_limits
 from shardnet.simulator.low_limits.world import LowLimitsWorld
 from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.overload import EXECUTOR_FREEZE
 from shardnet.simulator.rules import NO_CHOICE, RulesChoice
 from shardnet.simulator.runs import SimulationReport, play
 from shardnet.simulator.runtime import SimulatedRuntime
@@ -23,6 +24,8 @@ FAULT_SECONDS_MAX = 400
 LATE_DELTAS = 6
 """Number of network delays by which late votes outlast a view's execution budget."""
 DOWN_MS = (200, 2500)
+HANG_MS = 2000
+"""Time for which executors freeze. A hang renews it every second."""
 CATCH_UP_SECONDS_MAX = 180
 JOIN_MS_MAX = 600_000
 """Time in which a new observer must reach the heads of the recovered network."""
@@ -111,22 +114,27 @@ class _Script:
                 world.lost_votes[fault.chain] = VoteKind.NOTARIZE
         end = self._runtime.now() + FAULT_SECONDS_MAX
         before = self._rng.randint(fault.views // 2, fault.views)
-        await self._pass_views(fault.chain, before, end)
+        await self._pass_views(fault, before, end)
         for index in sorted(fault.restarted):
             world.crash(world.nodes[index], self._rng.randint(*DOWN_MS))
-        await self._pass_views(fault.chain, fault.views - before, end)
+        await self._pass_views(fault, fault.views - before, end)
 
     def _repair(self) -> None:
         self._world.network.late_votes_ms.clear()
         self._world.lost_votes.clear()
 
-    async def _pass_views(self, chain: int, views: int, end: float) -> None:
-        """Wait until a chain has passed so many views, or until the time `end`. Views start again with each committee."""
-        view = self._view(chain)
+    async def _pass_views(self, fault: LongFault, views: int, end: float) -> None:
+        """Keep a fault's executors frozen until its chain has passed so many views, or until the time `end`.
+
+        Views start again with each committee.
+        """
+        view = self._view(fault.chain)
         while views > 0 and self._runtime.now() < end:
+            if fault.hung is not None:
+                self._world.nodes[fault.hung].load.begin(EXECUTOR_FREEZE, HANG_MS)
             await self._runtime.sleep(1)
             previous = view
-            view = self._view(chain)
+            view = self._view(fault.chain)
             views -= max(0, view - previous)
 
     def _view(self, chain: int) -> int:

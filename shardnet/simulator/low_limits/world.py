@@ -8,6 +8,7 @@ from dataclasses import replace
 from node.core import effects as fx
 from p2p.messages import ConsensusBatch
 from primitives.votes import VoteKind
+from shardnet.simulator.checks.repeats import Repeats
 from shardnet.simulator.low_limits.plan import LowLimitsPlan
 from shardnet.simulator.upgrades import WALLETS
 from shardnet.simulator.world import World
@@ -29,6 +30,7 @@ class LowLimitsWorld(World):
             personas=drawn.personas,
             wallets=0 if drawn.upgrades is None else WALLETS,
         )
+        self.checks.repeats = Repeats(self.checks.report)
         self.lost_votes: dict[int, VoteKind] = {}
         """The kind of votes that no node receives, by chain."""
         for node in self.nodes:

@@ -154,6 +154,7 @@ class NodeProcess:
     def _on_job_done(self, event: fx.Event) -> None:
         if isinstance(event, fx.OutgoingRead) and self._is_withheld(event.bundle):
             event = replace(event, bundle=None)
+        self._callbacks.after_events([event])
         self.receive(event)
 
     def _handle_all(self, events: list[fx.Event]) -> list[fx.Effect]:

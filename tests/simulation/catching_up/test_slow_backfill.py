@@ -4,6 +4,7 @@ import pytest
 
 from node.core.effects import SlowTransfer
 from node.core.history.bounds import beacon_begins
+from shardnet.simulator.checks.repeats import Repeats
 from shardnet.simulator.faults import HIDES
 from tests.simulation.catching_up.support import SlowLink, forget_finalizations
 from tests.simulation.test_recovery import BEACON, run
@@ -59,6 +60,21 @@ def test_run_larger_than_a_response(monkeypatch, first_peer_fault):
     monkeypatch.setattr("node.peers.serving.BLOCKS_RESPONSE_BYTES_MAX", 1)
     start_peers(world)
     assert run(world, 100, lambda: not beacon_begins(node.store.read))
+
+
+def test_run_larger_than_a_scan_is_not_downloaded_over_and_over(monkeypatch):
+    world = stalled_and_skipped()
+    node = world.nodes[3]
+    forget_finalizations(world, BEACON, range(6, 11))
+    node.process.rotation.after_turn = lambda: None
+    node.core._backfill._is_dripping = lambda gap, last: False  # Both leave the shard no state sync instead.
+    monkeypatch.setattr("node.peers.serving.BLOCKS_RESPONSE_BYTES_MAX", 1)
+    monkeypatch.setattr("node.core.sync.runs.RUN_BLOCKS_MAX", 2)
+    monkeypatch.setattr("shardnet.simulator.checks.repeats.REPEATS_MAX", 5)
+    world.checks.repeats = Repeats(world.checks.report)
+    start_peers(world)
+    run(world, 40)
+    assert beacon_begins(node.store.read)
 
 
 def test_peer_that_sends_single_blocks_just_in_time_loses_its_turn():
