@@ -15,7 +15,7 @@ import msgspec
 from node.executors.requests.reads import TransactionAt
 from node.rpc.context import Context, Method
 from node.rpc.errors import METHOD_NOT_FOUND, PRUNED, RpcError, Unhosted, history_start
-from node.rpc.history import outcome_of
+from node.rpc.history import one_by_one, outcome_of
 from primitives.errors import InvalidQuery, QueryReason
 
 T = TypeVar("T")
@@ -78,7 +78,7 @@ def with_earliest(method: Method, *, is_beacon: bool = False) -> Method:
         assert method.many is not None, "this handler exists only for methods that have one"
         height = await outcome_of(earliest_height(context, context.chain)) if any(map(_has_tag, calls)) else 0
         if not isinstance(height, int):
-            return [await outcome_of(one(context, arguments)) for arguments in calls]
+            return await one_by_one(one, context, calls)
         return await method.many(context, [_with_block(arguments, height) for arguments in calls] if height else calls)
 
     return replace(method, handler=one, many=None if method.many is None else many)

@@ -7,13 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from node.executors.rebuild_time import BatchDeadline
 from node.rpc import history, sync_send
 from node.rpc.context import Context, Handler, ManyHandler, Method
 from node.rpc.declarations import DECLARED, Forwarding
 from node.rpc.earliest import from_earliest, with_earliest
-from node.rpc.errors import SERVER, NotFound, PeerBusy, RpcError, Unhosted, batch_too_slow
-from node.rpc.limits import BATCH_TIMEOUT_SECONDS
+from node.rpc.errors import SERVER, NotFound, PeerBusy, RpcError, Unhosted
 from node.rpc.methods import peer_requests
 from node.rpc.methods.registry import ALIASES, EVERYWHERE, SHARD
 from node.rpc.own_answers import in_step
@@ -74,7 +72,7 @@ def _forwarded(name: str, method: Method) -> Method:
         except Unhosted:
             if context.backend.shard(context.chain) is None:
                 raise
-            return await _one_by_one(method, context, calls)
+            return await history.one_by_one(method.handler, context, calls)
         return [history.for_client(outcome) for outcome in outcomes]
 
     return Method(one, method.required, method.optional, many)
@@ -104,15 +102,6 @@ def _local_or_forwarded(name: str, method: Method) -> Method:
     return Method(one, method.required, method.optional, many, lambda context: at_once is not None or _is_remote(context))
 
 
-async def _one_by_one(method: Method, context: Context, calls: list[list[object]]) -> list[object]:
-    """Run calls in sequence and return each result or error. Calls not started before the batch timeout get an error."""
-    deadline = BatchDeadline(BATCH_TIMEOUT_SECONDS)
-    outcomes: list[object] = []
-    for arguments in calls:
-        outcomes.append(batch_too_slow() if deadline.has_passed else await history.outcome_of(method.handler(context, arguments)))
-    return outcomes
-
-
 def _is_remote(context: Context) -> bool:
     return context.remote is not None and not context.backend.serves(context.chain)
 
@@ -133,10 +122,9 @@ def _many(method: Method, one: Handler) -> ManyHandler | None:
             outcomes = [error] * len(calls)
         is_here = context.backend.shard(context.chain) is not None
         again = (InvalidQuery, NotFound) if is_here else (Exception,)
-        return [
-            await history.outcome_of(one(context, arguments)) if isinstance(outcome, again) else outcome
-            for arguments, outcome in zip(calls, outcomes, strict=True)
-        ]
+        places = [place for place, outcome in enumerate(outcomes) if isinstance(outcome, again)]
+        repeated = dict(zip(places, await history.one_by_one(one, context, [calls[place] for place in places]), strict=True))
+        return [repeated.get(place, outcome) for place, outcome in enumerate(outcomes)]
 
     return many
 

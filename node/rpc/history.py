@@ -11,9 +11,11 @@ from collections.abc import Coroutine, Iterator
 from typing import Any
 
 from node.backend.interface import ShardBackend
+from node.executors.rebuild_time import BatchDeadline
 from node.executors.requests.reads import TransactionAt
-from node.rpc.context import Context
-from node.rpc.errors import METHOD_NOT_FOUND, PRUNED, NotFound, RpcError, Unhosted
+from node.rpc.context import Context, Handler
+from node.rpc.errors import METHOD_NOT_FOUND, PRUNED, NotFound, RpcError, Unhosted, batch_too_slow
+from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from node.rpc.remote_shards import RemoteShards
 from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason, Unavailable
 
@@ -27,6 +29,15 @@ async def outcome_of(work: Coroutine[Any, Any, object]) -> object:
         return await work
     except (InvalidQuery, InvalidTransaction, RpcError, Unavailable) as error:
         return error
+
+
+async def one_by_one(handler: Handler, context: Context, calls: list[list[object]]) -> list[object]:
+    """Run calls in sequence and return each result or error. Calls not started before the batch timeout get an error."""
+    deadline = BatchDeadline(BATCH_TIMEOUT_SECONDS)
+    outcomes: list[object] = []
+    for arguments in calls:
+        outcomes.append(batch_too_slow() if deadline.has_passed else await outcome_of(handler(context, arguments)))
+    return outcomes
 
 
 def unwrap(outcome: object) -> object:

@@ -7,10 +7,12 @@ import zlib
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Annotated, NamedTuple
+from weakref import WeakValueDictionary
 
 import msgspec
 import trio
 
+from node.admission.queue import SOURCE
 from node.backend.interface import RpcObserver
 from node.rpc.context import Context, Method
 from node.rpc.errors import BUSY, RpcError, invalid_params
@@ -20,11 +22,11 @@ FIRST_PAGE = "peer_firstPage"
 NEXT_PAGE = "peer_nextPage"
 PAGE_BYTES = 4 * 1024 * 1024
 LARGE_RESULTS_MAX = 2
-"""Maximum number of large results that a node builds at once for peers. It also fetches at most this many at once."""
+"""Maximum number of large results that a node builds at once, each for another peer. It fetches as many at once."""
 HELD_PAGES_MAX = 32
 """Maximum number of pages that wait to be read. The oldest are evicted."""
 HELD_SECONDS = 600.0
-"""Pages that nobody has read for this long are deleted at the next request for a page."""
+"""Pages that nobody has read for this long are deleted when the next large result is built."""
 
 Dispatch = Callable[[bytes], Awaitable[bytes]]
 
@@ -48,6 +50,8 @@ class LargeResults:
     def __init__(self, observe: RpcObserver) -> None:
         self._observe = observe
         self._building = trio.Semaphore(LARGE_RESULTS_MAX)
+        self._turns: WeakValueDictionary[object, trio.Lock] = WeakValueDictionary()
+        """A lock for each peer that is asking, so that one cannot hold all slots."""
         self._held: dict[str, _Held] = {}
 
     def methods(self, dispatch: Dispatch) -> dict[str, Method]:
@@ -56,8 +60,9 @@ class LargeResults:
 
     async def _first_page(self, dispatch: Dispatch, context: Context, arguments: list[object]) -> object:
         body = msgspec.json.encode({"jsonrpc": "2.0", "id": 0, "method": arguments[0], "params": arguments[1]})
+        turn = self._turns.setdefault(SOURCE.get(), trio.Lock())
         with trio.move_on_after(PEER_BATCH_TIMEOUT_SECONDS) as waiting:
-            async with self._building:
+            async with turn, self._building:
                 waiting.deadline = float("inf")
                 async with context.call_gate.released():
                     response = await dispatch(body)

@@ -10,7 +10,7 @@ import trio
 from node.rpc.context import Context, Method
 from node.rpc.errors import BUSY, PeerBusy, RpcError
 from node.rpc.params.forms import parse_data
-from node.rpc.shown import BUSY_WAIT_SECONDS_MAX, HERE, SEND, Shown
+from node.rpc.shown import BUSY_WAIT_SECONDS_MAX, SEND, Shown
 from primitives.errors import Unavailable
 
 POLL_SECONDS = 0.05
@@ -41,13 +41,15 @@ async def _take_over(context: Context) -> None:
     if shown is None or not shown.was_forwarded:
         return
     await _reach(context, shown)
-    count = shown.count
-    missing = shown.missing(HERE, shown.handed_here)
-    for outcome in await context.shard().submit_many([each.raw for each in missing]) if missing else ():
-        if isinstance(outcome, Unavailable):
-            raise outcome
-    shown.handed_here = count
-    shown.was_forwarded = shown.count > count or _height(context) < shown.height
+    async with shown.taking_over:
+        if not shown.was_forwarded:
+            return
+        count = shown.count
+        raws = [each.raw for each in shown.missing()]
+        for outcome in await context.shard().submit_many(raws) if raws else ():
+            if isinstance(outcome, Unavailable):
+                raise outcome
+        shown.was_forwarded = shown.count > count or _height(context) < shown.height
 
 
 async def _reach(context: Context, shown: Shown) -> None:
@@ -72,4 +74,4 @@ def _record(context: Context, name: str, calls: Sequence[Sequence[object]], outc
         shown.height = max(_height(context), shown.height if shown.was_forwarded else 0)
     for arguments, outcome in zip(calls, outcomes, strict=True):
         if name == SEND and not isinstance(outcome, Exception):
-            shown.accept(HERE, parse_data(arguments[0], "argument 0"))
+            shown.accept(None, parse_data(arguments[0], "argument 0"))

@@ -13,8 +13,6 @@ from typing import NamedTuple
 import trio
 
 SEND = "eth_sendRawTransaction"
-HERE = ""
-"""Stands for this node where a peer's id is expected."""
 ACCEPTED_MAX = 2048
 """Maximum number of accepted transactions that are remembered per shard. Gossip has usually spread the older ones."""
 ACCEPTED_BYTES_MAX = 4 * 1024 * 1024
@@ -29,8 +27,8 @@ class Accepted(NamedTuple):
 
     number: int
     raw: bytes
-    holder: str
-    """The node that has accepted it."""
+    holder: str | None
+    """The peer that has accepted it and still has its pool, if any."""
     at_seconds: float
 
 
@@ -44,13 +42,13 @@ class Shown:
         """The number of the newest accepted transaction."""
         self.was_forwarded = False
         """Whether a peer has served a call since this node last caught up with this record."""
-        self.handed_here = 0
-        """This node's own pool has been given the accepted transactions up to this number."""
+        self.taking_over = trio.Lock()
+        """Held while this node catches up with this record."""
         self._accepted: deque[Accepted] = deque()
         self._bytes = 0
 
-    def accept(self, holder: str, raw: bytes) -> None:
-        """Record a transaction that the node `holder` has accepted."""
+    def accept(self, holder: str | None, raw: bytes) -> None:
+        """Record a transaction that the peer `holder` has accepted, or else this node."""
         self._expire()
         self.count += 1
         self._accepted.append(Accepted(self.count, raw, holder, trio.current_time()))
@@ -59,11 +57,15 @@ class Shown:
             self._on_limit("rpc_accepted_max")
             self._forget_oldest()
 
-    def missing(self, node: str, after: int) -> list[Accepted]:
-        """Return the transactions with a number above `after` that other nodes than `node` have accepted, oldest first."""
+    def missing(self, peer: str | None = None, after: int = 0) -> list[Accepted]:
+        """Return the transactions with a number above `after`, oldest first. Leave out those that `peer` holds."""
         self._expire()
         newer = takewhile(lambda each: each.number > after, reversed(self._accepted))
-        return [each for each in newer if each.holder != node][::-1]
+        return [each for each in newer if peer is None or each.holder != peer][::-1]
+
+    def disown(self, peer: str) -> None:
+        """Stop assuming that a peer has the transactions that it has accepted."""
+        self._accepted = deque(each._replace(holder=None) if each.holder == peer else each for each in self._accepted)
 
     def fall_back(self, crosslinked: int) -> None:
         """Stop insisting on blocks that no node can supply. They may have been undone, unless they are crosslinked."""

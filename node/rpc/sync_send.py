@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
-
 import msgspec
 import trio
 
 from node.rpc.context import Context, Method
-from node.rpc.errors import RpcError, Unhosted
+from node.rpc.errors import RpcError
+from node.rpc.history import outcome_of
 from node.rpc.methods.eth.sending import dropped_error, not_mined_error, parse_timeout
 from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data, parse_data
 from node.rpc.shown import SEND
-from primitives.errors import Unavailable
 from primitives.hashing import keccak256
 
 NAME = "eth_sendRawTransactionSync"
@@ -38,8 +36,7 @@ def in_two_steps(method: Method) -> Method:
         deadline = trio.current_time() + timeout_ms / 1000
         while True:
             moved = context.hub.next_head(context.chain)
-            # The transaction is accepted, so the client must not be told to send it again.
-            with suppress(Unavailable, Unhosted):
+            with trio.move_on_at(deadline + POLL_SECONDS):
                 if (receipt := await _receipt(context, sent)) is not None:
                     return receipt
             if trio.current_time() >= deadline:
@@ -66,5 +63,6 @@ async def _receipt(context: Context, sent: bytes) -> object:
 
 
 async def _look_up(context: Context, name: str, sent: bytes) -> object:
-    found = await context.methods[name].handler(context, [data(sent)])
-    return None if found == msgspec.Raw(b"null") else found
+    """Return a lookup's result, or None if it fails. The transaction is accepted, so the client must not be told to send it again."""
+    found = await outcome_of(context.methods[name].handler(context, [data(sent)]))
+    return None if isinstance(found, Exception) or found == msgspec.Raw(b"null") else found

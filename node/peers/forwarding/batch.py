@@ -12,7 +12,7 @@ from node.peers.forwarding import lagging
 from node.peers.forwarding.exchange import Miss, Response
 from node.peers.forwarding.kinds import Kind
 from node.peers.forwarding.line import Line
-from node.rpc.errors import is_overload, is_paused
+from node.rpc.errors import BUSY, RpcError, is_overload, is_paused
 from node.rpc.methods.registry import SLOW
 
 PEERS_TRIED_MAX = 3
@@ -57,6 +57,8 @@ class ForwardedBatch:
     """The highest block that the results may show."""
     may_have_run: bool = False
     """Whether the calls may have run before those that gave the results."""
+    busy_error: RpcError | None = None
+    """The last reason that a peer has given for being busy, such as a full disk."""
     is_rebuilt: bool = False
     is_diverted: bool = False
     """Whether the preferred peer has had no room."""
@@ -103,6 +105,10 @@ class ForwardedBatch:
 
     def accept(self, peer: str, result: Response | Miss, *, is_last: bool) -> bool:
         self._running -= 1
+        if isinstance(result, Response) and (busy_error := _busy_error(result.results)) is not None:
+            self.busy_error = busy_error
+            self.may_have_run = True
+            result = Miss.BUSY
         if isinstance(result, Response) and not is_last and _is_overloaded(result.results):
             result = Miss.BUSY
         if isinstance(result, Miss):
@@ -136,6 +142,12 @@ class ForwardedBatch:
             self.preferences.longest_history = peer
             self.height = max(self.height, response.height_after)
         self.results = [lagging.better(old, new) for old, new in zip(results, found, strict=True)]
+
+
+def _busy_error(results: list[object]) -> RpcError | None:
+    """Return the first error if a peer was too busy for every call."""
+    errors = [result for result in results if isinstance(result, RpcError) and result.code == BUSY]
+    return errors[0] if len(errors) == len(results) else None
 
 
 def _is_overloaded(results: list[object]) -> bool:

@@ -20,6 +20,8 @@ MESSAGE_CHARACTERS_MAX = 4096
 """Maximum length of a JSON-RPC error message from a peer. Longer messages are truncated."""
 REBUILT_SUFFIX = b"\n"
 """Ends a peer's response if a call has rebuilt an old state. It is white space, because 0.7.0 refuses unknown fields."""
+WAITS_SUFFIX = b"\n"
+"""Ends a request whose sender understands the refusal "busy". 0.8.0 would pass it to its client, instead of asking another peer."""
 RESPONSE_NESTING_MAX = 2048
 """Maximum JSON nesting depth of a peer's response. The decoder recurses, so this prevents a stack overflow."""
 
@@ -48,6 +50,8 @@ class _Refusal(msgspec.Struct, forbid_unknown_fields=True):
 
 
 _RESPONSES = msgspec.json.Decoder(list[_Response])
+_ONE_RESPONSE = msgspec.json.Decoder(tuple[_Response])
+"""Fails at a second element. A paged body could otherwise hold millions, which would block the event loop."""
 _REFUSAL = msgspec.json.Decoder(_Refusal)
 
 
@@ -58,7 +62,7 @@ def encode_call(name: str, arguments: Sequence[object]) -> bytes:
 
 def encode_batch(calls: Sequence[bytes]) -> bytes:
     """Return the body of a request. Its ids start at 0."""
-    return b"[" + b",".join(b'{"id":%d,%b}' % numbered for numbered in enumerate(calls)) + b"]"
+    return b"[" + b",".join(b'{"id":%d,%b}' % numbered for numbered in enumerate(calls)) + b"]" + WAITS_SUFFIX
 
 
 def first_batch(calls: Iterable[bytes]) -> list[bytes]:
@@ -80,7 +84,7 @@ async def decode_responses(body: bytes, count: int) -> list[object]:
     try:
         if body[:1] == b"{":
             return [_error(_REFUSAL.decode(body).error)] * count
-        responses = _RESPONSES.decode(body)
+        responses = _ONE_RESPONSE.decode(body) if count == 1 else _RESPONSES.decode(body)
         # The decoder checked only the structure of the results, which are passed on verbatim. Check their encoding too.
         str(body, "utf-8")
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:

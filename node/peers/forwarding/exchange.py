@@ -91,8 +91,7 @@ class Exchanges:
             misses = {RequestFailure.TIMEOUT: Miss.SILENT, RequestFailure.REFUSED: Miss.LOST}
             return self._missed(error.reason.value, misses.get(error.reason, Miss.ABSENT))
         except InvalidEncoding as error:
-            self._penalize(peer, error.reason)
-            return self._missed("malformed", Miss.ABSENT)
+            return self.reject(peer, error)
         finally:
             self._running -= 1
 
@@ -116,6 +115,11 @@ class Exchanges:
             is_refusal=is_refusal,
             is_rebuilt=answer.body.endswith(REBUILT_SUFFIX),
         )
+
+    def reject(self, peer: str, error: InvalidEncoding) -> Miss:
+        """Penalize a peer for a malformed response."""
+        self._penalize(peer, error.reason)
+        return self._missed("malformed", Miss.ABSENT)
 
     def _missed(self, label: str, miss: Miss) -> Miss:
         self._observe("rpc_forwarded", {"result": label}, 1)

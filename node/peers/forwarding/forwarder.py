@@ -12,6 +12,7 @@ import msgspec
 import trio
 
 from node.core.core import Core
+from node.core.sync.ranges import WALK_BLOCKS_MAX
 from node.driver.failover import Failover
 from node.driver.runtime import TRIO
 from node.executors.rebuild_time import BatchDeadline, count_rebuild_since
@@ -115,7 +116,9 @@ class Forwarder:
 
         def height_min() -> int | None:
             # Once one node has answered for the present, the others only add older history.
-            return None if is_served_here or batch.results else min(shown_before, shown.height)
+            if is_served_here or batch.results:
+                return None
+            return max(min(shown_before, shown.height), self._hosts.crosslinked(shard) - WALK_BLOCKS_MAX)
 
         batch: ForwardedBatch = ForwardedBatch(
             name=name,
@@ -163,8 +166,12 @@ class Forwarder:
 
     def _give_up(self, shard: int, batch: ForwardedBatch, misses: set[Miss]) -> PeerBusy:
         self._limit_hit("rpc_busy_wait_seconds_max")
-        if misses == {Miss.BEHIND} and not batch.results:
+        if Miss.BEHIND in misses:
+            # Also if another peer is busy, because it may be the one that has claimed a false height.
             self.shown[shard].fall_back(self._hosts.crosslinked(shard))
+        if batch.busy_error is not None:
+            return PeerBusy(batch.busy_error)
+        if misses == {Miss.BEHIND}:
             return PeerBusy(RpcError(BUSY, f"busy: the peers that host shard {shard} are catching up, try again"))
         if misses == {Miss.SILENT} and not batch.results and not batch.is_served_here:
             return PeerBusy(RpcError(SERVER, _no_response(shard)))
@@ -191,8 +198,8 @@ class Forwarder:
         if error.message.startswith("nonce too low"):
             try:
                 (found,) = await self.call(shard, "eth_getTransactionByHash", [[sent]])
-            except PeerBusy as busy:
-                return busy.error
+            except (PeerBusy, Unhosted) as unanswered:
+                return unanswered.error if isinstance(unanswered, PeerBusy) else unanswered
             is_accepted = isinstance(found, msgspec.Raw) and found != msgspec.Raw(b"null")
         return msgspec.Raw(msgspec.json.encode(sent)) if is_accepted else error
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+
 import trio
 
 from node.peers.forwarding.encoding import encode_call, first_batch
@@ -30,6 +32,10 @@ class Host:
     async def send(self, kind: Kind, calls: list[bytes], height_min: int = 0) -> Response | Miss:
         """Send calls. The results count only if the peer has reached `height_min`."""
         outcome = await self._line.send(self._shard, kind, calls)
+        if outcome is Miss.ABSENT:
+            # It may come back with an empty pool.
+            self._handed = 0
+            self._shown.disown(self._peer)
         if isinstance(outcome, Miss) or outcome.is_refusal:
             return outcome
         self._height = outcome.height_after
@@ -51,8 +57,9 @@ class Host:
         if not self._shown.missing(self._peer, self._handed):
             self._handed = needed
             return None
-        with trio.move_on_after(RESPONSE_TIMEOUT_SECONDS):
+        with trio.move_on_after(RESPONSE_TIMEOUT_SECONDS) as waiting:
             async with self._handing:
+                waiting.deadline = math.inf  # Each request has its own timeout, which progress extends.
                 while self._handed < needed and (missing := self._shown.missing(self._peer, self._handed)):
                     calls = first_batch(encode_call(SEND, [data(each.raw)]) for each in missing)
                     outcome = await self.send(WRITE, calls, height_min)

@@ -20,12 +20,15 @@ from node.peers.forwarding.line import Line
 from node.rpc.large_results import LARGE_RESULTS_MAX
 from node.rpc.shown import Shown
 from p2p.network import PeerId
+from primitives.errors import InvalidEncoding
 
 
 @dataclass(slots=True)
 class _Peer:
     line: Line
     hosts: dict[int, Host] = field(default_factory=dict)
+    fetching_large: trio.Lock = field(default_factory=trio.Lock)
+    """One peer that drips its pages must not hold all slots for large results."""
 
 
 class Hosts:
@@ -88,18 +91,23 @@ class Hosts:
         async def request() -> Response | Miss:
             with chosen:
                 outcome = await (host.send(batch.kind, calls) if height_min is None else host.ask(batch.kind, calls, height_min))
-                if isinstance(outcome, Response) and not batch.kind.is_write and is_too_large(outcome.results[0]):
-                    return await self._with_large_result(host, batch, outcome, height_min or 0)
+                if isinstance(outcome, Response) and batch.kind.is_paged and is_too_large(outcome.results[0]):
+                    return await self._with_large_result(peer, host, batch, outcome, height_min or 0)
                 return outcome
 
         return request()
 
-    async def _with_large_result(self, host: Host, batch: ForwardedBatch, response: Response, height_min: int) -> Response | Miss:
+    async def _with_large_result(
+        self, peer: str, host: Host, batch: ForwardedBatch, response: Response, height_min: int
+    ) -> Response | Miss:
         """Fetch the first result of a response in pages. The forwarder sends the other calls again."""
         with trio.move_on_after(RESPONSE_TIMEOUT_SECONDS) as waiting:
-            async with self._fetching_large:
+            async with self._state_of(peer).fetching_large, self._fetching_large:
                 waiting.deadline = float("inf")
-                large = await fetch_large(host, batch.name, batch.calls[0], response.results[0], height_min)
+                try:
+                    large = await fetch_large(host, batch.name, batch.calls[0], response.results[0], height_min)
+                except InvalidEncoding as error:
+                    return self._exchanges.reject(peer, error)
                 if isinstance(large, Miss):
                     return large
                 results = large.results + response.results[1:]

@@ -29,6 +29,8 @@ _READ_POOL = frozenset(
     }
 )
 """The methods whose results depend on the pool, even without the tag `pending`."""
+_BLOCK_READS = ("Block", "BlockLogs", "Logs", "OutgoingIn", "Receipt")
+"""The executor requests whose results may need pages. The node decodes results on its event loop, so the others stay small."""
 _RECEIPT = "eth_getTransactionReceipt"
 """If a pruned peer has the transaction in its pool, no older history is searched. The result is the same at every peer."""
 
@@ -43,6 +45,8 @@ class Kind:
     """A slow call shares no request, and may use only some of a peer's slots."""
     is_shared: bool = False
     """Whether the waiting calls of several clients may travel in one request."""
+    is_paged: bool = False
+    """Whether a result may be larger than one response."""
     is_write: bool = False
     needs_accepted: bool = False
     """Whether the peer must first have the transactions that this node has accepted."""
@@ -59,8 +63,10 @@ def kind_of(name: str, calls: Sequence[Sequence[object]]) -> Kind:
         return WRITE
     is_slow = name in SLOW and name != "eth_feeHistory"
     reads_pool = name in _READ_POOL or any(_is_pending(argument) for arguments in calls for argument in arguments)
+    is_request = name in (ASK, SEARCH)
     return Kind(
-        queue=f"{name} {calls[0][0]}" if name in (ASK, SEARCH) else name,
+        queue=f"{name} {calls[0][0]}" if is_request else name,
+        is_paged=calls[0][0] in _BLOCK_READS if is_request else name != POOLED,
         is_slow=is_slow,
         is_shared=not is_slow and not is_search(name, calls),
         needs_accepted=reads_pool or name == _RECEIPT,

@@ -15,7 +15,7 @@ from node.rpc.errors import METHOD_NOT_FOUND, RESPONSE_TOO_LARGE, RpcError
 from node.rpc.large_results import FIRST_PAGE, NEXT_PAGE, PAGE_BYTES, Page
 from node.rpc.limits import SINGLE_RESPONSE_BYTES_MAX
 from node.rpc.remote_shards import UNDECODABLE
-from primitives.errors import InvalidEncoding
+from primitives.errors import EncodingReason, InvalidEncoding
 
 _KIND = Kind(FIRST_PAGE, is_slow=True)
 _BODY_BYTES_MAX = SINGLE_RESPONSE_BYTES_MAX + 2
@@ -28,7 +28,10 @@ def is_too_large(result: object) -> bool:
 
 
 async def fetch_large(host: Host, name: str, arguments: object, refusal: object, height_min: int) -> Response | Miss:
-    """Return the response to one call. Its result is `refusal` if the peer cannot send pages, as 0.8.0 cannot."""
+    """Return the response to one call. Its result is `refusal` if the peer cannot send pages, as 0.8.0 cannot.
+
+    Raise `InvalidEncoding` if the pages are malformed.
+    """
     call = encode_call(FIRST_PAGE, [name, arguments])
     if len(call) > CALLS_BYTES_MAX:
         return Response(results=[refusal])
@@ -46,10 +49,12 @@ async def fetch_large(host: Host, name: str, arguments: object, refusal: object,
             if page.next is None:
                 results = await decode_responses(await trio.to_thread.run_sync(_inflate, pages), 1)
                 return Response(results=results, height_after=first.height_after, is_rebuilt=first.is_rebuilt)
-        except (*UNDECODABLE, InvalidEncoding, zlib.error):
-            return Miss.ABSENT
+        except (*UNDECODABLE, zlib.error) as error:
+            raise InvalidEncoding(EncodingReason.MALFORMED, f"the peer's pages are not valid: {error}") from error
         outcome = await host.send(_KIND, [encode_call(NEXT_PAGE, [page.next])])
-    return outcome if isinstance(outcome, Miss) else Miss.ABSENT
+    if isinstance(outcome, Miss):
+        return outcome
+    raise InvalidEncoding(EncodingReason.TOO_LARGE, "the peer has sent too many pages")
 
 
 def _inflate(pages: list[bytes]) -> bytes:

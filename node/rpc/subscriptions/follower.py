@@ -1,4 +1,4 @@
-"""Walks through a shard's new blocks for one group of subscribers. A block that cannot be read is tried again, not skipped."""
+"""Walks through a shard's new blocks for one group of subscribers. A block that cannot be read at the moment is tried again."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from primitives.errors import InvalidQuery, QueryReason
 
 
 class BlockUnavailableError(Exception):
-    """Raised when a block cannot be read at the moment. Nothing has been sent for it."""
+    """Raised when a block cannot be read at the moment."""
 
 
 class BlockFollower:

@@ -65,6 +65,8 @@ class ShardStream:
         self._messages_due = source.known_height
         """The block up to which heads and logs have been reported."""
         self._wake_messages = trio.Event()
+        self._awaits_logs: bytes | None = None
+        """The hash of a block whose head has been reported, while its logs could not be read yet."""
         self._local_height = source.known_height if source.is_permanent and source.is_here else None
         """Height of the last reported head, or None if that head was not a block of the local chain."""
         self._notified_pooled = 0
@@ -83,6 +85,7 @@ class ShardStream:
     def on_revert(self) -> None:
         """Reset the stream after the chains were reverted to a snapshot, so that notifications continue from the shard's new head."""
         self._newest = None
+        self._awaits_logs = None
         self._hashes.clear()
         self._blocks.height = self.source.known_height
         self._messages.height = self.source.known_height
@@ -207,13 +210,16 @@ class ShardStream:
         header = ShardHeader.decode(encoded)
         block_hash = header.chain_hash()
         candidates = await self._log_candidates(header, pacer)
-        logs = await self._read(BlockLogs(block_hash)) if candidates else ()
+        # The block may be undone during a read, which may then return its replacement. That is reported in its turn.
         if self._blocks.height < number:
-            return  # The block was undone during the reads, which may have returned its replacement. That is reported in its turn.
-        # Notify only after the reads above succeeded, so that a retry sends no duplicates.
-        if self.heads:
+            return
+        if self.heads and self._awaits_logs != block_hash:
+            self._awaits_logs = block_hash
             await pacer.notify(self.heads, encode(render_header(block_hash, header)))
-        await self._notify_logs(logs, candidates, pacer)
+        logs = await self._read(BlockLogs(block_hash)) if candidates else ()
+        self._awaits_logs = None
+        if self._blocks.height >= number:
+            await self._notify_logs(logs, candidates, pacer)
 
     async def _notify_messages(self, pacer: NotificationPacer, number: int) -> None:
         view = await self._read(Block(number))

@@ -4,6 +4,7 @@ import json
 
 import pytest
 import trio
+import trio.testing
 
 from node.peers.forwarding import line
 from node.rpc.limits import BRACKETS_UNCHECKED_MAX, NESTING_MAX
@@ -12,8 +13,8 @@ from p2p.messages import decode_request
 from p2p.network import RequestFailed, RequestFailure
 from primitives.hashing import keccak256
 from shard.views import CallOutcome
-from tests.node.peers.test_forwarding import ADDRESS, Guest, call, host, saying, silent, verbatim
-from tests.node.rpc.fake import SIGNED, FakeNode
+from tests.node.peers.test_forwarding import ADDRESS, Guest, call, elsewhere, host, saying, silent, verbatim
+from tests.node.rpc.fake import SIGNED, FakeNode, FakeShard
 from tests.node.rpc.late import late_node
 from tests.node.rpc.test_history import ASKED, DELIVERED, UNKNOWN, answer, guest
 from tests.node.rpc.test_lagging_peers import lagging, with_crosslink
@@ -89,6 +90,53 @@ async def test_chain_goes_back_only_after_a_wait_and_never_below_its_crosslink(c
     node.network.answers["a"] = lagging(3)
     assert (await answer(node, "eth_blockNumber", path="/shard/1"))["code"] == -32005
     assert (await node.ask(call(1, "eth_blockNumber")))[0].get("result") == later
+
+
+@pytest.mark.parametrize("busy", ["over its rate", "full", "busy executor"])
+async def test_false_height_holds_calls_up_only_once(busy, autojump_clock):
+    node = announced(Guest(a=saying(hex(2**60), result="0x0"), b=host()))
+    await answer(node, "eth_blockNumber", path="/shard/1")
+    node.network.answers["a"] = BUSY_PEERS[busy]
+    assert (await answer(node, "eth_blockNumber", path="/shard/1"))["code"] == -32005
+    assert await answer(node, "eth_blockNumber", path="/shard/1") == "0xa"
+
+
+async def test_peer_far_below_the_crosslink_does_not_answer_for_a_busy_one(autojump_clock):
+    node = with_crosslink(announced(Guest(a=over_rate, b=lagging())), 1000)
+    assert (await answer(node, "eth_getTransactionReceipt", DELIVERED, path="/shard/1"))["code"] == -32005
+
+
+@pytest.mark.parametrize("busy", BUSY_PEERS)
+async def test_transaction_goes_on_to_a_peer_that_has_room(busy):
+    assert await answer(announced(Guest(a=BUSY_PEERS[busy], b=host())), "eth_sendRawTransaction", RAW, path="/shard/1") == HASH
+
+
+async def test_batch_that_waits_for_old_history_keeps_its_time_limit(autojump_clock):
+    responses = await announced(guest(a=over_rate)).ask(*(call(i, "eth_getBalance", ADDRESS, "0x1") for i in range(20)), path="/shard/0")
+    assert [response["error"]["code"] for response in responses] == [-32005] * 2 + [-32002] * 18
+
+
+async def test_peer_that_has_lost_the_shard_is_given_its_own_transactions_again():
+    node = Guest(a=host())
+    await answer(node, "eth_sendRawTransaction", RAW, path="/shard/1")
+    seated_again = FakeNode()
+    for peer in (elsewhere, host(seated_again)):
+        node.network.answers["a"] = peer
+        await answer(node, "eth_getTransactionCount", ADDRESS, "pending", path="/shard/1")
+    assert seated_again.shards[1].submitted == [SIGNED["legacy"]]
+
+
+async def test_node_that_gets_the_shard_takes_its_accepted_transactions_once():
+    node = Guest(a=host())
+    await answer(node, "eth_sendRawTransaction", RAW, path="/shard/1")
+    own = node.client.node.shards[1] = FakeShard()
+    own.gate = trio.Event()
+    async with trio.open_nursery() as nursery:
+        for _ in range(5):
+            nursery.start_soon(node.ask, call(1, "eth_blockNumber"))
+        await trio.testing.wait_all_tasks_blocked()
+        own.gate.set()
+    assert own.submitted == [SIGNED["legacy"]]
 
 
 async def test_transaction_that_was_mined_after_a_lost_response_gets_its_hash():

@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from node.peers.forwarding import large
+from node.peers.forwarding import forwarder, large
 from node.rpc import large_results
 from node.rpc.transport import app
 from p2p.messages import decode_request
@@ -47,6 +47,7 @@ async def test_older_peer_leaves_its_error(peer):
 
 async def test_evicted_page_gives_an_error_that_says_to_retry(peer, monkeypatch):
     monkeypatch.setattr(large_results, "HELD_PAGES_MAX", 2)
+    monkeypatch.setattr(forwarder, "BUSY_WAIT_SECONDS_MAX", 0)
     assert (await Guest(a=peer).ask(call(1, *STORAGE)))[0]["error"]["code"] == -32005
 
 
@@ -58,8 +59,9 @@ BOMB = zlib.compress(json.dumps([{"jsonrpc": "2.0", "id": 0, "result": "0" * 100
 
 
 @pytest.mark.parametrize("result", [7, page(b"?"), page(zlib.compress(b"[]")), page(BOMB), page(b"", "again")], ids=range(5))
-async def test_peer_with_bad_or_endless_pages_is_passed_over(peer, result, monkeypatch):
+async def test_peer_with_bad_or_endless_pages_is_penalized(peer, result, monkeypatch):
     monkeypatch.setattr(large, "PAGE_BYTES", 1000)
     monkeypatch.setattr(large, "_BODY_BYTES_MAX", 20_000)
-    (response,) = await Guest(a=with_pages(peer, saying(result=result)), b=peer).ask(call(1, *STORAGE))
-    assert response["result"] == "0x" + WORD.hex()
+    guest = Guest(a=with_pages(peer, saying(result=result)), b=peer)
+    assert (await guest.ask(call(1, *STORAGE)))[0]["result"] == "0x" + WORD.hex()
+    assert [name for name, _ in guest.blamed] == ["a"]
