@@ -13,11 +13,11 @@ from node.backend.interface import NetworkBackend, RpcObserver, ShardBackend
 from node.executors.requests.base import ClientRequest, Result
 from node.rpc.errors import BUSY, SERVER, RpcError
 from node.rpc.faucet import Faucet
+from node.rpc.forwarding.shown import Shown
 from node.rpc.limits import CLIENT_EXECUTIONS_MAX, EXECUTIONS_QUEUED_MAX
 from node.rpc.rate_limits import ClientUsage
 from node.rpc.remote_shards import RemoteShards
 from node.rpc.render import DeliveryFormat
-from node.rpc.shown import Shown
 from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.subscriptions.session import Notifier
 from primitives.forks import ChainConfig
@@ -63,7 +63,7 @@ class ShardCache:
     starting_block: int | None = None
     """The shard's block height when eth_syncing was first called. That method reports it as `startingBlock`."""
     shown: Shown | None = None
-    """What clients have been shown of the shard, if peers may serve its calls."""
+    """The record of what clients have been shown of the shard, if peers may serve its calls."""
 
 
 @dataclass(frozen=True, slots=True)

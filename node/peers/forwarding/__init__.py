@@ -7,7 +7,7 @@ A call gets the answer of a hosting node, or an error that says to retry.
 - `lagging`: judges the results of peers that may lack the requested blocks.
 - `kinds`: says which calls are slow, and which depend on the pool.
 - `hosts`: the peers of a shard, best first.
-- `host`: one peer's copy of one shard, which must agree with what clients have been shown (`node.rpc.shown`).
+- `host`: one peer's copy of one shard, which must agree with what clients have been shown (`node.rpc.forwarding.shown`).
 - `line`: the queue, the limits and the shared requests for one peer.
 - `exchange`: one request, and the reasons why it can fail.
 - `large`: fetches a result that does not fit into one response.

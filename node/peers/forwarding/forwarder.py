@@ -23,9 +23,9 @@ from node.peers.forwarding.hosts import Hosts
 from node.peers.forwarding.kinds import kind_of
 from node.peers.forwarding.large import is_too_large
 from node.rpc.errors import BUSY, SERVER, TIMEOUT, PeerBusy, RpcError, Unhosted, batch_too_slow, is_overload, is_paused
+from node.rpc.forwarding.shown import BUSY_WAIT_SECONDS_MAX, SEND, Shown
 from node.rpc.limits import BATCH_TIMEOUT_SECONDS, SINGLE_RESPONSE_BYTES_MAX
 from node.rpc.params.forms import data, parse_data
-from node.rpc.shown import BUSY_WAIT_SECONDS_MAX, SEND, Shown
 from p2p.messages import RPC_BODY_BYTES_MAX
 from p2p.network import Observe
 from primitives.errors import Reason
@@ -46,7 +46,7 @@ class Forwarder:
         self._observe = observe
         self._beacon = core.context.parameters.beacon
         self.shown = [Shown(self._limit_hit) for _ in range(self._beacon + 1)]
-        """What clients have been shown of each chain. The router shares these records."""
+        """For each chain, the record of what clients have been shown. The router shares these records."""
         self.serves: Callable[[int], bool] = lambda shard: shard in core.shards
         """Returns whether this node serves a shard's calls itself. The backend, which is created later, supplies it."""
         self._in_flight = 0

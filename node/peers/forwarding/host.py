@@ -11,8 +11,8 @@ from node.peers.forwarding.exchange import RESPONSE_TIMEOUT_SECONDS, Miss, Respo
 from node.peers.forwarding.kinds import WRITE, Kind
 from node.peers.forwarding.line import Line
 from node.rpc.errors import is_overload
+from node.rpc.forwarding.shown import SEND, Shown
 from node.rpc.params.forms import data
-from node.rpc.shown import SEND, Shown
 
 
 class Host:

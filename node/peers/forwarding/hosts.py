@@ -17,8 +17,8 @@ from node.peers.forwarding.exchange import RESPONSE_TIMEOUT_SECONDS, Exchanges, 
 from node.peers.forwarding.host import Host
 from node.peers.forwarding.large import fetch_large, is_too_large
 from node.peers.forwarding.line import Line
-from node.rpc.large_results import LARGE_RESULTS_MAX
-from node.rpc.shown import Shown
+from node.rpc.forwarding.large_results import LARGE_RESULTS_MAX
+from node.rpc.forwarding.shown import Shown
 from p2p.network import PeerId
 from primitives.errors import InvalidEncoding
 

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from node.peers.forwarding.lagging import is_search
+from node.rpc.forwarding.shown import SEND
 from node.rpc.methods.registry import SLOW
 from node.rpc.remote_shards import ASK, POOLED, SEARCH
-from node.rpc.shown import SEND
 
 _READ_POOL = frozenset(
     {

@@ -1,4 +1,4 @@
-"""Fetches a result that does not fit into one response. The peer's side is `node.rpc.large_results`."""
+"""Fetches a result that does not fit into one response. The peer's side is `node.rpc.forwarding.large_results`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from node.peers.forwarding.exchange import Miss, Response
 from node.peers.forwarding.host import Host
 from node.peers.forwarding.kinds import Kind
 from node.rpc.errors import METHOD_NOT_FOUND, RESPONSE_TOO_LARGE, RpcError
-from node.rpc.large_results import FIRST_PAGE, NEXT_PAGE, PAGE_BYTES, Page
+from node.rpc.forwarding.large_results import FIRST_PAGE, NEXT_PAGE, PAGE_BYTES, Page
 from node.rpc.limits import SINGLE_RESPONSE_BYTES_MAX
 from node.rpc.remote_shards import UNDECODABLE
 from primitives.errors import EncodingReason, InvalidEncoding

@@ -18,8 +18,9 @@ from node.rpc.context import CLIENT_USAGE, IS_FROM_WEBSITE, USER_AGENT, Context,
 from node.rpc.dispatch import Charge, Dispatcher, error_response
 from node.rpc.errors import BUSY, RateLimitError, RpcError
 from node.rpc.faucet import PUBLIC_KEY, Faucet
-from node.rpc.forwarding import BEACON_PEER_METHODS, PEER_METHODS, with_beacon_history, with_forwarding
-from node.rpc.large_results import LargeResults
+from node.rpc.forwarding.large_results import LargeResults
+from node.rpc.forwarding.routing import BEACON_PEER_METHODS, PEER_METHODS, with_beacon_history, with_forwarding
+from node.rpc.forwarding.shown import Shown
 from node.rpc.limits import (
     ANSWERS_BYTES_MAX,
     BODIES_BYTES_MAX,
@@ -41,7 +42,6 @@ from node.rpc.limits import (
 from node.rpc.methods.registry import EVERYWHERE, SHARD, existing
 from node.rpc.rate_limits import ClientUsage, ConnectionQuota
 from node.rpc.remote_shards import RemoteShards
-from node.rpc.shown import Shown
 from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.transport.etherscan import API_PATH, NO_SNIFFING, ContractApi, link_redirect
 from node.rpc.transport.exchange import EXPLORER_PATH, Connection, DisconnectedError, Header, HttpError, Request, Response

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from node.rpc.errors import RpcError
-from node.rpc.forwarding import trimmed
+from node.rpc.forwarding.routing import trimmed
 from node.rpc.params.forms import parse_block
 from shardnet.client.rpc import REVERTED_CODE
 from shardnet.dev.fork.causes import LAGGING, REJECTED, UNSUPPORTED, Failure, ProviderFailed

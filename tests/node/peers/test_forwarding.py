@@ -18,7 +18,7 @@ from node.peers.forwarding.exchange import RESPONSE_TIMEOUT_SECONDS
 from node.peers.forwarding.forwarder import Forwarder
 from node.peers.forwarding.server import PeerRpc
 from node.rpc.errors import PeerBusy, RpcError
-from node.rpc.forwarding import LOCAL_ONLY, PEER_METHODS, with_forwarding
+from node.rpc.forwarding.routing import LOCAL_ONLY, PEER_METHODS, with_forwarding
 from node.rpc.limits import BRACKETS_UNCHECKED_MAX, NESTING_MAX
 from node.rpc.methods.registry import EVERYWHERE, SHARD
 from node.rpc.transport.app import RpcRouter

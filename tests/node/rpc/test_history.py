@@ -3,7 +3,7 @@
 import pytest
 
 from node.executors.requests.reads import Block
-from node.rpc.forwarding import PEER_METHODS
+from node.rpc.forwarding.routing import PEER_METHODS
 from node.rpc.remote_shards import request_remote
 from primitives.errors import InvalidQuery, QueryReason
 from tests.node.peers.test_forwarding import Guest, call, elsewhere, host, silent

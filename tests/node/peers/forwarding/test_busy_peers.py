@@ -7,8 +7,8 @@ import trio
 import trio.testing
 
 from node.peers.forwarding import line
+from node.rpc.forwarding.shown import BUSY_WAIT_SECONDS_MAX
 from node.rpc.limits import BRACKETS_UNCHECKED_MAX, NESTING_MAX
-from node.rpc.shown import BUSY_WAIT_SECONDS_MAX
 from p2p.messages import decode_request
 from p2p.network import RequestFailed, RequestFailure
 from primitives.hashing import keccak256

@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from node.peers.forwarding import forwarder, large
-from node.rpc import large_results
+from node.rpc.forwarding import large_results
 from node.rpc.transport import app
 from p2p.messages import decode_request
 from tests.node.peers.test_forwarding import ADDRESS, Guest, call, host, saying

@@ -7,14 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from node.rpc import history, sync_send
+from node.rpc import history
 from node.rpc.context import Context, Handler, ManyHandler, Method
 from node.rpc.declarations import DECLARED, Forwarding
 from node.rpc.earliest import from_earliest, with_earliest
 from node.rpc.errors import SERVER, NotFound, PeerBusy, RpcError, Unhosted
+from node.rpc.forwarding import sync_send
+from node.rpc.forwarding.own_answers import in_step
 from node.rpc.methods import peer_requests
 from node.rpc.methods.registry import ALIASES, EVERYWHERE, SHARD
-from node.rpc.own_answers import in_step
 from node.rpc.remote_shards import SEARCH_PROOF, RemoteShards, ShortNonces
 from primitives.errors import ExecutorLost, InvalidQuery
 

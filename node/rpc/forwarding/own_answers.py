@@ -1,4 +1,4 @@
-"""Keeps this node's own answers in step with forwarded ones, when it gains or loses a shard (`node.rpc.shown`)."""
+"""Keeps this node's own answers in step with forwarded ones, when it gains or loses a shard (`node.rpc.forwarding.shown`)."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ import trio
 
 from node.rpc.context import Context, Method
 from node.rpc.errors import BUSY, PeerBusy, RpcError
+from node.rpc.forwarding.shown import BUSY_WAIT_SECONDS_MAX, SEND, Shown
 from node.rpc.params.forms import parse_data
-from node.rpc.shown import BUSY_WAIT_SECONDS_MAX, SEND, Shown
 from primitives.errors import Unavailable
 
 POLL_SECONDS = 0.05

@@ -7,11 +7,11 @@ import trio
 
 from node.rpc.context import Context, Method
 from node.rpc.errors import RpcError
+from node.rpc.forwarding.shown import SEND
 from node.rpc.history import outcome_of
 from node.rpc.methods.eth.sending import dropped_error, not_mined_error, parse_timeout
 from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data, parse_data
-from node.rpc.shown import SEND
 from primitives.hashing import keccak256
 
 NAME = "eth_sendRawTransactionSync"
