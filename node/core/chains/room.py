@@ -133,7 +133,7 @@ class Room(Generic[Outcome]):
         if missing is not None and self._is_left_to_ranges((ancestors[0].info if ancestors else info).height - 1):
             return False
         tips = needs.notarized if needs.finalized is None else [needs.finalized]
-        return root in tips or any(tree.path(tip)[1] == root for tip in tips)
+        return root in tree.missing_below(tips)
 
     def _drop(self, info: BlockInfo) -> None:
         self._tree.drop(info.root)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum
 from typing import Generic, TypeVar
@@ -159,6 +159,21 @@ class BlockTree(Generic[Outcome]):
             found.append(entry)
             root = entry.info.parent
         return found[::-1], None
+
+    def missing_below(self, tips: Iterable[bytes]) -> set[bytes]:
+        """Return the roots of the missing blocks at which the paths to `tips` end. Each stored block is visited at most once."""
+        missing: set[bytes] = set()
+        visited = {self.head.info.root}
+        for tip in tips:
+            root = tip
+            while root not in visited:
+                visited.add(root)
+                entry = self._blocks.get(root)
+                if entry is None:
+                    missing.add(root)
+                else:
+                    root = entry.info.parent
+        return missing
 
     def advance(self, head: BlockEntry[Outcome]) -> list[BlockEntry[Outcome]]:
         """Make a stored block the final head. Remove and return all blocks at or below its height, whether finalized or orphaned."""

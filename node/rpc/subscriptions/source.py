@@ -1,6 +1,6 @@
 """Reads a shard's data for subscriptions and filters. If this node does not serve the shard, the data comes from a peer.
 
-Later forwarded calls need a peer that has the same blocks (`node.rpc.forwarding.shown`), so a client can fetch a block that it was notified of.
+Later forwarded calls need a peer that has the same blocks (`node.rpc.forwarding.shown`), so a client can fetch a notified block.
 """
 
 from __future__ import annotations

@@ -178,6 +178,22 @@ def test_far_block_is_fetched_again_only_if_its_branch_is_not_left_to_ranges(sto
     assert store.room.add(block(20, 19)) == is_fetched
 
 
+def test_long_branch_is_not_walked_once_for_each_of_its_tips(store):
+    class CountedBlocks(dict):
+        reads = 0
+
+        def get(self, key):
+            self.reads += 1
+            return super().get(key)
+
+    store.grow(50)
+    assert not store.room.add(block(60, 50, height=51))
+    store.needs = replace(store.needs, notarized=[root(number) for number in range(30, 51)])
+    store.tree._blocks = CountedBlocks(store.tree._blocks)
+    assert not store.room.may_fetch(root(60))
+    assert 50 <= store.tree._blocks.reads <= 2 * 50
+
+
 def test_block_that_is_not_above_the_head_is_not_fetched_again(store):
     store.needs = replace(store.needs, proposed=[root(50)])
     assert not store.room.add(block(50, height=0))
