@@ -42,7 +42,7 @@ class Chain:
         head = self.builder.latest.result
         taken = Summary.decode(head.summary).incoming
         form = self.genesis.parameters.receipt_form
-        totals = tuple(EMPTY_CHANNEL.add(self.inbound.get(source, ()), form) for source in range(3))
+        totals = tuple(EMPTY_CHANNEL.add(self.inbound.get(source, ()), form) for source in range(len(taken)))
         available = {source: sent[taken[source].count :] for source, sent in self.inbound.items()}
         context = msgspec.structs.replace(support.context(head.number + 1, available=available, inbound=totals), version=self.version)
         if self.genesis.parameters.block_rules(self.version).counts_actual_usage:

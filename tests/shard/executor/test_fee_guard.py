@@ -20,7 +20,7 @@ BASE_FEE = GWEI // 100
 
 
 def new_chain():
-    return Chain(gas_limit=2 * TARGET, receipt_gas_max=GAS, inbound_call_gas_max=GAS, base_fee_initial=BASE_FEE)
+    return Chain(shard_count=3, gas_limit=2 * TARGET, receipt_gas_max=GAS, inbound_call_gas_max=GAS, base_fee_initial=BASE_FEE)
 
 
 def next_fee(chain):
@@ -45,14 +45,30 @@ def drain(chain, user_gas):
 
 @pytest.mark.parametrize(
     "inbound",
-    [{1: priced(70, 1.25)}, {1: priced(60, 100) + priced(10, 1.25, first=60)}, {1: priced(1, 0.5) + priced(69, 1.25, first=1)}],
-    ids=["one price", "cheap calls far back", "behind a lost call"],
+    [
+        {1: priced(70, 1.25)},
+        {1: priced(60, 100) + priced(10, 1.25, first=60)},
+        {1: priced(1, 0.5) + priced(69, 1.25, first=1)},
+        {1: priced(35, 1.25), 2: tuple(replace(each, source=2) for each in priced(35, 1.25))},
+    ],
+    ids=["one price", "cheap calls far back", "behind a lost call", "two sources"],
 )
 def test_backlog_does_not_price_itself_out(inbound):
     chain = new_chain()
     chain.inbound = inbound
     lost = sum(8 * each.fee < GAS * BASE_FEE for each in inbound[1])
     assert drain(chain, 7 * GAS)[1] == lost
+
+
+def test_slowed_backlog_leaves_another_source_its_share():
+    chain = new_chain()
+    chain.inbound[1] = priced(200, 1.25)
+    for _ in range(3):
+        chain.mine(chain.sign(b"", BURNER, 0, 7 * GAS))
+    assert len(chain.block.inbound) <= 3
+    chain.inbound[2] = calls(6, gas=22_000, source=2)
+    chain.mine(chain.sign(b"", BURNER, 0, 7 * GAS))
+    assert sum(each.source == 2 for each in chain.block.inbound) == 6
 
 
 @pytest.mark.long
