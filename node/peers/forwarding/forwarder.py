@@ -36,6 +36,7 @@ FORWARDED_MAX = 512
 FIRST_PAUSE_SECONDS = 0.02
 """Pause before a batch is repeated at peers that were busy or behind. It doubles, up to `PAUSE_SECONDS_MAX`."""
 PAUSE_SECONDS_MAX = 0.32
+MAY_BE_ACCEPTED = "a peer may have accepted the transaction: send the same signed transaction again, not one with a new nonce"
 
 
 class Forwarder:
@@ -131,7 +132,13 @@ class Forwarder:
             line_to=self._hosts.line_to,
             send_to=lambda peer: self._hosts.ask(peer, shard, batch, encoded, height_min()),
         )
-        await self._ask_peers(shard, batch)
+        try:
+            await self._ask_peers(shard, batch)
+        except (PeerBusy, Unhosted) as failure:
+            if name == SEND and batch.may_have_run:
+                error = failure.error if isinstance(failure, PeerBusy) else failure
+                error.advice = MAY_BE_ACCEPTED
+            raise
         if not is_served_here:
             shown.height = max(shown.height, batch.height)
             shown.was_forwarded = True

@@ -7,6 +7,7 @@ import trio
 import trio.testing
 
 from node.peers.forwarding import line
+from node.peers.forwarding.forwarder import MAY_BE_ACCEPTED
 from node.rpc.forwarding.shown import BUSY_WAIT_SECONDS_MAX
 from node.rpc.limits import BRACKETS_UNCHECKED_MAX, NESTING_MAX
 from p2p.messages import decode_request
@@ -63,6 +64,14 @@ async def test_search_of_all_shards_is_not_cut_short_by_a_busy_peer(busy, autoju
         node.client.shard.outcome = CallOutcome(False, b"", 0, "execution reverted")
         error = await answer(node, *asked)
         assert error["code"] == -32002 or error["message"].endswith("try again"), asked
+
+
+@pytest.mark.parametrize(("peers", "may_be_accepted"), [({"a": silent}, True), ({}, False)])
+async def test_failed_send_warns_if_a_peer_may_have_accepted_it(peers, may_be_accepted, autojump_clock):
+    node = announced(Guest(**peers))
+    sent, read = await node.ask(call(1, "eth_sendRawTransaction", RAW), call(2, "eth_blockNumber"))
+    assert sent["error"].get("advice") == (MAY_BE_ACCEPTED if may_be_accepted else None)
+    assert "advice" not in read["error"]
 
 
 async def test_peer_that_is_busy_for_a_moment_is_awaited(autojump_clock):
