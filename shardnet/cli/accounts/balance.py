@@ -10,6 +10,7 @@ from shardnet.cli.options import ADDRESS, on_network, open_client, print_json
 from shardnet.client.format import show_coins
 
 _FIELDS = {"shard": "shard", "chain_id": "chainId", "wei": "balance", "nonce": "nonce"}
+_UNHOSTED = "not hosted by this node or its connected peers"
 
 
 @click.command(epilog="Example: shardnet balance 0x70997970C51812dc3A010C7d01b50e0d17dc79C8")
@@ -28,9 +29,10 @@ def balance(address: str, tag: str, data_dir: Path, node: int, rpc: str | None, 
         print_json({"address": address, "shards": shown, "total": str(total)})
         return
     for entry in entries:
-        amount = "not hosted by this node" if entry["wei"] is None else f"{show_coins(entry['wei'])} coins, nonce {entry['nonce']}"
+        amount = _UNHOSTED if entry["wei"] is None else f"{show_coins(entry['wei'])} coins, nonce {entry['nonce']}"
         click.echo(f"shard {entry['shard']} (chain id {entry['chain_id']}): {amount}")
-    click.echo(f"total: {show_coins(total)} coins")
+    is_partial = any(entry["wei"] is None for entry in entries)
+    click.echo(f"total: {show_coins(total)} coins" + (", on the other shards only" if is_partial else ""))
 
 
 def _number(value: str | None) -> int | None:
