@@ -69,6 +69,13 @@ BRACKETS_BYTES = 2
 """Size of the two square brackets that enclose the response to a JSON-RPC batch."""
 
 
+def _for_peers(context: Context, methods: dict[str, Method], large_results: LargeResults) -> Dispatcher:
+    """Return the dispatcher of the calls that peers forward. It never forwards them again."""
+    local = replace(context, remote=None)
+    paging = large_results.methods(Dispatcher(local, methods, is_for_peers=True).dispatch)
+    return Dispatcher(local, methods | paging, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, is_for_peers=True)
+
+
 class RpcRouter:
     """Routes JSON-RPC requests (from HTTP, WebSocket or peers) to the right endpoint. One instance serves all of a node's ports."""
 
@@ -137,10 +144,7 @@ class RpcRouter:
             if not is_beacon:
                 table = with_forwarding(table)
             dispatcher = Dispatcher(context, adapt(table))
-            for_peers = BEACON_PEER_METHODS if is_beacon else PEER_METHODS
-            local = replace(context, remote=None)
-            paging = large_results.methods(Dispatcher(local, for_peers, is_for_peers=True).dispatch)
-            self._served[chain] = Dispatcher(local, for_peers | paging, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, is_for_peers=True)
+            self._served[chain] = _for_peers(context, BEACON_PEER_METHODS if is_beacon else PEER_METHODS, large_results)
             path = "/beacon" if is_beacon else f"/shard/{chain}"
             self._addresses[path] = dispatcher
             self._addresses[path + "/"] = dispatcher
