@@ -163,7 +163,7 @@ class BlockTree(Generic[Outcome]):
     def missing_below(self, tips: Iterable[bytes]) -> set[bytes]:
         """Return the roots of the missing blocks at which the paths to `tips` end. Each stored block is visited at most once."""
         missing: set[bytes] = set()
-        visited = {self.head.info.root}
+        visited: set[bytes] = {self.head.info.root}
         for tip in tips:
             root = tip
             while root not in visited:
