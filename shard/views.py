@@ -319,7 +319,9 @@ class FeeHistoryBlock(msgspec.Struct, frozen=True):
     gas_used: int
     gas_limit: int
     rewards: tuple[Big, ...]
-    """Effective priority fee at each requested percentile of the block's gas."""
+    """Effective priority fee at each requested percentile of the gas of the block's signed transactions. Zeros if there are none."""
+    has_tips: bool
+    """True if `rewards` come from signed transactions. Deliveries use gas too, but cannot pay a tip."""
 
 
 class Estimate(msgspec.Struct, frozen=True):

@@ -63,7 +63,7 @@ def call(rpc: ShardClient, shard: int, to: str, value: int, options: Call) -> So
         [
             ("eth_getStorageAt", (outbox, hex(OUTBOX_CONTRACT.slots["limits"]), "latest")),
             ("eth_getStorageAt", (outbox, hex(OUTBOX_CONTRACT.slots["terms"] + shard), "latest")),
-            ("eth_call", (quote, "latest")),
+            ("eth_call", (quote, "pending")),  # An idle shard's latest block may have an old base fee of the destination.
             ("beacon_getParameters", ()),
         ]
     )

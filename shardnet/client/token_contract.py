@@ -105,12 +105,15 @@ class Token:
                 raise UserError(f"the code at {self.address} is not the same on shards {shards[0]} and {shard}: do not trust this token")
 
     def quote(self, shard: int, to_shard: int, function: str = "quoteTo") -> int:
-        """Return the fee in wei that `function` quotes. Raise UserError if it is more than a message costs: any contract can quote."""
+        """Return the fee in wei that `function` quotes for the next block.
+
+        Raise UserError if it is more than a message costs: any contract can quote.
+        """
         from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 
-        (price,) = self.read(shard, [(function, to_shard)])
+        (price,) = self.read(shard, [(function, to_shard)], "pending")
         data = OUTBOX_CONTRACT.encode_call("quoteWithCallback", to_shard, QUOTED_GAS_MAX, QUOTED_GAS_MAX)
-        limit = ShardClient(self._client, shard).call("eth_call", {"to": "0x" + OUTBOX.hex(), "data": "0x" + data.hex()}, "latest")
+        limit = ShardClient(self._client, shard).call("eth_call", {"to": "0x" + OUTBOX.hex(), "data": "0x" + data.hex()}, "pending")
         if price > int(limit, 16):
             problem = f"the contract at {self.address} charges {show_coins(price)} coins for a transfer, far more than its message costs"
             raise UserError(f"{problem}: check the address, and do not trust this token")

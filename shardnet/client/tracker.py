@@ -400,6 +400,8 @@ class TransactionTracker:
             raised = self._abis().error(output, owners) if is_custom else None
             specific = error_advice(raised.to_json() if raised else None)
             advice = (specific or request.revert_advice) if request.revert_advice and error.is_revert else self._advise(specific)
+            if request.shard != request.to_shard and raised and raised.name == "FeeShort":  # The command chose the fee, not the user.
+                advice = "the message's fee has risen since it was quoted, so run the command again"
             raise Rejected(f"{refusal}: {advice}", call) from error
 
     def _deployment_advice(self, to: str, cause: str) -> str:

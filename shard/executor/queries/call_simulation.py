@@ -223,15 +223,22 @@ class CallSimulator:
     def _fees(self, block: StoredBlock, percentiles: tuple[float, ...]) -> FeeHistoryBlock:
         result = block.result
         header = ShardHeader.decode(result.header)
-        rewards: tuple[bytes, ...] = ()
+        paid: list[tuple[int, int]] = []
         if percentiles:
             paid = [
                 (small(t.effective_gas_price) - header.base_fee_per_gas, t.gas_used)
                 for i, t in enumerate(self._executor.store.transactions(result.hash))
                 if i >= block.received
             ]
-            rewards = tuple(big(reward) for reward in _weighted(sorted(paid), percentiles))
-        return FeeHistoryBlock(header.number, result.base_fee, result.next_base_fee, header.gas_used, header.gas_limit, rewards)
+        return FeeHistoryBlock(
+            number=header.number,
+            base_fee=result.base_fee,
+            next_base_fee=result.next_base_fee,
+            gas_used=header.gas_used,
+            gas_limit=header.gas_limit,
+            rewards=tuple(big(reward) for reward in _weighted(sorted(paid), percentiles)),
+            has_tips=bool(paid),
+        )
 
 
 def _applied(environment: CallEnvironment, request: CallRequest) -> tuple[CallEnvironment, CallRequest]:

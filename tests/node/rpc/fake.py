@@ -226,7 +226,7 @@ class FakeShard(Explored):
             case FeeHistory(count, newest, percentiles):
                 fees, rewards = (big(BASE_FEE), big(BASE_FEE + 5)), tuple(big(3) for _ in percentiles)
                 heights = range(newest - count + 1, newest + 1)
-                return tuple(FeeHistoryBlock(n, *fees, 500_000 if n == 5 else 0, 30_000_000, rewards) for n in heights)
+                return tuple(FeeHistoryBlock(n, *fees, 500_000 if n == 5 else 0, 30_000_000, rewards, n == 5) for n in heights)
             case _:
                 return self._explore(request)
 

@@ -4,6 +4,7 @@ from functools import partial
 
 import pytest
 
+from node.rpc.methods.eth.execution import TIP_BLOCKS
 from primitives.dev_accounts import COIN
 from primitives.errors import UserError
 from shardnet.client.adapters.directory import directory_address
@@ -28,6 +29,15 @@ def test_a_send_returns_after_a_job_that_is_too_large_for_a_delivery(network):
     assert count(recorder, b"large") == 1
     assert [job.receipt["from"] for job in network.wait_for_messages(sent)] == [RUNNER]
     assert network.shards[1].rpc("eth_getTransactionCount", network.accounts[0], "latest") == nonce
+
+
+def test_a_job_does_not_lower_the_suggested_tip(network):
+    recorder = network.deploy("Recorder", shard=1)
+    network.shards[1].rpc("anvil_mine", hex(TIP_BLOCKS))
+    for _ in range(3):
+        send(network.adapter("hyperlane"), 0, 1, recorder.address, b"large", gas=LARGE_GAS)
+    assert count(recorder, b"large") == 3
+    assert network.shards[1].rpc("eth_maxPriorityFeePerGas") == hex(10**9)
 
 
 def test_with_manual_mining_a_waiting_job_is_sent_once(network):

@@ -9,9 +9,11 @@ from eth_utils import to_checksum_address
 
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
+from primitives.hashing import keccak256
 from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT, RETURN_CLOSED
 from shardnet.client import tracker
 from shardnet.client.outbox import Call
+from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import TransactionTracker
 from tests.shardnet.cli.fake_rpc import FakeClient
@@ -74,6 +76,17 @@ def test_cross_shard_call_attaches_twice_the_quoted_fee_and_reports_success() ->
     assert decode(kinds, data[4:]) == (1, TO, 7, GAS, ME, b"\x01\x02")
     quoted = next(arguments[0] for method, arguments, _ in fake.asked if method == "eth_call")
     assert quoted == {"to": "0x" + OUTBOX.hex(), "data": "0x" + OUTBOX_CONTRACT.encode_call("quote", 1, GAS).hex()}
+
+
+def test_fee_that_rises_after_its_quote_gets_the_advice_to_repeat_the_command() -> None:
+    def refuse(_: Any) -> Any:
+        output = keccak256(b"FeeShort(uint256)")[:4] + (3 * QUOTE).to_bytes(32, "big")
+        raise CallRefused("eth_estimateGas", 3, "execution reverted", "0x" + output.hex())
+
+    fake = calling({})
+    fake.answers["eth_estimateGas"] = refuse
+    with pytest.raises(NotCompleted, match=r"FeeShort.*has risen since it was quoted, so run the command again$"):
+        list(TransactionTracker(fake, call(), 60.0).steps())
 
 
 def test_call_to_an_account_without_code_warns_that_nothing_ran() -> None:

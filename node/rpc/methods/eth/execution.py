@@ -14,7 +14,7 @@ from node.rpc.pending import parse_call_at
 from shard.views import BlockSelector, CallRequest, NextBlock, small
 
 TIP_DEFAULT_WEI = 1_000_000_000
-"""Suggested tip in wei per gas when recent blocks are empty. The pool itself requires no tip."""
+"""Suggested tip in wei per gas when recent blocks have no signed transactions. The pool itself requires no tip."""
 TIP_SUGGESTED_MAX_WEI = 500_000_000_000
 TIP_BLOCKS = 20
 """Number of recent blocks from which the suggested priority fee is computed."""
@@ -66,7 +66,8 @@ async def create_access_list(context: Context, arguments: list[object]) -> objec
 async def _suggested_tip(context: Context) -> int:
     """Return the suggested tip (priority fee) in wei per gas. It is at most `TIP_SUGGESTED_MAX_WEI`.
 
-    Each recent non-empty block gives one sample: the tip at percentile `TIP_PERCENTILE`. The suggestion is the median of the samples.
+    Each recent block with signed transactions gives one sample: the tip at percentile `TIP_PERCENTILE`. The suggestion is the median of
+    the samples. Deliveries pay no tip, so counting them would suggest 0, which senders would then follow and confirm.
     """
     shard = context.shard()
     cache = context.cache
@@ -74,7 +75,7 @@ async def _suggested_tip(context: Context) -> int:
     if cache.tip is not None and cache.tip[0] == latest.hash:
         return cache.tip[1]
     history = await shard.request(FeeHistory(min(TIP_BLOCKS, latest.number + 1), latest.number, (TIP_PERCENTILE,)))
-    tips = sorted(small(block.rewards[0]) for block in history if block.gas_used)
+    tips = sorted(small(block.rewards[0]) for block in history if block.has_tips)
     tip = min(tips[len(tips) // 2], TIP_SUGGESTED_MAX_WEI) if tips else TIP_DEFAULT_WEI
     cache.tip = (latest.hash, tip)
     return tip
@@ -96,7 +97,7 @@ async def base_fee(context: Context, arguments: list[object]) -> object:
 
 @shard_method("eth_maxPriorityFeePerGas() -> string")
 async def max_priority_fee_per_gas(context: Context, arguments: list[object]) -> object:
-    """Suggested tip, from the tips paid in the last 20 blocks."""
+    """Suggested tip, from the tips paid in the last 20 blocks. Deliveries do not count."""
     return hex(max(await _suggested_tip(context), context.shard().heads().tip_min))
 
 
