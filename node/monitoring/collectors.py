@@ -160,15 +160,21 @@ def size_limit_family(core: Core) -> Metric:
     return limits
 
 
-def version_family(core: Core) -> Metric:
-    """Return the active block version, and the one that the operator has accepted."""
-    family = GaugeMetricFamily(
-        "shardnet_block_version", "Active version of the rules, and the accepted one until it takes effect (else 0).", labels=("state",)
+def version_families(core: Core) -> Iterator[Metric]:
+    """Yield the active version and the one that the operator has accepted, both as block versions and as rules with their hard fork."""
+    numbers = GaugeMetricFamily(
+        "shardnet_block_version", "Active block version, and the accepted one until it takes effect (else 0).", labels=("state",)
+    )
+    rules = GaugeMetricFamily(
+        "shardnet_rules_version",
+        "Number of the active rules, and of the accepted ones until they take effect (else 0).",
+        labels=("state", "hardfork"),
     )
     versions = versions_of(core.beacon)
-    family.add_metric(("active",), versions.active.number)
-    family.add_metric(("accepted",), 0 if versions.accepted is None else versions.accepted.number)
-    return family
+    for state, version in (("active", versions.active), ("accepted", versions.accepted)):
+        numbers.add_metric((state,), version.number if version else 0)
+        rules.add_metric((state, version.meaning.fork.name if version else ""), version.meaning.rules_version if version else 0)
+    yield from (numbers, rules)
 
 
 def pool_families(core: Core) -> Iterator[Metric]:

@@ -33,7 +33,7 @@ from node.monitoring.collectors import (
     incident_families,
     pool_families,
     size_limit_family,
-    version_family,
+    version_families,
 )
 from node.monitoring.conflicts import conflict_families
 from node.monitoring.congestion import Congestion
@@ -384,7 +384,7 @@ class _CoreCollector(Collector):
         yield base_fee_family(state)
         yield code_gas_family(core)
         yield size_limit_family(core)
-        yield version_family(core)
+        yield from version_families(core)
         yield GaugeMetricFamily("shardnet_supply_imbalance_wei", "Existing minus expected supply, in wei.", value=imbalance(state))
         yield GaugeMetricFamily("shardnet_peers", "Connected peers.", value=self._metrics.peers())
         yield GaugeMetricFamily("shardnet_rpc_connections", "Open JSON-RPC connections.", value=self._metrics.open_connections)

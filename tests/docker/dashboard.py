@@ -12,10 +12,13 @@ PROVISIONING = ROOT / "docker" / "grafana" / "provisioning"
 TARGET_LABELS = {"instance", "job"}
 """Prometheus adds them to all it scrapes."""
 FUNCTIONS = {"abs", "avg", "clamp_max", "clamp_min", "count", "deriv", "histogram_quantile", "increase", "max", "min", "rate", "scalar"}
-FUNCTIONS |= {"sum", "time", "timestamp", "vector"}
+FUNCTIONS |= {"count_values", "group", "label_replace", "round", "sum", "time", "timestamp", "topk", "vector"}
+FROM_PROMETHEUS = {"up", "scrape_duration_seconds", "ALERTS", "instance:shardnet_head_lag:seconds"}
+"""Series that no node exports. The last two come from docker/alerts.yml."""
 _GROUPING = {"by", "without"}
-_OPERATORS = {"or", "and", "unless", "bool"}
-_TOKEN = re.compile(r'\s*(?:("(?:[^"\\]|\\.)*")|(\[\d+[smhd]\])|([a-zA-Z_][a-zA-Z0-9_]*)|(\d+(?:\.\d+)?)|(!=|=~|!~|[-+*/(){},=<>]))')
+_MATCHING = {"on", "group_left", "group_right"}
+_OPERATORS = {"or", "and", "unless", "bool", "offset"}
+_TOKEN = re.compile(r'\s*(?:("(?:[^"\\]|\\.)*")|(\[\d+[smhd]\])|([a-zA-Z_][\w:]*)|(\d+(?:\.\d+|[smhd])?)|([!<]=|=[=~]|!~|[-+*/(){},=<>]))')
 
 
 class Named(NamedTuple):
@@ -38,9 +41,31 @@ def graphs() -> list[dict[str, Any]]:
     return [panel for panel in dashboard()["panels"] if panel["type"] != "row"]
 
 
+def panel_titled(title: str) -> dict[str, Any]:
+    (found,) = [panel for panel in graphs() if panel["title"] == title]
+    return found
+
+
+def variable(name: str) -> dict[str, Any]:
+    found: dict[str, Any] = next(each for each in dashboard()["templating"]["list"] if each["name"] == name)
+    return found
+
+
+def expand(query: str, job: str = "shardnet", node: str = ".*") -> str:
+    """Return a query with the values of the selectors filled in. The defaults are Compose's job and "All"."""
+    return query.replace("$job", job).replace("$node", node).replace("$__range", "15m")
+
+
 def targets() -> list[tuple[str, str]]:
-    """Return the query and legend of every panel target."""
-    return [(target["expr"], target["legendFormat"]) for panel in graphs() for target in panel["targets"]]
+    """Return the expanded query and the legend of every panel target."""
+    return [(expand(target["expr"]), target["legendFormat"]) for panel in graphs() for target in panel["targets"]]
+
+
+def steady_targets() -> list[tuple[str, str]]:
+    """Return the targets that have a result on every healthy network. The others depend on a fault, or on the absence of all alerts."""
+    conditional = {"down", "stalled", "firing", "pending", "none"}
+    steady = [target for panel in graphs() for target in panel["targets"] if target["refId"] not in conditional]
+    return [(expand(target["expr"]), target["legendFormat"]) for target in steady]
 
 
 def tokens(query: str) -> list[str]:
@@ -60,11 +85,11 @@ def _list_in(words: list[str], at: int) -> tuple[list[str], int]:
 
 
 def parse(query: str) -> list[Named]:
-    """Return the metrics of a query. Labels of a grouping belong to every metric inside the aggregation."""
+    """Return the metrics of a query. A metric has the labels of the nearest grouping, unless `label_replace` lies between them."""
     words = tokens(query)
     found: list[Named] = []
-    groups: list[tuple[int, frozenset[str]]] = []
-    depth, at, pending = 0, 0, frozenset[str]()
+    groups = [frozenset[str]()]
+    at, pending = 0, frozenset[str]()
     while at < len(words):
         word, following = words[at], words[at + 1] if at + 1 < len(words) else ""
         if word in _GROUPING:
@@ -72,14 +97,15 @@ def parse(query: str) -> list[Named]:
             assert words[at] == "(", f"{query}: a grouping stands before what it groups"
             pending = frozenset(names)
             continue
+        if word in _MATCHING:
+            _, at = _list_in(words, at + 1)
+            continue
         if word == "(":
-            depth += 1
-            groups.append((depth, pending))
+            groups.append(frozenset() if words[at - 1] == "label_replace" else pending or groups[-1])
             pending = frozenset()
         elif word == ")":
             groups.pop()
-            depth -= 1
-        elif re.fullmatch(r"[a-zA-Z_]\w*", word) and word not in _OPERATORS:
+        elif re.fullmatch(r"[a-zA-Z_][\w:]*", word) and word not in _OPERATORS:
             if following == "(" or following in _GROUPING:
                 assert word in FUNCTIONS, f"{query}: {word} is no function that is used here"
             else:
@@ -91,7 +117,7 @@ def parse(query: str) -> list[Named]:
                     labels = frozenset(name for name, _, _ in matchers)
                     values = frozenset((name, value[1:-1]) for name, operator, value in matchers if operator == "=")
                     at = end
-                found.append(Named(word, labels.union(*(names for _, names in groups)), values))
+                found.append(Named(word, labels | groups[-1], values))
         at += 1
-    assert depth == 0, f"{query}: parentheses do not match"
+    assert len(groups) == 1, f"{query}: parentheses do not match"
     return found

@@ -2,109 +2,42 @@
 
 import math
 import re
-import subprocess
-from collections.abc import Callable
-from functools import cache
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
-from prometheus_client.parser import text_string_to_metric_families
 
-from consensus.simplex.pacing import Interval
-from node.core.production.developer.events import SetMining
 from node.monitoring.collectors import FLOOD_MIN
-from node.monitoring.disk_forecast import Forecast
-from node.monitoring.metrics import NodeMetrics
 from tests.docker.dockerfile import ROOT
-from tests.needs import need_program
-from tests.node.support import make_core, solo_genesis
+from tests.docker.series import (
+    CLOCK,
+    END_SECONDS,
+    HEAD,
+    MISSING,
+    RULES,
+    STEP_SECONDS,
+    TOLERATED,
+    Curve,
+    Network,
+    exported,
+    frozen,
+    named_metrics,
+    promtool,
+    selector,
+)
 
 pytestmark = pytest.mark.long
 
-RULES = ROOT / "docker" / "alerts.yml"
-STEP_SECONDS, END_SECONDS = 30, 1200
-NODES = 4
-HEAD, AGE = "shardnet_head_timestamp_seconds", "shardnet_oldest_undelivered_receipt_seconds"
-MISSING, TOLERATED = "shardnet_votes_missing", "shardnet_failures_tolerated"
+AGE = "shardnet_oldest_undelivered_receipt_seconds"
 CLOSED = "shardnet_channel_closed"
 SLOW = "shardnet_pool_slow_transactions"
-CLOCK, SLASHED = "shardnet_clock_timestamp_seconds", "shardnet_validator_slashed"
+SLASHED = "shardnet_validator_slashed"
 HALTED, HALTS = "shardnet_chain_halted", "shardnet_chains_halted_total"
 WEEK_LEFT = "ShardnetDiskFullWithinWeek"
 HOUR_SECONDS = 3600
-Curve = Callable[[int], float | None]
-"""The value of a series at a time in seconds; None while the node does not export it."""
-Firing = dict[str, tuple["Network", str, dict[str, str], str]]
+Firing = dict[str, tuple[Network, str, dict[str, str], str]]
 """Scenarios by name: the network, and the name, labels and summary of its alert."""
-
-
-@cache
-def exported(hosted: tuple[int, ...], interval_ms: int | None = None) -> list[tuple[str, dict[str, str], float]]:
-    """Return the samples that a healthy node exports, of the metrics that the rules name."""
-    core = make_core(hosted=hosted, genesis=None if interval_ms is None else solo_genesis())
-    if interval_ms is not None:
-        core.production.settings.mining = SetMining(automine=False, pace=Interval(interval_ms))
-    core.start()
-    for chain in core.chains:
-        chain.engine.missing_voters = lambda _: ()
-    metrics = NodeMetrics(core)
-    metrics.observe("chain_halted", {"chain": "2"}, 0)
-    metrics.disk.forecast = Forecast(10**10, 10**11, 0.0, math.inf, False)
-    samples = (sample for family in text_string_to_metric_families(metrics.render().decode()) for sample in family.samples)
-    return [(sample.name, sample.labels, sample.value) for sample in samples if sample.name in named_metrics()]
-
-
-@cache
-def named_metrics() -> set[str]:
-    return set(re.findall(r"(?<![\w:])shardnet_\w+", RULES.read_text()))
-
-
-class Network:
-    """The series of a healthy network, which a scenario then changes. The last node does not host shard 1."""
-
-    def __init__(self, job: str = "shardnet", interval_ms: int | None = None, nodes: int = NODES) -> None:
-        self.series: list[tuple[str, dict[str, str], Curve]] = []
-        for node in range(nodes):
-            samples = exported((0,) if node == NODES - 1 else (0, 1), interval_ms)
-            for name, labels, value in [*samples, ("up", {}, 1), ("scrape_duration_seconds", {}, 0.01)]:
-                curve = (lambda time: time) if name in (HEAD, CLOCK) else (lambda _, value=value: value)
-                for more in [{"validator": str(index)} for index in range(nodes)] if name == MISSING else [{}]:
-                    self.series.append((name, labels | more | {"job": job, "instance": f"node-{node}"}, curve))
-        self.set(TOLERATED, lambda _: (nodes - 1) // 3)
-
-    def set(self, metric: str | None, curve: Curve, **labels: str) -> "Network":
-        """Replace the series of `metric` that have `labels`. With None, replace those of all metrics where `curve` is None."""
-        found = [at for at, (name, own, _) in enumerate(self.series) if metric in (name, None) and labels.items() <= own.items()]
-        assert found, f"no node exports {metric} with {labels}"
-        for at in found:
-            name, own, old = self.series[at]
-            self.series[at] = name, own, curve if metric else lambda time, old=old: None if curve(time) is None else old(time)
-        return self
-
-    def stop(self, start: int, end: int, **labels: str) -> "Network":
-        self.set(None, lambda time: None if start <= time < end else 0, **labels)
-        return self.set("up", lambda time: int(not start <= time < end), **labels)
-
-    def beside(self, other: "Network") -> "Network":
-        self.series += other.series
-        return self
-
-    def inputs(self) -> list[dict[str, str]]:
-        times = range(0, END_SECONDS + 1, STEP_SECONDS)
-        return [
-            {"series": selector(name, labels), "values": " ".join("stale" if each is None else str(each) for each in map(curve, times))}
-            for name, labels, curve in self.series
-        ]
-
-
-def selector(name: str, labels: dict[str, str]) -> str:
-    return name + "{" + ", ".join(f'{label}="{value}"' for label, value in labels.items()) + "}"
-
-
-def frozen(time: int) -> int:
-    return min(time, 300)
 
 
 def quiet() -> dict[str, Network]:
@@ -300,12 +233,6 @@ def case(name: str, network: Network, alert: str = "") -> dict[str, Any]:
     return {"name": name, "interval": f"{STEP_SECONDS}s", "input_series": network.inputs(), "promql_expr_test": [never]}
 
 
-def promtool(*words: str | Path) -> None:
-    program = need_program(("promtool", str(ROOT / ".venv/bin/promtool")), "prometheus", "brew install prometheus")
-    done = subprocess.run([program, *words], capture_output=True, text=True)
-    assert done.returncode == 0, done.stdout + done.stderr
-
-
 def run_cases(cases: list[dict[str, Any]], folder: Path, step_seconds: int = STEP_SECONDS) -> None:
     path = folder / "cases.yml"
     path.write_text(yaml.safe_dump({"rule_files": [str(RULES)], "evaluation_interval": f"{step_seconds}s", "tests": cases}))
@@ -397,7 +324,7 @@ def test_prometheus_configuration_is_valid() -> None:
 
 @pytest.mark.parametrize("hosted", [(0, 1), ()])
 def test_node_exports_every_metric_that_the_alert_rules_use(hosted: tuple[int, ...]) -> None:
-    assert {name for name, _, _ in exported(hosted)} == named_metrics()
+    assert {name for name, _, _ in exported(hosted)} >= named_metrics()
 
 
 def test_the_manual_lists_every_alert() -> None:

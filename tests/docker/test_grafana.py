@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from shardnet.cluster.layout import Options
-from tests.docker.dashboard import PROVISIONING, Named, dashboard, graphs, parse, targets, tokens
+from tests.docker.dashboard import PROVISIONING, TARGET_LABELS, Named, dashboard, graphs, parse, targets, tokens, variable
 from tests.docker.dockerfile import ROOT
 
 GRID_COLUMNS = 24
@@ -95,8 +95,38 @@ def test_local_prometheus_configuration_is_that_of_compose_with_the_default_node
 def test_legends_use_only_labels_that_their_queries_keep() -> None:
     for query, legend in targets():
         named = set(re.findall(r"{{(\w+)}}", legend))
-        for metric in parse(query):
-            assert not metric.labels or named <= metric.labels | {"instance"}, query
+        created = set(re.findall(r'"(\w+)", "[^"]*\$1"', query))
+        for metric in parse(query)[:1]:
+            labels = metric.labels - TARGET_LABELS
+            assert not labels or named <= labels | created | {"instance", "hardfork"}, query
+
+
+def test_no_legend_shows_a_bare_chain_number() -> None:
+    assert [legend for _, legend in targets() if re.search(r"(?<!shard ){{(chain|shard|source|destination)}}", legend)] == []
+
+
+def test_every_query_follows_the_job_and_those_below_the_top_tiles_follow_the_node() -> None:
+    first_header = min(panel["gridPos"]["y"] for panel in dashboard()["panels"] if panel["type"] == "row")
+    for panel in graphs():
+        for target in panel["targets"]:
+            metrics = parse(target["expr"])
+            assert all(("job", "$job") in metric.values for metric in metrics), panel["title"]
+            is_filtered = f'{metrics[0].metric}{{job="$job", instance=~"$node"' in target["expr"]
+            assert is_filtered == ("$node" in target["expr"]) == (panel["gridPos"]["y"] > first_header), panel["title"]
+
+
+def test_selectors_take_one_job_and_start_with_all_its_nodes() -> None:
+    """Two jobs are two networks, whose sums and maxima would mean nothing."""
+    job, node = variable("job"), variable("node")
+    assert (job["multi"], job["includeAll"]) == (False, False)
+    assert (node["includeAll"], node["allValue"], node["current"]["value"]) == (True, ".*", ["$__all"])
+    assert node["query"] == 'label_values(up{job="$job"}, instance)', "only `up` lists a node that is down"
+    assert dashboard()["uid"] == "shardnet"
+
+
+@pytest.mark.parametrize("kind", ["alerting", "dashboards", "datasources", "plugins"])
+def test_mount_has_every_folder_that_grafana_reads(kind: str) -> None:
+    assert provisioned(kind)["apiVersion"] == 1
 
 
 @pytest.mark.parametrize(
@@ -104,6 +134,7 @@ def test_legends_use_only_labels_that_their_queries_keep() -> None:
     [
         ("shardnet_peers", [("shardnet_peers", set(), set())]),
         ("max(abs(a))", [("a", set(), set())]),
+        ("a:b offset 1m * on (x) group_left (y) c <= 5", [("a:b", set(), set()), ("c", set(), set())]),
         ("sum(a) or vector(0)", [("a", set(), set())]),
         ('rate(a{x="1", y!="2"}[1m])', [("a", {"x", "y"}, {("x", "1")})]),
         ("histogram_quantile(0.95, sum by (c, le) (rate(a_bucket[1m])))", [("a_bucket", {"c", "le"}, set())]),

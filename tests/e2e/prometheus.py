@@ -45,11 +45,13 @@ class Prometheus:
 
 
 @contextmanager
-def scraping(cluster: NodeCluster, folder: Path, delay: str | None = None) -> Iterator[Prometheus]:
-    """Run Prometheus during a `with` block. `delay` replaces the `for` of every alert that has one."""
+def scraping(cluster: NodeCluster, folder: Path, delay: str | None = None, without: str = "") -> Iterator[Prometheus]:
+    """Run Prometheus during a `with` block. `delay` replaces the `for` of every alert that has one. The alert `without` is left out."""
     program = need_program(("prometheus", str(ROOT / ".venv/bin/prometheus")), "prometheus", "brew install prometheus")
     server = Prometheus(cluster, folder)
     rules = yaml.safe_load((ROOT / "docker/alerts.yml").read_text())
+    for group in rules["groups"]:
+        group["rules"] = [rule for rule in group["rules"] if rule.get("alert") != without]
     for rule in (rule for group in rules["groups"] for rule in group["rules"] if "for" in rule):
         rule["for"] = delay or rule["for"]
     (folder / "alerts.yml").write_text(yaml.safe_dump(rules))

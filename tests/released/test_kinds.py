@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.docker.dashboard import TARGET_LABELS, parse, targets
+from tests.docker.dashboard import FROM_PROMETHEUS, TARGET_LABELS, parse, targets
 from tests.released import metrics, reports
 from tests.released.kept import RELEASES, ROOT, SINCE_0_6, compare, released, require_kept
 from tests.released.kinds import KINDS
@@ -21,9 +21,9 @@ def test_labels_of_limits_and_log_events_are_still_reported(release: str) -> Non
 
 
 def test_dashboard_queries_only_metrics_that_nodes_serve() -> None:
-    served = metrics.describe() | {name: {"labels": []} for name in ("up", "scrape_duration_seconds")}  # Prometheus adds these.
+    served = metrics.describe()
     for query in {query for query, _ in targets()}:
-        for named in parse(query):
+        for named in (named for named in parse(query) if named.metric not in FROM_PROMETHEUS):
             name = next((name for name in (named.metric, named.metric.rpartition("_")[0]) if name in served), None)
             assert name is not None, f"the dashboard asks for {named.metric}, which no node serves"
             missing = named.labels - TARGET_LABELS - {"le"} - set(served[name]["labels"])

@@ -8,7 +8,7 @@ import re
 import signal
 from functools import partial
 
-from tests.docker.dashboard import targets
+from tests.docker.dashboard import steady_targets
 from tests.docker.engine.containers import RPC, Containers
 from tests.docker.engine.engine import NEEDS_ENGINE
 from tests.e2e.harness import wait_for
@@ -87,7 +87,7 @@ def test_every_dashboard_query_returns_data(containers: Containers) -> None:
     wait_for("scrape of every node", lambda: len(containers.prometheus("up == 1")) == 4)
 
     def without_a_result() -> list[str]:
-        return [query for query, _ in targets() if not containers.prometheus(query)]
+        return [query for query, _ in steady_targets() if not containers.prometheus(query)]
 
     # rates need two scrapes
     try:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from typing import Any
 
 from tests.docker.dashboard import graphs
+from tests.docker.tiles import tiles
 from tests.e2e.prometheus import Prometheus
 
 WARNING_COLORS = ("orange", "red")
@@ -27,20 +27,8 @@ def _alerts(prometheus: Prometheus) -> Iterator[str]:
 
 
 def _warnings(prometheus: Prometheus, panel: dict[str, Any]) -> Iterator[str]:
-    for target in panel["targets"] if "thresholds" in panel["fieldConfig"]["defaults"] else ():
-        for series in prometheus.query(target["expr"]):
-            legend = re.sub(r"{{(\w+)}}", lambda match, series=series: series["metric"][match[1]], target["legendFormat"])
-            if _color(panel, legend, float(series["value"][1])) in WARNING_COLORS:
-                yield _line(panel["title"], legend)
-
-
-def _color(panel: dict[str, Any], legend: str, value: float) -> str:
-    """Return the colour that Grafana gives a value: that of the highest threshold that it reaches."""
-    thresholds = panel["fieldConfig"]["defaults"]["thresholds"]
-    for override in panel["fieldConfig"]["overrides"]:
-        if override["matcher"] == {"id": "byName", "options": legend}:
-            thresholds = next((each["value"] for each in override["properties"] if each["id"] == "thresholds"), thresholds)
-    return [step["color"] for step in thresholds["steps"] if step["value"] is None or value >= step["value"]][-1]
+    if "thresholds" in panel["fieldConfig"]["defaults"] and panel["title"] != "Firing alerts":  # `_alerts` has more detail.
+        yield from (_line(panel["title"], tile.name) for tile in tiles(panel, prometheus.query) if tile.color in WARNING_COLORS)
 
 
 def _line(name: str, subject: str) -> str:

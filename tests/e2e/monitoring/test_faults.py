@@ -20,14 +20,15 @@ from tests.e2e.prometheus import scraping
 
 pytestmark = [pytest.mark.real_time, pytest.mark.timeout(480)]
 HEALTHY_BLOCKS = 10
-NO_MARGIN = {"Failures tolerated: chain 0", "Failures tolerated: chain 1"}
+NO_MARGIN = {"Failures tolerated: shard 0", "Failures tolerated: beacon"}
+STALLED = {"Age of the last block: shard 0 stalled", "Age of the last block: beacon stalled"}
 WRONG_CLOCK = {"Clock offset: node-3", "ShardnetClockWrong: node-3"}
 LOST_MARGIN = ("Failures tolerated", "ShardnetNoFailureTolerated")
 DISRUPTION = (*LOST_MARGIN, "Missing votes")
 
 
 def missing(validator: int) -> set[str]:
-    return {f"Missing votes: chain {chain} validator {validator}" for chain in (0, 1)}
+    return {f"Missing votes: {chain} validator {validator}" for chain in ("shard 0", "beacon")}
 
 
 @dataclass(frozen=True)
@@ -47,7 +48,7 @@ TABLE = {
     "one validator cut off": Row(partial(faults.partition, groups="3"), NO_MARGIN | missing(3), LOST_MARGIN, range(CULPRIT)),
     "partition without a quorum": Row(
         partial(faults.partition, groups="0,1/2,3"),
-        NO_MARGIN | {"ShardnetChainStalled: chain 0", "ShardnetChainStalled: chain 1"},
+        NO_MARGIN | STALLED | {"ShardnetChainStalled: chain 0", "ShardnetChainStalled: chain 1"},
         DISRUPTION,
     ),
     "dead node": Row(faults.dead_node, NO_MARGIN | missing(2) | {"Nodes up: down", "ShardnetNodeDown: node-2"}, LOST_MARGIN),
@@ -64,7 +65,7 @@ TABLE = {
             "ShardnetHistoryConflict: node-0 chain 1",
             "Chains halted",
             "ShardnetChainHalted: node-0 chain 1",
-            "Failures tolerated: chain 1",
+            "Failures tolerated: beacon",
         },
         (
             *DISRUPTION,
@@ -73,6 +74,7 @@ TABLE = {
             "ShardnetValidatorSlashed",
             "ShardnetHistoryConflict",
             "ShardnetChain",
+            "Age of the last block",
             "Chains halted",
         ),
         is_permanent=True,

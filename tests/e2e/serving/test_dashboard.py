@@ -14,7 +14,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from node.monitoring.metrics import COUNTERS
 from node.rpc.limits import BATCH_CALLS_MAX
 from primitives.dev_accounts import TEST_ACCOUNTS
-from tests.docker.dashboard import TARGET_LABELS, graphs, parse, targets
+from tests.docker.dashboard import FROM_PROMETHEUS, TARGET_LABELS, expand, graphs, panel_titled, parse, steady_targets
 from tests.e2e.harness import NodeCluster, wait_for
 from tests.e2e.prometheus import scraping
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -26,7 +26,7 @@ class Scraped:
     """The metric names and sample labels of all nodes."""
 
     def __init__(self, cluster: NodeCluster) -> None:
-        self.names = {"up", "scrape_duration_seconds"}  # Prometheus adds them
+        self.names: set[str] = set()
         self.labels: dict[str, list[dict[str, str]]] = {}
         for node in range(cluster.options.nodes):
             for family in text_string_to_metric_families(cluster.scrape_text(node)):
@@ -66,23 +66,25 @@ def test_prometheus_finds_data_for_every_query_and_legend(cluster: NodeCluster, 
 
     wait_for("scrape of every node", lambda: values("count(shardnet_peers)") == [cluster.options.nodes])
     cause_traffic(cluster)
-    for query, legend in targets():
+    for query, legend in steady_targets():
         wait_for(f"value of {query}", lambda query=query: bool(values(query)))
-        assert all(set(re.findall(r"{{(\w+)}}", legend)) <= series["metric"].keys() for series in prometheus(query)), query
-    queries = {panel["title"]: [target["expr"] for target in panel["targets"]] for panel in graphs()}
-    wait_for("four nodes up and none down", lambda: list(map(values, queries["Nodes up"])) == [[4], [0]])
+        named = set(re.findall(r"{{(\w+)}}", legend)) - ({"hardfork"} if 'state="accepted"' in query else set())
+        assert all(named <= series["metric"].keys() for series in prometheus(query)), query
+    queries = {panel["title"]: [expand(target["expr"]) for target in panel["targets"]] for panel in graphs()}
+    wait_for("four nodes up and none down", lambda: list(map(values, queries["Nodes up"])) == [[4], []])
     wait_for("one tolerated failure on every chain", lambda: values(queries["Failures tolerated"][0]) == [1, 1, 1])
     assert [series["metric"] for series in prometheus(queries["Releases"][0])] == [{"version": version("shardnet")}]
     assert prometheus('ALERTS{alertstate="firing", alertname!="ShardnetDiskFilling"}') == []
 
 
-@pytest.mark.parametrize("query", sorted({query for query, _ in targets()}))
-def test_dashboard_queries_use_only_existing_metrics_and_labels(scraped: Scraped, query: str) -> None:
-    for named in parse(query):
+@pytest.mark.parametrize("title", [panel["title"] for panel in graphs()])
+def test_dashboard_queries_use_only_existing_metrics_and_labels(scraped: Scraped, title: str) -> None:
+    metrics = [named for target in panel_titled(title)["targets"] for named in parse(target["expr"])]
+    for named in (named for named in metrics if named.metric not in FROM_PROMETHEUS):
         assert named.metric in scraped.names
         wanted = named.labels - TARGET_LABELS
         samples = scraped.labels.get(named.metric, [])
         if wanted:
             assert any(wanted <= labels.keys() for labels in samples), (wanted, samples[:3])
         for name, value in named.values:
-            assert any(labels.get(name) == value for labels in samples), (name, value)
+            assert name in TARGET_LABELS or any(labels.get(name) == value for labels in samples), (name, value)

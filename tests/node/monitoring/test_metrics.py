@@ -171,6 +171,20 @@ def test_devnet_reports_a_short_stall_timeout_unless_its_clock_is_set_back(offse
     assert (samples(NodeMetrics(core))["stall_timeout_seconds"] < 60) == can_stall
 
 
+def test_rules_metric_names_the_rules_of_genesis_and_of_an_accepted_upgrade() -> None:
+    genesis = make_genesis()
+    parameters = genesis.parameters.model_copy(update={"rules_version": 3})
+    core = make_core(genesis=genesis.model_copy(update={"parameters": parameters}))
+
+    def versions() -> dict[str, float]:
+        return {name: value for name, value in samples(NodeMetrics(core)).items() if "_version " in name}
+
+    active = {"block_version state=active": 1, "rules_version hardfork=osaka state=active": 3}
+    assert versions() == active | {"block_version state=accepted": 0, "rules_version hardfork= state=accepted": 0}
+    core.beacon.upgrades.accept(42)
+    assert versions() == active | {"block_version state=accepted": 42, "rules_version hardfork=amsterdam state=accepted": 4}
+
+
 def test_stopped_executor_has_no_cpu_or_memory_samples() -> None:
     metrics = NodeMetrics(make_core())
     away = Own()
