@@ -167,6 +167,8 @@ def pages(cluster: BenchmarkNetwork, browser: str, samples: Samples) -> Iterator
         "/economy/{receiver}",
         _LISTING_ROUTE,
         "/revenue",
+        "/wallet",
+        "/wallet/{token}",
         "/faucet",
         "/search/{first}",
     )

@@ -5,9 +5,10 @@ import { h, link, slot } from "./lib/dom.js";
 import { ago, int, short, visible } from "./lib/format.js";
 import { watchHeads } from "./lib/heads.js";
 import { CURSOR } from "./lib/history.js";
-import { Network } from "./lib/network.js";
+import { Network, OtherNetwork } from "./lib/network.js";
 import { failure, notFound } from "./lib/parts.js";
 import { records } from "./lib/records.js";
+import { takeResetAdvice } from "./lib/reset.js";
 import { CallRefused, isPruned, Rpc, rpcBase } from "./lib/rpc.js";
 import { watchSearch } from "./lib/search.js";
 import { addressView } from "./views/address.js";
@@ -15,7 +16,6 @@ import { beaconBlockView, beaconView } from "./views/beacon.js";
 import { blockView } from "./views/block.js";
 import { contractView, sourceView } from "./views/contract.js";
 import { economyView } from "./views/economy.js";
-import { faucetView } from "./views/faucet.js";
 import { messagesView, messageView } from "./views/message.js";
 import { overview } from "./views/overview.js";
 import { placementView } from "./views/placement.js";
@@ -27,6 +27,9 @@ import { transactionView } from "./views/transaction.js";
 import { transactionsView } from "./views/transactions.js";
 import { validatorsView } from "./views/validators.js";
 import { waitingView } from "./views/waiting.js";
+import { faucetView, walletView } from "./views/wallet.js";
+import { accountButton } from "./wallet/choosing.js";
+import { Session } from "./wallet/session.js";
 
 const HASH = "(0x[0-9a-f]{64})", ADDRESS = "(0x[0-9a-f]{40})", NUMBER = "(0|[1-9][0-9]{0,15})";
 const ROUTES = [
@@ -56,18 +59,23 @@ const ROUTES = [
   ["/economy", economyView],
   [`/economy/${ADDRESS}`, economyView],
   ["/revenue", revenueView],
+  ["/wallet", walletView],
+  [`/wallet/${ADDRESS}`, walletView],
   ["/faucet", faucetView],
   ["/search/(.+)", searchView],
   [`/tx/${HASH}`, searchView],
 ].map(([pattern, view]) => [new RegExp(`^${pattern}$`, "i"), view]);
 /** Views with input fields. Other views are built again when the ABIs change or the chain is reverted. */
-const FORMS = [faucetView, economyView, contractView, sourceView];
+const FORMS = [walletView, faucetView, economyView, contractView, sourceView];
 const STALL_SECONDS = 10;
 
 const main = document.getElementById("main");
 const banner = slot(document.getElementById("banner"));
 let app, current = null, navigationId = 0, shownReverts = 0;
 let shownRecords = 0;
+let account = null;
+/** The advice for wallets, from a reset of the network until the next navigation. */
+let resetAdvice = null;
 
 /** Turn the query of a standard link to an address into a route (node/explorer/mount.py). Hardhat adds `#code` to link to the source. */
 function followLink() {
@@ -120,6 +128,7 @@ function showWaiting() {
 
 async function refresh() {
   const { network } = app;
+  account.update();
   document.body.classList.toggle("offline", network.failures > 0 && Boolean(network.status));
   banner.set(stateOf(network).join("|"), () => bannerOf(stateOf(network)));
   for (const time of document.querySelectorAll("time[data-at]")) time.textContent = ago(Number(time.dataset.at));
@@ -149,20 +158,21 @@ function replayText({ currentBlock, highestBlock, secondsLeft }) {
 function stateOf(network) {
   if (!network.status) return ["none"];
   if (network.error instanceof CallRefused) return ["bad", "The node refuses to answer.", visible(network.error.message)];
+  if (network.error instanceof OtherNetwork) return ["bad", "This is another network.", `${app.rpc.base} no longer serves the one that is shown, so reload the page.`];
   if (network.failures) return ["bad", "The node does not answer.", `${app.rpc.base} is asked again until it does; what is shown is the last that was heard.`];
   if (!network.status.ready && !int(network.status.peers)) return ["bad", "This node is cut off.", "It has no peers, so it cannot tell whether newer blocks exist; its log says why."];
   if (!network.status.ready) return ["wait", "This node is catching up.", `Newer blocks may exist.${(network.status.replaying ?? []).slice(-1).map(replayText).join("")}`];
   if (current?.failed) return ["wait", "This view is not up to date.", visible(current.failed.message)];
   const limit = STALL_SECONDS * 1000 + 3 * app.config.idleBlockTimeMs;
   if (!app.config.minesOnDemand && Date.now() - network.lastGrowth > limit) return ["wait", "No new blocks.", "No chain has grown for a while. A third of the validators or more may be offline, or their machines are too busy."];
+  if (resetAdvice) return ["wait", "The network was reset.", resetAdvice];
   return ["none"];
 }
 
 const bannerOf = ([tone, title, sentence]) => (tone === "none" ? [] : h("div", { class: `banner ${tone}` }, h("strong", null, title), " ", sentence));
 
 function navigation() {
-  const entries = [["/", "Overview"], ["/shard/0", "Blocks"], ["/transactions", "Transactions"], ["/messages", "Messages"], ["/placement", "Placement"], ["/validators", "Validators"], ["/supply", "Supply"], ["/economy", "Economy"], ["/revenue", "Revenue"],
-    ["/faucet", app.network.hasFaucet ? "Faucet" : "Wallet"]];
+  const entries = [["/", "Overview"], ["/wallet", "Wallet"], ["/shard/0", "Blocks"], ["/transactions", "Transactions"], ["/messages", "Messages"], ["/placement", "Placement"], ["/validators", "Validators"], ["/supply", "Supply"], ["/economy", "Economy"], ["/revenue", "Revenue"]];
   document.getElementById("nav").replaceChildren(...entries.map(([route, name]) => link(route, null, name)));
   document.getElementById("kind").textContent = app.config.devnet ? "devnet" : "";
   document.getElementById("foot").replaceChildren(
@@ -171,7 +181,7 @@ function navigation() {
 }
 
 function markNavigation(path) {
-  const group = path.includes("/tx/") ? "/transactions" : /^\/(shard|beacon)/.test(path) ? "/shard/0" : path.startsWith("/message") ? "/messages" : path;
+  const group = path.includes("/tx/") ? "/transactions" : /^\/(shard|beacon)/.test(path) ? "/shard/0" : path.startsWith("/message") ? "/messages" : path === "/faucet" ? "/wallet" : path;
   for (const anchor of document.querySelectorAll("#nav a")) {
     const route = anchor.getAttribute("href").slice(1);
     const isHere = route === group || (route !== "/" && group === path && path.startsWith(`${route}/`));
@@ -183,6 +193,11 @@ function markNavigation(path) {
 async function start() {
   followLink();
   watchSearch();
+  // The link's own target would change the route.
+  document.querySelector(".skip").addEventListener("click", (event) => {
+    event.preventDefault();
+    main.focus();
+  });
   let config;
   try {
     config = await (await fetch("config.json")).json();
@@ -197,9 +212,15 @@ async function start() {
   for (const entry of config.shards) entry.explorerUrl = `${rpc.base}/explorer${entry.path}`;
   records.configure(rpc.base, config.verification);
   app = { config, rpc, network: new Network(rpc, config), width: () => Math.max(300, Math.min(1180, main.clientWidth) - 40) };
+  app.session = new Session(app, refresh);
+  account = accountButton(app.session);
+  document.querySelector(".top-row").append(account.element);
+  account.update();
+  resetAdvice = takeResetAdvice(config);
   navigation();
   showWaiting();
   window.addEventListener("hashchange", () => {
+    resetAdvice = null;
     records.clear();
     show().then(() => window.scrollTo(0, 0));
     main.focus({ preventScroll: true });
@@ -208,7 +229,8 @@ async function start() {
   const unwatch = app.network.watch(() => {
     if (!app.network.status) return;
     unwatch();
-    navigation();
+    // The views that send read them again, and report a failure.
+    app.session.loadTestAccounts().then(account.update, () => {});
     watchHeads(rpc, config.shards.map((entry) => entry.shard), () => !app.network.failures, () => app.network.pollSoon());
   });
   app.network.watch(refresh);

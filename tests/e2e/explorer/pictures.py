@@ -18,9 +18,11 @@ from primitives.economy import STAKING
 from shard.contracts import OUTBOX as OUTBOX_ADDRESS
 from shard.contracts import OUTBOX_CONTRACT, STAKING_CONTRACT
 from shardnet.client.rpc import Client
+from shardnet.testing import start_network
 from tests.e2e.accounts import known_account, next_nonce, sign
 from tests.e2e.explorer.browser import Page, browsing
 from tests.e2e.explorer.samples import submit, wait_result
+from tests.e2e.explorer.wallet.form import NEWEST, fill_form, send_form, wait_in
 from tests.e2e.harness import NodeCluster, make_options, running, wait_for
 from tests.shardnet.dev.output.support import SHOP, TICKETS, running_dev
 
@@ -136,8 +138,21 @@ def draw_ticket_shop() -> None:
         picture_down_to(page, ".panel:has(.tree)", "tree")
 
 
+def draw_wallet() -> None:
+    with tempfile.TemporaryDirectory() as name, start_network(args=["--quiet"], folder=name) as network, browsing(Path(name)) as page:
+        token = network.deploy_token(supply=1000 * COIN)
+        page.open(f"{network.explorer}#/wallet/{token.address}")
+        wait_in(page, ".route", "1,000 PBL")
+        fill_form(page, "25")
+        send_form(page)
+        wait_in(page, NEWEST, "Arrived")
+        wait_in(page, ".route", "975 PBL", "25 PBL")
+        picture_down_to(page, ".wallet", "wallet")
+
+
 def main() -> None:
     IMAGES.mkdir(exist_ok=True)
+    draw_wallet()
     draw_ticket_shop()
     options = make_options(block_time_ms=1000, epoch_length=10)
     with tempfile.TemporaryDirectory() as name, running(Path(name) / "network", options) as cluster, browsing(Path(name)) as page:

@@ -79,7 +79,7 @@ def choose(page: Page, selector: str, text: str) -> None:
       const option = [...field?.options ?? []].find((one) => one.text.includes({json.dumps(text)}));
       if (!option) return false;
       option.selected = true;
-      return ['input', 'change'].map((name) => field.dispatchEvent(new Event(name))); }})()""")
+      return ['input', 'change'].map((name) => field.dispatchEvent(new Event(name, {{ bubbles: true }}))); }})()""")
 
 
 def search(page: Page, text: str) -> None:

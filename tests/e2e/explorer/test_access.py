@@ -19,7 +19,7 @@ from tests.e2e.harness import NodeCluster, make_options, running, wait_for
 from tests.shardnet.dev.output.support import TICKETS_FILE, running_dev
 
 Forward = Callable[..., str]
-WALLET = "window.ethereum = { request: async ({ params }) => { window.added = params[0].rpcUrls; } }"
+WALLET = "window.ethereum = { request: async ({ params }) => { window.added = params[0]?.rpcUrls ?? window.added; } }"
 DECODED = ("Tickets.buy(2)", "Tickets.sell(", "Sold(", "Tickets.onCrossShardResult(")
 
 
@@ -96,7 +96,7 @@ def test_wallets_links_open_behind_a_path_prefix(page: Page, cluster: NodeCluste
     page.evaluate(WALLET.replace("rpcUrls", "blockExplorerUrls"))
     page.click("button", "Add shard 0 to wallet")
     (base,) = page.wait("window.added")
-    remote = "import('./lib/wallet.js').then(({ chainOf }) => Object.keys(chainOf({ chainId: 1, url: 'http://example.org/shard/0' })))"
+    remote = "import('./wallet/chains.js').then(({ chainOf }) => Object.keys(chainOf({ chainId: 1, url: 'http://example.org/shard/0' })))"
     assert "blockExplorerUrls" not in page.evaluate(remote)
     receipt = cluster.client().call("eth_getTransactionReceipt", purchase)
     shop = to_checksum_address(receipt["to"])
@@ -168,7 +168,7 @@ def test_nonce_gap_is_explained_until_it_closes(page: Page, cluster: NodeCluster
     views = {"": "on shard 1", f"address/{account.address}": "1 in the pool", f"shard/1/tx/{sent}": "Its nonce is 2, but shard 1 expects 0"}
     for route, text in views.items():
         page.open(f"{home}#/{route}")
-        page.wait_text(text, "behind a nonce gap", "Clear activity tab data")
+        page.wait_text(text, "behind a nonce gap", "Developer tools", "the box that also resets the nonce")
     send(cluster, 3, 1, to=account.address)
     page.wait_text("expects 1")
     send(cluster, 3, 1, to=account.address)

@@ -55,7 +55,7 @@ def page(dev: Dev, clean_page: Page) -> Iterator[Page]:
     """The page. The chain is reverted after the test, and the page's drafts are deleted."""
     snapshot = dev.shards[0].call("evm_snapshot")
     yield clean_page
-    clean_page.evaluate("sessionStorage.clear()")
+    clean_page.evaluate("sessionStorage.clear(), localStorage.clear()")
     clean_page.open("about:blank")
     dev.shards[0].call("evm_revert", snapshot)
 

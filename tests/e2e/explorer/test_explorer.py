@@ -185,7 +185,7 @@ def test_add_to_wallet_button_handles_no_wallet_and_several_wallets(page: Page, 
     told = page.evaluate("document.querySelector('dialog').innerText")
     assert cluster.options.url(0, 0) + "/shard/1" in told
     assert str(CHAIN_IDS[1]) in told
-    remedy = "import('/lib/wallet.js').then(({ remedy }) => remedy({ port: 8546, url: '%s/shard/1' }))"
+    remedy = "import('/wallet/chains.js').then(({ remedy }) => remedy({ port: 8546, url: '%s/shard/1' }))"
     assert page.evaluate(remedy % "http://127.0.0.1:8545") == page.evaluate(remedy % "https://node.example") == ""
     assert "http://127.0.0.1:18545/shard/1" in page.evaluate(remedy % "http://10.0.0.7:18545")
     page.open(home + "#/supply")
@@ -197,7 +197,7 @@ def test_add_to_wallet_button_handles_no_wallet_and_several_wallets(page: Page, 
     page.evaluate(WALLET)
     page.click("button", "Add shard 1 to wallet")
     page.wait_text("Shard 1 is in")
-    assert page.evaluate("window.asked") == [
+    assert page.evaluate("window.asked.filter((call) => call.method !== 'eth_accounts')") == [
         {
             "method": "wallet_addEthereumChain",
             "params": [
@@ -217,12 +217,13 @@ def test_add_to_wallet_button_handles_no_wallet_and_several_wallets(page: Page, 
     page.evaluate(WALLET)
     page.open(home + "#/faucet")
     page.click("button", "Use the wallet's account")
-    page.wait("document.querySelector('#faucet-address').value === '0x00000000000000000000000000000000000000aa'")
+    page.wait("document.querySelector('#faucet-address').value.toLowerCase() === '0x00000000000000000000000000000000000000aa'")
     page.evaluate(TWO_WALLETS)
     page.click("button", "Add shard 0 to wallet")
     page.click("dialog button", "Second<b>")
-    page.wait("window.chosen.length")
-    assert page.evaluate("window.chosen") == [["Second<b>", "wallet_addEthereumChain"]]
+    page.wait_text("Shard 0 is in Second<b>")
+    assert page.evaluate("window.chosen.filter(([, method]) => method !== 'eth_accounts')") == [["Second<b>", "wallet_addEthereumChain"]]
+    page.evaluate("localStorage.clear()")
 
 
 def test_pages_for_validators_beacon_chain_and_supply_render(page: Page, cluster: NodeCluster, home: str) -> None:

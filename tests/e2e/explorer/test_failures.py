@@ -83,7 +83,7 @@ def test_without_a_state_dump_search_finds_contracts_in_recent_history(page: Pag
     assert "check the address before you send" in page.text()
 
 
-def test_a_dropped_transaction_is_found_and_shows_its_reason(page: Page, cluster: NodeCluster, home: str) -> None:
+def test_a_replaced_transaction_is_found_and_leads_to_its_replacement(page: Page, cluster: NodeCluster, home: str) -> None:
     client, account = cluster.client(0, 0), known_account(7)
     behind_a_gap = next_nonce(client, account) + 1_000
     replaced, replacement = (
@@ -92,6 +92,7 @@ def test_a_dropped_transaction_is_found_and_shows_its_reason(page: Page, cluster
     )
     client.close()
     page.open(f"{home}#/search/{replaced}")
-    page.wait_text("Dropped", "This transaction was dropped because it was replaced", "follow that one instead")
+    page.wait_text("Replaced", "Its sender replaced this transaction", "in the pool")
+    assert "Dropped" not in page.text()
     page.click("main .facts a[href*='/tx/']", replacement[:8])
     page.wait_text("Behind a nonce gap")

@@ -1,17 +1,17 @@
 // The form of one function of a contract: its fields, and the result of a read or a transaction.
 
-import { h, slot } from "../lib/dom.js";
+import { h, ignoreRepeat, slot } from "../lib/dom.js";
+import { fateLabel, fateOf, isOvertaken } from "../lib/fate.js";
 import { count, counted, short, sizeOf, visible } from "../lib/format.js";
-import { gapBefore } from "../lib/gaps.js";
 import { outcomeOf, outcomePills } from "../lib/outcome.js";
 import { addressLink, pill, transactionLink } from "../lib/parts.js";
 import { reasonOf } from "../lib/reason.js";
-import { CallRefused, orNull } from "../lib/rpc.js";
+import { CallRefused } from "../lib/rpc.js";
 import { abiName } from "../lib/signatures.js";
 import { decodeValues, typeOf } from "../lib/values.js";
+import { NotSent, sentenceOf } from "../wallet/senders.js";
 import { BadInput, encodeArgument, exampleOf, joined, weiOf } from "./arguments.js";
 import { withDraft, withFolding } from "./drafts.js";
-import { NotSent, sentenceOf } from "./senders.js";
 
 const REVERTED = 3;
 const ELEMENTS_SHOWN_MAX = 1000, DIGITS_SHOWN_MAX = 2000;
@@ -58,48 +58,44 @@ function field(draftKey, name, kind, placeholder, parse) {
   return { read, element: h("label", null, h("span", null, h("span", { class: "symbol" }, name), " ", h("small", { class: "mono" }, kind)), input) };
 }
 
-async function read({ app, shard, owners, sender }, entry, call) {
+async function read({ app, shard, owners }, entry, call) {
   try {
-    return returned(entry, await app.rpc.shard(shard, "eth_call", { ...call, from: sender()?.address }, "latest"));
+    return returned(entry, await app.rpc.shard(shard, "eth_call", { ...call, from: app.session.address }, "latest"));
   } catch (error) {
     return problem(error instanceof CallRefused ? refusal(error, owners) : visible(error.message));
   }
 }
 
-/** Send a call unless it would fail or find no code. Return the transaction's `hash`, or else the `failure` to show. */
-async function write({ app: { rpc }, shard, owners, sender }, call) {
-  const signer = sender();
+/** Send a call unless it would fail or find no code. Return the `sent` transaction for `fateOf`, or else the `failure` to show. */
+async function write({ app: { rpc, session }, shard, owners }, call) {
+  const signer = session.current;
   try {
+    if (!signer && session.wallets.length) throw new NotSent("Choose a wallet under “From”.");
     if (!signer) throw new NotSent("Install a browser wallet and reload this page, or use shardnet send.");
-    const from = await signer.connect();
+    const from = await session.connect(signer);
     if (await rpc.shard(shard, "eth_getCode", call.to, "latest") === "0x") throw new NotSent(`Nothing was sent, because shard ${shard} no longer has this contract.`);
     const rejected = await rpc.shard(shard, "eth_estimateGas", { ...call, from }).then(() => null, (error) => error);
     if (rejected instanceof CallRefused) return { failure: problem("Nothing was sent, because it would fail: ", refusal(rejected, owners)) };
     if (rejected) throw rejected;
-    return { hash: await signer.send(shard, { ...call, from }) };
+    return { sent: { shard, call: { ...call, from }, hash: await signer.send(shard, { ...call, from }) } };
   } catch (error) {
     return { failure: problem(sentenceOf(error)) };
   }
 }
 
-/** Ignore the second click of a double click, and a held Enter key. A development chain mines the first transaction before they arrive. */
-function ignoreRepeat(event) {
-  if (event.type === "click" ? event.detail > 1 && event.target.type === "submit" : event.repeat && event.key === "Enter") event.preventDefault();
-}
-
-/** Return the labels of a sent transaction's state. */
-async function pillsOf(app, shard, hash) {
-  const receipt = await orNull(app.rpc.shard(shard, "eth_getTransactionReceipt", hash));
-  if (receipt) return outcomePills(await outcomeOf(app, shard, receipt));
-  const [pooled, dropped] = await Promise.all(["eth_getTransactionByHash", "shard_getDroppedTransaction"].map((method) => orNull(app.rpc.shard(shard, method, hash))));
-  const gap = pooled && !dropped && await gapBefore(app.rpc, shard, pooled);
-  if (gap) return [["wait", "Behind a nonce gap", "Open the transaction to see the remedy"]];
-  return [dropped ? ["bad", "Dropped"] : pooled ? ["wait", "In the pool"] : ["plain", "Unknown"]];
+/** Render the state of a sent transaction, or that of its replacement. */
+async function stateOf(app, sent) {
+  const fate = await fateOf(app.rpc, sent);
+  const labels = fate.receipt && !isOvertaken(fate) ? outcomePills(await outcomeOf(app, sent.shard, fate.receipt)) : [fateLabel(fate)];
+  if (fate.replacement === "faster") labels.unshift(["plain", "Sped up"]);
+  const pills = labels.map((one) => [" ", pill(...one)]);
+  if (isOvertaken(fate)) return ["Transaction ", transactionLink(sent.shard, sent.hash), pills, " by ", transactionLink(sent.shard, fate.hash)];
+  return ["Transaction ", transactionLink(sent.shard, fate.hash), pills];
 }
 
 /**
  * Return the `element` of a function, `refresh`, which reads it again with one call at a time, and `follow`, which updates the
- * state of its last transaction. `target` has the `app`, the contract's `address`, `shard` and `owners`, and a function `sender`.
+ * state of its last transaction. `target` has the `app`, and the contract's `address`, `shard` and `owners`.
  */
 export function functionForm(target, entry) {
   const { app, address, shard } = target, { inputs, selector } = entry, draftKey = `${address} ${selector}`;
@@ -107,28 +103,29 @@ export function functionForm(target, entry) {
   const payment = entry.mutability === "payable" ? field(`${draftKey} value`, "Coins to send", "", "0", weiOf) : null;
   const result = slot(h("div", { class: "result", role: "status" }));
   const button = h("button", { type: "submit", class: isRead(entry) ? "button plain" : "button" }, isRead(entry) ? "Read" : "Send");
-  let runs = 0, hash = null, isRefreshing = false, isStale = false;
+  let runs = 0, sent = null, isRefreshing = false, isStale = false;
   /** Replace the result only if its text changes, so that a selection in it survives. */
   const show = (...parts) => {
     const content = h("div", null, parts);
-    result.set(content.textContent + hash, () => content);
+    result.set(content.textContent + sent?.hash, () => content);
   };
   const follow = async () => {
-    const followed = hash, pills = followed && await pillsOf(app, shard, followed);
-    if (followed && followed === hash) show("Transaction ", transactionLink(shard, hash), pills.map((one) => [" ", pill(...one)]));
+    const followed = sent;
+    const state = followed && await stateOf(app, followed);
+    if (followed && followed === sent) show(state);
   };
   const send = async (call) => {
     button.disabled = true;
-    show(h("p", { class: "quiet" }, target.sender()?.isWallet ? "Confirm in the wallet." : "Sending…"));
-    const sent = await write(target, call);
+    show(h("p", { class: "quiet" }, app.session.current?.isWallet ? "Confirm in the wallet." : "Sending…"));
+    const written = await write(target, call);
     button.disabled = false;
-    hash = sent.hash ?? null;
-    show(sent.failure ?? ["Transaction ", transactionLink(shard, hash)]);
+    sent = written.sent ?? null;
+    show(written.failure ?? ["Transaction ", transactionLink(shard, sent.hash)]);
     app.network.pollSoon();
   };
   const run = async () => {
     const ownRun = ++runs;
-    hash = null;
+    sent = null;
     try {
       const call = { to: address, data: selector + joined(inputs, fields.map((one) => one.read())) };
       if (!isRead(entry)) return await send({ ...call, value: `0x${(payment?.read() ?? 0n).toString(16)}` });

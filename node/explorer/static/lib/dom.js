@@ -45,3 +45,8 @@ export function slot(element) {
     },
   };
 }
+
+/** Ignore the second click of a double click, and a held Enter key. A development chain mines the first transaction before they arrive. */
+export function ignoreRepeat(event) {
+  if (event.type === "click" ? event.detail > 1 && event.target.type === "submit" : event.repeat && event.key === "Enter") event.preventDefault();
+}

@@ -5,9 +5,9 @@ import { count, int } from "./format.js";
 import { transactionLink } from "./parts.js";
 import { orNull } from "./rpc.js";
 
-const RESET =
-  "A wallet keeps its old nonce when the network is reset. " +
-  "In MetaMask, use Settings, Advanced, “Clear activity tab data”; in Rabby, “Clear Pending”. Then send again.";
+export const NONCE_ADVICE =
+  "A wallet keeps its old nonce after a reset. In MetaMask, use Settings, Developer tools, “Delete activity and nonce data”. " +
+  "In Rabby, use “Clear Pending Locally”, and tick the box that also resets the nonce.";
 
 const notice = (title, ...sentences) => h("div", { class: "notice" }, h("strong", null, title), h("p", null, sentences));
 
@@ -29,7 +29,7 @@ export async function gapOf({ rpc, network }, shard, address) {
 export const gapNotice = ({ shard, hash, nonce, missing }) =>
   notice(
     ["Transaction ", transactionLink(shard, hash), " waits behind a nonce gap."],
-    `Its nonce is ${count(nonce)}, but shard ${shard} expects ${count(missing)} from its sender. ${RESET} `,
+    `Its nonce is ${count(nonce)}, but shard ${shard} expects ${count(missing)} from its sender. ${NONCE_ADVICE} Then send again. `,
     "The waiting transaction still runs if the missing nonces are used while it is in the pool.",
   );
 
@@ -42,5 +42,5 @@ export const poolGapNotice = (shards) =>
   shards.length > 0 &&
   notice(
     `Transactions wait behind a nonce gap on shard${shards.length > 1 ? "s" : ""} ${shards.join(", ")}.`,
-    `Search for your address to see whether they are yours. ${RESET}`,
+    `Search for your address to see whether they are yours. ${NONCE_ADVICE} Then send again.`,
   );

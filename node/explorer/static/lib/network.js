@@ -7,6 +7,7 @@ import { OUTBOX, SENT_TOPIC, sentOf } from "./decode.js";
 import { int } from "./format.js";
 import { LogFeed } from "./log_search.js";
 import { setShardCount } from "./parts.js";
+import { reloadFor } from "./reset.js";
 import { unlessPruned } from "./rpc.js";
 import { briefly } from "./waiting.js";
 
@@ -80,7 +81,11 @@ export class Network {
     try {
       const supply = this.read("supply", async () => { this.supply = await this.rpc.beacon("shard_getSupply"); });
       const status = await this.rpc.beacon("shard_getNetwork");
-      if (!this.status && status.genesisRoot !== this.config.genesisRoot) throw new OtherNetwork();
+      if (status.genesisRoot !== this.config.genesisRoot) {
+        // Only a page that has seen its own network reloads, so a server that alternates between two cannot cause a tight loop.
+        if (this.status && await reloadFor(this.config, status.genesisRoot)) return;
+        throw new OtherNetwork();
+      }
       if (this.config.devnet && await this.wasReverted(status)) this.reset();
       await briefly(Promise.all([supply.then(() => this.read("channels", () => this.fetchChannels())),
         this.read("beacon", () => this.fetchBeacon(int(status.beacon.head.number))),

@@ -15,21 +15,33 @@ const NAME_CHARACTERS_MAX = 80;
 const SYMBOL_CHARACTERS_MAX = 24;
 /** With more decimals, no number of 256 bits is a whole token. */
 const DECIMALS_MAX = 77n;
+/** Arguments of ERC-165's `supportsInterface`: the id of ERC-721, and the id that no contract may support. */
+const [ERC721, INVALID] = [0x80ac58cdn << 224n, 0xffffffffn << 224n];
+/** Both the standard tokens and `ShardERC20` count the tokens that cross with these getters. */
+const COUNTERS = ["sent(uint32)", "arrived(uint32)", "returned(uint32)"];
 
-/** Call a getter with arguments of one word each. Return its output, or "0x" if it fails. Throw if a later call may succeed. */
-function callGetter(rpc, shard, to, signature, ...values) {
-  const input = selectorOf(signature) + values.map((one) => BigInt(one).toString(16).padStart(64, "0")).join("");
-  return rpc.shard(shard, "eth_call", { to, input, gas: GETTER_GAS }, "latest").catch((error) => {
+/** Return the data of a call whose arguments are of one word each. */
+export const callData = (signature, ...values) =>
+  selectorOf(signature) + values.map((one) => BigInt(one).toString(16).padStart(64, "0")).join("");
+
+/** Return the output of a getter, or "0x" if it fails. Throw if a later call may succeed. */
+function outputOf(rpc, shard, to, input, block) {
+  return rpc.shard(shard, "eth_call", { to, input, gas: GETTER_GAS }, block).catch((error) => {
     if (error instanceof CallRefused && !isTransient(error)) return "0x";
     throw error;
   });
 }
 
-/** Return the number that a getter returns, or null. */
-export async function readNumber(rpc, shard, address, signature, ...values) {
-  const output = await callGetter(rpc, shard, address, signature, ...values);
+const callGetter = (rpc, shard, to, signature) => outputOf(rpc, shard, to, callData(signature), "latest");
+
+/** Return the number that a getter returns at `block`, or null. */
+export async function readNumberAt(rpc, shard, address, input, block) {
+  const output = await outputOf(rpc, shard, address, input, block);
   return /^0x[0-9a-f]{64}$/.test(output) ? BigInt(output) : null;
 }
+
+/** Return the number that a getter returns at the newest block, or null. */
+export const readNumber = (rpc, shard, address, ...call) => readNumberAt(rpc, shard, address, callData(...call), "latest");
 
 export const readName = async (rpc, shard, address) => stringIn(await callGetter(rpc, shard, address, "name()"), NAME_CHARACTERS_MAX);
 
@@ -41,6 +53,31 @@ export async function readToken(rpc, shard, address) {
   const decimals = statedDecimals !== null && statedDecimals <= DECIMALS_MAX ? Number(statedDecimals) : null;
   return { address, symbol, decimals, statedDecimals };
 }
+
+/** Return the facts of the token on a shard, or null if the contract is no token. */
+export async function tokenOn(rpc, shard, address) {
+  const number = (...call) => readNumber(rpc, shard, address, ...call);
+  const supports = (id) => number("supportsInterface(bytes4)", id);
+  const [supply, balance, erc721, anything] = await Promise.all([
+    number("totalSupply()"),
+    number("balanceOf(address)", 1),
+    supports(ERC721),
+    supports(INVALID),
+  ]);
+  const isNft = erc721 === 1n;
+  if (anything || balance === null || (supply === null && !isNft)) return null;
+  const [token, name, everywhere, ...counters] = await Promise.all([
+    readToken(rpc, shard, address),
+    readName(rpc, shard, address),
+    number("supplyEverywhere()"),
+    ...COUNTERS.map((signature) => number(signature, shard)),
+  ]);
+  return { ...token, shard, name, isNft, everywhere, crosses: !counters.includes(null) };
+}
+
+/** Return a key that only twins share. */
+export const familyOf = ({ shard, crosses, name, symbol, statedDecimals, isNft, everywhere }) =>
+  crosses ? JSON.stringify([name, symbol, `${statedDecimals}`, isNft, `${everywhere}`]) : shard;
 
 /** Render an amount in whole tokens, cut to `digits` decimal places. Without known decimals, render it in units and say so. */
 export function wholeTokens(units, token, digits) {

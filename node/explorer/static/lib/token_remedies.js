@@ -1,4 +1,4 @@
-// Says how to recover a transfer of a token on the kit's ShardERC20 after a failure (docs/guide/tokens.md#when-a-message-fails).
+// Says how to recover a transfer of a standard token or a ShardERC20 after a failure (docs/guide/tokens.md#when-a-message-fails).
 //
 // The functions take the status of a call, and return null unless it is such a transfer. Their texts stay true after the recovery.
 
@@ -13,6 +13,7 @@ import { orNull } from "./rpc.js";
 const SENT_BY = selectorOf("sentBy(uint32,address)");
 const RECEIVE_TRANSFER = selectorOf("receiveTransfer(address,address,uint256)");
 const RECORDED = ["receiveAndConfirm(address,uint256)", "receiveAndCall(address,address,uint256,bytes)"].map(selectorOf);
+const RECEIVE_FROM = selectorOf("receiveFrom(uint32,address,uint256)");
 const RECEIVE_TRANSFER_BYTES = 4 + 3 * 32;
 /** The data of a call with a callback starts with the gas of that callback. */
 const CALLBACK_GAS_BYTES = 8;
@@ -43,11 +44,13 @@ export async function reclaimRemedy(rpc, call) {
 /** Return the remedy for a call whose callback failed. */
 export async function settleRemedy(rpc, call) {
   const selector = `0x${call.data.slice(2 + 2 * CALLBACK_GAS_BYTES).slice(0, 8)}`;
-  if (!RECORDED.includes(selector) || !(await isBetweenTwins(rpc, call))) return null;
+  const isStandard = selector === RECEIVE_FROM && call.sender === call.to && call.callback?.returnData;
+  if (!isStandard && !(RECORDED.includes(selector) && (await isBetweenTwins(rpc, call)))) return null;
+  const outcome = isStandard ? `, ${call.callback.callSucceeded}, ${call.callback.returnData}` : "";
   return [
     ["After a failed callback, a transfer waits for ", code("settle"), ", which returns the tokens if they did not arrive. "],
     ["Unless it has been settled, call this function of ", addressLink(call.to), " on ", chainName(int(call.source)), " from any account:"],
     h("br"),
-    code(`settle(${call.id})`),
+    code(`settle(${call.id}${outcome})`),
   ];
 }

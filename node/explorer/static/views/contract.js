@@ -2,15 +2,18 @@
 
 import { abiChoice } from "../contract/choice.js";
 import { functionForm, isRead } from "../contract/forms.js";
-import { senderChoice } from "../contract/senders.js";
 import { sourcePanels } from "../contract/sources.js";
 import { functionsOf, isVerified, refreshAbis } from "../lib/abis.js";
 import { withChecksum } from "../lib/checksum.js";
 import { latestAccount } from "../lib/contracts.js";
+import { OUTBOX } from "../lib/decode.js";
 import { h, link, slot } from "../lib/dom.js";
 import { chainMark, copyButton, empty, heading, nameOf, notFound, panel, pill } from "../lib/parts.js";
+import { senderList } from "../wallet/choosing.js";
 
 const AUTOMATIC_READS_MAX = 30;
+/** The functions of Outbox that revert for every caller but the system and its contracts. */
+const OUTBOX_SYSTEM_FUNCTIONS = ["begin", "carry", "close", "end", "fail", "pause", "refund", "result", "tell"];
 
 const isGetter = (entry) => isRead(entry) && !entry.inputs.length;
 
@@ -25,23 +28,28 @@ export async function contractView(app, address, shardText, startsWithSources = 
   const shards = [...Array(network.shardCount).keys()];
   let shard = shardText === undefined ? null : Number(shardText);
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
-  const senders = await senderChoice(app), chosenAbi = abiChoice(address, () => update());
+  await app.session.loadTestAccounts();
+  const senders = senderList(app.session), chosenAbi = abiChoice(address, () => update());
   const top = slot(h("div")), notice = slot(h("div", { class: "stack" })), body = slot(h("div", { class: "stack" }));
   const sources = sourcePanels(app.config);
   const written = withChecksum(address);
   const caution = !app.config.minesOnDemand && !nameOf(address) && h("p", { class: "lead" }, "Anyone can deploy code that gets the same name, so check the address before you send.");
-  const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), caution, notice.element,
+  const shortcut = address === OUTBOX && h("p", { class: "lead" }, "To send coins or tokens to another shard, use the ", link("/wallet", null, "Wallet page"), ".");
+  const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), caution, shortcut, notice.element,
     startsWithSources ? [sources.element, body.element] : [body.element, sources.element]);
   let forms = [], lastRead = null, isUpdating = false;
 
   const build = (owners) => {
     const entries = functionsOf(owners);
-    const target = { app, address, shard, owners, sender: senders.current };
+    const target = { app, address, shard, owners };
     forms = [...entries.filter(isGetter), ...entries.filter((entry) => !isGetter(entry))].map((entry) => ({ entry, ...functionForm(target, entry) }));
     lastRead = null;
     const list = (wanted, nothing) => (forms.some(wanted) ? forms.filter(wanted).map((form) => form.element) : empty(nothing));
+    const isForSystem = ({ entry }) => address === OUTBOX && OUTBOX_SYSTEM_FUNCTIONS.includes(entry.name);
+    const folded = forms.some(isForSystem) && h("details", { class: "function system-functions" },
+      h("summary", { class: "quiet" }, `${forms.filter(isForSystem).length} functions that only the system may call`), list(isForSystem));
     return entries.length > 0 && h("div", { class: "columns functions" }, panel("Read", list(({ entry }) => isRead(entry), "It has no view functions.")),
-      panel("Write", list(({ entry }) => !isRead(entry), "It has no functions that change state."), senders.element));
+      panel("Write", [list((form) => !isRead(form.entry) && !isForSystem(form), "It has no functions that change state."), folded], senders.element));
   };
   const render = async () => {
     const [accounts] = await Promise.all([Promise.all(shards.map((each) => latestAccount(app, each, address))), refreshAbis()]);
@@ -58,7 +66,7 @@ export async function contractView(app, address, shardText, startsWithSources = 
     notice.set(JSON.stringify([hasCode, holders.length > 0]), () => (hasCode ? chosenAbi.element
       : h("p", { class: "notice" }, holders.length ? `This address has no code on shard ${shard}, so choose another shard.` : "This address has no code on any shard that this node can read.")));
     body.set(owners.map(({ id }) => id).join(), () => build(owners));
-    const state = JSON.stringify([network.shard(shard)?.latest ?? network.shard(shard)?.finalized, network.reverts, senders.current()?.address]);
+    const state = JSON.stringify([network.shard(shard)?.latest ?? network.shard(shard)?.finalized, network.reverts, app.session.address]);
     const due = state === lastRead ? [] : forms.filter(({ entry }) => isGetter(entry)).slice(0, AUTOMATIC_READS_MAX);
     lastRead = state;
     // A slow function must not delay the page, so the reads are not awaited.
@@ -66,6 +74,7 @@ export async function contractView(app, address, shardText, startsWithSources = 
     await Promise.all([sources.show(shard, layers), ...forms.map((form) => form.follow())]);
   };
   const update = async () => {
+    senders.update();
     if (isUpdating) return;
     isUpdating = true;
     try {

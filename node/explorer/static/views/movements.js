@@ -2,20 +2,11 @@
 
 import { h, slot } from "../lib/dom.js";
 import { count } from "../lib/format.js";
-import { movementsOf, NOBODY } from "../lib/movements.js";
+import { MOVEMENT_LABELS, movementsOf, NOBODY } from "../lib/movements.js";
 import { addressLink, amount, chainName, messageLink, pill } from "../lib/parts.js";
 import { readToken, tokenLink, wholeTokens } from "../lib/token_facts.js";
 
 const TOKENS_READ_MAX = 20;
-const STATES = {
-  underway: ["wait", "On its way"],
-  arrived: ["good", "Arrived"],
-  returning: ["wait", "Failed, refunding"],
-  refunded: ["bad", "Failed, refunded"],
-  failed: ["bad", "Failed", "The tokens did not arrive, and did not return by themselves"],
-  unconfirmed: ["wait", "Not confirmed", "The message was delivered, but the token reported no such arrival"],
-  unknown: ["plain", "Unknown", "This node does not have the delivery"],
-};
 
 const tokenKey = ({ token, from }) => `${from.shard} ${token}`;
 
@@ -40,7 +31,7 @@ export function movementList(rpc) {
 
 function row(movement, token) {
   const { id, state } = movement;
-  const end = state && [" ", h("span", null, pill(...STATES[state]), " ", h("small", null, "message ", messageLink(id)))];
+  const end = state && [" ", h("span", null, pill(...MOVEMENT_LABELS[state]), " ", h("small", null, "message ", messageLink(id)))];
   return h("li", null, h("p", null, h("span", null, quantity(movement, token)), end), h("p", null, route(movement)));
 }
 

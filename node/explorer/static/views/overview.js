@@ -9,7 +9,7 @@ import { poolGapNotice, shardsWithGaps } from "../lib/gaps.js";
 import { blockSource } from "../lib/history.js";
 import { transactionList } from "../lib/listing.js";
 import { chainFailure, guarded, hasSearched, searchNotes, updateAll } from "../lib/panels.js";
-import { addButton } from "../lib/wallet.js";
+import { addShardButton } from "../wallet/adding.js";
 
 const BLOCKS_SHOWN = 8, MESSAGES_SHOWN = 6, TRANSACTIONS_SHOWN = 6, WALLET_BUTTONS_MAX = 4;
 /** Blocks of all shards together that are searched for recent transactions. */
@@ -32,10 +32,12 @@ export async function overview(app) {
   return { title: "Overview", element, update: () => update(app, parts) };
 }
 
-function walletRow({ config, network }) {
-  const more = network.shardCount > WALLET_BUTTONS_MAX ? "All shards" : network.hasFaucet ? "Get coins" : "Wallet settings";
-  return h("div", { class: "heading-extra" }, config.shards.slice(0, WALLET_BUTTONS_MAX).map(addButton),
-    link("/faucet", { class: "button plain" }, more));
+function walletRow(app) {
+  const { config, network } = app;
+  return h("div", { class: "heading-extra" },
+    link("/wallet", { class: "button" }, network.shardCount > 1 ? "Send to another shard" : "Send coins or tokens"),
+    network.hasFaucet && link("/faucet", { class: "button plain" }, "Get coins"),
+    config.shards.slice(0, WALLET_BUTTONS_MAX).map(({ shard }) => addShardButton(app, shard)));
 }
 
 function messageList({ network, rpc }) {

@@ -5,7 +5,7 @@ import { h, link, slot } from "../lib/dom.js";
 import { count, counted, int, waiting } from "../lib/format.js";
 import { updateAll } from "../lib/panels.js";
 import { blockRows, chainMark, chainTabs, figuresOf, gasPrice, heading, notFound, panel, tight } from "../lib/parts.js";
-import { addButton } from "../lib/wallet.js";
+import { addShardButton } from "../wallet/adding.js";
 
 const COLUMNS = ["Block", "Age", "Txs", "*Gas used", "*Proposer's account", "Finality"];
 
@@ -17,7 +17,7 @@ export async function shardView(app, shardText, fromText) {
   const list = blockPages({ base: `/shard/${shard}`, fromText, head: () => network.head(shard), read: (number) => network.block(shard, number),
     render: (blocks) => tight(COLUMNS, blockRows(network, shard, blocks), ""), version: () => network.shard(shard).finalized.number });
   const element = h("div", { class: "view" }, chainTabs(network.shardCount, shard),
-    heading(`Chain id ${config.shards[shard].chainId}`, [chainMark(shard), `Shard ${shard}`], addButton(config.shards[shard]),
+    heading(`Chain id ${config.shards[shard].chainId}`, [chainMark(shard), `Shard ${shard}`], addShardButton(app, shard, "button"),
       network.hasFaucet && link("/faucet", { class: "button plain" }, "Get coins")),
     panel(null, summary.element), panel("Blocks", list.element));
   const update = async () => {

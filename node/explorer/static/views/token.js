@@ -4,41 +4,11 @@
 // between shards, and agree on name, symbol and decimals.
 
 import { grouped } from "../lib/catalog.js";
-import { h, slot } from "../lib/dom.js";
+import { h, link, slot } from "../lib/dom.js";
 import { count, short } from "../lib/format.js";
 import { guarded } from "../lib/panels.js";
 import { chainName, empty, facts, panel } from "../lib/parts.js";
-import { readName, readNumber, readToken, wholeTokens } from "../lib/token_facts.js";
-
-/** Arguments of ERC-165's `supportsInterface`: the id of ERC-721, and the id that no contract may support. */
-const [ERC721, INVALID] = [0x80ac58cdn << 224n, 0xffffffffn << 224n];
-/** Both the standard tokens and `ShardERC20` count the tokens that cross with these getters. */
-const COUNTERS = ["sent(uint32)", "arrived(uint32)", "returned(uint32)"];
-
-/** Return the facts of the token on a shard, or null if the contract is no token. */
-async function tokenOn(rpc, shard, address) {
-  const number = (...call) => readNumber(rpc, shard, address, ...call);
-  const supports = (id) => number("supportsInterface(bytes4)", id);
-  const [supply, balance, erc721, anything] = await Promise.all([
-    number("totalSupply()"),
-    number("balanceOf(address)", 1),
-    supports(ERC721),
-    supports(INVALID),
-  ]);
-  const isNft = erc721 === 1n;
-  if (anything || balance === null || (supply === null && !isNft)) return null;
-  const [token, name, everywhere, ...counters] = await Promise.all([
-    readToken(rpc, shard, address),
-    readName(rpc, shard, address),
-    number("supplyEverywhere()"),
-    ...COUNTERS.map((signature) => number(signature, shard)),
-  ]);
-  return { ...token, shard, name, isNft, everywhere, crosses: !counters.includes(null) };
-}
-
-/** Return a key that only twins share. */
-const familyOf = ({ shard, crosses, name, symbol, statedDecimals, isNft, everywhere }) =>
-  crosses ? JSON.stringify([name, symbol, `${statedDecimals}`, isNft, `${everywhere}`]) : shard;
+import { familyOf, readNumber, tokenOn, wholeTokens } from "../lib/token_facts.js";
 
 /**
  * Return the panels of the tokens at an address, the page's `title`, and a function that updates both.
@@ -88,7 +58,8 @@ function tokenPanel(twins, isOneOfSeveral, unread) {
     unread.length > 0 && `These shards could not be read: ${unread.join(", ")}.`,
   ];
   const columns = h("div", { class: "columns token-facts" }, facts(entries), facts([...supplies, ...(isComplete ? totalsOf(twins) : [])]));
-  return panel(title, [columns, empty(notes.filter(Boolean).join(" "))]);
+  const send = !token.isNft && token.decimals !== null && link(`/wallet/${token.address}`, { class: "button" }, "Send this token");
+  return panel(title, [columns, empty(notes.filter(Boolean).join(" "))], send);
 }
 
 /** Return the facts that add up the twins' supplies. The standard token also knows how many tokens are on no shard. */

@@ -6,6 +6,7 @@ import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCal
 import { h, slot } from "../lib/dom.js";
 import { clock, coins, count, counted, int, sizeOf } from "../lib/format.js";
 import { kindName, sentOf } from "../lib/decode.js";
+import { isCancellation, replacementOf } from "../lib/fate.js";
 import { failuresOf, messageStatuses, noCodeNotice, stateOf, statePill, withRemedy } from "../lib/progress.js";
 import { gapBefore, gapNotice } from "../lib/gaps.js";
 import { jobNotices, jobsKey } from "../lib/job_parts.js";
@@ -54,9 +55,15 @@ export async function transactionView(app, shardText, hash) {
     const [transaction, receipt] = await Promise.all([rpc.shard(shard, "eth_getTransactionByHash", hash), rpc.shard(shard, "eth_getTransactionReceipt", hash)]);
     // A node that builds no blocks may still hold a transaction that the proposers have dropped.
     const dropped = !receipt && await rpc.shard(shard, "shard_getDroppedTransaction", hash).catch(() => null);
+    const other = dropped && await replacementOf(rpc, shard, dropped);
+    if (other || dropped?.replacedBy) {
+      const label = other && isCancellation(other) ? (other.blockNumber ? "Cancelled" : "Cancelling") : "Replaced";
+      state.set(label, () => pill("plain", label));
+      return body.set(`${other?.hash} ${other?.blockNumber}`, () => replacedNotice(shard, dropped, other));
+    }
     if (dropped) {
       state.set("dropped", () => pill("bad", "Dropped"));
-      return body.set(dropped.message, () => droppedNotice(shard, dropped));
+      return body.set(dropped.message, () => droppedNotice(dropped));
     }
     if (!transaction) {
       state.set("gone", () => pill("bad", "Unknown"));
@@ -97,11 +104,17 @@ export async function transactionView(app, shardText, hash) {
   return { title: "Transaction", element, update };
 }
 
-const droppedNotice = (shard, dropped) => [
-  h("p", { class: "notice" }, `This transaction was dropped because ${dropped.message}.`),
-  panel(null, facts([
-    ["From", addressLink(dropped.from, true)], ["Nonce", count(int(dropped.nonce))],
-    ["Replaced by", dropped.replacedBy && transactionLink(shard, dropped.replacedBy)]]))];
+const senderFacts = ({ from, nonce }, ...more) => panel(null, facts([["From", addressLink(from, true)], ["Nonce", count(int(nonce))], ...more]));
+
+const droppedNotice = (dropped) => [h("p", { class: "notice" }, `This transaction was dropped because ${dropped.message}.`), senderFacts(dropped)];
+
+/** Render which transaction has taken the nonce of a dropped one. `other` is null if the node no longer has that either. */
+function replacedNotice(shard, dropped, other) {
+  const cause = other && isCancellation(other) ? "Its sender replaced this transaction with an empty one, as wallets do to cancel."
+    : "Its sender replaced this transaction, as wallets do to speed one up. Open the replacement before you send again.";
+  const place = other && (other.blockNumber ? [" in block ", blockLink(shard, int(other.blockNumber))] : " in the pool");
+  return [h("p", { class: "notice" }, cause), senderFacts(dropped, ["Replaced by", [transactionLink(shard, other?.hash ?? dropped.replacedBy), place]])];
+}
 
 const named = (account) => [addressLink(account.address, true), account.name && !nameOf(account.address) && [" ", accountLink(account)]];
 

@@ -1,0 +1,57 @@
+// Checks that a token can move between two shards, and returns its fee. `shardnet token send` makes the same checks.
+
+import { OUTBOX } from "../lib/decode.js";
+import { bytesOf, coins } from "../lib/format.js";
+import { callData, familyOf, readNumber, readNumberAt, tokenOn } from "../lib/token_facts.js";
+import { Invalid } from "./inputs.js";
+
+/** A token may charge for this much gas in its message, and as much in its callback. */
+const QUOTED_GAS_MAX = 5_000_000;
+const PUSH1 = 0x60;
+const PUSH32 = 0x7f;
+
+/** Return a code without the operands of PUSH32. They hold immutables, such as the chain id in `ERC20Permit`. */
+function withoutImmutables(code) {
+  const bytes = bytesOf(code);
+  for (let at = 0; at < bytes.length; at++) {
+    const opcode = bytes[at];
+    if (opcode === PUSH32) bytes.fill(0, at + 1, at + 33);
+    if (opcode >= PUSH1 && opcode <= PUSH32) at += opcode - PUSH1 + 1;
+  }
+  return bytes.join();
+}
+
+/** Throw unless the token has a twin on the destination. Anything else at its address would lose the tokens, or mint other ones. */
+async function requireTwin(rpc, token, toShard) {
+  const { shard, address } = token;
+  const [twin, baseTotal, here, there] = await Promise.all([
+    tokenOn(rpc, toShard, address),
+    readNumber(rpc, shard, address, "sentBy(uint32,address)", 0, 0),
+    ...[shard, toShard].map((each) => rpc.shard(each, "eth_getCode", address, "latest")),
+  ]);
+  if (there === "0x") throw new Invalid("toShard", `Shard ${toShard} does not have this token, so deploy it there first.`);
+  const comparable = baseTotal === 0n ? withoutImmutables : String;
+  if (!twin || familyOf(twin) !== familyOf(token) || comparable(here) !== comparable(there)) {
+    throw new Invalid("toShard", `Shard ${toShard} has another contract at this token's address, so choose another shard.`);
+  }
+}
+
+/** Return a quote for the next block, or null if the contract gives none. */
+const quoteOf = (rpc, shard, to, data) => readNumberAt(rpc, shard, to, data, "pending");
+
+/** Return the least fee in wei of a token's `sendTo`, or throw `Invalid`. `token` is a result of `tokenOn` for the source. */
+export async function crossingFee(rpc, token, toShard) {
+  const { shard, address } = token;
+  const [quote, limit] = await Promise.all([
+    quoteOf(rpc, shard, address, callData("quoteTo(uint32)", toShard)),
+    quoteOf(rpc, shard, OUTBOX, callData("quoteWithCallback(uint32,uint64,uint64)", toShard, QUOTED_GAS_MAX, QUOTED_GAS_MAX)),
+  ]);
+  if (!token.crosses || quote === null || limit === null) {
+    throw new Invalid("toShard", `This token cannot move between shards, so send it within shard ${shard}.`);
+  }
+  await requireTwin(rpc, token, toShard);
+  if (quote > limit) {
+    throw new Invalid("token", `This token charges ${coins(quote, 6)} coins, far more than its message costs, so check its address.`);
+  }
+  return quote;
+}

@@ -1,0 +1,113 @@
+// Turns the transfer form's input into a transaction, and checks everything that the node can tell before a wallet is asked.
+
+import { decodeError } from "../lib/abis.js";
+import { OUTBOX } from "../lib/decode.js";
+import { coins, tokenAmount, visible } from "../lib/format.js";
+import { CallRefused, isTransient } from "../lib/rpc.js";
+import { callData, readNumber, tokenOn } from "../lib/token_facts.js";
+import { crossingFee } from "./crossing.js";
+import { addressOf, Invalid, recipientOf, unitsOf } from "./inputs.js";
+
+export const COIN_DECIMALS = 18;
+/**
+ * A token's fee is attached at this multiple of its quote, because the base fee may rise while the user confirms. The excess comes back.
+ * The margin also makes the estimate cover that repayment, which an exact fee needs as soon as the base fee falls.
+ */
+const FEE_MARGIN_FACTOR = 2n;
+const GAS_MARGIN_PERCENT = 20n;
+/** Wallets and nodes offer up to this multiple of the suggested gas price, and the balance must cover the offer. */
+const OFFER_FACTOR = 2n;
+/** "Max" leaves this multiple of that cost, so that the transfer still fits after a rise of the base fee, and can be sped up. */
+const RESERVE_FACTOR = 2n;
+
+const hex = (number) => `0x${number.toString(16)}`;
+
+/** Return the facts of the token that the form names, on the source. */
+async function tokenOf(rpc, shard, text) {
+  const token = await tokenOn(rpc, shard, addressOf("token", text));
+  if (!token) throw new Invalid("token", `Shard ${shard} has no token at this address, so check the address and the shard.`);
+  if (token.isNft)
+    throw new Invalid("token", "This is an NFT collection, so send from its contract page or with shardnet token send --id.");
+  if (token.decimals === null)
+    throw new Invalid("token", "This token reports no usable decimals, so send its units from its contract page.");
+  return token;
+}
+
+/** Return the call of a transfer. `fee` is the wei that a token's message takes. */
+function callOf({ shard, toShard, from, to, units, token, fee }) {
+  if (token && shard === toShard) return { from, to: token.address, value: "0x0", data: callData("transfer(address,uint256)", to, units) };
+  if (token) return { from, to: token.address, value: hex(fee), data: callData("sendTo(uint32,address,uint256)", toShard, to, units) };
+  if (shard === toShard) return { from, to, value: hex(units) };
+  return { from, to: OUTBOX, value: hex(units), data: callData("transfer(uint32,address)", toShard, to) };
+}
+
+/** Return the error for a transfer that the node expects to fail. */
+function refusalOf(error, toShard) {
+  const name = typeof error.data === "string" && decodeError(error.data)?.name;
+  if (name === "ChannelClosed") return new Invalid("toShard", `Too many messages wait for shard ${toShard}, so try again later.`);
+  const reason = visible(`${error.message.slice(0, 300)}${name ? `: ${name.slice(0, 80)}` : ""}`);
+  return new Invalid(null, `This transfer would fail (${reason}), so check the recipient and the amount.`);
+}
+
+/** Return the `gas` limit of a transfer, and the most that it may `cost` in wei. */
+async function gasOf(rpc, transfer) {
+  const [estimate, price] = await Promise.all([
+    rpc.shard(transfer.shard, "eth_estimateGas", callOf(transfer)).catch((error) => {
+      throw error instanceof CallRefused && !isTransient(error) ? refusalOf(error, transfer.toShard) : error;
+    }),
+    rpc.shard(transfer.shard, "eth_gasPrice"),
+  ]);
+  const gas = (BigInt(estimate) * (100n + GAS_MARGIN_PERCENT)) / 100n;
+  return { gas, cost: OFFER_FACTOR * gas * BigInt(price) };
+}
+
+function lackOfCoins({ network }, shard, balance, field) {
+  const held = balance ? `only ${coins(balance, 6)} coins` : "no coins";
+  const source = network.hasFaucet && network.shard(shard).latest ? "get some from the faucet" : "send some there first";
+  if (field)
+    return new Invalid(field, `You have ${held} on shard ${shard}, so ${balance ? "send less" : "choose another shard"}, or ${source}.`);
+  return new Invalid(null, `You have ${held} on shard ${shard} to pay the fee, so ${source}.`);
+}
+
+/** Return the parts of a transfer that do not depend on its amount, with the sender's `balance` in wei and the units that it `holds`. */
+async function prepare({ rpc }, { shard, toShard, from, tokenText, recipientText }) {
+  const token = tokenText === null ? null : await tokenOf(rpc, shard, tokenText);
+  const to = recipientOf(recipientText, from, token?.address);
+  const balance = BigInt(await rpc.shard(shard, "eth_getBalance", from, "latest"));
+  const holds = token ? ((await readNumber(rpc, shard, token.address, "balanceOf(address)", from)) ?? 0n) : balance;
+  return { shard, toShard, from, to, token, balance, holds };
+}
+
+/**
+ * Return a transfer with its `call`, and the most that it may `cost` in wei besides the amount. Throw `Invalid` if it cannot succeed.
+ * `input` has the `shard`, `toShard` and sender (`from`), and the texts of the form. `tokenText` is null for coins.
+ */
+export async function planTransfer(app, input) {
+  const { balance, holds, ...parts } = await prepare(app, input);
+  const { shard, toShard, from, to, token } = parts;
+  const units = unitsOf(input.amountText, token?.decimals ?? COIN_DECIMALS);
+  if (shard === toShard && to === from) throw new Invalid("toShard", "Choose another shard, or enter another recipient.");
+  if (!token && units > holds) throw lackOfCoins(app, shard, balance, "amount");
+  if (units > holds) {
+    const sentence = holds
+      ? `You have only ${tokenAmount(holds, token.decimals)} of this token on shard ${shard}, so send less.`
+      : `You have none of this token on shard ${shard}, so choose another shard.`;
+    throw new Invalid("amount", sentence);
+  }
+  const fee = token && shard !== toShard ? FEE_MARGIN_FACTOR * (await crossingFee(app.rpc, token, toShard)) : 0n;
+  if (fee > balance) throw lackOfCoins(app, shard, balance, null);
+  const transfer = { ...parts, units, fee };
+  const { gas, cost } = await gasOf(app.rpc, transfer);
+  if (token && fee + cost > balance) throw lackOfCoins(app, shard, balance, null);
+  if (!token && units + cost > balance) throw new Invalid("amount", "This leaves too few coins for the fee, so send less or press Max.");
+  return { ...transfer, cost: fee + cost, call: { ...callOf(transfer), gas: hex(gas) } };
+}
+
+/** Return the largest amount that can be sent, as the text for the form. */
+export async function largestAmount(app, input) {
+  const { balance, holds, ...parts } = await prepare(app, input);
+  if (parts.token) return tokenAmount(holds, parts.token.decimals).replaceAll(",", "");
+  const reserve = balance && RESERVE_FACTOR * (await gasOf(app.rpc, { ...parts, units: 1n })).cost;
+  if (balance <= reserve) throw lackOfCoins(app, parts.shard, balance, null);
+  return coins(balance - reserve).replaceAll(",", "");
+}

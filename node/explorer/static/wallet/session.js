@@ -1,0 +1,65 @@
+// The one sender that all views use. The user's choice is stored in the browser.
+
+import { orNull } from "../lib/rpc.js";
+import { browserStorage } from "../lib/storage.js";
+import { wallets, watchWallets } from "./discovery.js";
+import { TestAccount, Wallet } from "./senders.js";
+
+const CHOICE_KEY = "shardnet sender";
+const TEST_ACCOUNTS_MAX = 100;
+
+export class Session {
+  /** `onChange` runs whenever the senders, the choice or a wallet's account have changed. */
+  constructor(app, onChange) {
+    this.app = app;
+    this.onChange = onChange;
+    this.testAccounts = [];
+    this.chosenKey = browserStorage.get(CHOICE_KEY);
+    this.byName = new Map();
+    watchWallets(onChange);
+  }
+
+  get wallets() {
+    return wallets().map((found) => {
+      const isKnown = this.byName.get(found.name)?.provider === found.provider;
+      if (!isKnown) this.byName.set(found.name, new Wallet(this.app, found, this.onChange));
+      return this.byName.get(found.name);
+    });
+  }
+
+  get senders() {
+    return [...this.wallets, ...this.testAccounts];
+  }
+
+  /** The chosen sender. Without a choice, it is the only wallet, or else the first test account. Among several wallets, it is undefined. */
+  get current() {
+    const { wallets, testAccounts, senders } = this;
+    const fallback = wallets.length > 1 ? undefined : (wallets[0] ?? testAccounts[0]);
+    return senders.find(({ key }) => key === this.chosenKey) ?? fallback;
+  }
+
+  get address() {
+    return this.current?.address;
+  }
+
+  choose(key) {
+    this.chosenKey = key;
+    browserStorage.set(CHOICE_KEY, key);
+    this.onChange();
+  }
+
+  /** Return the address of a sender, which becomes the choice once its user has agreed. */
+  async connect(sender) {
+    const address = await sender.connect();
+    if (sender.isWallet) this.choose(sender.key);
+    return address;
+  }
+
+  /** Read the test accounts, which only a development chain has. */
+  async loadTestAccounts() {
+    const { config, rpc } = this.app;
+    if (!config.minesOnDemand) return;
+    const accounts = (await orNull(rpc.shard(0, "eth_accounts"))) ?? [];
+    this.testAccounts = accounts.slice(0, TEST_ACCOUNTS_MAX).map((address, index) => new TestAccount(rpc, address, index));
+  }
+}
