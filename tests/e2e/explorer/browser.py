@@ -62,6 +62,8 @@ class Page:
         self.heads = 0
         """The number of notifications received over those connections."""
         target = self.send("Target.createTarget", url="about:blank")["targetId"]
+        self.devtools_url = f"ws://127.0.0.1:{connection.remote_address[1]}/devtools/page/{target}"
+        """The address at which another DevTools client can attach to this tab."""
         self._session = self.send("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for domain in ("Page", "Runtime", "Log", "Network"):
             self.send(f"{domain}.enable")

@@ -1,4 +1,4 @@
-"""The wallet and the development network of these tests."""
+"""The tokens and the development network of these tests."""
 
 import shutil
 from collections.abc import Iterator

@@ -14,7 +14,7 @@ from tests.e2e.explorer.wallet.stand_ins import announce, requests_of
 
 NOT_A_NUMBER = "Enter the amount as a number such as 25 or 1.5, without commas."
 AMOUNTS = {
-    **dict.fromkeys(["", " ", ".", "1,5", "1,000", "-1", "1e3", "0x10", "1 000", "١", "25 coins", "9" * 79], NOT_A_NUMBER),
+    **dict.fromkeys(["", " ", ".", "1,5", "1,000", "-1", "1e3", "0x10", "1 000", "\u0661", "25 coins", "9" * 79], NOT_A_NUMBER),
     "0.0": "Enter an amount above 0.",
     "0.0000000000000000001": "Enter an amount with at most 18 decimals.",
     "9" * 78: "You have only 5 coins on shard 0, so send less, or get some from the faucet.",
