@@ -69,7 +69,7 @@ def test_form_follows_the_replacement(page: Page, network: Network, tmp_path: Pa
 @pytest.mark.parametrize(("kind", "words"), [("faster", "Sped up Succeeded"), ("cancel", "Cancelled by"), ("other", "Replaced by")])
 def test_contract_page_follows_the_replacement(page: Page, network: Network, kind: str, words: str) -> None:
     page.open(f"{network.explorer}#/contract/{OUTBOX}/0")
-    submit(page, "transfer", {"destination": "1", "to": SENDER.address, "Coins to send": "1"})
+    submit(page, "transfer", {"shard": "1", "to": SENDER.address, "Coins to send": "1"})
     wait_result(page, "transfer", "In the pool")
     last = replace(network, REPLACEMENTS[kind][0])
     mine(network)
