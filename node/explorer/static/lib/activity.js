@@ -28,12 +28,12 @@ export function activityChart(network, width) {
       if (from !== undefined && within(from) && within(to)) parts.push(crosslinkCurve(x(from), TOP + (shard + 1) * LANE, x(to), TOP, hueOf(shard)));
     }
   }
-  const marks = (blocks, times, y, hue, base, isFinal) => blocks.filter((block) => within(times.get(int(block.number)))).map((block) =>
-    mark(x(times.get(int(block.number))), y, hue, grow, `${base}/block/${int(block.number)}`, block, isFinal(int(block.number))));
-  parts.push(marks(network.beaconBlocks, beaconTimes, TOP, BEACON_HUE, "#/beacon", () => true));
-  shards.forEach((blocks, shard) => parts.push(marks(blocks, shardTimes[shard], TOP + (shard + 1) * LANE, hueOf(shard), `#/shard/${shard}`,
+  const marks = (name, blocks, times, y, hue, base, isFinal) => markGroup(name, blocks.filter((block) => within(times.get(int(block.number)))).map((block) =>
+    mark(x(times.get(int(block.number))), y, hue, grow, `${base}/block/${int(block.number)}`, block, isFinal(int(block.number)))));
+  parts.push(marks("Beacon", network.beaconBlocks, beaconTimes, TOP, BEACON_HUE, "#/beacon", () => true));
+  shards.forEach((blocks, shard) => parts.push(marks(`Shard ${shard}`, blocks, shardTimes[shard], TOP + (shard + 1) * LANE, hueOf(shard), `#/shard/${shard}`,
     (number) => network.finality(shard, number) === "finalized")));
-  return s("svg", { viewBox: `0 0 ${width} ${height}`, class: "weave", role: "img",
+  return s("svg", { viewBox: `0 0 ${width} ${height}`, class: "weave", role: "group",
     "aria-label": "Blocks of the last minute on every chain, joined to the beacon blocks that record them" }, parts);
 }
 
@@ -64,9 +64,19 @@ const lane = (name, hue, y, width) => s("g", { vars: { hue } }, s("path", { d: `
 
 const crosslinkCurve = (ax, ay, bx, by, hue) => s("path", { d: `M${ax} ${ay}C${ax} ${(ay + by) / 2} ${bx} ${(ay + by) / 2} ${bx} ${by}`, class: "weave-thread", vars: { hue } });
 
+/** Group a chain's marks, newest first. Tab reaches only the newest, and arrow keys lead from there to the others. */
+function markGroup(name, marks) {
+  marks[0]?.setAttribute("tabindex", "0");
+  const keydown = (event) => {
+    const step = { ArrowLeft: 1, ArrowRight: -1 }[event.key];
+    if (step && !event.altKey && !event.metaKey) marks[marks.indexOf(event.target) + step]?.focus();
+  };
+  return s("g", { role: "group", "aria-label": name, "aria-keyshortcuts": "ArrowLeft ArrowRight", on: { keydown } }, marks);
+}
+
 function mark(x, y, hue, grow, href, block, isFinal) {
   const size = 5 + Math.min(grow, Math.sqrt(block.transactions?.length ?? 0) * 2);
-  return s("a", { href, "aria-label": `Block ${int(block.number)}`, tabindex: "-1" },
-    s("rect", { x: x - size / 2 - 1, y: y - size / 2 - 1, width: size + 2, height: size + 2, rx: size / 2 + 1, class: isFinal ? "weave-block final" : "weave-block", vars: { hue } },
-      s("title", null, `Block ${count(int(block.number))}${block.transactions ? `, ${counted(block.transactions.length, "transactions")}` : ""}`)));
+  return s("a", { href, tabindex: "-1" },
+    s("title", null, `Block ${count(int(block.number))}${block.transactions ? `, ${counted(block.transactions.length, "transactions")}` : ""}`),
+    s("rect", { x: x - size / 2 - 1, y: y - size / 2 - 1, width: size + 2, height: size + 2, rx: size / 2 + 1, class: isFinal ? "weave-block final" : "weave-block", vars: { hue } }));
 }

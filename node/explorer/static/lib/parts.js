@@ -86,9 +86,12 @@ export function table(columns, rows, nothing, form = "carded") {
   if (!rows.length) return empty(nothing);
   const names = columns.map((name) => name.replace("*", ""));
   const place = (i) => (columns[i].startsWith("*") ? "wide-only" : null);
-  return h("div", { class: `table ${form}` }, h("table", null,
+  const frame = h("div", { class: `table ${form}` }, h("table", null,
     h("thead", null, h("tr", null, names.map((name, i) => h("th", { scope: "col", class: place(i) }, name)))),
     h("tbody", null, rows.map((cells) => h("tr", null, cells.map((cell, i) => h("td", { "data-name": names[i], class: place(i) }, cell)))))));
+  // Arrow keys scroll a wide table only while the focus is in it.
+  if (!frame.querySelector("a:not(.wide-only *)")) frame.tabIndex = 0;
+  return frame;
 }
 
 /** Render a table that stays a table on a narrow screen, where it hides the columns whose names start with `*`. */

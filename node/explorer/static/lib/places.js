@@ -30,7 +30,7 @@ export function placementDiagram(loads, pairs, moved, width) {
   const height = TOP + rows * ROW + FOOT;
   const at = ({ shard, row }) => [left + shard * (column + GAP) + column * (row % 2 ? 0.68 : 0.32), TOP + (row + 0.45) * ROW];
   const most = Math.max(1, ...lines.map((pair) => int(pair.gas)));
-  return s("svg", { viewBox: `0 0 ${width} ${height}`, class: "places", role: "img", "aria-label": "Shards with their fullest limit, and the contracts that call one another" },
+  return s("svg", { viewBox: `0 0 ${width} ${height}`, class: "places", role: "group", "aria-label": "Shards with their fullest limit, and the contracts that call one another" },
     shards.map((one, shard) => drawColumn(one, shard, left + shard * (column + GAP), column, height)),
     lines.map((pair) => drawLine(pair, positions, at, most)),
     [...positions.entries()].map(([key, position]) => drawContract(position, at(position), moved.has(key))));
@@ -60,5 +60,5 @@ function drawLine(pair, positions, at, most) {
 function drawContract({ end, shard }, [x, y], isMoved) {
   const drawing = [s("circle", { cx: x, cy: y, r: end.address ? 7 : 5, class: `places-contract${isMoved ? " moved" : ""}${end.address ? "" : " users"}`, vars: { hue: hueOf(shard) } }),
     s("text", { x, y: y + 21, class: "places-name" }, nameOf(end))];
-  return end.address ? s("a", { href: `#/address/${end.address}`, "aria-label": `Contract ${end.address}` }, drawing) : s("g", null, drawing);
+  return end.address ? s("a", { href: `#/address/${end.address}`, "aria-label": `${nameOf(end)}: contract ${end.address}` }, drawing) : s("g", null, drawing);
 }

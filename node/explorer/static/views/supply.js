@@ -31,7 +31,9 @@ function terms(supply) {
   const due = [["Genesis", supply.genesis], ["Issued", supply.issued], ["Burned", `-${BigInt(supply.burned)}`]];
   const sum = (rows) => rows.reduce((total, [, wei]) => total + big(wei), 0n);
   const whole = sum(held);
-  return [h("div", { class: "columns" }, panel("What there is", rows(held, whole)), panel("Expected supply", rows(due, whole))),
+  // With an id, the table keeps the focus when the next block replaces it.
+  const expected = Object.assign(rows(due, whole), { id: "expected-supply" });
+  return [h("div", { class: "columns" }, panel("What there is", rows(held, whole)), panel("Expected supply", expected)),
     panel(null, h("p", { class: "equation" }, amount(whole), h("b", null, whole === sum(due) ? " = " : " ≠ "), amount(sum(due)),
       h("span", { class: "quiet" }, ["at beacon block ", link(`/beacon/block/${int(supply.beacon.number)}`, { class: "num" }, count(int(supply.beacon.number)))])))];
 }
