@@ -49,6 +49,7 @@ AREAS = {
     ),
     "clients": Area(
         tests=(
+            "tests/e2e/accessibility/",
             "tests/e2e/controls/",
             "tests/e2e/serving/",
             "tests/e2e/explorer/",

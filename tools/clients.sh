@@ -20,6 +20,8 @@ install_wallets() {
     install+=(typescript@7.0.2 esbuild@0.25.12)
     # ethereumjs is the reference for Amsterdam. Its packages accept each other's later versions, so each is pinned.
     install+=(@ethereumjs/{binarytree,block,common,evm,mpt,rlp,statemanager,tx,util,vm}@10.1.3)
+    # axe-core (MPL-2.0) checks the explorer's accessibility. Only tests load it.
+    install+=(axe-core@4.14.1)
     # One call installs everything, because npm removes what earlier calls with --no-save have installed. The peer dependencies of Safe
     # are left out: they name ethers 5, and the tests read only its compiled contracts.
     "${install[@]}" @uniswap/v3-core@1.0.1 @uniswap/v3-periphery@1.4.4 @safe-global/safe-contracts@1.4.1 --legacy-peer-deps
