@@ -30,6 +30,8 @@ PACKAGES = {
     "Hyperlane": "@hyperlane-xyz/core",
     "Uniswap v3": "@uniswap/v3-core",
     "Safe": "@safe-global/safe-contracts",
+    "axe-core": "axe-core",
+    "MetaMask's transaction controller": "@metamask/transaction-controller",
     "Kubernetes": "kubernetes-server",
 }
 """The package that is pinned for each row."""

@@ -32,10 +32,10 @@ function whole({ name, type, value }, budget) {
 }
 
 function returned({ outputs }, output) {
-  if (!outputs) return [problem("The artifacts disagree on the result's type, so choose one of them:"), h("p", { class: "returned mono" }, short(output, DIGITS_SHOWN_MAX))];
+  if (!outputs) return [problem("The artifacts disagree on the result's type, so choose one of them:"), h("p", { class: "returned mono", tabindex: "0" }, short(output, DIGITS_SHOWN_MAX))];
   const values = decodeValues(outputs, output), budget = { left: ELEMENTS_SHOWN_MAX };
-  if (!values) return [problem(`The result (${counted(sizeOf(output), "bytes")}) is too large or does not fit the ABI:`), h("p", { class: "returned mono" }, short(output, DIGITS_SHOWN_MAX))];
-  return values.length ? values.map((one) => h("p", { class: "returned mono" }, whole(one, budget))) : h("p", { class: "quiet" }, "It returned nothing.");
+  if (!values) return [problem(`The result (${counted(sizeOf(output), "bytes")}) is too large or does not fit the ABI:`), h("p", { class: "returned mono", tabindex: "0" }, short(output, DIGITS_SHOWN_MAX))];
+  return values.length ? values.map((one) => h("p", { class: "returned mono", tabindex: "0" }, whole(one, budget))) : h("p", { class: "quiet" }, "It returned nothing.");
 }
 
 /** Render why the node rejected a simulated call. */

@@ -132,6 +132,8 @@ export class TransferForm {
     if (!this.app.session.address) return this.connect();
     const focused = document.activeElement;
     this.runs += 1;
+    // A screen reader announces the same problem again only if it has been removed in between.
+    if (this.status.element.querySelector(".problem")) this.say(null);
     this.setBusy(true);
     const wrong = await this.send().then(
       () => null,

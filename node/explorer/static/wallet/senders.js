@@ -130,7 +130,7 @@ export class Wallet {
 
   async send(shard, call) {
     await this.switchTo(shard);
-    // With `chainId`, the wallet rejects the transaction if its user has switched chains since the check.
+    // With `chainId`, a wallet can reject the transaction if its user has switched chains since the check.
     const sent = await this.request("eth_sendTransaction", { ...call, chainId: chainOf(this.app.config.shards[shard]).chainId });
     if (!/^0x[0-9a-f]{64}$/i.test(sent))
       throw new NotSent("The wallet returned no transaction hash, so check its activity before you send again.");

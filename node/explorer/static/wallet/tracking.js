@@ -31,8 +31,7 @@ function unminedSentence({ network }, { shard }, { replacement, receipt, pooled,
 }
 
 function unminedState(app, transfer, fate) {
-  const isUnseen = !fate.pooled && !fate.dropped && !fate.replacement && Date.now() - transfer.sentAt < UNSEEN_MS_MAX;
-  if (isUnseen) return { label: ["wait", "Sent"], done: 0 };
+  if (!transfer.wasSeen && Date.now() - transfer.sentAt < UNSEEN_MS_MAX) return { label: ["wait", "Sent"], done: 0 };
   const sentence = unminedSentence(app, transfer, fate);
   const notices = () => (fate.gap ? gapNotice(fate.gap) : sentence && notice(sentence));
   return { label: fateLabel(fate), done: 0, hasStopped: !fate.pooled, noticeKey: `${sentence} ${fate.gap?.missing}`, notices };
@@ -82,6 +81,7 @@ async function minedState({ rpc }, transfer, receipt) {
  */
 export async function trackTransfer(app, transfer) {
   const fate = await fateOf(app.rpc, transfer);
+  transfer.wasSeen ||= Boolean(fate.receipt ?? fate.pooled ?? fate.dropped);
   const state = fate.receipt && !isOvertaken(fate) ? await minedState(app, transfer, fate.receipt) : unminedState(app, transfer, fate);
   return { fate, ...state };
 }

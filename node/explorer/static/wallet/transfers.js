@@ -45,10 +45,10 @@ function transferItem(app, transfer) {
     async () => {
       const { reverts } = app.network;
       if (arrivedAtReverts === reverts) return;
-      const { nonce } = transfer;
+      const stored = JSON.stringify(transfer);
       const state = await trackTransfer(app, transfer);
       const { hash, replacement } = state.fate;
-      if (transfer.nonce !== nonce) save(app.config);
+      if (JSON.stringify(transfer) !== stored) save(app.config);
       label.set(`${state.label} ${replacement}`, () => [replacement === "faster" && pill("plain", "Sped up"), " ", pill(...state.label)]);
       progress.set([hash, state.done, state.hasStopped, state.messageId].join(), () => [
         steps(transfer, state),

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from tests.e2e.accessibility.checks import violations
 from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.test_explorer import CUT_PARTS
 
@@ -15,3 +16,4 @@ def check_looks(page: Page, stem: Path) -> None:
         page.prefer(scheme)
         page.picture(stem.with_name(f"{stem.name}-{name}.png"))
         assert page.evaluate(CUT_PARTS) == []
+        assert violations(page) == []

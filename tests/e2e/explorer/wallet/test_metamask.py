@@ -82,8 +82,10 @@ def make_journey(page: Page, cluster: NodeCluster, project: Path, url: str, fauc
         assert refusal(page) == "Nothing was sent, because you declined."
         sent = send_form(page)
         wait_in(page, NEWEST, "5 USD", "Shard 1 → Shard 0", "Arrived")
-        # The deliveries on shard 1 have not lowered the suggested tip, without which MetaMask could not speed this up.
-        assert int(wallet.transaction(sent)["maxFeePerGas"], 16) > GWEI
+        # MetaMask offers the suggested price, which the deliveries on shard 1 must not have lowered to the base fee.
+        receipt = cluster.client(0, 1).call("eth_getTransactionReceipt", sent)
+        base_fee = cluster.client(0, 1).call("eth_getBlockByHash", receipt["blockHash"], False)["baseFeePerGas"]
+        assert int(receipt["effectiveGasPrice"], 16) - int(base_fee, 16) > GWEI // 2
         assert wallet.errors() == []
         forget_all(page)
 
