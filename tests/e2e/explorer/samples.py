@@ -20,6 +20,7 @@ WALLET = """(({ account, urls, ids }) => {
   window.ethereum = { async request({ method, params }) {
     wallet.calls.push(method);
     if (method === 'eth_requestAccounts') return [account];
+    if (method === 'eth_accounts') return [];
     if (method === 'eth_chainId') return wallet.chain;
     if (method === 'wallet_addEthereumChain') return void wallet.known.push(params[0].chainId);
     if (method === 'wallet_switchEthereumChain') {

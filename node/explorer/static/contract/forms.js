@@ -70,7 +70,7 @@ async function read({ app, shard, owners }, entry, call) {
 async function write({ app: { rpc, session }, shard, owners }, call) {
   const signer = session.current;
   try {
-    if (!signer && session.wallets.length) throw new NotSent("Choose a wallet under “From”.");
+    if (!signer && session.senders.length) throw new NotSent("Choose a wallet under “From”.");
     if (!signer) throw new NotSent("Install a browser wallet and reload this page, or use shardnet send.");
     const from = await session.connect(signer);
     if (await rpc.shard(shard, "eth_getCode", call.to, "latest") === "0x") throw new NotSent(`Nothing was sent, because shard ${shard} no longer has this contract.`);

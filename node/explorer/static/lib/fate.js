@@ -3,11 +3,12 @@
 import { int } from "./format.js";
 import { gapBefore } from "./gaps.js";
 import { minedTransaction } from "./related.js";
-import { orNull } from "./rpc.js";
+import { isUnanswered, orNull, unlessPruned } from "./rpc.js";
 
 const lower = (text) => text?.toLowerCase();
 
-const isSameCall = (call, other) =>
+/** Whether a transaction makes a call that the page has asked for. */
+export const isSameCall = (call, other) =>
   lower(call.to) === other.to && lower(call.data ?? "0x") === other.input && BigInt(call.value) === BigInt(other.value);
 
 /** Whether a transaction only uses up its nonce, which is how wallets cancel. */
@@ -15,9 +16,12 @@ export const isCancellation = ({ from, to, input, value }) => from === to && inp
 
 /** Return the other transaction that has a sender's `nonce`, mined or in the pool. Return null if the node knows none. */
 export async function replacementOf(rpc, shard, { hash, from, nonce, replacedBy }) {
-  const other =
-    (await orNull(rpc.shard(shard, "eth_getTransactionBySenderAndNonce", from, nonce))) ??
-    (replacedBy ? await orNull(rpc.shard(shard, "eth_getTransactionByHash", replacedBy)) : null);
+  // A node cannot search by nonce in a state that it has pruned.
+  const byNonce = await rpc.shard(shard, "eth_getTransactionBySenderAndNonce", from, nonce).catch((error) => {
+    if (isUnanswered(error)) throw error;
+    return null;
+  });
+  const other = byNonce ?? (replacedBy ? await orNull(rpc.shard(shard, "eth_getTransactionByHash", replacedBy)) : null);
   return other?.hash === hash ? null : other;
 }
 
@@ -25,7 +29,7 @@ export async function replacementOf(rpc, shard, { hash, from, nonce, replacedBy 
  * Return the fate of `sent`, which has the `shard`, `hash` and `call` of a transaction. This function keeps its `nonce` while it may
  * still be replaced, because the node's record of a replacement is lost in a restart.
  *
- * The result has the `hash` that now counts, and its `receipt`, or else the `pooled` transaction with a possible `gap`, or else the
+ * The result has the `hash` that now counts, and its `transaction` and `receipt`, or else the `pooled` transaction with a possible `gap`, or else the
  * record of why it was `dropped`. If that is another hash, `replacement` is "faster", "cancel" or "other".
  */
 export async function fateOf(rpc, sent) {
@@ -33,11 +37,12 @@ export async function fateOf(rpc, sent) {
   const mined = await minedTransaction(rpc, shard, hash);
   if (mined) {
     sent.nonce = undefined;
-    return { hash, receipt: mined.receipt };
+    return { hash, ...mined };
   }
   // A node that builds no blocks may still hold a transaction that the proposers have dropped.
+  // A refusal is thrown, because "unknown" would invite a second payment.
   const [pooled, dropped] = await Promise.all(
-    ["eth_getTransactionByHash", "shard_getDroppedTransaction"].map((method) => orNull(rpc.shard(shard, method, hash))),
+    ["eth_getTransactionByHash", "shard_getDroppedTransaction"].map((method) => unlessPruned(rpc.shard(shard, method, hash))),
   );
   sent.nonce = (pooled ?? dropped)?.nonce ?? sent.nonce;
   if (pooled && !dropped) return { hash, pooled, gap: await gapBefore(rpc, shard, pooled) };
@@ -45,8 +50,8 @@ export async function fateOf(rpc, sent) {
     sent.nonce && (await replacementOf(rpc, shard, { hash, from: call.from, nonce: sent.nonce, replacedBy: dropped?.replacedBy }));
   if (!other) return { hash, dropped };
   const replacement = isSameCall(call, other) ? "faster" : isCancellation(other) ? "cancel" : "other";
-  const receipt = (await minedTransaction(rpc, shard, other.hash))?.receipt;
-  if (receipt) return { hash: other.hash, replacement, receipt };
+  const minedOther = await minedTransaction(rpc, shard, other.hash);
+  if (minedOther) return { hash: other.hash, replacement, ...minedOther };
   return { hash: other.hash, replacement, pooled: other, gap: await gapBefore(rpc, shard, other) };
 }
 
@@ -64,4 +69,4 @@ export function fateLabel({ replacement, receipt, pooled, gap, dropped }) {
 
 /** Whether a pooled transaction offers less than its shard's base fee. */
 export const isUnderpriced = (network, shard, pooled) =>
-  int(pooled.maxFeePerGas ?? pooled.gasPrice) < int(network.shard(shard).baseFeePerGas);
+  !pooled.blockNumber && int(pooled.maxFeePerGas ?? pooled.gasPrice) < int(network.shard(shard).baseFeePerGas);

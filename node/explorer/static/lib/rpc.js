@@ -27,11 +27,16 @@ export const orNull = (call) => call.catch((error) => {
   throw error;
 });
 
-const PRUNED = 4444, BUSY = -32005;
+const PRUNED = 4444, BUSY = -32005, TIMEOUT = -32002;
+/** This refusal has the same code as a call that runs out of gas. */
+const NO_PEER = /^shard \d+ is not hosted by this node/;
 export const isPruned = (error) => error instanceof CallRefused && error.code === PRUNED;
 
 /** Whether the same call may succeed later. */
 export const isTransient = (error) => error instanceof Unreachable || (error instanceof CallRefused && error.code === BUSY);
+
+/** Whether an error says nothing about the data, because the node or the peer that it asked gave no result in time. */
+export const isUnanswered = (error) => isTransient(error) || (error instanceof CallRefused && (error.code === TIMEOUT || NO_PEER.test(error.message)));
 
 /** Return the node's oldest block if an error says that it lacks older ones, and otherwise 0. */
 export const historyStart = (error) => (isPruned(error) ? Number(/begins at block (\d+)/.exec(error.message)?.[1] ?? 0) : 0);

@@ -7,7 +7,7 @@ import { withChecksum } from "./checksum.js";
 import { stringIn } from "./decode.js";
 import { h, link } from "./dom.js";
 import { count, short, tokenAmount } from "./format.js";
-import { CallRefused, isTransient } from "./rpc.js";
+import { CallRefused, isUnanswered } from "./rpc.js";
 
 /** This is enough for a getter behind proxies. It also bounds the size of a result. */
 const GETTER_GAS = `0x${(150_000).toString(16)}`;
@@ -27,7 +27,7 @@ export const callData = (signature, ...values) =>
 /** Return the output of a getter, or "0x" if it fails. Throw if a later call may succeed. */
 function outputOf(rpc, shard, to, input, block) {
   return rpc.shard(shard, "eth_call", { to, input, gas: GETTER_GAS }, block).catch((error) => {
-    if (error instanceof CallRefused && !isTransient(error)) return "0x";
+    if (error instanceof CallRefused && !isUnanswered(error)) return "0x";
     throw error;
   });
 }

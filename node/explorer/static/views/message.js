@@ -1,80 +1,134 @@
-// Cross-shard messages: a list of the newest, and the timeline of one.
+// One cross-shard message: its timeline, its calls and its content.
 
-import { h, slot } from "../lib/dom.js";
-import { coins, count, int } from "../lib/format.js";
 import { kindName } from "../lib/decode.js";
+import { h, slot } from "../lib/dom.js";
+import { count, int } from "../lib/format.js";
 import { jobNotices, jobsKey } from "../lib/job_parts.js";
 import { withJobs } from "../lib/jobs.js";
-import { MESSAGES_KEPT } from "../lib/network.js";
-import { guarded, hasSearched, searchNotes, updateAll } from "../lib/panels.js";
-import { addressLink, amount, blockLink, bytes, chainName, copyButton, facts, heading, hop, messageLink, panel, pill, table, timeAgo, transactionLink } from "../lib/parts.js";
+import { guarded, updateAll } from "../lib/panels.js";
+import {
+  addressLink,
+  amount,
+  blockLink,
+  bytes,
+  chainName,
+  copyButton,
+  empty,
+  facts,
+  heading,
+  panel,
+  pill,
+  transactionLink,
+} from "../lib/parts.js";
+import { callbackShard, failuresOf, stateOf, statePill } from "../lib/progress.js";
 import { timeline } from "../lib/timeline.js";
-import { failuresOf, callbackShard, messageStatuses, stateOf, statePill } from "../lib/progress.js";
 import { callTree } from "../lib/tree.js";
+import { movementList } from "./movements.js";
 
 const JOBS_SHOWN = 5;
-const UNUSED = [null, "goes home as a message of its own", "is paid on the destination; only a refund goes home", "goes home with the result", null];
+const CREDIT = 0;
+/** The way of the unused fee, by the message's kind. */
+const UNUSED = [
+  null,
+  "returns to the source in a message of its own",
+  "is paid on the destination, or returns to the source if the call fails",
+  "returns to the source with the result",
+  null,
+];
+const UNKNOWN =
+  "No shard of this node has sent this message. If it was sent just now, it will appear here. An old one may have been pruned.";
 
 function callbackOf(progress) {
-  const home = callbackShard(progress);
   const { gas, callSucceeded, outcome, block } = progress.callback;
-  const result = callSucceeded === null ? "the call is not answered yet" : callSucceeded ? "tells that the call succeeded" : "tells that the call failed";
-  return [`${count(int(gas))} gas, ${result}`, outcome ? [outcome === "success" ? ", ran in block " : ", failed in block ", blockLink(home, int(block.number))] : ""];
+  const result = callSucceeded === null ? "the call is not answered yet" : `tells that the call ${callSucceeded ? "succeeded" : "failed"}`;
+  const place = outcome && [
+    outcome === "success" ? ", ran in block " : ", failed in block ",
+    blockLink(callbackShard(progress), int(block.number)),
+  ];
+  return [`${count(int(gas))} gas, ${result}`, place];
 }
 
-export async function messagesView(app) {
-  const { network, rpc } = app;
-  const list = slot(h("div")), notes = searchNotes("messages");
-  const status = guarded(async () => {
-    notes.show(network.messageFeeds);
-    if (!hasSearched(network.messageFeeds)) return;
-    const messages = [...network.messages], statuses = await messageStatuses(rpc, messages);
-    list.set(JSON.stringify(messages.map((one, i) => [one.id, stateOf(statuses[i])])), () => table(
-      ["Message", "State", "Age", "Way", "Kind", "Sender", "Receiver", "Amount"], messages.map((one, i) => [messageLink(one.id), statePill(statuses[i]), timeAgo(one.time),
-        hop(one.source, one.destination), one.destination === network.shardCount ? "Staking request" : kindName(one.kind), addressLink(one.sender),
-        one.destination === network.shardCount ? chainName("beacon") : addressLink(one.to), h("span", { class: "num", title: `${one.amount} wei` }, coins(one.amount, 6))]),
-      "No message has left a shard in the searched blocks. Send one: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1"));
-  });
-  const element = h("div", { class: "view" }, heading("Between shards", "Messages"),
-    h("p", { class: "lead" }, `Messages leave a shard through its Outbox, are recorded by the beacon chain, and are delivered exactly once. This list shows up to ${MESSAGES_KEPT} of the newest. Search for older ones by id or transaction.`),
-    panel(null, [status.element, list.element, notes.element]));
-  return { title: "Messages", element, update: () => updateAll(status) };
+function contentOf(progress) {
+  const { beacon, callback } = progress;
+  const kind = int(progress.kind);
+  const isCredit = kind === CREDIT;
+  return facts([
+    ["Kind", beacon ? "Staking request" : kindName(kind)],
+    ["Way", [chainName(int(progress.source)), " → ", chainName(int(progress.destination))]],
+    ["Amount", amount(progress.amount)],
+    ["Sender", addressLink(progress.sender, true)],
+    ["Receiver", beacon ? null : addressLink(progress.to, true)],
+    ["Sent by", transactionLink(int(progress.source), progress.sent.transactionHash, true)],
+    ["Position in its channel", count(int(progress.nonce))],
+    ["Gas", isCredit ? null : count(int(progress.gasLimit))],
+    ["Fee paid in advance", isCredit ? null : amount(progress.fee)],
+    ["Unused fee", beacon ? null : UNUSED[kind]],
+    ["Refund to", isCredit ? null : addressLink(progress.refundTo, true)],
+    ["Data", progress.data === "0x" ? null : bytes(progress.data)],
+    ["Callback", callback ? callbackOf(progress) : null],
+    ["The call returned", callback?.returnData && callback.returnData !== "0x" ? bytes(callback.returnData) : null],
+  ]);
+}
+
+/** Return a panel with the tokens that a message moves, as `element`. Its `show` takes the message's status. */
+function tokenPanel(rpc) {
+  const moved = movementList(rpc, ({ token }) => token !== null);
+  const element = panel(null, h("dl", { class: "facts" }, moved.element));
+  element.hidden = true;
+  const show = async (progress) => {
+    if (!progress.beacon) await moved.show({ receipts: [], statuses: [] }, progress);
+    element.hidden = !moved.element.firstChild;
+  };
+  return { element, show };
 }
 
 export async function messageView(app, id) {
   const { rpc } = app;
-  const state = slot(h("span")), failures = slot(h("div", { class: "stack" })), picture = slot(h("div")), body = slot(h("div"));
-  const calls = slot(h("div", { class: "stack" })), tree = callTree(app);
+  const state = slot(h("span"));
+  const failures = slot(h("div", { class: "stack" }));
+  const picture = slot(h("div"));
+  const body = slot(h("div"));
+  const calls = slot(h("div", { class: "stack" }));
+  const tree = callTree(app);
+  const tokens = tokenPanel(rpc);
   let progress = null;
-  const reasons = guarded(async () => {
-    const shown = progress, notices = await jobNotices(rpc, shown.jobs?.slice(0, JOBS_SHOWN));
-    failures.set(`${shown.outcome} ${shown.delivery?.status} ${shown.callback?.outcome} ${stateOf(shown)} ${jobsKey(shown.jobs)}`,
-      () => [...failuresOf(rpc, shown), ...notices]);
-  }, { isQuiet: true });
-  const element = h("div", { class: "view" }, heading("Message between shards", "A message's life", state.element),
-    h("p", { class: "whole mono" }, id, copyButton(id, "the id")), reasons.element, failures.element, panel(null, picture.element), calls.element, panel("What it carries", body.element));
+  const reasons = guarded(
+    async () => {
+      const shown = progress;
+      const notices = await jobNotices(rpc, shown.jobs?.slice(0, JOBS_SHOWN));
+      const key = `${shown.outcome} ${shown.delivery?.status} ${shown.callback?.outcome} ${stateOf(shown)} ${jobsKey(shown.jobs)}`;
+      failures.set(key, () => [...failuresOf(rpc, shown), ...notices]);
+      await tokens.show(shown);
+    },
+    { isQuiet: true },
+  );
+  const element = h(
+    "div",
+    { class: "view" },
+    heading("Message between shards", "A message's life", state.element),
+    h("p", { class: "whole mono" }, id, copyButton(id, "the id")),
+    reasons.element,
+    failures.element,
+    tokens.element,
+    panel(null, picture.element),
+    calls.element,
+    panel("What it carries", body.element),
+  );
   const update = async () => {
     const found = await rpc.beacon("shard_getCrossShardTransaction", id);
     progress = await withJobs(rpc, found?.receipts.find((one) => one.id === id) ?? found?.receipts[0]);
     if (!progress) {
       state.set("unknown", () => pill("bad", "Unknown"));
-      return picture.set("none", () => h("p", { class: "empty" }, "No shard of this node has sent this message. If it was sent just now, it will appear here. An old one may have been pruned."));
+      return picture.set("none", () => empty(UNKNOWN));
     }
     state.set(stateOf(progress).join(), () => statePill(progress));
-    if (int(progress.kind) !== 0) {
+    if (int(progress.kind) !== CREDIT) {
       calls.set("tree", () => tree.element);
-      tree.update(...(progress.delivery && !progress.beacon ? [int(progress.destination), progress.id] : [int(progress.source), progress.sent.transactionHash]));
+      if (progress.delivery && !progress.beacon) tree.update(int(progress.destination), progress.id);
+      else tree.update(int(progress.source), progress.sent.transactionHash);
     }
     picture.set(JSON.stringify([progress, app.width()]), () => timeline(progress, app.width()));
-    body.set(JSON.stringify([progress.id, progress.callback]), () => facts([
-      ["Kind", progress.beacon ? "Staking request" : kindName(int(progress.kind))], ["Way", [chainName(int(progress.source)), " → ", chainName(int(progress.destination))]],
-      ["Amount", amount(progress.amount)], ["Sender", addressLink(progress.sender, true)], ["Receiver", progress.beacon ? null : addressLink(progress.to, true)],
-      ["Sent by", transactionLink(int(progress.source), progress.sent.transactionHash, true)],
-      ["Position in its channel", count(int(progress.nonce))],
-      ["Gas", int(progress.kind) === 0 ? null : count(int(progress.gasLimit))], ["Fee paid in advance", int(progress.kind) === 0 ? null : amount(progress.fee)],
-      ["Unused fee", progress.beacon ? null : UNUSED[int(progress.kind)]], ["Refund to", int(progress.kind) === 0 ? null : addressLink(progress.refundTo, true)], ["Data", progress.data === "0x" ? null : bytes(progress.data)],
-      ["Callback", progress.callback ? callbackOf(progress) : null],
-      ["The call returned", progress.callback?.returnData && progress.callback.returnData !== "0x" ? bytes(progress.callback.returnData) : null]]));
+    body.set(JSON.stringify([progress.id, progress.callback]), () => contentOf(progress));
     return updateAll(reasons);
   };
   return { title: "Message", element, update };

@@ -10,12 +10,16 @@ const TOKENS_READ_MAX = 20;
 
 const tokenKey = ({ token, from }) => `${from.shard} ${token}`;
 
-/** Return an `element` for a list of facts, and a function `show` that takes the last arguments of `movementsOf`. */
-export function movementList(rpc) {
+/**
+ * Return an `element` for a list of facts, and a function `show` that takes the last arguments of `movementsOf`.
+ * The list has only the movements that pass `isShown`.
+ */
+export function movementList(rpc, isShown = () => true) {
   const list = slot(h("div", { class: "moved" }));
   const tokens = new Map();
   const show = async (outcome, progress) => {
-    const { movements, isCut } = await movementsOf(rpc, outcome, progress);
+    const { movements: all, isCut } = await movementsOf(rpc, outcome, progress);
+    const movements = all.filter(isShown);
     const distinct = new Map(movements.filter(({ token }) => token).map((one) => [tokenKey(one), one]));
     const unread = [...distinct].filter(([key]) => !tokens.has(key)).slice(0, TOKENS_READ_MAX - tokens.size);
     await Promise.all(unread.map(async ([key, { from, token }]) => tokens.set(key, await readToken(rpc, from.shard, token))));

@@ -111,7 +111,8 @@ const droppedNotice = (dropped) => [h("p", { class: "notice" }, `This transactio
 /** Render which transaction has taken the nonce of a dropped one. `other` is null if the node no longer has that either. */
 function replacedNotice(shard, dropped, other) {
   const cause = other && isCancellation(other) ? "Its sender replaced this transaction with an empty one, as wallets do to cancel."
-    : "Its sender replaced this transaction, as wallets do to speed one up. Open the replacement before you send again.";
+    : dropped.replacedBy ? "Its sender replaced this transaction, as wallets do to speed one up. Open the replacement before you send again."
+      : `Another transaction has this one's nonce, so open that before you send again. This one was dropped because ${dropped.message}.`;
   const place = other && (other.blockNumber ? [" in block ", blockLink(shard, int(other.blockNumber))] : " in the pool");
   return [h("p", { class: "notice" }, cause), senderFacts(dropped, ["Replaced by", [transactionLink(shard, other?.hash ?? dropped.replacedBy), place]])];
 }

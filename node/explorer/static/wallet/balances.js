@@ -1,10 +1,12 @@
 // The panel with the account's coins and tokens on each shard, and with the ways to add both to a wallet.
 
 import { h, slot } from "../lib/dom.js";
+import { searchNotes } from "../lib/panels.js";
 import { addressLink, amount, chainName, empty, panel } from "../lib/parts.js";
 import { tokenLink, wholeTokens } from "../lib/token_facts.js";
 import { addShardButton, addTokenButton } from "./adding.js";
 import { walletFacts } from "./chains.js";
+import { TOKENS_MAX } from "./portfolio.js";
 
 const DIGITS_SHOWN = 6;
 
@@ -45,16 +47,18 @@ export function balancesPanel(app) {
   const sections = app.config.shards.map((entry) => shardSection(app, entry));
   const owner = slot(h("span"));
   const note = slot(h("div"));
+  const searches = searchNotes("token transfers");
   const show = (portfolio) => {
+    searches.show(portfolio?.shards.map(({ holdings }) => holdings.search) ?? []);
     owner.set(portfolio?.address ?? "", () => portfolio && addressLink(portfolio.address));
     note.set(Boolean(portfolio), () =>
       empty(
         portfolio
-          ? "Tokens are found by your recent transfers. For an older one, choose “Another token” in the form."
+          ? `Up to ${TOKENS_MAX} tokens are found by your recent transfers. If one is missing, choose “Another token” in the form.`
           : "Connect a wallet to see its balances. It uses each shard as a separate network, with the same account.",
       ),
     );
     for (const [shard, section] of sections.entries()) section.show(portfolio?.shards[shard]);
   };
-  return { element: panel("Balances", [sections.map(({ element }) => element), note.element], owner.element), show };
+  return { element: panel("Balances", [sections.map(({ element }) => element), note.element, searches.element], owner.element), show };
 }

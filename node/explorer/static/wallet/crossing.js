@@ -36,8 +36,11 @@ async function requireTwin(rpc, token, toShard) {
   }
 }
 
-/** Return a quote for the next block, or null if the contract gives none. */
-const quoteOf = (rpc, shard, to, data) => readNumberAt(rpc, shard, to, data, "pending");
+/** Return the higher of a quote at the newest block and in the next one, because a wallet may simulate either. Return null for none. */
+async function quoteOf(rpc, shard, to, data) {
+  const [latest, pending] = await Promise.all(["latest", "pending"].map((block) => readNumberAt(rpc, shard, to, data, block)));
+  return pending === null || latest > pending ? latest : pending;
+}
 
 /** Return the least fee in wei of a token's `sendTo`, or throw `Invalid`. `token` is a result of `tokenOn` for the source. */
 export async function crossingFee(rpc, token, toShard) {

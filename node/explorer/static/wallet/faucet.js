@@ -76,7 +76,17 @@ export function faucetPanel(app) {
       amount: h("span", null, `${coins(amount)} coins`),
       place: h("span", { class: "quiet" }, "in the pool"),
     };
-    grant.element = h("li", null, grant.amount, " on ", chainName(shard), " by ", transactionLink(shard, grant.hash), " ", grant.place);
+    grant.element = h(
+      "li",
+      null,
+      grant.amount,
+      " on ",
+      chainName(shard),
+      ", transaction ",
+      transactionLink(shard, grant.hash),
+      " ",
+      grant.place,
+    );
     grants = [grant, ...grants].slice(0, GRANTS_SHOWN);
     list.replaceChildren(...grants.map(({ element }) => element));
     app.network.pollSoon();

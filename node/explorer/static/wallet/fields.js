@@ -35,7 +35,7 @@ export class TransferFields {
     this.toShard.value = String(1 % config.shards.length);
     /** A token's address, `COINS` or `OTHER`. */
     this.choice = tokenAddress ?? COINS;
-    /** Until the user picks a shard, the source is one on which the account has the asset. */
+    /** Until the user picks a shard for the asset, the source is one on which the account has it. */
     this.isRouteChosen = false;
     this.balances = [slot(h("span", { class: "hint" })), slot(h("span", { class: "hint" }))];
     this.tokenRow = h("div", { class: "field" }, labelFor(this.token, "Token address"), this.token);
@@ -49,6 +49,7 @@ export class TransferFields {
     ];
     this.asset.addEventListener("input", () => {
       this.choice = this.asset.value;
+      this.isRouteChosen = false;
     });
   }
 
@@ -77,6 +78,23 @@ export class TransferFields {
     };
   }
 
+  enterAmount(text) {
+    this.amount.value = text;
+    this.amount.dispatchEvent(new Event("input", { bubbles: true }));
+  }
+
+  /** Empty the amount after a transfer, and keep its route. */
+  clearAmount() {
+    this.amount.value = "";
+    this.isRouteChosen = true;
+  }
+
+  /** Whether the user is typing into the field `name`, and it holds the start of an address. */
+  isTypingAddress(name) {
+    const field = { token: this.token, recipient: this.recipient }[name];
+    return field === document.activeElement && /^0?$|^0x[0-9a-f]{0,39}$/i.test(field.value);
+  }
+
   /** Mark the field of an `Invalid` as wrong, or none. Return that field. */
   mark(name) {
     const wrong = name === "token" && this.tokenRow.hidden ? this.asset : this[name];
@@ -97,7 +115,8 @@ export class TransferFields {
   }
 
   showAssets(tokens) {
-    const labelOf = ({ symbol, address }) => (symbol ? `${symbol} (token ${shortAddress(address)})` : `Token ${shortAddress(address)}`);
+    // The address comes first, because a symbol could imitate one where the list cuts off the text.
+    const labelOf = ({ symbol, address }) => `Token ${shortAddress(address)}${symbol ? `: ${symbol}` : ""}`;
     const options = new Map([[COINS, "Coins"], ...tokens.map((token) => [token.address, labelOf(token)])]);
     // The chosen token stays in the list before it is read, and for an account that has never held it.
     if (this.choice !== OTHER && !options.has(this.choice)) options.set(this.choice, labelOf({ address: this.choice }));

@@ -1,33 +1,24 @@
 // The form that sends coins or a token to any shard.
 
 import { h, ignoreRepeat, slot } from "../lib/dom.js";
-import { coins, visible } from "../lib/format.js";
-import { addressLink, chainName, facts, panel } from "../lib/parts.js";
+import { visible } from "../lib/format.js";
+import { panel } from "../lib/parts.js";
 import { CallRefused, Unreachable } from "../lib/rpc.js";
 import { chooseAccount } from "./choosing.js";
 import { TransferFields } from "./fields.js";
 import { Invalid } from "./inputs.js";
 import { largestAmount, planTransfer } from "./plan.js";
+import { isSurprising, previewOf } from "./preview.js";
 import { NotSent, sentenceOf } from "./senders.js";
-import { quantityOf } from "./transfers.js";
 
 /** The preview waits for this pause in the user's typing. */
 const PREVIEW_DELAY_MS = 300;
-const FEE_DIGITS = 6;
 
 const problem = (sentence) => h("p", { class: "problem" }, sentence);
 const note = (sentence) => h("p", { class: "quiet" }, sentence);
 
-function preview(plan) {
-  const { to, from, toShard, cost, fee } = plan;
-  const receiver = [to === from ? "Your account" : addressLink(to), " on ", chainName(toShard, false)];
-  const refund = fee > 0n && h("small", { class: "origin" }, "The unused part comes back.");
-  return facts([
-    ["To", receiver],
-    ["Receives", quantityOf(plan)],
-    ["Fee", [`up to ${coins(cost, FEE_DIGITS)} coins`, refund]],
-  ]);
-}
+/** The senders whose wallet has not answered a request to send. It outlasts a view, as the request does. */
+const asked = new Set();
 
 export class TransferForm {
   /** `onSent` takes a plan and its transaction's hash. `onInput` runs after each change of a field. */
@@ -40,7 +31,14 @@ export class TransferForm {
     this.inputs = h("fieldset", null, this.fields.element);
     /** Counts the previews and submissions. Only the newest one may show its result. */
     this.runs = 0;
+    /** The plan that was last shown for the present input, or null. */
+    this.shownPlan = null;
+    /** Whether the status stays until the next input, although balances change. */
+    this.keepsStatus = false;
+    /** The sender of the running submission, or null. */
+    this.busySender = null;
     const input = () => {
+      this.shownPlan = null;
       onInput();
       this.schedulePreview();
     };
@@ -48,14 +46,11 @@ export class TransferForm {
       event.preventDefault();
       this.submit();
     };
-    const form = h(
-      "form",
-      { id: "transfer", autocomplete: "off", on: { input, submit, click: ignoreRepeat, keydown: ignoreRepeat } },
-      this.inputs,
-      this.status.element,
-      this.button,
+    const on = { input, submit, click: ignoreRepeat, keydown: ignoreRepeat };
+    this.element = panel(
+      "Send to any shard",
+      h("form", { id: "transfer", autocomplete: "off", on }, this.inputs, this.status.element, this.button),
     );
-    this.element = panel("Send to any shard", form);
   }
 
   say(content) {
@@ -68,19 +63,25 @@ export class TransferForm {
 
   /** Show a `Portfolio`, or null without an account. Check the transfer again if the account or its balances on the source have changed. */
   show(portfolio) {
+    // A wallet may never answer, so choosing another sender frees the form.
+    if (this.busySender && this.busySender !== this.app.session.current) {
+      this.runs += 1;
+      this.say(asked.has(this.busySender) ? note(`${this.busySender.name} still has the request, so decline it there.`) : null);
+      this.setBusy(null);
+    }
     this.fields.show(portfolio);
     const { shard, toShard, from, tokenText } = this.input();
     this.label = from ? `Send ${shard === toShard ? "on" : "to"} shard ${toShard}` : "Connect wallet";
-    if (!this.isBusy && this.button.textContent !== this.label) this.button.textContent = this.label;
+    if (!this.busySender && this.button.textContent !== this.label) this.button.textContent = this.label;
     const basis = [from, ...[null, tokenText?.toLowerCase()].map((token) => portfolio?.balance(shard, token))].join();
-    if (basis !== this.basis && !this.hasOutcome) this.schedulePreview();
+    if (basis !== this.basis && !this.keepsStatus) this.schedulePreview();
     this.basis = basis;
   }
 
   schedulePreview() {
-    if (this.isBusy) return;
+    if (this.busySender) return;
     const run = ++this.runs;
-    this.hasOutcome = false;
+    this.keepsStatus = false;
     setTimeout(() => run === this.runs && this.preview(run), PREVIEW_DELAY_MS);
   }
 
@@ -88,87 +89,91 @@ export class TransferForm {
     const input = this.input();
     const result = input.from && input.amountText ? await planTransfer(this.app, input).catch((error) => error) : null;
     if (run !== this.runs) return;
-    // An address is not wrong while it is being typed.
-    const isTyping =
-      this.fields[result?.field] === document.activeElement &&
-      /^0?$|^0x[0-9a-f]{0,39}$/i.test(document.activeElement.value) &&
-      ["token", "recipient"].includes(result.field);
-    if (result instanceof Error && !isTyping) return this.fail(result);
+    const isError = result instanceof Error;
+    if (isError && !this.fields.isTypingAddress(result.field)) this.fail(result);
+    else this.showPlan(isError ? null : result);
+  }
+
+  showPlan(plan, needsConfirmation) {
+    this.shownPlan = plan;
     this.fields.mark(null);
-    this.say(result?.call ? preview(result) : null);
+    this.say(plan && previewOf(plan, needsConfirmation));
   }
 
   /** Show why the form cannot send. Return the field to correct, if there is one. */
   fail(error) {
     const isOfNode = error instanceof CallRefused || error instanceof Unreachable;
-    const unchecked = isOfNode && !this.isSending && `The transfer could not be checked (${visible(error.message)}), so try again.`;
-    this.say(problem(error instanceof Invalid ? error.message : unchecked || sentenceOf(error)));
+    const sentence = isOfNode ? `Nothing was sent (${visible(error.message)}), so try again.` : sentenceOf(error);
+    this.say(problem(error instanceof Invalid ? error.message : sentence));
     return this.fields.mark(error instanceof Invalid ? error.field : null);
   }
 
   async fillMax() {
     if (!this.app.session.address) return this.say(problem("Connect a wallet first."));
     const run = ++this.runs;
+    this.keepsStatus = true;
     const largest = await largestAmount(this.app, this.input()).catch((error) => error);
     if (run !== this.runs) return;
     if (largest instanceof Error) return this.fail(largest);
-    this.fields.amount.value = largest;
-    this.schedulePreview();
+    this.fields.enterAmount(largest);
   }
 
   async connect() {
     const { session } = this.app;
     if (!session.current) return chooseAccount(session);
     this.say(note(`Confirm in ${session.current.name}.`));
-    const failure = await session.connect(session.current).then(
-      () => null,
-      (error) => error,
-    );
-    this.say(failure && problem(sentenceOf(failure, "The wallet was not connected", "The wallet gave no account")));
+    try {
+      await session.connect(session.current);
+      this.schedulePreview();
+    } catch (error) {
+      this.say(problem(sentenceOf(error, "The wallet was not connected", "The wallet gave no account")));
+    }
   }
 
   async submit() {
-    if (this.isBusy) return;
-    if (!this.app.session.address) return this.connect();
+    const { session, network } = this.app;
+    if (this.busySender) return;
+    if (!session.address) return this.connect();
+    if (asked.has(session.current)) return this.say(problem("The wallet still has your last transfer, so confirm or decline that first."));
     const focused = document.activeElement;
-    this.runs += 1;
+    const run = ++this.runs;
     // A screen reader announces the same problem again only if it has been removed in between.
     if (this.status.element.querySelector(".problem")) this.say(null);
-    this.setBusy(true);
-    const wrong = await this.send().then(
-      () => null,
-      (error) => this.fail(error),
-    );
-    this.setBusy(false);
+    this.setBusy(session.current);
+    const wrong = await this.send(session.current, run).catch((error) => (run === this.runs ? this.fail(error) : null));
+    network.pollSoon();
+    if (run !== this.runs) return;
+    this.setBusy(null);
     (wrong ?? focused).focus();
-    this.app.network.pollSoon();
   }
 
-  setBusy(isBusy) {
-    this.isBusy = isBusy;
-    this.isSending = false;
-    this.inputs.disabled = isBusy;
+  setBusy(sender) {
+    this.busySender = sender;
+    this.inputs.disabled = Boolean(sender);
     // A disabled button would lose the keyboard's focus.
-    this.button.ariaDisabled = String(isBusy);
-    this.button.textContent = isBusy ? "Checking…" : this.label;
+    this.button.ariaDisabled = String(Boolean(sender));
+    this.button.textContent = sender ? "Checking…" : this.label;
   }
 
-  async send() {
-    const { session } = this.app;
-    const sender = session.current;
+  async send(sender, run) {
     const plan = await planTransfer(this.app, this.input());
-    this.fields.mark(null);
-    this.say(preview(plan));
-    this.isSending = true;
-    // From here on, the result stays until the next input: it may say that the transaction's fate is unknown.
-    this.hasOutcome = true;
+    if (run !== this.runs) return;
+    const needsConfirmation = isSurprising(plan, this.shownPlan);
+    this.showPlan(plan, needsConfirmation);
+    this.keepsStatus = true;
+    if (needsConfirmation) return;
     this.button.textContent = sender.isWallet ? "Confirm in the wallet…" : "Sending…";
-    if ((await session.connect(sender)) !== plan.from)
-      throw new NotSent("The wallet's account has changed, so check the form and send again.");
-    const hash = await sender.send(plan.shard, plan.call);
-    this.fields.amount.value = "";
-    this.fields.isRouteChosen = true;
-    this.say(note("Sent. Its progress is shown below."));
+    asked.add(sender);
+    const hash = await sendPlan(this.app.session, sender, plan).finally(() => asked.delete(sender));
+    if (run === this.runs) {
+      this.fields.clearAmount();
+      this.say(note("Sent. Its progress is shown below."));
+    }
     this.onSent(plan, hash);
   }
+}
+
+async function sendPlan(session, sender, { from, shard, call }) {
+  if ((await session.connect(sender)) !== from) throw new NotSent("The wallet's account has changed, so check the form and send again.");
+  return sender.send(shard, call);
 }

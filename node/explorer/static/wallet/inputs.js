@@ -4,6 +4,8 @@ import { addressError } from "../lib/checksum.js";
 import { NOBODY } from "../lib/movements.js";
 import { nameOf } from "../lib/parts.js";
 
+/** Precompiles and system contracts have addresses up to this one. */
+const RESERVED_ADDRESS_MAX = 0xffffn;
 const DECIMAL = /^(\d{0,78})(?:\.(\d{0,200}))?$/;
 
 /** The form cannot send a transfer. The message is a sentence for the user, and `field` names the field to correct, if any. */
@@ -36,13 +38,20 @@ export function addressOf(field, text) {
   return text.trim().toLowerCase();
 }
 
+/** Return what an address is, if nothing that is sent there comes back. Otherwise return null. */
+function sinkAt(address, token) {
+  const name = nameOf(address);
+  if (address === NOBODY) return "the zero address";
+  if (address === token) return "the token's own contract";
+  if (name && name !== "Faucet") return `the system contract ${name}`;
+  return BigInt(address) <= RESERVED_ADDRESS_MAX ? "an address that is reserved for the system" : null;
+}
+
 /** Return the recipient, which is the sender for an empty text. Refuse addresses from which nothing comes back. */
 export function recipientOf(text, sender, token) {
   if (!text.trim()) return sender;
   const address = addressOf("recipient", text);
-  const system = nameOf(address) !== "Faucet" && nameOf(address);
-  const sink =
-    address === NOBODY ? "the zero address" : address === token ? "the token's own contract" : system && `the system contract ${system}`;
+  const sink = sinkAt(address, token);
   if (sink) throw new Invalid("recipient", `This is ${sink}, where the amount would be lost, so enter an account's address.`);
   return address;
 }

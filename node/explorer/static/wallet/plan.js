@@ -3,7 +3,7 @@
 import { decodeError } from "../lib/abis.js";
 import { OUTBOX } from "../lib/decode.js";
 import { coins, tokenAmount, visible } from "../lib/format.js";
-import { CallRefused, isTransient } from "../lib/rpc.js";
+import { CallRefused, isUnanswered } from "../lib/rpc.js";
 import { callData, readNumber, tokenOn } from "../lib/token_facts.js";
 import { crossingFee } from "./crossing.js";
 import { addressOf, Invalid, recipientOf, unitsOf } from "./inputs.js";
@@ -19,6 +19,9 @@ const GAS_MARGIN_PERCENT = 20n;
 const OFFER_FACTOR = 2n;
 /** "Max" leaves this multiple of that cost, so that the transfer still fits after a rise of the base fee, and can be sped up. */
 const RESERVE_FACTOR = 2n;
+
+/** The start of the code of an ordinary account that has delegated by EIP-7702. */
+const DELEGATION_PREFIX = "0xef0100";
 
 const hex = (number) => `0x${number.toString(16)}`;
 
@@ -53,12 +56,22 @@ function refusalOf(error, toShard) {
 async function gasOf(rpc, transfer) {
   const [estimate, price] = await Promise.all([
     rpc.shard(transfer.shard, "eth_estimateGas", callOf(transfer)).catch((error) => {
-      throw error instanceof CallRefused && !isTransient(error) ? refusalOf(error, transfer.toShard) : error;
+      throw error instanceof CallRefused && !isUnanswered(error) ? refusalOf(error, transfer.toShard) : error;
     }),
     rpc.shard(transfer.shard, "eth_gasPrice"),
   ]);
   const gas = (BigInt(estimate) * (100n + GAS_MARGIN_PERCENT)) / 100n;
   return { gas, cost: OFFER_FACTOR * gas * BigInt(price) };
+}
+
+/** Return a sentence if a crossing may leave the amount where nobody can reach it, or else null. No estimate can tell that. */
+async function warningOf(rpc, { shard, toShard, to, token }) {
+  if (shard === toShard) return null;
+  const codes = await Promise.all([shard, toShard].map((each) => rpc.shard(each, "eth_getCode", to, "latest")));
+  const [isContractHere, isContractThere] = codes.map((code) => code !== "0x" && !code.startsWith(DELEGATION_PREFIX));
+  if (isContractHere && !isContractThere)
+    return `The recipient is a contract on shard ${shard}, but not on shard ${toShard}, so the amount may be lost.`;
+  return isContractThere && !token ? "The recipient is a contract, and arriving coins run none of its code, so they may be lost." : null;
 }
 
 function lackOfCoins({ network }, shard, balance, field) {
@@ -79,7 +92,7 @@ async function prepare({ rpc }, { shard, toShard, from, tokenText, recipientText
 }
 
 /**
- * Return a transfer with its `call`, and the most that it may `cost` in wei besides the amount. Throw `Invalid` if it cannot succeed.
+ * Return a transfer with its `call`, any `warning`, and its highest `cost` in wei besides the amount. Throw `Invalid` if it cannot succeed.
  * `input` has the `shard`, `toShard` and sender (`from`), and the texts of the form. `tokenText` is null for coins.
  */
 export async function planTransfer(app, input) {
@@ -100,7 +113,8 @@ export async function planTransfer(app, input) {
   const { gas, cost } = await gasOf(app.rpc, transfer);
   if (token && fee + cost > balance) throw lackOfCoins(app, shard, balance, null);
   if (!token && units + cost > balance) throw new Invalid("amount", "This leaves too few coins for the fee, so send less or press Max.");
-  return { ...transfer, cost: fee + cost, call: { ...callOf(transfer), gas: hex(gas) } };
+  const warning = await warningOf(app.rpc, transfer);
+  return { ...transfer, warning, cost: fee + cost, call: { ...callOf(transfer), gas: hex(gas) } };
 }
 
 /** Return the largest amount that can be sent, as the text for the form. */

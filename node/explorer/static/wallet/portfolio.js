@@ -4,7 +4,7 @@ import { Holdings } from "../lib/holdings.js";
 import { guarded } from "../lib/panels.js";
 import { readNumber, readToken } from "../lib/token_facts.js";
 
-const TOKENS_MAX = 20;
+export const TOKENS_MAX = 20;
 const NAMED_TOKENS_MAX = 5;
 /** A token's balance can change without an event, so it is also read again after this time. */
 const TOKEN_AGE_MS_MAX = 15_000;
@@ -27,9 +27,13 @@ class ShardAssets {
     this.coins = BigInt(await this.rpc.shard(this.shard, "eth_getBalance", this.address, "latest"));
   }
 
-  /** Return the addresses of the ERC-20 tokens that the account has recently sent or received here. */
+  /** Return the addresses of the ERC-20 tokens that the account has recently sent or received here, and still holds. */
   get found() {
-    return [...this.holdings.tokens].filter(([, { isNft }]) => !isNft).map(([address]) => address);
+    return [...this.holdings.tokens].filter(([, { isNft, balance }]) => !isNft && balance > 0n).map(([address]) => address);
+  }
+
+  get held() {
+    return [...this.tokens.values()].filter(({ balance }) => balance > 0n).map(({ address }) => address);
   }
 
   async readTokens(addresses) {
@@ -38,7 +42,7 @@ class ShardAssets {
     if (version === this.version) return;
     const read = async (address) => {
       const balance = await readNumber(rpc, shard, address, "balanceOf(address)", this.address);
-      const facts = balance !== null && (this.tokens.get(address) ?? (await readToken(rpc, shard, address)));
+      const facts = balance !== null && (await readToken(rpc, shard, address));
       return facts ? [[address, { ...facts, balance }]] : [];
     };
     this.tokens = new Map((await Promise.all(addresses.map(read))).flat());
@@ -63,18 +67,19 @@ export class Portfolio {
     }
   }
 
+  /** Return the tokens to read. Anybody can send tokens, so new ones displace no held one, and the shards take turns. */
   addresses() {
-    return [...new Set([...namedTokens, ...this.shards.flatMap(({ found }) => found)])].slice(0, TOKENS_MAX);
+    const found = this.shards.flatMap((assets) => assets.found.map((address, rank) => ({ address, rank })));
+    const inTurns = found.sort((a, b) => a.rank - b.rank).map(({ address }) => address);
+    return [...new Set([...namedTokens, ...this.shards.flatMap(({ held }) => held), ...inTurns])].slice(0, TOKENS_MAX).sort();
   }
 
   /** Return the facts of each known token. A shard on which the account holds it is preferred, because shards may disagree. */
   tokens() {
-    return this.addresses()
-      .sort()
-      .flatMap((address) => {
-        const copies = this.shards.flatMap(({ tokens }) => tokens.get(address) ?? []);
-        return copies.find(({ balance }) => balance > 0n) ?? copies.slice(0, 1);
-      });
+    return this.addresses().flatMap((address) => {
+      const copies = this.shards.flatMap(({ tokens }) => tokens.get(address) ?? []);
+      return copies.find(({ balance }) => balance > 0n) ?? copies.slice(0, 1);
+    });
   }
 
   /** Return the units of a token, or of coins for null, on a shard. Return null if they are not known. */

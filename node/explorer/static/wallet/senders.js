@@ -3,9 +3,10 @@
 // A sender has a unique `key`, a `name`, and its `address` in lower case, which is undefined until a wallet has shared it.
 
 import { visible } from "../lib/format.js";
-import { Unreachable } from "../lib/rpc.js";
+import { isUnanswered } from "../lib/rpc.js";
 import { chainOf, remedy } from "./chains.js";
 
+export const WALLET_KEY_PREFIX = "wallet ";
 const DECLINED = 4001;
 const UNKNOWN_CHAIN = 4902;
 const REQUEST_PENDING = -32002;
@@ -39,7 +40,7 @@ export class TestAccount {
 
   send(shard, call) {
     return this.rpc.shard(shard, "eth_sendTransaction", call).catch((error) => {
-      if (!(error instanceof Unreachable)) throw error;
+      if (!isUnanswered(error)) throw new NotSent(`The node refused the transaction: ${textOf(error)}`);
       throw new NotSent("The node did not respond, so check the account's transactions before you send again.");
     });
   }
@@ -66,7 +67,7 @@ export class Wallet {
     this.app = app;
     this.provider = provider;
     this.onChange = onChange;
-    this.key = `wallet ${name}`;
+    this.key = WALLET_KEY_PREFIX + name;
     this.name = visible(name);
   }
 
@@ -131,7 +132,14 @@ export class Wallet {
   async send(shard, call) {
     await this.switchTo(shard);
     // With `chainId`, a wallet can reject the transaction if its user has switched chains since the check.
-    const sent = await this.request("eth_sendTransaction", { ...call, chainId: chainOf(this.app.config.shards[shard]).chainId });
+    const { chainId } = chainOf(this.app.config.shards[shard]);
+    const sent = await this.request("eth_sendTransaction", { ...call, chainId }).catch((error) => {
+      if (error?.code === DECLINED) throw error;
+      // A wallet can fail after its broadcast. It may also pass on a node's timeout, which has the code of an open request.
+      throw new NotSent(
+        `The wallet reported an error (${textOf(error)}). It may have sent anyway, so check its activity before you send again.`,
+      );
+    });
     if (!/^0x[0-9a-f]{64}$/i.test(sent))
       throw new NotSent("The wallet returned no transaction hash, so check its activity before you send again.");
     return sent.toLowerCase();

@@ -3,7 +3,7 @@
 import { orNull } from "../lib/rpc.js";
 import { browserStorage } from "../lib/storage.js";
 import { wallets, watchWallets } from "./discovery.js";
-import { TestAccount, Wallet } from "./senders.js";
+import { TestAccount, WALLET_KEY_PREFIX, Wallet } from "./senders.js";
 
 const CHOICE_KEY = "shardnet sender";
 const TEST_ACCOUNTS_MAX = 100;
@@ -31,11 +31,14 @@ export class Session {
     return [...this.wallets, ...this.testAccounts];
   }
 
-  /** The chosen sender. Without a choice, it is the only wallet, or else the first test account. Among several wallets, it is undefined. */
+  /**
+   * The chosen sender. Without a choice, it is the only wallet, or else the first test account.
+   * It is undefined among several wallets, and while the chosen wallet has not announced itself.
+   */
   get current() {
-    const { wallets, testAccounts, senders } = this;
-    const fallback = wallets.length > 1 ? undefined : (wallets[0] ?? testAccounts[0]);
-    return senders.find(({ key }) => key === this.chosenKey) ?? fallback;
+    const { wallets, testAccounts, senders, chosenKey } = this;
+    const isOpen = wallets.length > 1 || chosenKey?.startsWith(WALLET_KEY_PREFIX);
+    return senders.find(({ key }) => key === chosenKey) ?? (isOpen ? undefined : (wallets[0] ?? testAccounts[0]));
   }
 
   get address() {

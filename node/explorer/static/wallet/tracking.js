@@ -2,7 +2,7 @@
 
 import { sentOf } from "../lib/decode.js";
 import { h } from "../lib/dom.js";
-import { fateLabel, fateOf, isOvertaken, isUnderpriced } from "../lib/fate.js";
+import { fateLabel, fateOf, isOvertaken, isSameCall, isUnderpriced } from "../lib/fate.js";
 import { visible } from "../lib/format.js";
 import { gapNotice } from "../lib/gaps.js";
 import { MOVEMENT_LABELS, movementsOf } from "../lib/movements.js";
@@ -37,15 +37,14 @@ function unminedState(app, transfer, fate) {
   return { label: fateLabel(fate), done: 0, hasStopped: !fate.pooled, noticeKey: `${sentence} ${fate.gap?.missing}`, notices };
 }
 
-const UNCONFIRMED = "The token reported no such transfer, so check the recipient's balance before you send again.";
 const SENTENCES = {
   returning: "The tokens are on their way back to you.",
   refunded: "The tokens are back in your account, so you can send them again.",
-  unconfirmed: UNCONFIRMED,
+  unconfirmed: "The transaction shows no such transfer, so check the recipient's balance before you send again.",
   unknown: "This node does not have the delivery, so check the recipient's balance.",
 };
 
-async function minedState({ rpc }, transfer, receipt) {
+async function minedState({ rpc }, transfer, { transaction, receipt }) {
   const { shard, toShard, to, token } = transfer;
   const hash = receipt.transactionHash;
   if (receipt.status !== "0x1") {
@@ -58,12 +57,11 @@ async function minedState({ rpc }, transfer, receipt) {
   const isThisOne = (one) =>
     one.token === (token?.address ?? null) && one.units === BigInt(transfer.units) && one.to.address === to && one.to.shard === toShard;
   const movement = movements.find(isThisOne);
-  const state =
-    shard === toShard
-      ? movement || !token
-        ? "arrived"
-        : "unconfirmed"
-      : (movement?.state ?? (message && progress?.state !== "delivered" ? "underway" : "unconfirmed"));
+  // A wallet may let its user change a transaction, so its success alone proves no payment.
+  const isPaid = token ? Boolean(movement) : isSameCall(transfer.call, transaction);
+  const isUnderway = message && progress?.state !== "delivered";
+  const crossing = movement?.state ?? (isUnderway ? "underway" : "unconfirmed");
+  const state = shard !== toShard ? crossing : isPaid ? "arrived" : "unconfirmed";
   const notices = () => [...(progress ? failuresOf(rpc, progress) : []), SENTENCES[state] && notice(SENTENCES[state])];
   return {
     label: MOVEMENT_LABELS[state],
@@ -77,11 +75,13 @@ async function minedState({ rpc }, transfer, receipt) {
 
 /**
  * Return the state of a transfer: its `fate`, its `label`, the number of steps that are `done`, whether it `hasStopped`, and its
- * `messageId`. `notices` renders the reasons and remedies, which change with the label and `noticeKey`.
+ * `messageId`. `notices` renders the reasons and remedies, which change with the label and `noticeKey`. `listed` are all transfers.
  */
-export async function trackTransfer(app, transfer) {
+export async function trackTransfer(app, transfer, listed) {
   const fate = await fateOf(app.rpc, transfer);
+  // A dropped transfer that was sent again through the form must not read as a second arrival.
+  if (fate.replacement === "faster" && listed.some(({ hash }) => hash === fate.hash)) fate.replacement = "other";
   transfer.wasSeen ||= Boolean(fate.receipt ?? fate.pooled ?? fate.dropped);
-  const state = fate.receipt && !isOvertaken(fate) ? await minedState(app, transfer, fate.receipt) : unminedState(app, transfer, fate);
+  const state = fate.receipt && !isOvertaken(fate) ? await minedState(app, transfer, fate) : unminedState(app, transfer, fate);
   return { fate, ...state };
 }

@@ -2,17 +2,13 @@
 
 import { h, link, slot } from "../lib/dom.js";
 import { guarded } from "../lib/panels.js";
-import { addressLink, amount, chainName, messageLink, panel, pill, transactionLink } from "../lib/parts.js";
+import { addressLink, chainName, messageLink, panel, pill, transactionLink } from "../lib/parts.js";
 import { tabStorage } from "../lib/storage.js";
-import { tokenLink, wholeTokens } from "../lib/token_facts.js";
+import { quantityOf } from "./preview.js";
 import { trackTransfer } from "./tracking.js";
 
 const TRANSFERS_MAX = 10;
 const STORAGE_KEY = "transfers";
-
-/** Render the amount of a plan or a transfer. */
-export const quantityOf = ({ units, token }) =>
-  token ? [h("b", null, wholeTokens(BigInt(units), token)), " ", tokenLink(token.address, token.symbol)] : h("b", null, amount(units));
 
 /** The transfers of the page's network, newest first. It outlasts a view, because a wallet may confirm after the user has left that. */
 let transfers = null;
@@ -26,7 +22,7 @@ const save = ({ genesisRoot }) => tabStorage.set(STORAGE_KEY, JSON.stringify({ g
 
 function steps({ shard, toShard }, { done, hasStopped }) {
   if (shard === toShard) return null;
-  const names = [`Left shard ${shard}`, "Beacon chain", `On shard ${toShard}`];
+  const names = [`Shard ${shard}`, "Beacon chain", `Shard ${toShard}`];
   const step = (name, index) => {
     const state = index < done ? "done" : index === done && !hasStopped ? "next" : "todo";
     return h("li", { class: state }, name, h("span", { class: "hidden" }, state === "done" ? ": done" : ": not done"));
@@ -46,7 +42,7 @@ function transferItem(app, transfer) {
       const { reverts } = app.network;
       if (arrivedAtReverts === reverts) return;
       const stored = JSON.stringify(transfer);
-      const state = await trackTransfer(app, transfer);
+      const state = await trackTransfer(app, transfer, transfers);
       const { hash, replacement } = state.fate;
       if (JSON.stringify(transfer) !== stored) save(app.config);
       label.set(`${state.label} ${replacement}`, () => [replacement === "faster" && pill("plain", "Sped up"), " ", pill(...state.label)]);

@@ -133,20 +133,22 @@ async def get_pending_receipts(context: Context, arguments: list[object]) -> obj
     }
 
 
-async def _require_open(context: Context, source: int, destination: int, *, returns: bool = False) -> None:
-    """Raise `RpcError` if this node hosts `source`, and its channel to `destination` is closed because of a backlog.
+async def _stored_base_fee(context: Context, source: int, destination: int, *, returns: bool = False) -> int:
+    """Return the base fee of `destination` that Outbox on `source` has in its latest block, or 0 if this node does not host `source`.
 
+    If it does, raise `RpcError` when the channel is closed because of a backlog.
     Pass `returns=True` if the message expects a reply, to check the channel in the opposite direction too.
     """
     shard = context.backend.shard(source)
     if shard is None:
-        return
+        return 0
     word = await shard.request(Storage("latest", OUTBOX, big(OUTBOX_CONTRACT.slots["terms"] + destination)))
     terms = int.from_bytes(word or b"", "big")
     if terms & CLOSED:
         raise RpcError(SERVER, f"the channel from shard {source} to shard {destination} is congested: try again later")
     if returns and terms & RETURN_CLOSED:
         raise RpcError(SERVER, f"the reply channel from shard {destination} to shard {source} is congested: try again later")
+    return terms & ~RETURN_CLOSED
 
 
 def _own_base_fee(context: Context, source: int) -> int:
@@ -168,7 +170,7 @@ async def build_transfer(context: Context, arguments: list[object]) -> object:
     source, destination = _channel(context, arguments)
     to = parse_address(arguments[2], "argument 2")
     amount = parse_quantity(arguments[3], "argument 3")
-    await _require_open(context, source, destination)
+    await _stored_base_fee(context, source, destination)
     return _call(context, source, OUTBOX_CONTRACT.encode_call("transfer", destination, to), amount) | {"fee": "0x0"}
 
 
@@ -193,9 +195,10 @@ async def build_call(context: Context, arguments: list[object]) -> object:
         raise invalid_params(
             f"invalid argument 7: the callback gas limit is out of range, want {TRANSACTION_GAS} to {parameters.receipt_gas_max}"
         )
-    await _require_open(context, source, destination, returns=callback_gas is not None)
+    stored_fee = await _stored_base_fee(context, source, destination, returns=callback_gas is not None)
     # The source's next block copies this base fee to Outbox. Until then, Outbox may have an older one.
-    quote = FEE_FACTOR * gas * context.backend.beacon_head().crosslinks[destination].base_fee
+    next_fee = context.backend.beacon_head().crosslinks[destination].base_fee
+    quote = FEE_FACTOR * gas * next_fee
     sent = OUTBOX_CONTRACT.encode_call("send", destination, to, amount, gas, refund_to, payload)
     if callback_gas is not None:
         quote += FEE_FACTOR * callback_gas * _own_base_fee(context, source)
@@ -209,5 +212,7 @@ async def build_call(context: Context, arguments: list[object]) -> object:
             refund_to=refund_to,
             data=payload,
         )
-    fee = quote + quote * FEE_MARGIN_PERCENT // 100
+    # Some clients estimate at `latest`, so the fee covers that block's quote too.
+    covered = quote + FEE_FACTOR * gas * max(0, stored_fee - next_fee)
+    fee = covered + covered * FEE_MARGIN_PERCENT // 100
     return _call(context, source, sent, amount + fee) | {"fee": hex(fee), "quote": hex(quote)}

@@ -45,3 +45,20 @@ contract Pretender is ERC20 {
         return false;
     }
 }
+
+/// Changes its decimals, and so the meaning of an amount.
+contract Fickle is ERC20 {
+    uint8 private places = 6;
+
+    constructor(address holder) ERC20("Fickle", "FKL") {
+        _mint(holder, 1000 ether);
+    }
+
+    function decimals() public view override returns (uint8) {
+        return places;
+    }
+
+    function change() external {
+        places = 18;
+    }
+}

@@ -39,8 +39,9 @@ def test_wallet_that_announces_itself_late_is_chosen_once(clean_page: Page, netw
     page.wait(f"{SENDER}?.startsWith('Wallet: Fox<b> ({fox[:6]}')")
 
     page.reload()
-    wait_in(page, "#account", "Account 0")
+    page.wait(f"{SENDER} === 'Choose a wallet'")
     announce(page, "Ghost", ghost, is_connected=True)
+    assert (page.evaluate(SENDER), requests_of(page)) == ("Choose a wallet", [])
     announce(page, "Fox<b>", fox, is_connected=True)
     wait_in(page, "#account", "Fox<b>", fox[:6])
     choose(page, "#sender", "Account 5")

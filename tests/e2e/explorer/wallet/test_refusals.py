@@ -53,6 +53,7 @@ def test_bad_recipients(page: Page, network: Network) -> None:
         ("alice.eth", "40 hexadecimal digits"),
         (network.accounts[1].swapcase().replace("X", "x"), "wrong checksum"),
         ("0x" + "00" * 20, "the zero address"),
+        ("0x" + "00" * 19 + "01", "reserved for the system"),
         (OUTBOX, "the system contract Outbox"),
     ):
         fill_form(page, "1", recipient=text)

@@ -73,6 +73,17 @@ def test_token_page_leads_to_a_form_that_sends_whole_tokens_and_back(page: Page,
     page.reload()
     page.wait(f"[...document.querySelectorAll('{NEWEST}')].filter((one) => one.textContent.includes('Arrived')).length === 2")
     check_looks(page, tmp_path / "arrived")
+    page.click(f"{NEWEST} a[href^='#/message/']")
+    wait_in(page, ".movements", "25 PBL", "Arrived", "on Shard 1")
+
+
+def test_source_moves_to_a_shard_that_has_the_chosen_asset(page: Page, network: Network) -> None:
+    network.deploy_token(supply=1000 * COIN, home=2)
+    fill_form(page, "1")
+    send_form(page)
+    select(page, "asset", "PBL")
+    wait_in(page, ".route-end", "Balance 1,000 PBL")
+    assert page.evaluate("document.querySelector('#transfer-shard').value") == "2"
 
 
 @pytest.mark.parametrize("to_shard", [0, 2])

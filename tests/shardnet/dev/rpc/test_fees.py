@@ -127,7 +127,8 @@ def test_only_the_margin_is_added_after_a_base_fee_has_fallen(dev: Dev, capsys: 
     query = {"to": "0x" + OUTBOX.hex(), "data": "0x" + OUTBOX_CONTRACT.encode_call("quoteWithCallback", 1, GAS, GAS).hex()}
     old, new = (int(dev("eth_call", query, tag), 16) for tag in ("latest", "pending"))
     assert old > 10 * new
-    assert int(built_call(dev, hex(GAS))["value"], 16) == new * 5 // 4
+    # Only `shard_buildCall` also covers the old quote, because its client may estimate at `latest`.
+    assert dev("eth_estimateGas", built_call(dev, hex(GAS)) | {"from": SENDER}, "latest")
     steps = command(dev, capsys, "send", "--to", TO, "--to-shard", 1, "--data", "0x01", "--gas", GAS, "--callback-gas", GAS)
     sent = next(step["hash"] for step in steps if step["step"] == "sent")
     assert int(dev("eth_getTransactionByHash", sent)["value"], 16) == new * 5 // 4
