@@ -166,7 +166,7 @@ function stateOf(network) {
   if (current?.failed) return ["wait", "This view is not up to date.", visible(current.failed.message)];
   const limit = STALL_SECONDS * 1000 + 3 * app.config.idleBlockTimeMs;
   if (!app.config.minesOnDemand && Date.now() - network.lastGrowth > limit) return ["wait", "No new blocks.", "No chain has grown for a while. A third of the validators or more may be offline, or their machines are too busy."];
-  if (resetAdvice) return ["wait", "The network was reset.", resetAdvice];
+  if (resetAdvice) return ["wait", "The network was reset.", app.session.wallets.length ? resetAdvice : ""];
   return ["none"];
 }
 

@@ -30,7 +30,7 @@ export const gapNotice = ({ shard, hash, nonce, missing }) =>
   notice(
     ["Transaction ", transactionLink(shard, hash), " waits behind a nonce gap."],
     `Its nonce is ${count(nonce)}, but shard ${shard} expects ${count(missing)} from its sender. ${NONCE_ADVICE} Then send again. `,
-    "The waiting transaction still runs if the missing nonces are used while it is in the pool.",
+    "The waiting transaction still runs if the missing nonces are used while it is in the pool, so you could pay twice.",
   );
 
 /** Return the shards whose pools hold only queued transactions. In a busy pool, short gaps are normal. */

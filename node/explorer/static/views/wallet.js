@@ -7,6 +7,7 @@ import { balancesPanel } from "../wallet/balances.js";
 import { faucetPanel } from "../wallet/faucet.js";
 import { TransferForm } from "../wallet/form.js";
 import { Portfolio } from "../wallet/portfolio.js";
+import { interruptionNotice } from "../wallet/requests.js";
 import { transfersPanel } from "../wallet/transfers.js";
 
 /** The same view, with the faucet first. */
@@ -20,6 +21,7 @@ export async function walletView(app, tokenAddress, startsWithFaucet = false) {
   const show = () => {
     form.show(portfolio);
     balances.show(portfolio);
+    faucet?.show(form.input().shard);
   };
   const transfers = transfersPanel(app);
   const form = new TransferForm(app, tokenAddress, { onSent: transfers.add, onInput: show });
@@ -35,6 +37,7 @@ export async function walletView(app, tokenAddress, startsWithFaucet = false) {
     "div",
     { class: "view wallet" },
     heading(config.devnet ? "A network for development" : null, "Wallet"),
+    interruptionNotice(),
     h("div", { class: "columns" }, startsWithFaucet ? columns.reverse() : columns),
   );
   const update = () => {

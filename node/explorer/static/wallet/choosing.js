@@ -46,7 +46,7 @@ export function chooseSender(session, title, listed, use) {
   };
   const update = () =>
     list.set(keyOf(listed()), () => [
-      !session.wallets.length && h("p", { class: "lead" }, `${NO_WALLET} Install one, such as MetaMask or Rabby, and reload this page.`),
+      !listed().length && h("p", { class: "lead" }, `${NO_WALLET} Install one, such as MetaMask or Rabby, and reload this page.`),
       listed().length > 0 && h("ul", { class: "choices" }, listed().map(item)),
     ]);
   update();

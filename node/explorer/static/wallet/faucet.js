@@ -12,21 +12,32 @@ import { sentenceOf } from "./senders.js";
 const GRANTS_SHOWN = 10;
 const NOT_MINED_YET = 4;
 
-/** Return the `element` that selects a shard, and its `update`. A node's faucet pays only on the shards that the node hosts. */
+/**
+ * Return the `element` that selects a shard, and its `update`, which takes the shard to offer until the user picks one.
+ * A node's faucet pays only on the shards that the node hosts.
+ */
 function shardChoice({ config, network }) {
   const buttons = config.shards.map(({ shard }) => h("input", { type: "radio", name: "shard", value: shard }));
   const labels = buttons.map((button, shard) => h("label", null, button, h("span", null, chainMark(shard), `Shard ${shard}`)));
   const note = slot(h("p", { class: "hint" }));
-  const update = () => {
+  let isChosen = false;
+  const choose = () => {
+    isChosen = true;
+  };
+  const update = (offered) => {
     for (const [shard, button] of buttons.entries()) button.disabled = !network.shard(shard).latest;
     const hosted = buttons.filter((button) => !button.disabled);
+    if (!isChosen && !buttons[offered].disabled) buttons[offered].checked = true;
     if (hosted.length && !hosted.some((button) => button.checked)) hosted[0].checked = true;
     const text = hosted.length
       ? "This node pays only on the shards that it hosts. Send the coins on from there."
       : "This node hosts no shard, so use the faucet of another node.";
     note.set(hosted.length, () => hosted.length < buttons.length && text);
   };
-  return { element: [h("fieldset", { class: "choice" }, h("legend", null, "On shard"), labels), note.element], update };
+  return {
+    element: [h("fieldset", { class: "choice", on: { click: choose } }, h("legend", null, "On shard"), labels), note.element],
+    update,
+  };
 }
 
 /** Return the `element` with the receiver's address, and its `update`. The field follows the sender's account until the user edits it. */
@@ -60,7 +71,7 @@ function addressField(session, status) {
   return { field, button, update };
 }
 
-/** Return the faucet's panel as `element`, and its `update`. */
+/** Return the faucet's panel as `element`, its `update`, and `show`, which takes the source of the transfer form. */
 export function faucetPanel(app) {
   const status = h("p", { id: "faucet-said", class: "said", role: "status" });
   const list = h("ul", { class: "lines" });
@@ -105,19 +116,17 @@ export function faucetPanel(app) {
   const following = guarded(() => Promise.all(grants.filter(({ isMined }) => !isMined).map((grant) => follow(app, grant))), {
     isQuiet: true,
   });
-  const update = () => {
+  const show = (source) => {
     address.update();
-    shards.update();
-    return following.update();
+    shards.update(source);
   };
-  return { element: panel("Get coins from the faucet", [form, following.element, list]), update };
+  return { element: panel("Get coins from the faucet", [form, following.element, list]), show, update: following.update };
 }
 
 function refusalOf(error) {
-  const isLate = error.code === NOT_MINED_YET || error instanceof Unreachable;
-  return isLate
-    ? "The coins have not arrived yet. Press the button again to keep waiting for them."
-    : `The faucet sent nothing: ${visible(error.message)}`;
+  if (error instanceof Unreachable) return "The node did not respond, so check the balance once it does, and press the button again.";
+  if (error.code === NOT_MINED_YET) return "The coins have not arrived yet. Press the button again to keep waiting for them.";
+  return `The faucet sent nothing: ${visible(error.message)}`;
 }
 
 /** Show the block of a payment once it is mined, and whether it failed there. */

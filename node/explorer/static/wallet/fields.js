@@ -40,12 +40,13 @@ export class TransferFields {
     this.balances = [slot(h("span", { class: "hint" })), slot(h("span", { class: "hint" }))];
     this.tokenRow = h("div", { class: "field" }, labelFor(this.token, "Token address"), this.token);
     const max = h("button", { type: "button", class: "button plain", on: { click: onMax } }, "Max");
+    const hasShards = config.shards.length > 1;
     this.element = [
       h("div", { class: "field" }, labelFor(this.asset, "Asset"), this.asset),
       this.tokenRow,
-      this.route(),
+      this.route(hasShards),
       h("div", { class: "field" }, labelFor(this.amount, "Amount"), h("div", { class: "amount-row" }, this.amount, max)),
-      h("div", { class: "field" }, labelFor(this.recipient, ["Recipient ", h("small", null, "optional")]), this.recipient),
+      h("div", { class: "field" }, labelFor(this.recipient, ["Recipient ", hasShards && h("small", null, "optional")]), this.recipient),
     ];
     this.asset.addEventListener("input", () => {
       this.choice = this.asset.value;
@@ -53,7 +54,7 @@ export class TransferFields {
     });
   }
 
-  route() {
+  route(hasShards) {
     const choose = () => {
       this.isRouteChosen = true;
     };
@@ -63,7 +64,11 @@ export class TransferFields {
     };
     const end = (field, text, balance) =>
       h("div", { class: "field route-end", on: { input: choose } }, labelFor(field, text), field, balance.element);
-    const button = h("button", { type: "button", class: "button plain swap", "aria-label": "Swap the shards", on: { click: swap } }, "⇄");
+    const button = h(
+      "button",
+      { type: "button", class: "button plain swap", "aria-label": "Swap the shards", disabled: !hasShards, on: { click: swap } },
+      "⇄",
+    );
     return h("div", { class: "route" }, end(this.shard, "From", this.balances[0]), button, end(this.toShard, "To", this.balances[1]));
   }
 

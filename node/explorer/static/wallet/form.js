@@ -9,16 +9,14 @@ import { TransferFields } from "./fields.js";
 import { Invalid } from "./inputs.js";
 import { largestAmount, planTransfer } from "./plan.js";
 import { isSurprising, previewOf } from "./preview.js";
-import { NotSent, sentenceOf } from "./senders.js";
+import { hasOpenRequest, sendPlan } from "./requests.js";
+import { sentenceOf } from "./senders.js";
 
 /** The preview waits for this pause in the user's typing. */
 const PREVIEW_DELAY_MS = 300;
 
 const problem = (sentence) => h("p", { class: "problem" }, sentence);
 const note = (sentence) => h("p", { class: "quiet" }, sentence);
-
-/** The senders whose wallet has not answered a request to send. It outlasts a view, as the request does. */
-const asked = new Set();
 
 export class TransferForm {
   /** `onSent` takes a plan and its transaction's hash. `onInput` runs after each change of a field. */
@@ -66,7 +64,7 @@ export class TransferForm {
     // A wallet may never answer, so choosing another sender frees the form.
     if (this.busySender && this.busySender !== this.app.session.current) {
       this.runs += 1;
-      this.say(asked.has(this.busySender) ? note(`${this.busySender.name} still has the request, so decline it there.`) : null);
+      this.say(hasOpenRequest(this.busySender) ? note(`${this.busySender.name} still has the request, so decline it there.`) : null);
       this.setBusy(null);
     }
     this.fields.show(portfolio);
@@ -134,7 +132,8 @@ export class TransferForm {
     const { session, network } = this.app;
     if (this.busySender) return;
     if (!session.address) return this.connect();
-    if (asked.has(session.current)) return this.say(problem("The wallet still has your last transfer, so confirm or decline that first."));
+    if (hasOpenRequest(session.current))
+      return this.say(problem("The wallet still has your last transfer, so confirm or decline that first."));
     const focused = document.activeElement;
     const run = ++this.runs;
     // A screen reader announces the same problem again only if it has been removed in between.
@@ -163,17 +162,11 @@ export class TransferForm {
     this.keepsStatus = true;
     if (needsConfirmation) return;
     this.button.textContent = sender.isWallet ? "Confirm in the wallet…" : "Sending…";
-    asked.add(sender);
-    const hash = await sendPlan(this.app.session, sender, plan).finally(() => asked.delete(sender));
+    const hash = await sendPlan(this.app.session, sender, plan);
     if (run === this.runs) {
       this.fields.clearAmount();
       this.say(note("Sent. Its progress is shown below."));
     }
     this.onSent(plan, hash);
   }
-}
-
-async function sendPlan(session, sender, { from, shard, call }) {
-  if ((await session.connect(sender)) !== from) throw new NotSent("The wallet's account has changed, so check the form and send again.");
-  return sender.send(shard, call);
 }

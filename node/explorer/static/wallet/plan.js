@@ -99,7 +99,12 @@ export async function planTransfer(app, input) {
   const { balance, holds, ...parts } = await prepare(app, input);
   const { shard, toShard, from, to, token } = parts;
   const units = unitsOf(input.amountText, token?.decimals ?? COIN_DECIMALS);
-  if (shard === toShard && to === from) throw new Invalid("toShard", "Choose another shard, or enter another recipient.");
+  if (shard === toShard && to === from) {
+    throw new Invalid(
+      "recipient",
+      app.network.shardCount > 1 ? "Choose another shard, or enter another recipient." : "Enter another recipient.",
+    );
+  }
   if (!token && units > holds) throw lackOfCoins(app, shard, balance, "amount");
   if (units > holds) {
     const sentence = holds

@@ -26,8 +26,9 @@ def test_open_tab_gives_wallets_the_new_network(clean_page: Page, tmp_path: Path
     assert new.genesis.root != old.genesis.root
     try:
         new.start()
-        wait_in(page, "#banner", "The network was reset.", advice)
+        wait_in(page, "#banner", "The network was reset.")
         page.evaluate(WALLET)
+        wait_in(page, "#banner", advice)
         page.click("button", "Add shard 1 to wallet")
         assert int(page.wait("window.added"), 16) == base + 1
         assert "in block" not in page.text()

@@ -89,6 +89,20 @@ def test_silent_wallet_is_not_asked_twice_and_does_not_lock_the_form(page: Page,
         wait_in(page, "#account", name)
         wait_in(page, "#transfer", "Send to shard 1", words)
     assert "confirm or decline that first" in refusal(page)
+    page.reload()
+    page.wait_text("The page was reloaded during a transfer")
+
+
+def test_faucet_follows_the_forms_source_and_reports_a_silent_node(page: Page) -> None:
+    chosen = "document.querySelector('.faucet :checked').value"
+    fill_form(page, "1", route=(2, 0))
+    assert page.evaluate(chosen) == "2"
+    page.click(".faucet label", "Shard 1")
+    fill_form(page, "1", route=(0, 2))
+    assert page.evaluate(chosen) == "1"
+    page.evaluate("window.fetch = () => Promise.reject(new Error('refused'))")
+    page.click("button", "Give 100 coins")
+    page.wait_text("The node did not respond")
 
 
 def test_dropped_transfer_that_is_sent_again_arrives_once(page: Page, network: Network) -> None:
