@@ -14,7 +14,7 @@ from pathlib import Path
 
 CONTRACTS = Path(__file__).resolve().parents[1] / "shardnet" / "kit" / "contracts"
 COPY = CONTRACTS / "solc-0.8.22"
-_ENTRIES = ("testing/StrictAdapterTest.sol", "testing/RelayerGasTest.sol", "tokens/ShardERC20.sol", "tokens/ShardERC20App.sol")
+_ENTRIES = ("testing/StrictAdapterTest.sol", "testing/RelayerGasTest.sol", "tokens/GuardedShardERC20.sol", "tokens/ShardERC20App.sol")
 _PRAGMA = "pragma solidity ^0.8.22;\n"
 _IMPORT = re.compile(r'^(import [^";]*)"(\.[^"]+)";', re.MULTILINE)
 """An import of another file of the kit. Those of other packages stay as they are."""

@@ -32,6 +32,7 @@ _DECLARATIONS = """
     event Reclaimed(bytes32 indexed id, uint32 indexed shard, address indexed owner, uint256 amount)
     error AmountOutOfRange(uint256 amount)
     error CallbackPending(bytes32 id)
+    error InexactBurn(uint256 amount, uint256 supplyBefore, uint256 supplyAfter)
     error NoRefundAddress(address caller)
     error NotSender(address caller)
     error ShardSupplyTooLow(uint256 supply, uint256 amount)

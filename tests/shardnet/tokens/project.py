@@ -1,16 +1,20 @@
 """A project of `shardnet init` with OpenZeppelin and the guide's auction."""
 
+import re
 import shutil
 from pathlib import Path
 
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.shardnet.adapters.applications import PROJECT
+from tests.shardnet.kit.test_message_pages import TOKENS
 from tests.shardnet.kit.test_project import run
 
 EXAMPLE = ROOT / "docs/examples/auction"
 SOLIDITY = Path(__file__).with_name("solidity")
 OPENZEPPELIN = PROJECT / "node_modules/@openzeppelin"
+GUIDE_FILES = dict(re.findall(r"Save this as `([^`]+)`[^\n]*\n\n```\w+\n(.*?)^```", TOKENS, re.MULTILINE | re.DOTALL))
+"""The files that the guide prints, by path. Its `Gold` has the guarded base, while the example's keeps its released text."""
 
 
 def create_project(folder: Path, *sources: str, solc: Path = PACKAGES / "solc") -> Path:
@@ -22,4 +26,10 @@ def create_project(folder: Path, *sources: str, solc: Path = PACKAGES / "solc") 
     shutil.copytree(EXAMPLE / "src", folder / "src", dirs_exist_ok=True)
     for name in sources:
         shutil.copy(SOLIDITY / name, folder / ("test" if name.endswith(".t.sol") else "src"))
+    return folder
+
+
+def use_guides_token(folder: Path) -> Path:
+    """Replace the project's `Gold` with that of the guide. Return the folder."""
+    (folder / "src/Gold.sol").write_text(GUIDE_FILES["src/Gold.sol"])
     return folder

@@ -4,7 +4,9 @@ import pytest
 from eth_account import Account
 
 from primitives.dev_accounts import TEST_ACCOUNTS
-from shardnet.testing import Reverted
+from shardnet.testing import Reverted, read_artifact
+from tests.shardnet.kit.test_project import run
+from tests.shardnet.tokens.project import create_project
 from tests.shardnet.tokens.world import FEE, id_of
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
@@ -66,3 +68,31 @@ def test_permit_holds_on_one_shard(world, token):
         token.on[1].write.permit(*arguments)
     token.on[0].write.permit(*arguments)
     assert token.on[0].read.allowance(alice, bob) == 5
+
+
+@pytest.fixture(scope="module")
+def others(tmp_path_factory):
+    folder = create_project(tmp_path_factory.mktemp("others"), "Others.sol")
+    run(folder, "forge", "build", "src/Others.sol", FOUNDRY_OPTIMIZER="true")
+    return folder
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("name", ["Lending", "Signing", "Bridged"])
+def test_token_with_further_extensions_crosses(world, others, name):
+    alice = world.network.accounts[0]
+    token = world.network.deploy_everywhere(read_artifact(name, others))
+    token.on[0].write.mint(alice, 100)
+    token.on[0].write.sendTo(1, alice, 30, value=FEE)
+    assert [twin.read.balanceOf(alice) for twin in token.on] == [70, 30, 0]
+
+
+@pytest.mark.release
+def test_flash_loan_crosses_only_if_other_tokens_repay_it(world, others):
+    token = world.network.deploy_everywhere(read_artifact("Lending", others))
+    borrower = world.network.deploy(read_artifact("Borrower", others), shard=0)
+    token.on[0].write.mint(borrower, 100)
+    with pytest.raises(Reverted, match="ERC20InsufficientBalance"):
+        borrower.write.borrow(token.address, 101, value=FEE)
+    borrower.write.borrow(token.address, 100, value=FEE)
+    assert [twin.read.totalSupply() for twin in token.on] == [0, 100, 0]

@@ -2,7 +2,6 @@
 
 import json
 import re
-import shlex
 import shutil
 
 import pytest
@@ -21,7 +20,6 @@ from shardnet.testing import read_artifact
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.shardnet.adapters.forge_projects import output_of
-from tests.shardnet.cli.test_commands import run
 from tests.shardnet.kit.test_message_pages import TOKENS, blocks
 from tests.shardnet.tokens.project import SOLIDITY
 from tests.shardnet.tokens.world import FEE, SUPPLY, id_of
@@ -35,21 +33,6 @@ def token(world):
     token = world.network.deploy_everywhere("Extended")
     token.on[0].write.mint(world.network.accounts[0], 100 * 10**6)
     return token
-
-
-@pytest.fixture
-def shardnet(world, capsys, tmp_path, monkeypatch):
-    """A function that runs a command outside the project, checks its exit code, and returns all of its output."""
-    monkeypatch.chdir(tmp_path)
-
-    def command(line, code=0):
-        capsys.readouterr()
-        exit_code = run(*shlex.split(line), "--rpc", world.network.url)
-        output = "".join(capsys.readouterr())
-        assert exit_code == code, output
-        return output
-
-    return command
 
 
 def strand(held, amount, delivery="0>1 skip"):
@@ -268,8 +251,8 @@ def test_built_in_abi_is_that_of_the_contracts(project):
     def shape(parameters):
         return tuple((each["name"], each["type"], bool(each.get("indexed"))) for each in parameters)
 
-    compiled = {name: forms(read_artifact(name, project)) for name in ("Gold", "Auction", "IShardERC20Core")}
-    assert forms(TOKEN_BASE) <= compiled["Gold"] | compiled["Auction"]
+    compiled = {name: forms(read_artifact(name, project)) for name in ("Extended", "Auction", "IShardERC20Core")}
+    assert forms(TOKEN_BASE) <= compiled["Extended"] | compiled["Auction"]
     views = {name for _, name, _, _ in compiled["IShardERC20Core"] - forms(TOKEN_BASE)}
     assert views == {"sent", "arrived", "returned", "unsettled"}
 

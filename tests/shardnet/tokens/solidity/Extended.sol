@@ -8,10 +8,10 @@ import {ERC20Pausable} from "@openzeppelin/contracts/token/ERC20/extensions/ERC2
 import {ERC20Permit} from "@openzeppelin/contracts/token/ERC20/extensions/ERC20Permit.sol";
 import {ERC20Votes} from "@openzeppelin/contracts/token/ERC20/extensions/ERC20Votes.sol";
 import {Nonces} from "@openzeppelin/contracts/utils/Nonces.sol";
-import {ShardERC20} from "shardnet-kit/contracts/tokens/ShardERC20.sol";
+import {GuardedShardERC20} from "shardnet-kit/contracts/tokens/GuardedShardERC20.sol";
 
 /// All five extensions. The overrides are those that OpenZeppelin demands without the base.
-contract Extended is ShardERC20, ERC20Burnable, ERC20Capped, ERC20Pausable, ERC20Permit, ERC20Votes {
+contract Extended is GuardedShardERC20, ERC20Burnable, ERC20Capped, ERC20Pausable, ERC20Permit, ERC20Votes {
     constructor() ERC20("Extended", "EXT") ERC20Capped(1000e6) ERC20Permit("Extended") {}
 
     function decimals() public pure override returns (uint8) {
@@ -37,7 +37,7 @@ contract Extended is ShardERC20, ERC20Burnable, ERC20Capped, ERC20Pausable, ERC2
 }
 
 /// The guide's example of an override.
-contract Pausing is ShardERC20, ERC20Pausable {
+contract Pausing is GuardedShardERC20, ERC20Pausable {
     constructor() ERC20("Pausing", "PAU") {}
 
     function _update(address from, address to, uint256 value) internal override(ERC20, ERC20Pausable) {
