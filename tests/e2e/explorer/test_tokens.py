@@ -28,6 +28,7 @@ REFUNDS = f"""{ROWS}.filter((row) => row.cells[3].textContent.startsWith('Refund
 RECORD_CALLS = """window.calls = [];
 const original = fetch;
 window.fetch = (url, options) => (options?.body && calls.push(...JSON.parse(options.body)), original(url, options));"""
+WARNINGS = "[...document.querySelectorAll('main .notice.bad')].map((one) => one.textContent)"
 FITS = "document.documentElement.scrollWidth <= 390"
 
 
@@ -165,10 +166,30 @@ def test_unrelated_tokens_at_one_address_are_not_added_up(page: Page, world: Wor
     plain = {"Name": "Dollar", "Symbol": "USD", "Decimals": "6"}
     assert facts_of(page, world, token) == [plain | {f"Supply on Shard {shard}": "2.5"} for shard in range(2)]
     page.wait_text("2 separate tokens")
+    assert page.evaluate(WARNINGS) == []
     page.open("about:blank")
     for one, name in zip(token.on, ("Gold", "Silver"), strict=True):
         dress(one, name=name, sent=0, arrived=0, returned=0)
     assert [(facts["Name"], len(facts)) for facts in facts_of(page, world, token)] == [("Gold", 4), ("Silver", 4)]
+
+
+@pytest.mark.parametrize("difference", [None, "name", "symbol", "decimals", "code", "no token", "no contract"])
+def test_page_warns_if_a_token_that_crosses_shares_its_address_with_another_contract(
+    page: Page, world: World, difference: str | None
+) -> None:
+    world.network.release_messages()
+    token = world.network.deploy_everywhere("Puppet", args=[99])
+    getters = {"name": "Gold", "symbol": "GLD", "decimals": 6, "sent": 0, "arrived": 0, "returned": 0}
+    others = {"name": {"name": "Lead"}, "symbol": {"symbol": "PB"}, "decimals": {"decimals": 18}}
+    dress(token.on[0], **getters)
+    dress(token.on[1], **getters | others.get(difference, {}))
+    shard = world.network.shards[1]
+    codes = {"code": shard.rpc("eth_getCode", token.address, "latest") + "00", "no token": "0x00", "no contract": "0x"}
+    if difference in codes:
+        shard.rpc("anvil_setCode", token.address, codes[difference])
+    facts_of(page, world, token)
+    warning = "Do not trust the token on shard 0: its address holds a different contract on shard 1"
+    assert [text.partition(".")[0] for text in page.evaluate(WARNINGS)] == ([] if difference in (None, "no contract") else [warning])
 
 
 def test_contract_that_returns_a_word_for_every_call_is_no_token(page: Page, world: World) -> None:

@@ -75,10 +75,6 @@ export async function tokenOn(rpc, shard, address) {
   return { ...token, shard, name, isNft, everywhere, crosses: !counters.includes(null) };
 }
 
-/** Return a key that only twins share. */
-export const familyOf = ({ shard, crosses, name, symbol, statedDecimals, isNft, everywhere }) =>
-  crosses ? JSON.stringify([name, symbol, `${statedDecimals}`, isNft, `${everywhere}`]) : shard;
-
 /** Render an amount in whole tokens, cut to `digits` decimal places. Without known decimals, render it in units and say so. */
 export function wholeTokens(units, token, digits) {
   const decimals = token?.decimals ?? null;

@@ -1,14 +1,16 @@
 // The token at an address: its name, symbol and decimals, and its supply on each shard.
 //
 // Contracts on different shards can share an address and be unrelated. So supplies are added only among twins: contracts that move tokens
-// between shards, and agree on name, symbol and decimals.
+// between shards, and agree on code, name, symbol and decimals. Such a token trusts whatever has its address on another shard, so the
+// page warns of any other contract there.
 
 import { grouped } from "../lib/catalog.js";
 import { h, link, slot } from "../lib/dom.js";
 import { count, short } from "../lib/format.js";
 import { guarded } from "../lib/panels.js";
 import { chainName, empty, facts, panel } from "../lib/parts.js";
-import { familyOf, readNumber, tokenOn, wholeTokens } from "../lib/token_facts.js";
+import { readNumber, tokenOn, wholeTokens } from "../lib/token_facts.js";
+import { familyOf } from "../lib/twins.js";
 
 /**
  * Return the panels of the tokens at an address, the page's `title`, and a function that updates both.
@@ -21,14 +23,15 @@ export function tokenPanels({ rpc }, address, details) {
   const title = slot(h("span", null, "On all shards"));
   let tokens = null;
   const load = async () => {
-    tokens ??= (await Promise.all(deployed.map(({ shard }) => tokenOn(rpc, shard, address)))).filter(Boolean);
+    tokens ??= (await Promise.all(deployed.map(({ shard, code }) => withFamily(rpc, shard, address, code)))).filter(Boolean);
     const current = await Promise.all(
       tokens.map(async (one) => ({ ...one, supply: await readNumber(rpc, one.shard, address, "totalSupply()") })),
     );
-    const families = [...grouped(current.map((one) => [familyOf(one), one])).values()];
+    const families = [...grouped(current.map((one) => [one.family, one])).values()];
     const name = families.length === 1 && tokens[0].name;
     if (name) title.set(name, () => [h("span", { class: "quiet" }, "Token "), h("span", { class: "stated" }, name)]);
     body.set(current.map(({ supply }) => supply).join(), () => [
+      strangerWarning(families, deployed),
       families.length > 1 &&
         h("p", { class: "notice" }, `This address holds ${families.length} separate tokens. Their supplies are not added up.`),
       ...families.map((twins) => tokenPanel(twins, families.length > 1, unread)),
@@ -38,13 +41,31 @@ export function tokenPanels({ rpc }, address, details) {
   return { title: title.element, elements: [status.element, body.element], update: status.update };
 }
 
+/** Return the facts of the token on a shard with its `family`, or null if the contract is no token. */
+async function withFamily(rpc, shard, address, code) {
+  const token = await tokenOn(rpc, shard, address);
+  return token && { ...token, family: await familyOf(rpc, token, code) };
+}
+
+const shardsOf = (contracts) => `${contracts.length > 1 ? "shards" : "shard"} ${contracts.map(({ shard }) => shard).join(", ")}`;
+
+/** Return a warning if a token that moves between shards shares its address with a contract that is not its twin. */
+function strangerWarning(families, deployed) {
+  const twins = families.find(([token]) => token.crosses);
+  const strangers = deployed.filter(({ shard }) => twins?.every((twin) => twin.shard !== shard));
+  if (!strangers.length) return null;
+  return h(
+    "p",
+    { class: "notice bad" },
+    `Do not trust the token on ${shardsOf(twins)}: its address holds a different contract on ${shardsOf(strangers)}. `,
+    "Such a contract may be able to mint this token, and tokens that are sent there can be lost.",
+  );
+}
+
 function tokenPanel(twins, isOneOfSeveral, unread) {
   const [token] = twins;
   const text = (value) => (value === null ? missing() : h("b", { class: "stated" }, value));
-  const title = [
-    token.isNft ? "NFT collection" : "Token",
-    isOneOfSeveral && ` on ${twins.length > 1 ? "shards" : "shard"} ${twins.map(({ shard }) => shard).join(", ")}`,
-  ];
+  const title = [token.isNft ? "NFT collection" : "Token", isOneOfSeveral && ` on ${shardsOf(twins)}`];
   const entries = [
     ["Name", text(token.name)],
     ["Symbol", text(token.symbol)],

@@ -1,37 +1,24 @@
 // Checks that a token can move between two shards, and returns its fee. `shardnet token send` makes the same checks.
 
 import { OUTBOX } from "../lib/decode.js";
-import { bytesOf, coins } from "../lib/format.js";
-import { callData, familyOf, readNumber, readNumberAt, tokenOn } from "../lib/token_facts.js";
+import { coins } from "../lib/format.js";
+import { callData, readNumberAt, tokenOn } from "../lib/token_facts.js";
+import { familyOf } from "../lib/twins.js";
 import { Invalid } from "./inputs.js";
 
 /** A token may charge for this much gas in its message, and as much in its callback. */
 const QUOTED_GAS_MAX = 5_000_000;
-const PUSH1 = 0x60;
-const PUSH32 = 0x7f;
-
-/** Return a code without the operands of PUSH32. They hold immutables, such as the chain id in `ERC20Permit`. */
-function withoutImmutables(code) {
-  const bytes = bytesOf(code);
-  for (let at = 0; at < bytes.length; at++) {
-    const opcode = bytes[at];
-    if (opcode === PUSH32) bytes.fill(0, at + 1, at + 33);
-    if (opcode >= PUSH1 && opcode <= PUSH32) at += opcode - PUSH1 + 1;
-  }
-  return bytes.join();
-}
 
 /** Throw unless the token has a twin on the destination. Anything else at its address would lose the tokens, or mint other ones. */
 async function requireTwin(rpc, token, toShard) {
   const { shard, address } = token;
-  const [twin, baseTotal, here, there] = await Promise.all([
+  const [twin, here, there] = await Promise.all([
     tokenOn(rpc, toShard, address),
-    readNumber(rpc, shard, address, "sentBy(uint32,address)", 0, 0),
     ...[shard, toShard].map((each) => rpc.shard(each, "eth_getCode", address, "latest")),
   ]);
   if (there === "0x") throw new Invalid("toShard", `Shard ${toShard} does not have this token, so deploy it there first.`);
-  const comparable = baseTotal === 0n ? withoutImmutables : String;
-  if (!twin || familyOf(twin) !== familyOf(token) || comparable(here) !== comparable(there)) {
+  const [family, otherFamily] = await Promise.all([familyOf(rpc, token, here), twin && familyOf(rpc, twin, there)]);
+  if (family !== otherFamily) {
     throw new Invalid("toShard", `Shard ${toShard} has another contract at this token's address, so choose another shard.`);
   }
 }

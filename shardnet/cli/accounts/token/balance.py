@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from shardnet.cli.accounts.token.shared import incomplete_notice, nft_contract
+from shardnet.cli.accounts.token.twins import warn_of_different_copies
 from shardnet.cli.options import ADDRESS, CONTRACT, on_network, open_client, print_json
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
@@ -33,6 +34,7 @@ def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | N
     client = open_client(data_dir, node, rpc)
     blocks = [int(crosslink["number"], 16) for crosslink in client.call("beacon_getHead")["crosslinks"]]
     asset, shards = _open_everywhere(client, contract, len(blocks))
+    warn_of_different_copies(client, contract, shards)
     zeros = (0,) * len(blocks)
     holdings = [
         asset.holding(shard, len(blocks), block, account) if shard in shards else Holding(shard, block, 0, 0, zeros, zeros, zeros)

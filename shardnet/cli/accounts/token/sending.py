@@ -11,6 +11,7 @@ import click
 from primitives.errors import UserError
 from shardnet.cli.accounts.send import WAIT_HELP, timeout_option
 from shardnet.cli.accounts.token.shared import nft_contract, token_steps
+from shardnet.cli.accounts.token.twins import warn_of_different_copies
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, TOKENS, on_network, open_client, shard_of_url
 from shardnet.cli.steps import print_steps
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
@@ -63,6 +64,7 @@ def send(
     check_shards(client, {"--shard": shard, "--to-shard": to_shard})
     asset = open_token(client, contract, shard) if number is None else nft_contract(client, contract)
     asset.require_same_code([shard, to_shard])
+    warn_of_different_copies(client, contract, [shard, to_shard])
     if number is None and asset.is_nft():
         raise UserError(f"{contract} is an NFT contract: name the NFT with --id")
     holder = str(load_account(key).address)
