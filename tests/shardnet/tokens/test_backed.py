@@ -76,6 +76,12 @@ def test_vault_issues_and_redeems_only_at_home(world: World, pattern: Path) -> N
             getattr(vault.on[1].write, function)(1, alice, *owner)
 
 
+def test_vault_reports_limits_of_zero_on_a_shard_without_its_asset(world: World, pattern: Path) -> None:
+    read = deploy(world, pattern, "Vault")[0].on[1].read
+    limits = (read.maxDeposit, read.maxMint, read.maxWithdraw, read.maxRedeem)
+    assert [limit(world.network.accounts[0]) for limit in limits] == [0, 0, 0, 0]
+
+
 def test_wrapper_recovers_only_a_true_surplus_and_pays_only_at_home(world: World, pattern: Path) -> None:
     alice, bob, carol = world.network.accounts[:3]
     wrapped, asset = deploy(world, pattern, "Recovering")

@@ -1,5 +1,6 @@
 """`TwinGuard` and `GuardedShardERC20` refuse creations without true twins, and crossings whose burn is not exact."""
 
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -7,7 +8,7 @@ import pytest
 
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.testing import Reverted
-from tests.shardnet.kit.test_message_pages import CALLS, blocks
+from tests.shardnet.kit.test_message_pages import CALLS, TOKENS, blocks
 from tests.shardnet.tokens.project import SOLIDITY
 from tests.shardnet.tokens.world import FEE, World
 
@@ -49,6 +50,14 @@ def test_creation_record_tells_a_deterministic_token_from_a_plain_one(world: Wor
     plain = world.network.create("Open", shard=0)
     creators = [world.network.shards[0].rpc("ots_getContractCreator", each.address)["creator"] for each in (world.token, plain)]
     assert [each.lower() for each in creators] == [DEPLOYER, world.network.accounts[0].lower()]
+
+
+def test_guide_has_a_check_that_a_token_of_token_deploy_passes(world: World, shardnet: Callable[..., str]) -> None:
+    address = re.findall(r"0x[0-9a-fA-F]{40}\b", shardnet("token deploy --from 0 --name Pebble --symbol PBL --supply 1"))[-1]
+    assert world.network.shards[0].rpc("ots_getContractCreator", address)["creator"].lower() != DEPLOYER
+    (code,) = {shard.rpc("eth_getCode", address, "latest") for shard in world.network.shards}
+    assert code != "0x"
+    assert "**A standard token:** compare `eth_getCode` on all shards." in TOKENS
 
 
 @pytest.mark.parametrize("hides_supply", [False, True])
