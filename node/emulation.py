@@ -19,6 +19,10 @@ RELEASES = ("0.1.0", "0.1.1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.
 class Earlier(Enum):
     """A behaviour that a later release has replaced: the last release that had it, and its subject in the manual's table."""
 
+    # Only shardnet/kit/contracts/testing/relay/RelayHelpers.sol implements the next three rows.
+    HEIRS_ON_ONE_SHARD = "0.7.0", "place of a further contract that inherits `ShardTest`"
+    DIRECT_CALLS_OF_HEIRS = "0.7.0", "calls of such a contract"
+    DIRECT_BURNS = "0.7.0", "a standard token's `crosschainBurn` in forge"
     FAUCET_AT_ONCE = "0.6.0", "`dev_faucet` on several nodes"
     UNCHECKED_DEPOSIT = "0.6.0", "`stake deposit` with too little stake or too high a commission"
     # shardnet/client/abis/adapters.py and shardnet/kit/src/adapter-code.js repeat the next row.

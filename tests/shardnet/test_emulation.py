@@ -152,6 +152,8 @@ CASES = {
     Earlier.PACED_MINING: (mines_without_automine, True, False),
 }
 """For each behaviour: a function that observes it, the earlier result, and the later one."""
+IN_FORGE = {Earlier.HEIRS_ON_ONE_SHARD, Earlier.DIRECT_CALLS_OF_HEIRS, Earlier.DIRECT_BURNS}
+"""tests/shardnet/kit/test_releases.py observes these."""
 
 
 @pytest.fixture(scope="module")
@@ -162,7 +164,7 @@ def dev_of():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("behaviour", Earlier, ids=lambda each: each.name)
+@pytest.mark.parametrize("behaviour", [each for each in Earlier if each not in IN_FORGE], ids=lambda each: each.name)
 def test_behaviour_ends_after_its_last_release(behaviour, dev_of, monkeypatch):
     observe, *expected = CASES[behaviour]
     seen = []
@@ -175,11 +177,16 @@ def test_behaviour_ends_after_its_last_release(behaviour, dev_of, monkeypatch):
     assert seen == expected
 
 
-def test_no_behaviour_differs_from_0_7_0_and_the_first_release_selects_all(monkeypatch):
+def test_no_behaviour_differs_from_0_8_0_and_the_first_release_selects_all(monkeypatch):
     assert not any(map(emulates, Earlier))
-    for release, expected in (("", False), ("0.9.0", False), ("0.8.0", False), ("0.7.0", False), ("0.1.0\r", True)):
+    for release, expected in (("", False), ("0.9.0", False), ("0.8.0", False), ("0.1.0\r", True)):
         monkeypatch.setenv(VARIABLE, release)
         assert set(map(emulates, Earlier)) == {expected}
+
+
+def test_only_forge_differs_from_0_7_0(monkeypatch):
+    monkeypatch.setenv(VARIABLE, "0.7.0")
+    assert set(filter(emulates, Earlier)) == IN_FORGE
 
 
 def test_unknown_release_is_refused_before_a_command_starts(monkeypatch, tmp_path):

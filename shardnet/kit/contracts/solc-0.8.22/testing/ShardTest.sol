@@ -25,6 +25,8 @@ import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "../../testing/tokens/TokenCode.s
 ///
 /// Another contract that inherits from this one is a helper, such as the handler of an invariant test. It may use all functions but
 /// `startShards`. Its code and variables are on every shard, and a revert of its function is undone on every shard.
+/// - `selectShard` makes the next `new` skip the addresses of helpers, but a later `new` can collide with one. A helper with a salt avoids that.
+/// - A helper's calls are redirected, which disturbs `expectCall`, `mockCall` and gas figures. `EMULATE_SHARDNET=0.7.0` turns helpers off.
 /// - The fuzzer's call of a handler starts on the shard on which the last one ended. Invariants, and the fuzzer's calls of other contracts,
 ///   start on the home shard, which `setUp` left selected. An error of the kit in a handler fails the test, though forge ignores reverts.
 /// - The handler must itself inherit from this contract. So must any contract that uses cheatcodes for it outside the home shard.

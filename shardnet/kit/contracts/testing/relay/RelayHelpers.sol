@@ -25,6 +25,9 @@ library RelayHelpers {
     bytes32 private constant SENDER_SLOT = keccak256("shardnet-kit.sender");
     bytes32 private constant BUSY = "busy";
     bytes32 private constant ERROR = "error";
+    string private constant HELPERS_OFF = "EMULATE_SHARDNET turns helpers off: unset it, or use the relay only in the test contract";
+    string internal constant ADDRESS_TAKEN =
+        "another shard has a different contract at the address of a helper: create the helper with a salt, as in new Helper{salt: 0}()";
 
     /// Record that the running contract is the test.
     function start() internal {
@@ -52,7 +55,8 @@ library RelayHelpers {
             cheats.label(ENTRY, "HelperEntry");
             moreCheats.makePersistent(ENTRY); // The test may select a fork.
         }
-        if (isTest) return;
+        if (isTest || areOff()) return;
+        RelayMemo.setNumber(creatorKey(address(this)), uint160(msg.sender));
         uint256 index = count();
         cheats.store(ENTRY, 0, bytes32(index + 1));
         cheats.store(ENTRY, bytes32(index + 2), bytes32(uint256(uint160(address(this)))));
@@ -61,6 +65,28 @@ library RelayHelpers {
         for (uint256 offset = nextSelector(0); offset != 0; offset = nextSelector(offset)) {
             moreCheats.mockFunction(address(this), ENTRY, bytes.concat(selectorAt(offset)));
         }
+    }
+
+    /// Return whether `EMULATE_SHARDNET` names a release up to 0.7.0. Those had no helpers, and redirected no calls.
+    function areOff() internal view returns (bool) {
+        bytes memory release = bytes(moreCheats.envOr("EMULATE_SHARDNET", ""));
+        uint256 i;
+        while (i < release.length && release[i] <= " ") i++;
+        if (release.length < i + 4 || release[i] != "0" || release[i + 1] != "." || release[i + 3] != ".") return false;
+        return release[i + 2] >= "1" && release[i + 2] <= "7";
+    }
+
+    /// Return the account that has created `helper`. After `clearMockedCalls`, return the test contract.
+    function creatorOf(address helper) internal view returns (address creator) {
+        creator = address(uint160(RelayMemo.number(creatorKey(helper))));
+        if (creator == address(0)) creator = test();
+    }
+
+    /// Make `helper` an ordinary contract, which the shards no longer share.
+    function remove(address helper) internal {
+        address[] memory accounts = all();
+        cheats.store(ENTRY, bytes32(indexOf(helper) + 1), bytes32(uint256(uint160(accounts[accounts.length - 1]))));
+        cheats.store(ENTRY, 0, bytes32(accounts.length - 2));
     }
 
     function count() internal view returns (uint256) {
@@ -92,6 +118,8 @@ library RelayHelpers {
             );
             if (callsTests(msg.sender) || !isCalledByForge(2)) return "";
             return "the fuzzer has called the test contract, which loses the shards: move this function to a handler that inherits ShardTest";
+        } else if (indexOf(address(this)) == 0) {
+            fail(areOff() ? HELPERS_OFF : ADDRESS_TAKEN);
         } else if (running() != address(this) && isCalledByForge(2)) {
             return "the fuzzer has called a handler's fallback, where it would lose the shards: move its code to a named function";
         } else if (msg.sender != tx.origin && !callsTests(tx.origin) && !ShardOverlays.isTracking()) {
@@ -145,6 +173,23 @@ library RelayHelpers {
     function breakInvariants(bytes memory reason) internal {
         // The code copies all that follows its 14 bytes, and reverts with it.
         cheats.etch(test() != address(0) ? test() : addressAt(address(INBOX), ROOT_SLOT), bytes.concat(hex"600e380380600e6000396000fd00", reason));
+    }
+
+    /// Revert with `reason`, and fail an invariant test too. Forge ignores a revert in a call of the fuzzer, except that of an assertion.
+    /// A caller may catch even that, so later calls of the test contract revert as well.
+    function fail(string memory reason) internal view {
+        moreCheats.mockCallRevert(test(), "", abi.encodeWithSignature("Error(string)", reason));
+        revert(string.concat("assertion failed: ", reason));
+    }
+
+    /// Return the index of `helper` in `all()`, or zero if it is no helper.
+    function indexOf(address helper) private view returns (uint256 index) {
+        index = count();
+        while (index != 0 && addressAt(ENTRY, bytes32(index + 1)) != helper) index--;
+    }
+
+    function creatorKey(address helper) private pure returns (bytes32) {
+        return keccak256(abi.encode("creator", helper));
     }
 
     /// Let other contracts reach the storage of `account` through `HelperEntry`.

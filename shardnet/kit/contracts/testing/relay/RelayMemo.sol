@@ -9,11 +9,14 @@ MoreCheats constant moreCheats = MoreCheats(address(cheats));
 interface MoreCheats {
     function allowCheatcodes(address account) external;
     function coinbase(address account) external;
+    function computeCreateAddress(address creator, uint256 nonce) external pure returns (address);
     function deleteStateSnapshot(uint256 id) external view returns (bool);
+    function envOr(string calldata name, string calldata otherwise) external view returns (string memory);
     function etch(address account, bytes calldata code) external view;
     function getBlockNumber() external view returns (uint256);
     function makePersistent(address account) external;
     function mockCall(address callee, bytes calldata data, bytes calldata output) external pure;
+    function mockCallRevert(address callee, bytes calldata data, bytes calldata output) external pure;
     function mockFunction(address callee, address target, bytes calldata data) external view;
     function pauseGasMetering() external view;
     function prevrandao(bytes32 value) external;

@@ -66,6 +66,7 @@ abstract contract RelayServices is IHelperEntry {
         slots = ShardSwitches.writtenSlots(known);
         snapshot = ShardSwitches.restore(target, slots, depth);
         ShardOverlays.arrive(shard, target);
+        ShardSwitches.skipTakenAddresses();
     }
 
     function shardnetSentLogs(Log[] memory logs, uint256 shardCount, uint256 wanted) external payable returns (Log[] memory) {
@@ -77,7 +78,7 @@ abstract contract RelayServices is IHelperEntry {
     }
 
     function shardnetExplainDealtTokens(address account) external payable {
-        DealtTokens.explain(account, type(TokenBurn).runtimeCode);
+        if (!RelayHelpers.areOff()) DealtTokens.explain(account, type(TokenBurn).runtimeCode);
     }
 
     function shardnetNote(bytes memory accesses) external payable {

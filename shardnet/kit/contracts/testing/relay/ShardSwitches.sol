@@ -77,6 +77,17 @@ library ShardSwitches {
         for (uint256 i; i < shared.length; i++) write(shared[i], slots);
     }
 
+    /// Raise the nonce of each helper's creator while its next `new` would collide with a helper from another shard.
+    /// Free addresses are not skipped, because tests rely on `new` to give the same address on each shard.
+    function skipTakenAddresses() internal {
+        address[] memory accounts = RelayHelpers.all();
+        for (uint256 i = 1; i < accounts.length; i++) {
+            address creator = RelayHelpers.creatorOf(accounts[i]);
+            uint64 nonce = cheats.getNonce(creator);
+            while (moreCheats.computeCreateAddress(creator, nonce).code.length != 0) cheats.setNonce(creator, ++nonce);
+        }
+    }
+
     /// Return the values of the running contract's plain slots, and then those of `slots`.
     function ownValues(bytes32[] memory slots) internal view returns (bytes32[] memory values) {
         values = new bytes32[](PLAIN_SLOTS + slots.length);
@@ -96,10 +107,11 @@ library ShardSwitches {
 
     function write(Shared memory shared, bytes32[] memory slots) private {
         if (shared.code.length != 0 && shared.account.code.length == 0) cheats.etch(shared.account, shared.code);
-        require(
-            shared.code.length == 0 || shared.account.codehash == keccak256(shared.code),
-            "another shard has a different contract at the address of a helper: create the helper with a salt, as in new Helper{salt: 0}()"
-        );
+        if (shared.code.length != 0 && shared.account.codehash != keccak256(shared.code)) {
+            // A contract that never uses the relay need not be on every shard. Any other fails at its next use.
+            require(address(this) == RelayHelpers.test() && !RelayHelpers.wasFuzzed(), RelayHelpers.ADDRESS_TAKEN);
+            return RelayHelpers.remove(shared.account);
+        }
         bytes32[] memory present = read(shared.account, slots);
         bytes32[] memory values = shared.values;
         for (uint256 i = nextDifference(values, present, 0); i < values.length; i = nextDifference(values, present, i + 1)) {

@@ -1,0 +1,54 @@
+"""Forge tests in the styles of 0.7.0 and 0.8.0, which releases/ holds.
+
+A test that is named `earlier` passes only with `EMULATE_SHARDNET=0.7.0`, and one that is named `later` only without it.
+`earlierIfIsolated` needs the variable under `--isolate`. All others always pass.
+"""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from node.emulation import VARIABLE
+from tests.e2e.harness import ROOT
+from tests.shardnet.adapters.forge_projects import link_project
+from tests.shardnet.kit.test_project import forge_test, run
+
+pytestmark = [pytest.mark.release, pytest.mark.e2e]
+
+
+@pytest.fixture(scope="module")
+def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("releases")
+    link_project(folder)
+    shutil.copy(ROOT / "shardnet/template/src/Counter.sol", folder / "src")
+    shutil.copytree(Path(__file__).with_name("releases"), folder / "test", dirs_exist_ok=True)
+    assert "Compiler run successful!" in run(folder, "forge", "build", FOUNDRY_LINT_LINT_ON_BUILD="false")
+    return folder
+
+
+@pytest.mark.parametrize(
+    ("release", "options", "failing"),
+    [
+        ("", (), ("test_earlier_",)),
+        ("0.8.0", ("--isolate",), ("test_earlier_", "test_earlierIfIsolated_")),
+        ("0.7.0", (), ("test_later_",)),
+        (" 0.1.1\r", ("--isolate",), ("test_later_",)),
+    ],
+    ids=["plain", "isolated", "emulated", "emulated-isolated"],
+)
+def test_only_contradictory_tests_depend_on_the_variable(
+    project: Path, release: str, options: tuple[str, ...], failing: tuple[str, ...]
+) -> None:
+    results = forge_test(project, "--no-match-test", "invariant", *options, **{VARIABLE: release})
+    failures = {name: result["reason"] for name, result in results.items() if result["status"] != "Success"}
+    assert failures
+    assert failures.keys() == {name for name in results if name.startswith(failing)}, failures
+    if "test_later_relay" in failures:
+        assert "EMULATE_SHARDNET turns helpers off" in failures["test_later_relay"]
+
+
+def test_an_invariant_whose_handler_is_turned_off_fails(project: Path) -> None:
+    command = ("forge", "test", "--match-test", "invariant")
+    assert "[PASS] invariant_relays" in run(project, *command)
+    assert "[FAIL: assertion failed: EMULATE_SHARDNET turns helpers off" in run(project, *command, check=False, **{VARIABLE: "0.7.0"})
