@@ -158,18 +158,22 @@ library Deliveries {
 
     /// Run a call within the test's transaction, and add the gas of cold storage and accounts.
     function runCooled(Delivery memory delivery, Call memory call, uint256 available) private {
+        bool isWarmed = Forge.warmsRecordedSlots();
         Warmth.cool(delivery.to);
         Warmth.cool(address(OUTBOX));
         Warmth.cool(address(INBOX));
+        // A network charges nothing for a first read of the message's slot.
+        if (!isWarmed) INBOX.isDelivering();
         uint256 snapshot = cheats.snapshotState();
         Forge.recordAccesses();
         Cheats.Gas memory gas = attempt(delivery, call, available, true);
         Cheats.AccountAccess[] memory accesses = Forge.takeAccesses();
         address[] memory cold = Warmth.coldAccounts(accesses, call.caller, delivery.to);
-        uint256 coldGas = cold.length * Warmth.COLD_ACCOUNT_GAS + Warmth.coldSlotsGas(accesses, address(INBOX), INBOX_MESSAGE_SLOT);
+        uint256 coldGas = cold.length * Warmth.COLD_ACCOUNT_GAS;
+        if (isWarmed) coldGas += Warmth.coldSlotsGas(accesses, address(INBOX), INBOX_MESSAGE_SLOT);
         // The sum is not reliable near the limit, of which inner calls get 63/64, or if a contract was not cooled: writing a slot
-        // that the test has written is then too cheap.
-        if (gas.gasTotalUsed < available && (gas.gasTotalUsed + coldGas > available - available / 64 || hasOtherContract(cold))) {
+        // that the test has written is then too cheap. A forge that warms nothing may also have charged for a cold account already.
+        if (gas.gasTotalUsed < available && (gas.gasTotalUsed + coldGas > available - available / 64 || hasOther(cold, isWarmed))) {
             gas = repeat(delivery, call, available - min(available, coldGas), snapshot, cold);
         }
         cheats.deleteStateSnapshot(snapshot);
@@ -221,9 +225,10 @@ library Deliveries {
         for (uint256 i; i < data.length; i++) tokens += data[i] == 0 ? 1 : 4;
     }
 
-    function hasOtherContract(address[] memory accounts) private view returns (bool) {
+    /// Return whether `accounts` has one other than Inbox and Outbox. With `needsCode`, only contracts count.
+    function hasOther(address[] memory accounts, bool needsCode) private view returns (bool) {
         for (uint256 i; i < accounts.length; i++) {
-            if (accounts[i] != address(INBOX) && accounts[i] != address(OUTBOX) && accounts[i].code.length != 0) return true;
+            if (accounts[i] != address(INBOX) && accounts[i] != address(OUTBOX) && (!needsCode || accounts[i].code.length != 0)) return true;
         }
         return false;
     }

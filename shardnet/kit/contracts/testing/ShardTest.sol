@@ -30,13 +30,15 @@ import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "./tokens/TokenCode.sol";
 /// - The handler must itself inherit from this contract. So must any contract that uses cheatcodes for it outside the home shard.
 ///   A handler cannot use `cloneAccount`, `copyStorage`, `loadAllocs` or a recording of state diffs.
 /// - A helper cannot call `selectShard` in its constructor, nor when a test function calls it under `--isolate` or `--gas-report`.
+///   Forge 1.8 isolates calls by default, unless foundry.toml has `isolate = false`.
 ///
 /// Differences from a network:
 /// - Each delivery pays for cold storage and accounts. Its gas is still an estimate, and transient storage outlives it, because forge
 ///   runs a test as one transaction. With `--isolate` or `--gas-report`, each delivery is a transaction, and callbacks cost no fee.
 /// - Without those options, a delivery that reaches a second contract, or nears its gas limit, is undone and run again with cold storage.
 ///   `console.log` and `expectCall` see every run. A trace shows the first, and a later one only if it ends differently.
-///   Deliveries then also restart `startStateDiffRecording`, which forge never ends: the test's later calls pay nothing for cold storage.
+///   Deliveries then also restart `startStateDiffRecording`, which forge never ends. Up to forge 1.7, the test's later calls then pay
+///   nothing for cold storage.
 /// - Traces show the deliveries, and hide the relay's own calls between `pauseTracing` and `resumeTracing`.
 /// - Staking and Mover are absent. Channels never close. A shard's block ends only with `roll`, and by default holds 500 messages,
 ///   or 4,096 under version 4 of the rules.
@@ -83,7 +85,8 @@ abstract contract ShardTest {
         Network memory network = Shards.open();
         require(
             shard == network.selected || Forge.maySelect(),
-            "a helper cannot select a shard in its constructor, or when a test calls it under --isolate or --gas-report: select it in the test"
+            "a helper cannot select a shard in its constructor, or when a test calls it in isolation: select it in the test, "
+            "or set isolate = false in foundry.toml and omit --isolate and --gas-report"
         );
         network.collect();
         network.select(shard);

@@ -4,8 +4,9 @@ pragma solidity ^0.8.22;
 import {Cheats, cheats} from "./Cheats.sol";
 
 /// On a network, each delivery starts with cold accounts and storage (EIP-2929). In forge, they stay warm for the whole test.
-/// Forge can cool the storage of a named account, but not the account itself. It can record which accounts a call accesses, but from
-/// then on it warms every slot before pricing the access. So the relay adds the gas of first accesses itself.
+/// Forge can cool the storage of a named account, but not the account itself. It can record which accounts a call accesses, but up
+/// to version 1.7, it then warms every slot before pricing the access. So the relay adds the gas of first accesses itself: always for
+/// accounts, and for slots if it has measured that forge warms them.
 library Warmth {
     /// The extra gas of a first access.
     uint256 internal constant COLD_ACCOUNT_GAS = 2500;

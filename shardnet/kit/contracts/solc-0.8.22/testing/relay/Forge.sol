@@ -17,6 +17,12 @@ library Forge {
     address private constant PROBE = address(uint160(uint256(keccak256("shardnet-kit.probe"))));
     /// Returns the transient slot 0, and sets it to 1.
     bytes private constant PROBE_RUNTIME = hex"5f5c5f5260015f5d60205ff3";
+    address private constant SLOT_PROBE = address(uint160(uint256(keccak256("shardnet-kit.slotProbe"))));
+    /// Returns the gas of reading the slot 0: a little over 100 if it is warm, and over 2,100 if it is cold.
+    bytes private constant SLOT_PROBE_RUNTIME = hex"5a5f54505a90035f5260205ff3";
+    uint256 private constant COLD_READ_GAS = 2100;
+    /// The key in `RelayMemo` of that gas during a recording.
+    bytes32 private constant RECORDED_READ_GAS = "recorded read gas";
 
     /// Choose whether traces show the following calls. A test runner that lacks these cheatcodes shows all calls.
     function showCalls(bool isShown) internal view {
@@ -38,7 +44,7 @@ library Forge {
         try cheats.prank(account, account) {} catch { cheats.startPrank(account, account); }
     }
 
-    /// Return whether each call of the test is a transaction of its own, as with `--isolate` or `--gas-report`.
+    /// Return whether each call of the test is a transaction of its own, as with `--isolate`, `--gas-report` or the defaults of forge 1.8.
     function isolatesCalls() internal returns (bool) {
         cheats.etch(PROBE, PROBE_RUNTIME);
         bool success;
@@ -48,6 +54,29 @@ library Forge {
             (success, output) = PROBE.call("");
         }
         return success && bytes32(output) == 0;
+    }
+
+    /// Return whether a recording of accesses warms each slot before forge prices it, as it does up to forge 1.7.
+    /// The first call measures that, and restarts the recording. Gas metering must be paused.
+    function warmsRecordedSlots() internal returns (bool) {
+        uint256 gas = RelayMemo.number(RECORDED_READ_GAS);
+        if (gas == 0) {
+            recordAccesses();
+            gas = firstReadGas();
+            RelayMemo.setNumber(RECORDED_READ_GAS, gas);
+        }
+        return gas < COLD_READ_GAS;
+    }
+
+    /// Return the gas that forge charges for the first read of a slot. Gas metering must be paused.
+    function firstReadGas() internal returns (uint256) {
+        cheats.etch(SLOT_PROBE, SLOT_PROBE_RUNTIME);
+        cheats.cool(SLOT_PROBE);
+        cheats.deal(SLOT_PROBE, 0); // This warms the account, so that the test pays less.
+        cheats.resumeGasMetering();
+        (, bytes memory output) = SLOT_PROBE.staticcall("");
+        cheats.pauseGasMetering();
+        return uint256(bytes32(output));
     }
 
     /// Make the contract under construction a helper, unless it is the test.
