@@ -73,6 +73,10 @@ def _record_exports(tree: Path, folder: Path) -> None:
     write(folder, "exports", solidity.exports(tree))
 
 
+def _record_members(tree: Path, folder: Path) -> None:
+    write(folder, "members", solidity.members(tree))
+
+
 def _record_abis(tree: Path, folder: Path) -> None:
     write(folder, "artifacts", abis.artifacts(tree))
     write(folder, "javascript", abis.javascript(tree))
@@ -112,6 +116,7 @@ def _record_nodes(tree: Path, folder: Path) -> None:
 PARTS = {
     "programs": _record_programs,
     "exports": _record_exports,
+    "members": _record_members,
     "abis": _record_abis,
     "reports": _record_reports,
     "dev": _record_dev,

@@ -71,6 +71,29 @@ def declarations(tree: Path) -> dict[str, dict[str, Any]]:
     return found
 
 
+def members(tree: Path) -> dict[str, list[str]]:
+    """Return the members of each base that can collide with an heir's, including those that it inherits from the kit."""
+    found = [(file, node) for file, source in _compiled_kit(tree)["sources"].items() for node in source["ast"]["nodes"]]
+    contracts = {node["id"]: node for _, node in found if node["nodeType"] == "ContractDefinition"}
+    return {
+        f"{file}: {node['name']}": sorted(
+            {name for base in node["linearizedBaseContracts"] if base in contracts for name in _members(contracts[base])}
+        )
+        for file, node in found
+        if node.get("abstract") or node.get("name") in BASES
+    }
+
+
+def _members(contract: dict[str, Any]) -> Iterator[str]:
+    """Yield the names that a contract declares, with the types of parameters. A private function collides too, but no private variable."""
+    for node in contract["nodes"]:
+        name = node.get("name") or node.get("kind")
+        if name in (None, "constructor") or (node["nodeType"] == "VariableDeclaration" and node["visibility"] == "private"):
+            continue
+        types = [each["typeDescriptions"]["typeString"] for each in node.get("parameters", {}).get("parameters", ())]
+        yield f"{name}({', '.join(types)})" if "parameters" in node else name
+
+
 def _declared(parent: dict[str, Any]) -> Iterator[tuple[str, Any]]:
     for node in parent["nodes"]:
         match node:

@@ -4,7 +4,7 @@ import pytest
 
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.released import abis, solidity
-from tests.released.kept import ROOT, SINCE_0_2, SINCE_0_5, compare, released, require_kept
+from tests.released.kept import ROOT, SINCE_0_2, SINCE_0_5, SINCE_0_8, compare, released, require_kept
 
 
 @pytest.fixture
@@ -37,3 +37,20 @@ def test_released_solidity_file_gains_no_name(release, packages):
     today = solidity.exports(ROOT)
     gained = [f"{file}: {name}" for file, names in released(release, "exports").items() for name in today[file] if name not in names]
     assert not gained, "these names can collide with a user's own: put them into a new file that no released file imports"
+
+
+@pytest.mark.parametrize("release", SINCE_0_8)
+def test_released_base_contract_gains_no_member(release, packages):
+    today = solidity.members(ROOT)
+    gained = [f"{base}.{name}" for base, names in released(release, "members").items() for name in today[base] if name not in names]
+    assert not gained, "these members can collide with an heir's own: put them into a new base or a library"
+
+
+def test_members_include_all_that_can_collide_with_an_heirs(tmp_path, packages):
+    source = tmp_path / "shardnet/kit/contracts/Base.sol"
+    source.parent.mkdir(parents=True)
+    source.write_text("""
+        abstract contract Parent { enum Failure { Skip } event Sent(uint8 kind); function relay(uint256 count) private {} }
+        abstract contract Base is Parent { uint256 internal count; uint256 private hidden; constructor() {} receive() external payable {} }
+    """)
+    assert solidity.members(tmp_path)["Base.sol: Base"] == ["Failure", "Sent(uint8)", "count", "receive()", "relay(uint256)"]
