@@ -24,6 +24,7 @@ _SHARED_TEMPLATE = PACKAGE / "template-shared"
 _WORKFLOW = Path(".github/workflows/shardnet.yml")
 _HIDDEN = ("github", "gitignore", "npmrc")
 """Templates name these files and folders without the dot, because packaging leaves out hidden ones."""
+_NAME_CLASHES = "docs/reference/versions.md#clashes-of-names"
 _MERGE_ADVICE = {
     "foundry.toml": f'add "shardnet-kit/={KIT_FOLDER}/" to its remappings',
     "package.json": f"run npm install --save-dev ./{KIT_FOLDER} viem solc@0.8.30",
@@ -57,6 +58,8 @@ def init(folder: Path, template: str, as_json: bool) -> None:
         files = {name: source for name, source in files.items() if not name.is_relative_to(KIT_FOLDER)}
         kept = [*(name for name in kept if name in files), KIT_FOLDER]
     written = [name for name, source in files.items() if not os.path.lexists(folder / name) and _create(folder / name, source)]
+    if _updates_kit(folder, written):
+        click.echo(f"note: if your Solidity no longer compiles with this kit, see {_NAME_CLASHES}", err=True)
     commands = list(_next_commands(folder))
     if as_json:
         print_json({"folder": str(folder.absolute()), "written": [*map(str, written)], "kept": [*map(str, kept)], "next": commands})
@@ -80,6 +83,12 @@ def _project_files(folder: Path, template: Path) -> Iterator[tuple[Path, Path]]:
             is_unwanted = name == "pytest.ini" and any((folder / own).exists() for own in ("pyproject.toml", "setup.cfg", "tox.ini"))
             if source.is_file() and not is_unwanted and not name.startswith("node_modules/"):
                 yield target / (f".{name}" if name.partition("/")[0] in _HIDDEN else name), source
+
+
+def _updates_kit(folder: Path, written: list[Path]) -> bool:
+    """Return whether the kit is among the `written` files of a project whose settings already named it."""
+    settings = [folder / name for name in ("foundry.toml", "remappings.txt", "package.json") if Path(name) not in written]
+    return KIT_FOLDER / "package.json" in written and any(path.is_file() and b"shardnet-kit" in path.read_bytes() for path in settings)
 
 
 def _is_copy(path: Path, source: Path) -> bool:

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import sys
 import tomllib
 from pathlib import Path
@@ -36,6 +37,20 @@ def test_init_writes_a_project_and_a_second_run_changes_nothing(tmp_path, capsys
     assert f"cd '{folder}'" in result["next"]
     assert initialized(folder, capsys) == {**result, "written": []}
     assert contents(folder) == files
+
+
+@pytest.mark.parametrize("options", [(), ("--json",)])
+def test_init_points_to_the_clashes_of_names_only_when_it_updates_the_kit(tmp_path, capsys, options):
+    (tmp_path / "package.json").write_text("{}")
+    for _ in range(2):
+        assert run("init", tmp_path, *options) == 0
+        assert capsys.readouterr().err == ""
+    shutil.rmtree(tmp_path / init.KIT_FOLDER)
+    assert run("init", tmp_path, *options) == 0
+    output = capsys.readouterr()
+    assert output.err.endswith("docs/reference/versions.md#clashes-of-names\n")
+    assert "versions.md" not in output.out
+    assert "\n### Clashes of names\n" in (init.PACKAGE.parent / "docs/reference/versions.md").read_text()
 
 
 def test_init_writes_the_layerzero_template_with_the_compiled_adapters(tmp_path):
