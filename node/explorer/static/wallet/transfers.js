@@ -36,11 +36,12 @@ function transferItem(app, transfer) {
   const label = slot(h("span", { role: "status" }));
   const progress = slot(h("div", { class: "stack" }));
   const notices = slot(h("div", { class: "stack" }));
-  let arrivedAtReverts = null;
+  let arrivedIn = null;
   const status = guarded(
     async () => {
-      const { reverts } = app.network;
-      if (arrivedAtReverts === reverts) return;
+      // A revert can undo an arrival. A new transfer can claim the transaction that seemed to be this one's replacement.
+      const situation = `${app.network.reverts} ${transfers[0].hash}`;
+      if (arrivedIn === situation) return;
       const stored = JSON.stringify(transfer);
       const state = await trackTransfer(app, transfer, transfers);
       const { hash, replacement } = state.fate;
@@ -57,7 +58,7 @@ function transferItem(app, transfer) {
         ),
       ]);
       notices.set(`${state.label} ${state.noticeKey}`, () => state.notices?.());
-      if (state.done === 3) arrivedAtReverts = reverts;
+      if (state.done === 3) arrivedIn = situation;
     },
     { isQuiet: true },
   );

@@ -106,6 +106,7 @@ def test_faucet_follows_the_forms_source_and_reports_a_silent_node(page: Page) -
 
 
 def test_dropped_transfer_that_is_sent_again_arrives_once(page: Page, network: Network) -> None:
+    connect_wallet(page, network, "async (send, call) => { const hash = await send(call); await window.delay; return hash; }")
     source = network.shards[0]
     source.rpc("evm_setAutomine", False)
     fill_form(page, "5")
@@ -113,8 +114,11 @@ def test_dropped_transfer_that_is_sent_again_arrives_once(page: Page, network: N
     wait_in(page, NEWEST, "Dropped")
     source.rpc("evm_setAutomine", True)
     source.rpc("evm_mine")  # The base fee falls, so the second transaction has another hash.
+    page.evaluate("void (window.delay = new Promise((resolve) => { window.endDelay = resolve; }))")
     fill_form(page, "5")
-    send_form(page)
+    press_send(page)
+    wait_in(page, NEWEST, "Arrived")  # The page sees the second transaction before the wallet names it.
+    page.evaluate("window.endDelay()")
     wait_in(page, ".transfers", "Arrived", "Replaced")
     assert text_of(page, ".transfers").count("Arrived") == 1
 
