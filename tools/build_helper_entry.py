@@ -9,7 +9,7 @@ import textwrap
 
 from tools.adapters.compiler import KIT, compile_contracts, read_sources, source_hash
 
-_SOURCE = "contracts/testing/relay/HelperEntry.sol"
+_SOURCE = "contracts/testing/relay/CheckedEntry.sol"
 _TARGET = "contracts/testing/relay/HelperEntryCode.sol"
 TARGET = KIT / _TARGET
 _SETTINGS = {"viaIR": False, "optimizer": {"enabled": True, "runs": 1}}
@@ -41,7 +41,7 @@ def header() -> str:
 
 def main() -> None:
     """Write the generated file."""
-    digits = compile_contracts([_SOURCE], _sources(), **_SETTINGS)["HelperEntry"]["deployedBytecode"][2:]
+    digits = compile_contracts([_SOURCE], _sources(), **_SETTINGS)["CheckedEntry"]["deployedBytecode"][2:]
     lines = [f'\n        hex"{line}"' for line in textwrap.wrap(digits, _LINE_DIGITS)]
     literals = ["".join(lines[at : at + _PART_LINES]) for at in range(0, len(lines), _PART_LINES)]
     parts = "".join(f"    if (index == {index}) return{literal};\n" for index, literal in enumerate(literals))

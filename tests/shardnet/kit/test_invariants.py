@@ -21,7 +21,10 @@ seed = "0x1"
 runs = 1
 depth = 25
 shrink_run_limit = 0
+[profile.strict]
+labels = { 0x0000000000000000000000000000000000005e77 = "strict invariants" }
 """
+UNHOOKED = ("library", "etchInALibrary", "lowLevelCall", "libraryThatLeavesHome", "constructor", "fallback", "functionOfTheTest")
 MISUSES = {
     "false": "5 != 0",
     "errorInAHandler": "no such shard",
@@ -31,7 +34,13 @@ MISUSES = {
     "unhookedCheatcode": "let that contract inherit ShardTest",
     "refusedCheatcode": "a recording of state diffs",
     "plainHandler": "let the handler itself inherit ShardTest",
+    "prankingHandler": "let the handler itself inherit ShardTest",
     "failedJob": "0x8ac5ff0b",  # Refused(), which forge does not decode here.
+}
+STRICT_MISUSES = {
+    "recordingInALibrary": "a recording of state diffs",
+    "changeThatIsKept": "whose change could be lost",  # A correct test of 0.8.0, for whose sake the check is a setting.
+    **dict.fromkeys(UNHOOKED, "whose change could be lost"),
 }
 
 
@@ -50,16 +59,33 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
+@pytest.mark.parametrize("profile", ["default", "strict"])
 @pytest.mark.parametrize("options", [(), ("--isolate",)], ids=["plain", "isolated"])
-def test_true_invariants_pass_and_all_others_fail_with_their_reason(project: Path, options: tuple[str, ...]) -> None:
+def test_true_invariants_pass_and_all_others_fail_with_their_reason(project: Path, options: tuple[str, ...], profile: str) -> None:
     shutil.rmtree(project / "cache/invariant", ignore_errors=True)
     # With --json, forge itself fails on a failed invariant.
-    output = run(project, "forge", "test", *options, check=False)
+    output = run(project, "forge", "test", *options, check=False, FOUNDRY_PROFILE=profile)
     found = re.findall(r"^\[FAIL: (.*)\]\n(?:\t.*\n)* invariant_(?:misuse_)?(\w+)", output, re.MULTILINE)
     failures = {name: reason for reason, name in found}
-    assert failures.keys() == MISUSES.keys(), failures
-    assert all(MISUSES[name] in reason for name, reason in failures.items()), failures
+    expected = MISUSES | ({"prankingHandler": "set isolate = false"} if options else {})
+    passing = ["directCallsSendMessages", "noReportIsTooHigh", "noJobIsLost"]
+    passing += ["limitedGasIsFollowed", "staticCallIsFollowed", "homeShardNeedsNoHooks"]
+    if profile == "strict":
+        expected |= STRICT_MISUSES
+        passing.append("harmlessCheatcodesPass")
+    else:
+        expected["harmlessCheatcodesPass"] = MISUSES["unhookedCheatcode"]
+        passing += [f"misuse_{name}" for name in STRICT_MISUSES]
+    assert failures.keys() == expected.keys(), failures
+    assert all(expected[name] in reason for name, reason in failures.items()), failures
     reverts = dict(re.findall(r"^\[PASS\] invariant_(\w+)\(\) \(runs: 1, calls: 25, reverts: (\d+)\)", output, re.MULTILINE))
     assert 0 < int(reverts.pop("eachShardMatchesTheModel")) < 15
     assert int(reverts.pop("oneTestGivesTheSameShards")) < 15
-    assert reverts == {"directCallsSendMessages": "0", "noReportIsTooHigh": "0", "noJobIsLost": "0"}
+    assert reverts == dict.fromkeys(passing, "0")
+
+
+@pytest.mark.parametrize("via_ir", ["false", "true"])
+def test_the_search_for_cheatcodes_reads_optimized_code(tmp_path: Path, via_ir: str) -> None:
+    link_project(tmp_path, f"optimizer = true\nvia_ir = {via_ir}\n")
+    shutil.copy(HERE / "invariants/Paths.t.sol", tmp_path / "test")
+    assert "[PASS] test_findsOnlyReachableChanges" in run(tmp_path, "forge", "test")

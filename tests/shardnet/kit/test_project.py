@@ -173,12 +173,22 @@ def test_stored_ticket_shop_artifact_is_up_to_date(project: Path) -> None:
 
 @pytest.mark.parametrize("options", [(), ("--isolate", "--no-match-test", "notIsolated")], ids=["plain", "isolated"])
 def test_kit_forge_tests_pass(project: Path, options: tuple[str, ...]) -> None:
-    results = forge_test(project, "--no-match-contract", "Cases", *options)
+    results = forge_test(project, "--no-match-contract", "Cases|Fuzzed", *options)
     failures = {name.removeprefix("test_misuse_"): result["reason"] for name, result in results.items() if result["status"] != "Success"}
     assert failures.keys() == MISUSES.keys(), failures
     assert all(MISUSES[name] in reason for name, reason in failures.items()), failures
     assert {"test_refundsAnOrderThatIsSoldOut", "test_eachShardHasItsOwnState"} <= results.keys()
     assert [line.lower() for line in results["test_console"]["decoded_logs"]] == ["bid 7", f"by 0x{0xB0B:040x}", "-1"]
+
+
+@pytest.mark.parametrize("template", ["template", "template-layerzero"])
+def test_in_a_new_project_an_invariant_sees_a_handlers_change_or_refuses_it(project: Path, template: str) -> None:
+    ((address, label),) = tomllib.loads((ROOT / "shardnet" / template / "foundry.toml").read_text())["profile"]["default"]["labels"].items()
+    shutil.rmtree(project / "cache/invariant", ignore_errors=True)
+    command = ("forge", "test", "--match-contract", "Fuzzed")
+    settings = {"FOUNDRY_INVARIANT_RUNS": "1", "FOUNDRY_INVARIANT_SHRINK_RUN_LIMIT": "0", "FOUNDRY_LABELS": f'{{"{address}"="{label}"}}'}
+    assert "(runs: 1, calls: 2, reverts: 0)" in run(project, *command, FOUNDRY_INVARIANT_DEPTH="2", **settings)
+    assert "[FAIL: outside the home shard" in run(project, *command, check=False, FOUNDRY_INVARIANT_DEPTH="3", **settings)
 
 
 def test_the_template_makes_forge_explain_a_forgotten_select_shard(project: Path) -> None:

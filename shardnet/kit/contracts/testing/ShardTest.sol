@@ -27,7 +27,9 @@ import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "./tokens/TokenCode.sol";
 /// - A helper's calls are redirected, which disturbs `expectCall`, `mockCall` and gas figures. `EMULATE_SHARDNET=0.7.0` turns helpers off.
 /// - The fuzzer's call of a handler starts on the shard on which the last one ended. Invariants, and the fuzzer's calls of other contracts,
 ///   start on the home shard, which `setUp` left selected. An error of the kit in a handler fails the test, though forge ignores reverts.
-/// - The handler must itself inherit from this contract. So must any contract that uses cheatcodes for it outside the home shard.
+/// - The handler must itself inherit from this contract. Outside the home shard, cheatcodes that change accounts, such as `deal`, must be in
+///   a helper's named function. In a public library function, a constructor, a fallback or another contract, their change can be lost.
+///   The label "strict invariants", which new projects have in foundry.toml, makes them fail the test.
 ///   A handler cannot use `cloneAccount`, `copyStorage`, `loadAllocs` or a recording of state diffs.
 /// - A helper cannot call `selectShard` in its constructor, nor when a test function calls it under `--isolate` or `--gas-report`.
 ///   Forge 1.8 isolates calls by default, unless foundry.toml has `isolate = false`.
@@ -83,9 +85,10 @@ abstract contract ShardTest {
     /// Run the following calls on `shard`.
     function selectShard(uint32 shard) internal {
         Network memory network = Shards.open();
+        // The invariant fuzzer ignores all reverts but those of assertions.
         require(
             shard == network.selected || Forge.maySelect(),
-            "a helper cannot select a shard in its constructor, or when a test calls it in isolation: select it in the test, "
+            "assertion failed: a helper cannot select a shard in its constructor, or when it is called in isolation: select it in the test, "
             "or set isolate = false in foundry.toml and omit --isolate and --gas-report"
         );
         network.collect();

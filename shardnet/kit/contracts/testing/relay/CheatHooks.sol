@@ -42,7 +42,7 @@ library CheatHooks {
         RelayMemo.set(key, code);
     }
 
-    /// Return `code` with a detour at each GAS and CALL. All other instructions keep their places.
+    /// Return `code` with a detour at each CALL and STATICCALL. All other instructions keep their places.
     function hooked(bytes memory code) private pure returns (bytes memory) {
         // The padding ends any PUSH that the code's data seem to begin.
         uint256 hookAt = code.length + 33;
@@ -58,11 +58,27 @@ library CheatHooks {
                     moved[i] = code[start + i];
                     code[start + i] = i < jump.length ? jump[i] : bytes1(0x5b);
                 }
-                added = bytes.concat(added, hex"5b62", bytes3(uint24(detour + 10)), jumpTo(hookAt), hex"5b", moved, jumpTo(end - 1));
+                added = bytes.concat(added, detourOf(moved, detour, hookAt), jumpTo(end - 1));
             }
             start = nextCall(code, end);
         }
         return bytes.concat(code, added);
+    }
+
+    /// Return the instructions at `offset` that visit the hook, and then run `moved`. The hook expects the stack of a CALL without its gas.
+    function detourOf(bytes memory moved, uint256 offset, uint256 hookAt) private pure returns (bytes memory) {
+        bool hasGas = moved[0] != 0x5a;
+        bytes memory enter;
+        bytes memory leave;
+        if (moved[hasGas ? 0 : 1] == 0xfa) {
+            enter = hasGas ? bytes(hex"825f83") : bytes(hex"815f82");
+            leave = hex"505050";
+        } else if (hasGas) {
+            // The gas waits on the stack, below copies of the others. The hook may replace the callee.
+            enter = hex"838383";
+            leave = hex"93505050";
+        }
+        return bytes.concat(hex"5b", enter, hex"62", bytes3(uint24(offset + enter.length + 10)), jumpTo(hookAt), hex"5b", leave, moved);
     }
 
     function hook() private pure returns (bytes memory) {
@@ -99,7 +115,8 @@ library CheatHooks {
         return opcode >= 0x60 && opcode <= 0x7f ? opcode - 0x5e : 1;
     }
 
-    /// Return the offset of the next GAS and CALL from the instruction at `offset` on, or at least the length of `code`.
+    /// Return the offset of the next CALL or STATICCALL, with any GAS before it, from the instruction at `offset` on.
+    /// If there is none, return at least the length of `code`.
     function nextCall(bytes memory code, uint256 offset) private pure returns (uint256) {
         assembly ("memory-safe") {
             for { let size := mload(code) } lt(offset, size) { offset := add(offset, 1) } {
@@ -109,7 +126,8 @@ library CheatHooks {
                     offset := add(offset, sub(opcode, 0x5f))
                     continue
                 }
-                if eq(shr(240, word), 0x5af1) { break }
+                let called := byte(eq(opcode, 0x5a), word)
+                if or(eq(called, 0xf1), eq(called, 0xfa)) { break }
                 // Solidity puts INVALID between the instructions and the data.
                 if eq(opcode, 0xfe) { if xor(byte(1, word), 0x5b) { offset := size } }
             }

@@ -14,9 +14,11 @@ library RecordedAccesses {
     address internal constant COPY = address(uint160(uint256(keccak256("shardnet-kit.copy"))));
     address internal constant STORE = address(uint160(uint256(keccak256("shardnet-kit.store"))));
     address internal constant REFUSED = address(uint160(uint256(keccak256("shardnet-kit.refused"))));
-    /// What `keysIn` may find: a refused cheatcode, and a cheatcode of a contract that has no hooks.
+    /// What `keysIn` may find: a refused cheatcode, and a cheatcode of a contract that is no helper.
     uint256 internal constant HAS_REFUSED = 1;
     uint256 internal constant HAS_UNHOOKED = 2;
+    /// The kind of an access that reads a balance.
+    uint256 private constant BALANCE = 7;
 
     /// Return the encoded `Cheats.AccountAccess[]` since the recording began, and restart it.
     function take() internal view returns (bytes memory encoded) {
@@ -24,13 +26,26 @@ library RecordedAccesses {
         restart();
     }
 
+    /// Drop the recorded accesses, and mark the new recording as the kit's own: its first access reads the cheatcodes' balance.
     function restart() internal view {
         moreCheats.startStateDiffRecording();
+        assert(address(cheats).balance != type(uint256).max); // The optimizer would remove an unused read.
+    }
+
+    /// Return whether the encoded accesses are all since `restart`. Otherwise a contract has started or stopped the recording itself.
+    function isWhole(bytes memory encoded) internal pure returns (bool isMarked) {
+        uint256 marked = uint160(address(cheats));
+        assembly ("memory-safe") {
+            if mload(add(encoded, 64)) {
+                let access := add(add(encoded, 96), mload(add(encoded, 96)))
+                isMarked := and(eq(mload(add(access, 64)), BALANCE), eq(mload(add(access, 96)), marked))
+            }
+        }
     }
 
     /// Return the depth of the running call, which is 1 for the outermost one. This drops the recorded accesses.
     function depth() internal view returns (uint256 found) {
-        restart();
+        moreCheats.startStateDiffRecording();
         RelayMemo.get(0);
         bytes memory encoded = take();
         assembly ("memory-safe") {
@@ -76,7 +91,9 @@ library RecordedAccesses {
                 }
                 if eq(at, mload(add(known, 128))) { flags := or(flags, HAS_REFUSED) }
                 // Solidity checks the size of the callee's code before it calls a cheatcode that returns nothing.
-                if eq(at, mload(known)) { if iszero(has(shared, mload(add(access(encoded, i), 128)))) { flags := or(flags, HAS_UNHOOKED) } }
+                if and(eq(at, mload(known)), iszero(eq(BALANCE, mload(add(access(encoded, i), 64))))) {
+                    if iszero(has(shared, mload(add(access(encoded, i), 128)))) { flags := or(flags, HAS_UNHOOKED) }
+                }
                 if iszero(or(or(eq(at, mload(known)), eq(at, mload(add(known, 32)))), eq(at, mload(add(known, 64))))) {
                     push(keys, at)
                     push(keys, mload(add(known, 160)))

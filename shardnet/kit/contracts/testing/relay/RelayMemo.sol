@@ -14,6 +14,7 @@ interface MoreCheats {
     function envOr(string calldata name, string calldata otherwise) external view returns (string memory);
     function etch(address account, bytes calldata code) external view;
     function getBlockNumber() external view returns (uint256);
+    function getLabel(address account) external view returns (string memory);
     function makePersistent(address account) external;
     function mockCall(address callee, bytes calldata data, bytes calldata output) external pure;
     function mockCallRevert(address callee, bytes calldata data, bytes calldata output) external pure;

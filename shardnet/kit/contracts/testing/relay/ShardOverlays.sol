@@ -32,6 +32,8 @@ library ShardOverlays {
     bytes32 private constant SHARED_WRITES = "shared writes";
     /// Inbox does not use this slot. It holds the shard plus one, except on the home shard. So it follows reverts and snapshots.
     bytes32 private constant AWAY_SLOT = keccak256("shardnet-kit.away");
+    /// The address whose label `isStrict` reads.
+    address private constant SETTING = address(0x5e77);
 
     /// Start to record accesses, on the home shard.
     function begin() internal view {
@@ -61,10 +63,18 @@ library ShardOverlays {
     /// Note encoded accesses of the selected shard.
     function note(bytes memory accesses) internal view {
         (bytes memory keys, bytes memory writes, uint256 flags) = RecordedAccesses.keysIn(accesses, RelayHelpers.all());
-        if (flags & RecordedAccesses.HAS_REFUSED != 0) {
+        bool isAway = cheats.load(address(INBOX), AWAY_SLOT) != 0;
+        bool isChecked = isStrict();
+        if (flags & RecordedAccesses.HAS_REFUSED != 0 || (isChecked && isAway && !RecordedAccesses.isWhole(accesses))) {
             refuse("the shards cannot follow cloneAccount, copyStorage, loadAllocs or a recording of state diffs in a handler: move it to setUp");
-        } else if (flags != 0 && cheats.load(address(INBOX), AWAY_SLOT) != 0) {
+        } else if (!isChecked && isAway && flags & RecordedAccesses.HAS_UNHOOKED != 0) {
             refuse("a handler has called a contract that uses cheatcodes, whose changes would be lost: let that contract inherit ShardTest");
+        } else if (isChecked && hasUnhookedChange(accesses) && isAway) {
+            refuse(
+                "outside the home shard, a public library function, a constructor, a fallback or a contract that is no helper has run code "
+                "with deal, store, etch or a similar cheatcode, whose change could be lost: move the cheatcode to a handler's function or an "
+                "internal library function, or let that contract inherit ShardTest"
+            );
         }
         noteKeys(keys);
         if (writes.length != 0) RelayMemo.set(SHARED_WRITES, bytes.concat(RelayMemo.get(SHARED_WRITES), writes));
@@ -169,6 +179,19 @@ library ShardOverlays {
     function stateOf(address account, address[] memory shared) private view returns (AccountState memory state) {
         state = AccountState(account, account.balance, cheats.getNonce(account), account != RelayHelpers.ENTRY && !contains(shared, account), "");
         if (state.hasCode) state.code = account.code;
+    }
+
+    /// Return whether the project has asked for the check of `CheckedEntry`. A label is how foundry.toml can pass a setting to a test.
+    function isStrict() private view returns (bool) {
+        return keccak256(bytes(moreCheats.getLabel(SETTING))) == keccak256("strict invariants");
+    }
+
+    /// Run the check of `CheckedEntry`. Its own accesses, which contain all of `accesses`, are dropped.
+    function hasUnhookedChange(bytes memory accesses) private view returns (bool) {
+        (bool success, bytes memory output) = RelayHelpers.ENTRY.staticcall(abi.encodeWithSignature("shardnetHasUnhookedChange(bytes)", accesses));
+        require(success, "the kit has too little gas to check a handler's cheatcodes: give this call more");
+        RecordedAccesses.restart();
+        return abi.decode(output, (bool));
     }
 
     function refuse(string memory reason) private view {

@@ -25,6 +25,7 @@ library ShardSwitches {
     function start() internal {
         cheats.etch(FORWARDER, abi.encodePacked(hex"365f5f37_60205f365f73", address(cheats), hex"5afa_60205ff3"));
         moreCheats.allowCheatcodes(FORWARDER);
+        moreCheats.allowCheatcodes(RelayHelpers.ENTRY);
     }
 
     /// Return a new snapshot for `restore`, from a call of this depth. A deeper call has the depth `DEPTH` afterwards.
@@ -64,7 +65,11 @@ library ShardSwitches {
         bytes32 fuzzed = cheats.load(RelayHelpers.ENTRY, RelayHelpers.FUZZED_SLOT);
 
         snapshot = take(depth);
-        require(cheats.revertToState(target), "a shard's state is lost: do not delete forge's snapshots");
+        if (!cheats.revertToState(target)) {
+            RelayHelpers.fail(
+                "a shard's state is lost: do not delete forge's snapshots, and in an invariant test, let the handler itself inherit ShardTest"
+            );
+        }
         // Forge's tracer stops the process if the depth rises by more than one at a time.
         for (uint256 level = DEPTH; level < depth; level++) {
             uint256 deeper = callFromDeeper(abi.encodeCall(cheats.snapshotState, ()));

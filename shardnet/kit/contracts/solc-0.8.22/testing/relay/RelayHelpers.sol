@@ -27,6 +27,7 @@ library RelayHelpers {
     bytes32 private constant SENDER_SLOT = keccak256("shardnet-kit.sender");
     bytes32 private constant BUSY = "busy";
     bytes32 private constant ERROR = "error";
+    string private constant STORE = "store(address,bytes32,bytes32)";
     string private constant HELPERS_OFF = "EMULATE_SHARDNET turns helpers off: unset it, or use the relay only in the test contract";
     string internal constant ADDRESS_TAKEN =
         "another shard has a different contract at the address of a helper: create the helper with a salt, as in new Helper{salt: 0}()";
@@ -51,17 +52,17 @@ library RelayHelpers {
     function construct() internal {
         address root = addressAt(address(INBOX), ROOT_SLOT);
         bool isTest = msg.sender == tx.origin && test() == address(0) && (root == address(0) || root == address(this));
-        if (root == address(0)) cheats.store(address(INBOX), ROOT_SLOT, bytes32(uint256(uint160(isTest ? address(this) : msg.sender))));
+        if (root == address(0)) prepare(STORE, abi.encode(INBOX, ROOT_SLOT, isTest ? address(this) : msg.sender));
         if (ENTRY.code.length == 0) {
-            cheats.etch(ENTRY, helperEntryCode());
+            prepare("etch(address,bytes)", abi.encode(ENTRY, helperEntryCode()));
             cheats.label(ENTRY, "HelperEntry");
             moreCheats.makePersistent(ENTRY); // The test may select a fork.
         }
         if (isTest || areOff()) return;
         RelayMemo.setNumber(creatorKey(address(this)), uint160(msg.sender));
         uint256 index = count();
-        cheats.store(ENTRY, 0, bytes32(index + 1));
-        cheats.store(ENTRY, bytes32(index + 2), bytes32(uint256(uint160(address(this)))));
+        prepare(STORE, abi.encode(ENTRY, 0, index + 1));
+        prepare(STORE, abi.encode(ENTRY, index + 2, address(this)));
         expose(address(this));
         if (test() != address(0)) expose(test());
         for (uint256 offset = nextSelector(0); offset != 0; offset = nextSelector(offset)) {
@@ -182,6 +183,12 @@ library RelayHelpers {
     function fail(string memory reason) internal view {
         moreCheats.mockCallRevert(test(), "", abi.encodeWithSignature("Error(string)", reason));
         revert(string.concat("assertion failed: ", reason));
+    }
+
+    /// Run a cheatcode of `construct`. Its selector is no constant, or `CheckedEntry` would refuse the constructor of every helper.
+    function prepare(string memory signature, bytes memory arguments) private {
+        (bool success, bytes memory output) = address(cheats).call(bytes.concat(bytes4(keccak256(bytes(signature))), arguments));
+        if (!success) assembly ("memory-safe") { revert(add(output, 32), mload(output)) }
     }
 
     /// Return the index of `helper` in `all()`, or zero if it is no helper.
