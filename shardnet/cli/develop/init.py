@@ -25,6 +25,7 @@ _WORKFLOW = Path(".github/workflows/shardnet.yml")
 _HIDDEN = ("github", "gitignore", "npmrc")
 """Templates name these files and folders without the dot, because packaging leaves out hidden ones."""
 _NAME_CLASHES = "docs/reference/versions.md#clashes-of-names"
+_STRICT_INVARIANTS = "docs/guide/developing.md#strict-invariants"
 _MERGE_ADVICE = {
     "foundry.toml": f'add "shardnet-kit/={KIT_FOLDER}/" to its remappings',
     "package.json": f"run npm install --save-dev ./{KIT_FOLDER} viem solc@0.8.30",
@@ -59,7 +60,9 @@ def init(folder: Path, template: str, as_json: bool) -> None:
         kept = [*(name for name in kept if name in files), KIT_FOLDER]
     written = [name for name, source in files.items() if not os.path.lexists(folder / name) and _create(folder / name, source)]
     if _updates_kit(folder, written):
-        click.echo(f"note: if your Solidity no longer compiles with this kit, see {_NAME_CLASHES}", err=True)
+        click.echo(f"note: if your Solidity no longer compiles with this kit, see shardnet's {_NAME_CLASHES}", err=True)
+    if Path("foundry.toml") in kept and KIT_FOLDER not in kept and _lacks_strict_invariants(folder / "foundry.toml"):
+        click.echo(f"note: with your foundry.toml, a false invariant can pass: see shardnet's {_STRICT_INVARIANTS}", err=True)
     commands = list(_next_commands(folder))
     if as_json:
         print_json({"folder": str(folder.absolute()), "written": [*map(str, written)], "kept": [*map(str, kept)], "next": commands})
@@ -89,6 +92,10 @@ def _updates_kit(folder: Path, written: list[Path]) -> bool:
     """Return whether the kit is among the `written` files of a project whose settings already named it."""
     settings = [folder / name for name in ("foundry.toml", "remappings.txt", "package.json") if Path(name) not in written]
     return KIT_FOLDER / "package.json" in written and any(path.is_file() and b"shardnet-kit" in path.read_bytes() for path in settings)
+
+
+def _lacks_strict_invariants(settings: Path) -> bool:
+    return settings.is_file() and b"strict_invariants" not in settings.read_bytes()
 
 
 def _is_copy(path: Path, source: Path) -> bool:

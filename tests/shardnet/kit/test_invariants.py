@@ -22,7 +22,9 @@ runs = 1
 depth = 25
 shrink_run_limit = 0
 [profile.strict]
-labels = { 0x0000000000000000000000000000000000005e77 = "strict invariants" }
+fs_permissions = [{ access = "read", path = "foundry.toml" }]
+[external.shardnet]
+strict_invariants = true
 """
 UNHOOKED = ("library", "etchInALibrary", "lowLevelCall", "libraryThatLeavesHome", "constructor", "fallback", "functionOfTheTest")
 MISUSES = {
@@ -35,12 +37,14 @@ MISUSES = {
     "refusedCheatcode": "a recording of state diffs",
     "plainHandler": "let the handler itself inherit ShardTest",
     "prankingHandler": "let the handler itself inherit ShardTest",
+    "relayWithLittleGas": "too little gas",
     "failedJob": "0x8ac5ff0b",  # Refused(), which forge does not decode here.
 }
 STRICT_MISUSES = {
     "recordingInALibrary": "a recording of state diffs",
-    "changeThatIsKept": "whose change could be lost",  # A correct test of 0.8.0, for whose sake the check is a setting.
-    **dict.fromkeys(UNHOOKED, "whose change could be lost"),
+    "delegation": "an attached delegation",
+    "changeThatIsKept": "strict invariants",  # A correct test of 0.8.0, for whose sake the check is a setting.
+    **dict.fromkeys(UNHOOKED, "strict invariants"),
 }
 
 
@@ -68,13 +72,11 @@ def test_true_invariants_pass_and_all_others_fail_with_their_reason(project: Pat
     found = re.findall(r"^\[FAIL: (.*)\]\n(?:\t.*\n)* invariant_(?:misuse_)?(\w+)", output, re.MULTILINE)
     failures = {name: reason for reason, name in found}
     expected = MISUSES | ({"prankingHandler": "set isolate = false"} if options else {})
-    passing = ["directCallsSendMessages", "noReportIsTooHigh", "noJobIsLost"]
-    passing += ["limitedGasIsFollowed", "staticCallIsFollowed", "homeShardNeedsNoHooks"]
+    passing = ["directCallsSendMessages", "noReportIsTooHigh", "noJobIsLost", "mockIsFollowed", "caughtRevertLosesNothing"]
+    passing += ["limitedGasIsFollowed", "staticCallIsFollowed", "homeShardNeedsNoHooks", "harmlessCheatcodesPass"]
     if profile == "strict":
         expected |= STRICT_MISUSES
-        passing.append("harmlessCheatcodesPass")
     else:
-        expected["harmlessCheatcodesPass"] = MISUSES["unhookedCheatcode"]
         passing += [f"misuse_{name}" for name in STRICT_MISUSES]
     assert failures.keys() == expected.keys(), failures
     assert all(expected[name] in reason for name, reason in failures.items()), failures

@@ -38,6 +38,10 @@ PROTOCOL_ONLY = {
     "staking": {"settleOrder"},
     "mover": {"arrive", "refuse"},
 }
+STRICT_SETTINGS = (
+    "external.shardnet.strict_invariants = true",
+    'fs_permissions = [{ access = "read", path = "out" }, { access = "read", path = "foundry.toml" }]',
+)
 GAS_ERROR = 100
 """In forge, Inbox reads the current message from another slot, at a slightly lower cost."""
 GAS_ERRORS = {
@@ -97,6 +101,8 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("kit")
     shutil.copytree(SHOP, folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("node_modules", "out", "cache"))
     shutil.copytree(Path(__file__).parent / "project", folder, dirs_exist_ok=True)
+    setting, permission = STRICT_SETTINGS
+    (folder / "foundry.toml").write_text("\n".join([setting, (SHOP / "foundry.toml").read_text(), permission]))
     tarball = run(folder, "npm", "pack", "--offline", "--silent", ROOT / "shardnet" / "kit").strip()
     (folder / "node_modules" / "shardnet-kit").mkdir(parents=True)
     run(folder, "tar", "-xf", tarball, "-C", "node_modules/shardnet-kit", "--strip-components", "1")
@@ -181,14 +187,23 @@ def test_kit_forge_tests_pass(project: Path, options: tuple[str, ...]) -> None:
     assert [line.lower() for line in results["test_console"]["decoded_logs"]] == ["bid 7", f"by 0x{0xB0B:040x}", "-1"]
 
 
-@pytest.mark.parametrize("template", ["template", "template-layerzero"])
-def test_in_a_new_project_an_invariant_sees_a_handlers_change_or_refuses_it(project: Path, template: str) -> None:
-    ((address, label),) = tomllib.loads((ROOT / "shardnet" / template / "foundry.toml").read_text())["profile"]["default"]["labels"].items()
-    shutil.rmtree(project / "cache/invariant", ignore_errors=True)
+def test_an_invariant_sees_a_handlers_change_or_the_kit_refuses_it(project: Path) -> None:
     command = ("forge", "test", "--match-contract", "Fuzzed")
-    settings = {"FOUNDRY_INVARIANT_RUNS": "1", "FOUNDRY_INVARIANT_SHRINK_RUN_LIMIT": "0", "FOUNDRY_LABELS": f'{{"{address}"="{label}"}}'}
-    assert "(runs: 1, calls: 2, reverts: 0)" in run(project, *command, FOUNDRY_INVARIANT_DEPTH="2", **settings)
-    assert "[FAIL: outside the home shard" in run(project, *command, check=False, FOUNDRY_INVARIANT_DEPTH="3", **settings)
+    limits = {"FOUNDRY_INVARIANT_RUNS": "1", "FOUNDRY_INVARIANT_SHRINK_RUN_LIMIT": "0"}
+    assert "(runs: 1, calls: 2, reverts: 0)" in run(project, *command, FOUNDRY_INVARIANT_DEPTH="2", **limits)
+    assert "[FAIL: strict invariants" in run(project, *command, check=False, FOUNDRY_INVARIANT_DEPTH="3", **limits)
+
+
+@pytest.mark.parametrize("template", ["template", "template-layerzero"])
+def test_a_template_has_strict_invariants_and_no_setting_that_forge_warns_of(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], template: str
+) -> None:
+    require_installed("forge", PACKAGES / ".bin/forge")
+    settings = (ROOT / "shardnet" / template / "foundry.toml").read_text()
+    assert set(STRICT_SETTINGS) <= set(settings.splitlines())
+    (tmp_path / "foundry.toml").write_text(settings)
+    assert "fs_permissions" in run(tmp_path, "forge", "config")
+    assert "Warning" not in capsys.readouterr().out
 
 
 def test_the_template_makes_forge_explain_a_forgotten_select_shard(project: Path) -> None:

@@ -29,7 +29,7 @@ import {SHARD_NFT_CODE, SHARD_TOKEN_CODE} from "./tokens/TokenCode.sol";
 ///   start on the home shard, which `setUp` left selected. An error of the kit in a handler fails the test, though forge ignores reverts.
 /// - The handler must itself inherit from this contract. Outside the home shard, cheatcodes that change accounts, such as `deal`, must be in
 ///   a helper's named function. In a public library function, a constructor, a fallback or another contract, their change can be lost.
-///   The label "strict invariants", which new projects have in foundry.toml, makes them fail the test.
+///   The setting `strict_invariants`, which new projects have in foundry.toml, makes them fail the test.
 ///   A handler cannot use `cloneAccount`, `copyStorage`, `loadAllocs` or a recording of state diffs.
 /// - A helper cannot call `selectShard` in its constructor, nor when a test function calls it under `--isolate` or `--gas-report`.
 ///   Forge 1.8 isolates calls by default, unless foundry.toml has `isolate = false`.

@@ -53,6 +53,14 @@ def test_init_points_to_the_clashes_of_names_only_when_it_updates_the_kit(tmp_pa
     assert "\n### Clashes of names\n" in (init.PACKAGE.parent / "docs/reference/versions.md").read_text()
 
 
+@pytest.mark.parametrize(("settings", "is_noted"), [("[profile.default]", True), ("external.shardnet.strict_invariants = false", False)])
+def test_init_points_to_strict_invariants_unless_the_project_has_chosen(tmp_path, capsys, settings, is_noted):
+    (tmp_path / "foundry.toml").write_text(settings)
+    assert run("init", tmp_path, "--json") == 0
+    assert capsys.readouterr().err.endswith("docs/guide/developing.md#strict-invariants\n") == is_noted
+    assert "\n### Strict invariants\n" in (init.PACKAGE.parent / "docs/guide/developing.md").read_text()
+
+
 def test_init_writes_the_layerzero_template_with_the_compiled_adapters(tmp_path):
     assert run("init", tmp_path, "--template", "layerzero") == 0
     files = contents(tmp_path).keys()

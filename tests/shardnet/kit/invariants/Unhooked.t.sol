@@ -9,6 +9,11 @@ interface Viewed {
     function deal(address account, uint256 balance) external view;
 }
 
+interface Further {
+    function mockCall(address callee, bytes calldata data, bytes calldata output) external;
+    function signAndAttachDelegation(address implementation, uint256 key) external;
+}
+
 library Tools {
     function fund() public { cheats.deal(BOB, 1); }
     function place() public { cheats.etch(BOB, hex"00"); }
@@ -31,6 +36,17 @@ contract Plain {
     function name() external { cheats.label(BOB, "Bob"); }
 }
 
+/// Writes many slots, and then calls back with little gas and ignores the failure.
+contract Notifier {
+    uint256[] public values;
+
+    function run(bytes calldata notice) external {
+        for (uint256 i; i < 60; i++) values.push(1);
+        (bool success,) = msg.sender.call{gas: 30_000}(notice);
+        require(!success);
+    }
+}
+
 contract FundingConstructor is ShardTest {
     constructor() { cheats.deal(BOB, 1); }
 }
@@ -48,17 +64,22 @@ contract Harmless is ShardTest {
     receive() external payable { cheats.assertTrue(msg.sender != address(0)); }
 }
 
-enum Way { Library, Etch, LowLevel, AfterAMove, Recording, Constructor, Fallback, Test, LimitedGas, StaticCall, Home, Harmless, Used }
+enum Way {
+    Library, Etch, LowLevel, AfterAMove, Recording, Constructor, Fallback, Test, LimitedGas, StaticCall, Home, Harmless, Used, Mock,
+    Delegation, Notice, StarvedMove
+}
 
 contract Actor is ShardTest {
     Way immutable way;
     address immutable test = msg.sender;
     address immutable funding = address(new FundingFallback{salt: 0}());
+    Notifier public notifier;
     uint256 public calls;
 
     constructor(Way way_) { way = way_; }
 
     function move() external { selectShard(1); }
+    function refuse() external pure { revert(); }
 
     function act() external {
         calls++;
@@ -75,11 +96,19 @@ contract Actor is ShardTest {
         if (way == Way.LimitedGas) cheats.deal{gas: 100_000}(BOB, 1);
         if (way == Way.StaticCall) Viewed(address(cheats)).deal(BOB, 1);
         if (way == Way.Harmless && calls <= 2) beHarmless();
+        if (way == Way.Mock) Further(address(cheats)).mockCall(BOB, "", "");
+        if (way == Way.Delegation) Further(address(cheats)).signAndAttachDelegation(funding, 77);
+        if (way == Way.Notice && calls == 1) notify(abi.encodeCall(this.refuse, ()));
+        if (way == Way.StarvedMove && calls == 1) notify(abi.encodeCall(this.move, ()));
+    }
+
+    function notify(bytes memory notice) private {
+        notifier = new Notifier{salt: 0}();
+        notifier.run(notice);
     }
 
     function beHarmless() private {
         Tools.check(1);
-        new Plain{salt: bytes32(calls)}().name();
         (bool success,) = address(new Harmless{salt: bytes32(calls)}()).call("");
         require(success);
     }
@@ -127,10 +156,26 @@ contract ByAConstructor is Acting(Way.Constructor) { function invariant_misuse_c
 contract ByAFallback is Acting(Way.Fallback) { function invariant_misuse_fallback() external {} }
 contract ByTheTest is Acting(Way.Test) { function invariant_misuse_functionOfTheTest() external {} }
 contract ThenUsed is Acting(Way.Used) { function invariant_misuse_changeThatIsKept() external { assertFundedOn(1); } }
+contract ByADelegation is Acting(Way.Delegation) { function invariant_misuse_delegation() external {} }
+contract InAStarvedMove is Acting(Way.StarvedMove) { function invariant_misuse_relayWithLittleGas() external {} }
 contract WithLimitedGas is Acting(Way.LimitedGas) { function invariant_limitedGasIsFollowed() external { assertFundedOn(1); } }
 contract InAStaticCall is Acting(Way.StaticCall) { function invariant_staticCallIsFollowed() external { assertFundedOn(1); } }
 contract AtHome is Acting(Way.Home) { function invariant_homeShardNeedsNoHooks() external { assertFundedOn(0); } }
 contract WithoutAChange is Acting(Way.Harmless) { function invariant_harmlessCheatcodesPass() external {} }
+
+contract ByAMock is Acting(Way.Mock) {
+    function invariant_mockIsFollowed() external {
+        selectShard(1);
+        cheats.assertEq(BOB.code.length, actor.calls() == 0 ? 0 : 1);
+    }
+}
+
+contract BeforeARefusedNotice is Acting(Way.Notice) {
+    function invariant_caughtRevertLosesNothing() external {
+        selectShard(1);
+        if (actor.calls() != 0) cheats.assertEq(actor.notifier().values(59), 1);
+    }
+}
 
 contract Mover is ShardTest {
     function visit() external {

@@ -107,6 +107,11 @@ contract CallsOfHeirs is ShardTest {
     }
 
     function test_later_relay() external { new Courier().deliver(); }
+
+    function test_later_etchedHelper() external {
+        cheats.etch(ALICE, address(new Courier()).code);
+        Courier(ALICE).deliver();
+    }
 }
 
 contract FuzzedCourier is ShardTest {

@@ -5,6 +5,7 @@ import {cheats} from "../Cheats.sol";
 import {RecordedAccesses} from "./RecordedAccesses.sol";
 import {RelayHelpers} from "./RelayHelpers.sol";
 import {RelayMemo, moreCheats} from "./RelayMemo.sol";
+import {ShardOverlays} from "./ShardOverlays.sol";
 
 /// Makes forge record what a helper changes with cheatcodes such as `deal` and `store`, which it otherwise reports to nobody.
 ///
@@ -43,7 +44,7 @@ library CheatHooks {
     }
 
     /// Return `code` with a detour at each CALL and STATICCALL. All other instructions keep their places.
-    function hooked(bytes memory code) private pure returns (bytes memory) {
+    function hooked(bytes memory code) private view returns (bytes memory) {
         // The padding ends any PUSH that the code's data seem to begin.
         uint256 hookAt = code.length + 33;
         bytes memory added = bytes.concat(new bytes(33), hook());
@@ -81,19 +82,28 @@ library CheatHooks {
         return bytes.concat(hex"5b", enter, hex"62", bytes3(uint24(offset + enter.length + 10)), jumpTo(hookAt), hex"5b", leave, moved);
     }
 
-    function hook() private pure returns (bytes memory) {
+    function hook() private view returns (bytes memory) {
         bytes memory readSlot = bytes.concat(hex"73", bytes20(RecordedAccesses.STORE), hex"3150", READ_ACCOUNT, READ_SLOT);
         // These instructions replace the callee.
         bytes memory refuse = bytes.concat(hex"73", bytes20(RecordedAccesses.REFUSED), hex"9150");
         bytes memory cases = on("store(address,bytes32,bytes32)", readSlot);
-        string[5] memory ofAccounts =
-            ["deal(address,uint256)", "etch(address,bytes)", "setNonce(address,uint64)", "setNonceUnsafe(address,uint64)", "resetNonce(address)"];
-        for (uint256 i; i < ofAccounts.length; i++) cases = bytes.concat(cases, on(ofAccounts[i], READ_ACCOUNT));
-        string[5] memory refused = [
-            "cloneAccount(address,address)", "copyStorage(address,address)", "loadAllocs(string)",
-            "startStateDiffRecording()", "stopAndReturnStateDiff()"
+        // A mock gives code to an account that has none.
+        string[11] memory ofAccounts = [
+            "deal(address,uint256)", "etch(address,bytes)", "setNonce(address,uint64)", "setNonceUnsafe(address,uint64)", "resetNonce(address)",
+            "mockCall(address,bytes,bytes)", "mockCall(address,bytes4,bytes)", "mockCall(address,uint256,bytes,bytes)",
+            "mockCall(address,uint256,bytes4,bytes)", "mockCalls(address,bytes,bytes[])", "mockCalls(address,uint256,bytes,bytes[])"
         ];
-        for (uint256 i; i < refused.length; i++) cases = bytes.concat(cases, on(refused[i], refuse));
+        for (uint256 i; i < ofAccounts.length; i++) cases = bytes.concat(cases, on(ofAccounts[i], READ_ACCOUNT));
+        string[10] memory refused = [
+            "cloneAccount(address,address)", "copyStorage(address,address)", "loadAllocs(string)",
+            "startStateDiffRecording()", "stopAndReturnStateDiff()",
+            // Only strict invariants refuse the delegations.
+            "signAndAttachDelegation(address,uint256)", "signAndAttachDelegation(address,uint256,uint64)",
+            "signAndAttachDelegation(address,uint256,bool)", "attachDelegation((uint8,bytes32,bytes32,uint64,address))",
+            "attachDelegation((uint8,bytes32,bytes32,uint64,address),bool)"
+        ];
+        uint256 refusedCount = ShardOverlays.isStrict() ? refused.length : 5;
+        for (uint256 i; i < refusedCount; i++) cases = bytes.concat(cases, on(refused[i], refuse));
         return bytes.concat(hex"5b_8173", bytes20(address(cheats)), hex"18_60601b", ifZero(cases), hex"56");
     }
 

@@ -6,7 +6,7 @@ import {Cheating, CodePaths} from "./CodePaths.sol";
 import {HelperEntry} from "./HelperEntry.sol";
 import {RecordedAccesses} from "./RecordedAccesses.sol";
 import {RelayHelpers} from "./RelayHelpers.sol";
-import {RelayMemo} from "./RelayMemo.sol";
+import {RelayMemo, moreCheats} from "./RelayMemo.sol";
 
 /// `HelperEntry` as it is compiled, with the check of code that has no hooks: libraries, constructors, fallbacks and other contracts.
 /// The check has its own files, because the released ones may not import a new name.
@@ -48,7 +48,7 @@ contract CheckedEntry is HelperEntry {
 
     /// Search the function of `account` that `data` selects, or else the creation code `data`.
     function cheatingOf(address account, bytes calldata data, bool isCreation) private view returns (Cheating cheating) {
-        if (isCreation) return CodePaths.search(data, 0);
+        if (isCreation) return namesCheatcodes(data) ? CodePaths.search(data, 0) : Cheating.None;
         if (account.code.length == 0) return Cheating.None;
         uint32 selector = data.length < 4 ? 0 : uint32(bytes4(data));
         bytes32 key = keccak256(abi.encode("cheating", account.codehash, selector));
@@ -57,6 +57,11 @@ contract CheckedEntry is HelperEntry {
         bytes memory code = account.code;
         cheating = CodePaths.search(code, CodePaths.entryOf(code, selector));
         RelayMemo.setNumber(key, uint256(cheating) + 1);
+    }
+
+    /// Return whether `code` contains the cheatcodes' address. Forge finds that far faster than a search in Solidity.
+    function namesCheatcodes(bytes calldata code) private pure returns (bool) {
+        return moreCheats.indexOf(moreCheats.toString(code), "7109709ecfa91a80626ff3989d68f67f5b1dd12d") != type(uint256).max;
     }
 
     function dataOf(uint256 access) private pure returns (bytes calldata data) {

@@ -19,6 +19,7 @@ contract HelperEntry is RelayServices {
 
     /// The key in `RelayMemo` of the shard on which the fuzzer's last call ended, plus one.
     bytes32 private constant LAST_SHARD = "last shard";
+    string private constant NO_REASON = "the relay has failed in a helper, probably with too little gas: give its call more";
 
     fallback(bytes calldata) external payable returns (bytes memory output) {
         // The caller pays only for the helper's own code. That matters for a delivery.
@@ -96,6 +97,9 @@ contract HelperEntry is RelayServices {
         if (success) {
             (uint32 home, Shard[] memory bases) = abi.decode(entered, (uint32, Shard[]));
             (success,) = runOwn(abi.encodeCall(this.shardnetLeave, (home, bases)));
+        } else {
+            // A refused cheatcode reverts. Inner calls leave this to the outermost one, because they may have too little gas for it.
+            ShardOverlays.flush();
         }
         ShardOverlays.end();
     }
@@ -111,7 +115,6 @@ contract HelperEntry is RelayServices {
         (success, output) = code.delegatecall(msg.data);
         moreCheats.pauseGasMetering();
         Forge.showCalls(false);
-        if (!success && !wasBusy) ShardOverlays.flush();
         moreCheats.mockFunction(address(this), RelayHelpers.ENTRY, bytes.concat(msg.sig));
         if (!success && !wasBusy && RelayHelpers.isBusy()) noteError(output);
     }
@@ -123,6 +126,7 @@ contract HelperEntry is RelayServices {
     }
 
     function noteError(bytes memory reason) private view {
+        if (reason.length == 0) reason = abi.encodeWithSignature("Error(string)", NO_REASON);
         RelayHelpers.noteError(reason);
         RelayHelpers.setBusy(false);
     }

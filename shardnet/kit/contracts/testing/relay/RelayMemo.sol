@@ -14,7 +14,7 @@ interface MoreCheats {
     function envOr(string calldata name, string calldata otherwise) external view returns (string memory);
     function etch(address account, bytes calldata code) external view;
     function getBlockNumber() external view returns (uint256);
-    function getLabel(address account) external view returns (string memory);
+    function indexOf(string calldata text, string calldata part) external pure returns (uint256);
     function makePersistent(address account) external;
     function mockCall(address callee, bytes calldata data, bytes calldata output) external pure;
     function mockCallRevert(address callee, bytes calldata data, bytes calldata output) external pure;
@@ -27,6 +27,7 @@ interface MoreCheats {
     function snapshotState() external view returns (uint256 id);
     function startStateDiffRecording() external view;
     function store(address account, bytes32 slot, bytes32 value) external view;
+    function toString(bytes calldata value) external pure returns (string memory);
 }
 
 /// Stores values outside the EVM's state, as mocked calls. They outlive reverts, snapshots and the calls of an invariant test.

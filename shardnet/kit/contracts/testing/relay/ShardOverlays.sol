@@ -27,13 +27,12 @@ struct SlotState { address account; bytes32 slot; bytes32 value; }
 /// shard, which `setUp` left selected. Of every other shard, the accounts and slots that calls have accessed are saved as an overlay.
 /// Saving an account or slot that has not changed does no harm.
 library ShardOverlays {
-    /// The keys of `RelayMemo`. `TRACKED` is 1 during a call of the fuzzer.
+    /// The keys of `RelayMemo`. `TRACKED` is 1 during a call of the fuzzer. `STRICT` is 1 for no and 2 for yes, once the setting is read.
     bytes32 private constant TRACKED = "tracked";
+    bytes32 private constant STRICT = "strict";
     bytes32 private constant SHARED_WRITES = "shared writes";
     /// Inbox does not use this slot. It holds the shard plus one, except on the home shard. So it follows reverts and snapshots.
     bytes32 private constant AWAY_SLOT = keccak256("shardnet-kit.away");
-    /// The address whose label `isStrict` reads.
-    address private constant SETTING = address(0x5e77);
 
     /// Start to record accesses, on the home shard.
     function begin() internal view {
@@ -47,6 +46,12 @@ library ShardOverlays {
 
     function isTracking() internal view returns (bool) {
         return RelayMemo.number(TRACKED) != 0;
+    }
+
+    /// Return whether the project has strict invariants.
+    function isStrict() internal view returns (bool) {
+        if (RelayMemo.number(STRICT) == 0) RelayMemo.setNumber(STRICT, readsStrict() ? 2 : 1);
+        return RelayMemo.number(STRICT) == 2;
     }
 
     /// Return the depth of the running call, which is 1 for the outermost one.
@@ -66,14 +71,16 @@ library ShardOverlays {
         bool isAway = cheats.load(address(INBOX), AWAY_SLOT) != 0;
         bool isChecked = isStrict();
         if (flags & RecordedAccesses.HAS_REFUSED != 0 || (isChecked && isAway && !RecordedAccesses.isWhole(accesses))) {
-            refuse("the shards cannot follow cloneAccount, copyStorage, loadAllocs or a recording of state diffs in a handler: move it to setUp");
-        } else if (!isChecked && isAway && flags & RecordedAccesses.HAS_UNHOOKED != 0) {
-            refuse("a handler has called a contract that uses cheatcodes, whose changes would be lost: let that contract inherit ShardTest");
+            refuse(
+                "the shards cannot follow cloneAccount, copyStorage, loadAllocs, an attached delegation or a recording of state diffs in a "
+                "handler: move it to setUp"
+            );
+        } else if (flags != 0 && isAway) {
+            refuse("a handler has called a contract that uses cheatcodes, whose changes could be lost: let that contract inherit ShardTest");
         } else if (isChecked && hasUnhookedChange(accesses) && isAway) {
             refuse(
-                "outside the home shard, a public library function, a constructor, a fallback or a contract that is no helper has run code "
-                "with deal, store, etch or a similar cheatcode, whose change could be lost: move the cheatcode to a handler's function or an "
-                "internal library function, or let that contract inherit ShardTest"
+                "strict invariants: outside the home shard, the change of deal, store, etch or a similar cheatcode could be lost: make the "
+                "library's function internal, or move the cheatcode from a constructor, fallback or re-entered function to a handler's function"
             );
         }
         noteKeys(keys);
@@ -181,9 +188,13 @@ library ShardOverlays {
         if (state.hasCode) state.code = account.code;
     }
 
-    /// Return whether the project has asked for the check of `CheckedEntry`. A label is how foundry.toml can pass a setting to a test.
-    function isStrict() private view returns (bool) {
-        return keccak256(bytes(moreCheats.getLabel(SETTING))) == keccak256("strict invariants");
+    /// Return whether foundry.toml asks for the check of `CheckedEntry`. Without the permission to read that file, it does not.
+    function readsStrict() private view returns (bool) {
+        (bool success, bytes memory output) = address(cheats).staticcall(abi.encodeWithSignature("readFile(string)", "foundry.toml"));
+        if (!success) return false;
+        string memory key = ".external.shardnet.strict_invariants";
+        (success, output) = address(cheats).staticcall(abi.encodeWithSignature("parseTomlBool(string,string)", abi.decode(output, (string)), key));
+        return success && abi.decode(output, (bool));
     }
 
     /// Run the check of `CheckedEntry`. Its own accesses, which contain all of `accesses`, are dropped.

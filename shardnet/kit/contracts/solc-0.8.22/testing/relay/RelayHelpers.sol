@@ -90,6 +90,7 @@ library RelayHelpers {
         address[] memory accounts = all();
         cheats.store(ENTRY, bytes32(indexOf(helper) + 1), bytes32(uint256(uint160(accounts[accounts.length - 1]))));
         cheats.store(ENTRY, 0, bytes32(accounts.length - 2));
+        RelayMemo.setNumber(removedKey(helper), 1);
     }
 
     function count() internal view returns (uint256) {
@@ -121,7 +122,7 @@ library RelayHelpers {
             );
             if (callsTests(msg.sender) || !isCalledByForge(2)) return "";
             return "the fuzzer has called the test contract, which loses the shards: move this function to a handler that inherits ShardTest";
-        } else if (indexOf(address(this)) == 0) {
+        } else if (indexOf(address(this)) == 0 && (areOff() || RelayMemo.number(removedKey(address(this))) != 0)) {
             fail(areOff() ? HELPERS_OFF : ADDRESS_TAKEN);
         } else if (running() != address(this) && isCalledByForge(2)) {
             return "the fuzzer has called a handler's fallback, where it would lose the shards: move its code to a named function";
@@ -199,6 +200,10 @@ library RelayHelpers {
 
     function creatorKey(address helper) private pure returns (bytes32) {
         return keccak256(abi.encode("creator", helper));
+    }
+
+    function removedKey(address helper) private pure returns (bytes32) {
+        return keccak256(abi.encode("removed", helper));
     }
 
     /// Let other contracts reach the storage of `account` through `HelperEntry`.
