@@ -5,7 +5,6 @@ import {cheats} from "../Cheats.sol";
 import {RecordedAccesses} from "./RecordedAccesses.sol";
 import {RelayHelpers} from "./RelayHelpers.sol";
 import {RelayMemo, moreCheats} from "./RelayMemo.sol";
-import {ShardOverlays} from "./ShardOverlays.sol";
 
 /// Makes forge record what a helper changes with cheatcodes such as `deal` and `store`, which it otherwise reports to nobody.
 ///
@@ -102,7 +101,7 @@ library CheatHooks {
             "signAndAttachDelegation(address,uint256,bool)", "attachDelegation((uint8,bytes32,bytes32,uint64,address))",
             "attachDelegation((uint8,bytes32,bytes32,uint64,address),bool)"
         ];
-        uint256 refusedCount = ShardOverlays.isStrict() ? refused.length : 5;
+        uint256 refusedCount = RelayHelpers.isStrict() ? refused.length : 5;
         for (uint256 i; i < refusedCount; i++) cases = bytes.concat(cases, on(refused[i], refuse));
         return bytes.concat(hex"5b_8173", bytes20(address(cheats)), hex"18_60601b", ifZero(cases), hex"56");
     }

@@ -25,6 +25,8 @@ library RelayHelpers {
     bytes32 private constant SENDER_SLOT = keccak256("shardnet-kit.sender");
     bytes32 private constant BUSY = "busy";
     bytes32 private constant ERROR = "error";
+    /// This key in `RelayMemo` holds 1 for no and 2 for yes, once the setting is read.
+    bytes32 private constant STRICT = "strict";
     string private constant STORE = "store(address,bytes32,bytes32)";
     string private constant HELPERS_OFF = "EMULATE_SHARDNET turns helpers off: unset it, or use the relay only in the test contract";
     string internal constant ADDRESS_TAKEN =
@@ -75,6 +77,12 @@ library RelayHelpers {
         while (i < release.length && release[i] <= " ") i++;
         if (release.length < i + 4 || release[i] != "0" || release[i + 1] != "." || release[i + 3] != ".") return false;
         return release[i + 2] >= "1" && release[i + 2] <= "7";
+    }
+
+    /// Return whether the project has strict invariants.
+    function isStrict() internal view returns (bool) {
+        if (RelayMemo.number(STRICT) == 0) RelayMemo.setNumber(STRICT, readsStrict() ? 2 : 1);
+        return RelayMemo.number(STRICT) == 2;
     }
 
     /// Return the account that has created `helper`. After `clearMockedCalls`, return the test contract.
@@ -188,6 +196,15 @@ library RelayHelpers {
     function prepare(string memory signature, bytes memory arguments) private {
         (bool success, bytes memory output) = address(cheats).call(bytes.concat(bytes4(keccak256(bytes(signature))), arguments));
         if (!success) assembly ("memory-safe") { revert(add(output, 32), mload(output)) }
+    }
+
+    /// Return whether foundry.toml asks for the check of `CheckedEntry`. Without the permission to read that file, it does not.
+    function readsStrict() private view returns (bool) {
+        (bool success, bytes memory output) = address(cheats).staticcall(abi.encodeWithSignature("readFile(string)", "foundry.toml"));
+        if (!success) return false;
+        string memory key = ".external.shardnet.strict_invariants";
+        (success, output) = address(cheats).staticcall(abi.encodeWithSignature("parseTomlBool(string,string)", abi.decode(output, (string)), key));
+        return success && abi.decode(output, (bool));
     }
 
     /// Return the index of `helper` in `all()`, or zero if it is no helper.

@@ -27,9 +27,8 @@ struct SlotState { address account; bytes32 slot; bytes32 value; }
 /// shard, which `setUp` left selected. Of every other shard, the accounts and slots that calls have accessed are saved as an overlay.
 /// Saving an account or slot that has not changed does no harm.
 library ShardOverlays {
-    /// The keys of `RelayMemo`. `TRACKED` is 1 during a call of the fuzzer. `STRICT` is 1 for no and 2 for yes, once the setting is read.
+    /// The keys of `RelayMemo`. `TRACKED` is 1 during a call of the fuzzer.
     bytes32 private constant TRACKED = "tracked";
-    bytes32 private constant STRICT = "strict";
     bytes32 private constant SHARED_WRITES = "shared writes";
     /// Inbox does not use this slot. It holds the shard plus one, except on the home shard. So it follows reverts and snapshots.
     bytes32 private constant AWAY_SLOT = keccak256("shardnet-kit.away");
@@ -48,12 +47,6 @@ library ShardOverlays {
         return RelayMemo.number(TRACKED) != 0;
     }
 
-    /// Return whether the project has strict invariants.
-    function isStrict() internal view returns (bool) {
-        if (RelayMemo.number(STRICT) == 0) RelayMemo.setNumber(STRICT, readsStrict() ? 2 : 1);
-        return RelayMemo.number(STRICT) == 2;
-    }
-
     /// Return the depth of the running call, which is 1 for the outermost one.
     function depth() internal view returns (uint256) {
         flush();
@@ -69,15 +62,15 @@ library ShardOverlays {
     function note(bytes memory accesses) internal view {
         (bytes memory keys, bytes memory writes, uint256 flags) = RecordedAccesses.keysIn(accesses, RelayHelpers.all());
         bool isAway = cheats.load(address(INBOX), AWAY_SLOT) != 0;
-        bool isChecked = isStrict();
-        if (flags & RecordedAccesses.HAS_REFUSED != 0 || (isChecked && isAway && !RecordedAccesses.isWhole(accesses))) {
+        bool isStrict = RelayHelpers.isStrict();
+        if (flags & RecordedAccesses.HAS_REFUSED != 0 || (isStrict && isAway && !RecordedAccesses.isWhole(accesses))) {
             refuse(
                 "the shards cannot follow cloneAccount, copyStorage, loadAllocs, an attached delegation or a recording of state diffs in a "
                 "handler: move it to setUp"
             );
         } else if (flags != 0 && isAway) {
             refuse("a handler has called a contract that uses cheatcodes, whose changes could be lost: let that contract inherit ShardTest");
-        } else if (isChecked && hasUnhookedChange(accesses) && isAway) {
+        } else if (isStrict && hasUnhookedChange(accesses) && isAway) {
             refuse(
                 "strict invariants: outside the home shard, the change of deal, store, etch or a similar cheatcode could be lost: make the "
                 "library's function internal, or move the cheatcode from a constructor, fallback or re-entered function to a handler's function"
@@ -186,15 +179,6 @@ library ShardOverlays {
     function stateOf(address account, address[] memory shared) private view returns (AccountState memory state) {
         state = AccountState(account, account.balance, cheats.getNonce(account), account != RelayHelpers.ENTRY && !contains(shared, account), "");
         if (state.hasCode) state.code = account.code;
-    }
-
-    /// Return whether foundry.toml asks for the check of `CheckedEntry`. Without the permission to read that file, it does not.
-    function readsStrict() private view returns (bool) {
-        (bool success, bytes memory output) = address(cheats).staticcall(abi.encodeWithSignature("readFile(string)", "foundry.toml"));
-        if (!success) return false;
-        string memory key = ".external.shardnet.strict_invariants";
-        (success, output) = address(cheats).staticcall(abi.encodeWithSignature("parseTomlBool(string,string)", abi.decode(output, (string)), key));
-        return success && abi.decode(output, (bool));
     }
 
     /// Run the check of `CheckedEntry`. Its own accesses, which contain all of `accesses`, are dropped.
