@@ -19,6 +19,8 @@ TEST_ACCOUNT_COINS = 10_000
 """Initial balance of each test account on every shard, in coins."""
 FAUCET_COINS = 1_000_000_000
 """Initial balance of the faucet on every shard, in coins."""
+JOB_RUNNER = bytes.fromhex("000000000000000000000000000000000000a0b5")
+"""The account from which `dev` and `explore` run adapters' jobs, so that no test account's nonce or balance changes. It has no key."""
 
 
 class DevAccount(NamedTuple):

@@ -321,7 +321,7 @@ class FeeHistoryBlock(msgspec.Struct, frozen=True):
     rewards: tuple[Big, ...]
     """Effective priority fee at each requested percentile of the gas of the block's signed transactions. Zeros if there are none."""
     has_tips: bool
-    """True if `rewards` come from signed transactions. Deliveries use gas too, but cannot pay a tip."""
+    """True if `rewards` come from signed transactions. Deliveries and the jobs that `dev` runs use gas too, but pay no tip."""
 
 
 class Estimate(msgspec.Struct, frozen=True):

@@ -46,7 +46,7 @@ AUTOMINE_WAIT_SECONDS = 20.0
 HOLD_WAIT_SECONDS = 5.0
 """Turning mining off waits at most this long for blocks that were already started."""
 TIP_WEI = 10**9
-"""Priority fee of the transactions that edit accounts or run jobs, in wei per gas."""
+"""Priority fee of the transactions that edit accounts, in wei per gas."""
 FEE_MULTIPLE = 2
 """Fee cap of a transaction that edits an account on a development chain, as a multiple of the next base fee. The tip is added to it."""
 OPERATION_BLOCKS_MAX = 32

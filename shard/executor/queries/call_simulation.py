@@ -8,6 +8,7 @@ from dataclasses import replace
 import msgspec
 
 from primitives.blocks import ChannelTerms, ShardReference
+from primitives.dev_accounts import JOB_RUNNER
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
 from primitives.forks import Fork
 from primitives.headers import ShardHeader
@@ -223,13 +224,8 @@ class CallSimulator:
     def _fees(self, block: StoredBlock, percentiles: tuple[float, ...]) -> FeeHistoryBlock:
         result = block.result
         header = ShardHeader.decode(result.header)
-        paid: list[tuple[int, int]] = []
-        if percentiles:
-            paid = [
-                (small(t.effective_gas_price) - header.base_fee_per_gas, t.gas_used)
-                for i, t in enumerate(self._executor.store.transactions(result.hash))
-                if i >= block.received
-            ]
+        sent = list(self._executor.store.transactions(result.hash))[block.received :] if percentiles else []
+        paid = [(small(t.effective_gas_price) - header.base_fee_per_gas, t.gas_used) for t in sent]
         return FeeHistoryBlock(
             number=header.number,
             base_fee=result.base_fee,
@@ -237,7 +233,7 @@ class CallSimulator:
             gas_used=header.gas_used,
             gas_limit=header.gas_limit,
             rewards=tuple(big(reward) for reward in _weighted(sorted(paid), percentiles)),
-            has_tips=bool(paid),
+            has_tips=any(t.sender != JOB_RUNNER for t in sent),
         )
 
 

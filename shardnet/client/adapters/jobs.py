@@ -8,6 +8,7 @@ from typing import Any
 
 from eth_abi.exceptions import DecodingError
 
+from primitives.dev_accounts import JOB_RUNNER
 from shardnet.client.adapters.directory import NotAnAdapter, adapter_interface, read
 from shardnet.client.logs import read_logs
 from shardnet.client.rpc import ShardClient
@@ -15,8 +16,7 @@ from shardnet.client.rpc import ShardClient
 JOBS_LISTED_MAX = 1_024
 """Maximum number of pending jobs that are read from one adapter on one shard. Later ones appear as these succeed."""
 PAGE_JOBS = 64
-RUNNER = "0x000000000000000000000000000000000000a0b5"
-"""The account from which `dev` and `explore` run jobs, so that no test account's nonce or balance changes. It has no key."""
+RUNNER = "0x" + JOB_RUNNER.hex()
 RUNNER_WEI = 10**24
 _DONE = 2
 AMSTERDAM_GAS_FACTOR = 8

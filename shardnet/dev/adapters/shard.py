@@ -10,7 +10,7 @@ from eth_abi.exceptions import DecodingError
 
 from node.backend.controls_interface import UnsignedTransaction
 from node.controls.accounts import latest_account
-from node.controls.controls import FEE_MULTIPLE, TIP_WEI
+from node.controls.controls import FEE_MULTIPLE
 from node.executors.requests.calls import Call, EstimateGas
 from node.executors.requests.reads import Code, Storage
 from primitives.types import Address
@@ -95,11 +95,10 @@ class AdapterShard:
         if estimate.gas is None:  # Somebody else has run it, or a block cannot hold it.
             return
         gas = estimate.gas
-        # A job without a tip would lower the shard's suggested tip to 0.
-        fee = FEE_MULTIPLE * self._backend.heads().next_base_fee + TIP_WEI
+        fee = FEE_MULTIPLE * self._backend.heads().next_base_fee
         if small((await latest_account(self._backend, _RUNNER)).balance) < RUNNER_WEI // 2 + gas * fee:
             await self.edit([Operation(OperationKind.BALANCE, _RUNNER, RUNNER_WEI + gas * fee)])
-        wanted = UnsignedTransaction(sender=_RUNNER, to=to, value=0, data=data, gas=gas, fee=fee, tip=TIP_WEI, nonce=None, access_list=())
+        wanted = UnsignedTransaction(sender=_RUNNER, to=to, value=0, data=data, gas=gas, fee=fee, tip=0, nonce=None, access_list=())
         await self._network.backend.controls.send(self._shard, wanted, impersonates=True)
 
     async def _account(self, address: str, slots: Sequence[int]) -> SiteAccount:

@@ -38,6 +38,8 @@ def test_a_job_does_not_lower_the_suggested_tip(network):
         send(network.adapter("hyperlane"), 0, 1, recorder.address, b"large", gas=LARGE_GAS)
     assert count(recorder, b"large") == 3
     assert network.shards[1].rpc("eth_maxPriorityFeePerGas") == hex(10**9)
+    (job,) = network.wait_for_messages(send(network.adapter("hyperlane"), 0, 1, recorder.address, b"large", gas=LARGE_GAS))
+    assert network.shards[1].rpc("eth_getTransactionByHash", job.receipt["transactionHash"])["maxPriorityFeePerGas"] == "0x0"
 
 
 def test_with_manual_mining_a_waiting_job_is_sent_once(network):
