@@ -61,6 +61,24 @@ def _unsupported(message: str) -> InvalidControl:
     return InvalidControl(ControlReason.IMPOSSIBLE, message)
 
 
+def encode_without_key(wanted: UnsignedTransaction, chain_id: int, nonce: int) -> bytes:
+    """Return the bytes of a transaction whose sender is impersonated."""
+    return encode_impersonated(
+        chain_id=chain_id,
+        sender=wanted.sender,
+        nonce=nonce,
+        fee=wanted.fee,
+        tip=wanted.tip,
+        is_typed=wanted.is_typed,
+        gas=wanted.gas,
+        to=wanted.to,
+        value=wanted.value,
+        data=wanted.data,
+        access_list=wanted.access_list,
+        authorizations=wanted.authorizations,
+    )
+
+
 class Controls:
     """Implements `node.backend.controls_interface.ControlsBackend`. Runs one command at a time."""
 
@@ -398,20 +416,7 @@ class Controls:
         backend = self.backend_of(shard)
         async with self._sending.setdefault(shard, trio.Lock()):
             nonce = await backend.pending_nonce(wanted.sender) if wanted.nonce is None else wanted.nonce
-            raw = encode_impersonated(
-                chain_id=self._core.context.parameters.chain_id(shard),
-                sender=wanted.sender,
-                nonce=nonce,
-                fee=wanted.fee,
-                tip=wanted.tip,
-                is_typed=wanted.is_typed,
-                gas=wanted.gas,
-                to=wanted.to,
-                value=wanted.value,
-                data=wanted.data,
-                access_list=wanted.access_list,
-                authorizations=wanted.authorizations,
-            )
+            raw = encode_without_key(wanted, self._core.context.parameters.chain_id(shard), nonce)
             sent = keccak256(raw)
             if wanted.sender == DEVELOPER:
                 self.impersonated.operations = frozenset({sent})

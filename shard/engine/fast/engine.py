@@ -13,7 +13,7 @@ from shard.engine.fast.read_cache import CachedAccounts, ReadCache
 from shard.engine.fast.state import CachedAccessListAccounts, CachedTracedAccounts, FastState, FastTracedState
 from shard.engine.fast.system_calls import DirectSystemCalls
 from shard.engine.interface import BlockContext, Meter, NodeReader, ReplayFunction
-from shard.engine.native.host import Counts
+from shard.engine.native.host import Counts, OnBlockRead
 from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.calls import simulate, simulate_accesses
 from shard.engine.state.accounts import Accounts
@@ -35,6 +35,8 @@ class FastEngine(ReferenceEngine):
         self._evictions = 0
         self._reruns = 0
         self.inheritance: Inheritance | None = None
+        self.on_block_read: OnBlockRead | None = None
+        """The observer that the states of new blocks get."""
 
     def inherit_caches(self) -> None:
         """Let each block reuse its parent's state cache. From then on, blocks must be executed one at a time."""
@@ -43,6 +45,7 @@ class FastEngine(ReferenceEngine):
     def begin(self, parent_state_root: bytes, context: BlockContext) -> FastBlock:
         accounts = self.inheritance.for_block(parent_state_root) if self.inheritance else FastAccounts(self._reader, parent_state_root)
         state = self.state_class(accounts, context, self._config, self._replay, self.counts)
+        state.on_block_read = self.on_block_read
         return self.block_class(state, accounts, self._parameters, self._shard)
 
     def with_overlay(self, writes: Mapping[bytes, bytes]) -> Self:

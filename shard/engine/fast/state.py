@@ -11,7 +11,7 @@ from primitives.forks import ChainConfig
 from shard.engine.fast.frames import OutermostCall
 from shard.engine.fast.read_cache import CachedAccounts
 from shard.engine.interface import BlockContext, Meter, ReplayFunction
-from shard.engine.native.host import Counts, Inputs, Result, encode_block, run_blake2, run_message
+from shard.engine.native.host import Counts, Inputs, OnBlockRead, Result, encode_block, run_blake2, run_message
 from shard.engine.precompiles import Precompile
 from shard.engine.precompiles.blake2 import BLAKE2, is_long
 from shard.engine.reference.computation import MeteredComputation, MeteredInboundComputation, ShardComputation
@@ -50,6 +50,8 @@ class RunsNatively(ShardState):
     """The accounts whose every call reaches `note_empty_call`. For others, it may miss repeated calls without value."""
     recorder: AccessRecorder | None = None
     """Receives the accounts and slots that each native message has accessed."""
+    on_block_read: OnBlockRead | None = None
+    """Is called whenever a contract reads the time, number, base fee or random value of its block in native code."""
 
     @functools.cached_property
     def _block(self) -> bytes:
@@ -57,7 +59,8 @@ class RunsNatively(ShardState):
 
     def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: FrameTracer | None = None) -> Result | None:
         """Run the code of an outermost message. Return None, having changed nothing, if the reference engine must run it."""
-        return run_message(Inputs(self, message, context, self._block, is_mandatory, tracer, self.recorder), self.counts)
+        inputs = Inputs(self, message, context, self._block, is_mandatory, tracer, self.recorder, self.on_block_read)
+        return run_message(inputs, self.counts)
 
     def takes_over(self, frame_class: type[ShardComputation], message: MessageAPI) -> bool:
         return bool(message.code) and message.code_address not in self.precompiles and not self.is_native_skipped

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
@@ -35,6 +36,19 @@ class Counts:
     """Contracts that were dropped from the code cache."""
 
 
+class BlockRead(NamedTuple):
+    """A contract's read of a value that differs between blocks, such as the timestamp."""
+
+    state: ShardState
+    opcode: int
+    address: bytes
+    """The account on whose storage the code runs."""
+    origin: bytes
+
+
+OnBlockRead = Callable[[BlockRead], None]
+
+
 class Inputs(NamedTuple):
     """An outermost message, whose value has already been transferred, and the setting in which it runs."""
 
@@ -47,6 +61,7 @@ class Inputs(NamedTuple):
     is_mandatory: bool = False
     tracer: FrameTracer | None = None
     recorder: AccessRecorder | None = None
+    on_block_read: OnBlockRead | None = None
 
 
 class Execution:

@@ -6,7 +6,7 @@ from struct import Struct
 
 from shard.contracts import OUTBOX
 from shard.engine.native.host.arena import cell_of
-from shard.engine.native.host.execution import EPOCH, FRAME, SUBJECT, Execution
+from shard.engine.native.host.execution import EPOCH, FRAME, SUBJECT, BlockRead, Execution
 from shard.engine.native.machine import layout
 from shard.engine.native.machine.layout import WORD_BYTES
 from shard.engine.native.machine.records import Account, Frame, Slot
@@ -22,6 +22,7 @@ _BALANCE = Account.FIELDS["balance_epoch"].offset
 _write_balance = Struct("<q32s32s").pack_into
 _read_slot = Slot.layout("key", "owner").unpack_from
 _write_slot = Slot.layout("value", "original", "is_warm", "is_read").pack_into
+_read_instruction = Frame.layout("address", "opcode").unpack_from
 _COLD_SLOT_PRICE = cell_of(layout.PRICES, "cold_slot")
 _REPEAT = int(Step.REPEAT)
 
@@ -106,3 +107,13 @@ def read_block_hash(execution: Execution) -> int:
     block_hash = execution.state.get_ancestor_hash(int.from_bytes(key))
     _write_slot(execution.memory, at, block_hash.rjust(WORD_BYTES, b"\0"), b"", False, True)
     return _REPEAT
+
+
+def note_block_read(execution: Execution) -> int:
+    """Tell the message's observer which contract has read which value of the block."""
+    execution.meter()
+    inputs = execution.inputs
+    assert inputs.on_block_read is not None, "only an observer turns these requests on"
+    address, opcode = _read_instruction(execution.memory, execution.cells[SUBJECT])
+    inputs.on_block_read(BlockRead(inputs.state, opcode, address, inputs.context.origin))
+    return Step.INTERPRET

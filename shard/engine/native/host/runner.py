@@ -45,6 +45,7 @@ _HANDLERS: dict[int, Callable[[Execution], int]] = {
     int(Step.SELF_DESTRUCT): changes.self_destruct,
     int(Step.PRIVILEGED_INSTRUCTION): run_privileged,
     int(Step.UNDO): changes.undo,
+    int(Step.NOTE_BLOCK_READ): reads.note_block_read,
 }
 
 

@@ -38,7 +38,7 @@ def encode_block(state: ShardState) -> bytes:
 
 def write_inputs(execution: Execution) -> None:
     """Prepare the arena for `Step.START`. Raise `RegionFull` if the message is too large."""
-    state, message, context, block, _, tracer, recorder = execution.inputs
+    state, message, context, block, _, tracer, recorder, on_block_read = execution.inputs
     memory = execution.memory
     arena = execution.arena
     data = message.data
@@ -58,9 +58,9 @@ def write_inputs(execution: Execution) -> None:
     depth = state.out_of_gas_depth or 0
     is_traced = tracer is not None
     is_paid = message.should_transfer_value
-    reports = recorder is not None
+    reports = (recorder is not None, on_block_read is not None)
     _write_start(
-        memory, layout.START.at, context.origin, price, is_traced, depth, len(warm) + 1, len(transient), state.reservoir, is_paid, reports
+        memory, layout.START.at, context.origin, price, is_traced, depth, len(warm) + 1, len(transient), state.reservoir, is_paid, *reports
     )
     code = arena.codes.get(message.code) or arena.add_code(message.code)
     value = message.value.to_bytes(WORD_BYTES)

@@ -59,7 +59,10 @@ def push_environment(frame: Frame) -> Step:
             word = BLOCK.blob_base_fee
         case _:
             return Step.INVALID_INSTRUCTION
-    return push(frame, word)
+    step = push(frame, word)
+    if START.reports_block_reads and frame.opcode in (Op.TIMESTAMP, Op.NUMBER, Op.SLOTNUM, Op.PREVRANDAO, Op.BASEFEE, Op.GASPRICE):
+        return ask(Step.NOTE_BLOCK_READ, frame.at)
+    return step
 
 
 def load_call_data(frame: Frame) -> Step:

@@ -60,6 +60,8 @@ class Start(Record):
     """True if the sender has paid the first frame's value. The value of a delivery is minted."""
     reports_accesses: bool
     """True if the host reads the accessed accounts and slots when the message has ended."""
+    reports_block_reads: bool
+    """True if the host wants a request whenever a contract has read a value that differs between blocks."""
 
 
 class Block(Record):

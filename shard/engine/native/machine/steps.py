@@ -55,3 +55,5 @@ class Step(IntEnum):
     PRIVILEGED_INSTRUCTION = 33
     UNDO = 34
     """Undo the host's changes for a frame that has failed."""
+    NOTE_BLOCK_READ = 35
+    """Tell the host that the current frame has read a value of its block. The instruction has already run."""
