@@ -20,7 +20,7 @@ RELEASE_SUITES = $(addprefix --suite=,$(or $(AREA),release))
 HAS_DEPLOY = $(filter deploy,$(or $(AREA),deploy))
 WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 
-.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy require-root test-install test-arm up test test-long test-gate durations test-release release-parallel release-real-time areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes npm-clients clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy require-root test-install test-arm up test test-long test-gate durations test-release release-parallel release-real-time areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes npm-clients clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs planted-states receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -177,6 +177,9 @@ mutations: setup ## Break rules on purpose and count the seeds until a simulatio
 
 planted-bugs: setup ## Count the orders that each search of explore needs for fourteen planted bugs; needs make clients; ARGS="--help"
 	$(PYTHON) -m tests.shardnet.planted $(ARGS)
+
+planted-states: setup ## Measure the search over states on the planted bugs and the example auction; needs make clients and Linux
+	$(PYTHON) -m tests.shardnet.planted.states $(ARGS)
 
 receipts: setup ## Run random cross-shard programs on the real EVM, with crashes; STEPS=10000 SEED=1
 	$(PYTHON) -m tests.simulation.receipt_machine --steps $(or $(STEPS),10000) --seed $(or $(SEED),1)

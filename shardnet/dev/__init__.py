@@ -10,7 +10,7 @@ block, and `worker` moves slow jobs to the background. `crosslinks` produces bea
 `snapshots` reverts the in-memory databases, and `server` saves them to disk with the `files` package.
 
 `production` decides when blocks are due. `holding` pauses cross-shard messages, and delivers them one at a time on request.
-`adapters` places the adapters of `--adapter`, and runs the jobs that had to wait.
+`adapters` places the adapters of `--adapter`, and runs the jobs that had to wait. `exploring` serves the kits' `explore`.
 
 Invariants:
 

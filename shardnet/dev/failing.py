@@ -18,12 +18,13 @@ async def check_failure(destination: ShardBackend, receipt: CrossShardReceipt, f
     if not can_fail(receipt):
         kind = "a credit of coins" if receipt.kind == ReceiptKind.CREDIT else "part of a contract's move"
         raise InvalidControl(ControlReason.IMPOSSIBLE, f"{subject} is {kind}, which is never skipped and cannot lack gas: deliver it first")
-    if failure is Failure.OUT_OF_GAS and not await _uses_gas(destination, receipt.to):
+    if failure is Failure.OUT_OF_GAS and not await uses_gas(destination, receipt.to):
         problem = f"{subject} runs no code at 0x{receipt.to.hex()}, so it cannot run out of gas: skip it, or deliver it"
         raise InvalidControl(ControlReason.IMPOSSIBLE, problem)
 
 
-async def _uses_gas(shard: ShardBackend, address: bytes) -> bool:
+async def uses_gas(shard: ShardBackend, address: bytes) -> bool:
+    """Return whether a call of `address` runs any code, and so can run out of gas."""
     code = await shard.request(Code("latest", address))
     if code and is_delegation(code):
         code = await shard.request(Code("latest", code[len(DELEGATION_PREFIX) :]))

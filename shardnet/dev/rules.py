@@ -64,6 +64,19 @@ class DevParameters(Parameters):
         """The value of `--code-size-limit`, or None for the hard fork's own limit."""
         return None
 
+    @cached_property
+    def constant_base_fee(self) -> int | None:
+        """The base fee of every block in a search over states, in wei per gas. None for the real chains."""
+        return None
+
+    @property
+    def base_fee_min(self) -> int:
+        return self.constant_base_fee or 0
+
+    @property
+    def base_fee_max(self) -> int | None:
+        return self.constant_base_fee
+
     def chain_config(self, chain: int) -> ChainConfig:
         config = super().chain_config(chain)
         if self.code_bytes_max is not None:
@@ -130,4 +143,11 @@ def with_dev_rules(
         parameters.__dict__["inherited"] = inherited  # The model is frozen, so this fills the cache of the property.
     if code_bytes_max is not None:
         parameters.__dict__["code_bytes_max"] = code_bytes_max
+    return genesis.model_copy(update={"parameters": parameters})
+
+
+def with_constant_base_fee(genesis: Genesis, wei: int) -> Genesis:
+    """Return a copy of a genesis of `dev`, under whose rules every further block has the base fee `wei`."""
+    parameters = genesis.parameters.model_copy()
+    parameters.__dict__["constant_base_fee"] = wei
     return genesis.model_copy(update={"parameters": parameters})

@@ -31,6 +31,7 @@ from shardnet.testing.following import Progress, wait_for_messages
 from shardnet.testing.jobs import hold_jobs, run_job
 from shardnet.testing.messages import HeldMessage, Message, deliver_message, fail_message, held_messages, wants_encoded_data
 from shardnet.testing.orders import ORDERS_MAX, Check, Exploration, Step, explore
+from shardnet.testing.orders.states import MEGABYTES_MAX, SECONDS_MAX
 from shardnet.testing.parameters import check_integers, check_wei, salt_number
 from shardnet.testing.process import DevProcess
 from shardnet.testing.scripts import ScriptRun, run_on_shard, script_call, script_variables
@@ -321,7 +322,7 @@ class Network:
         users: Mapping[str, Sequence[Step]],
         invariant: Check | None,
         *,
-        search: Literal["random", "delays"] = "random",
+        search: Literal["random", "delays", "states"] = "random",
         always: Check | None = None,
         orders_max: int = ORDERS_MAX,
         seed: int = 0,
@@ -332,13 +333,20 @@ class Network:
         keep: bool = False,
         failures_max: int = 0,
         recover: Sequence[Step] = (),
+        delay_arrivals: bool = False,
+        seconds_max: float = SECONDS_MAX,
+        megabytes_max: float = MEGABYTES_MAX,
     ) -> Exploration:
-        """Test every interleaving of the users' steps and message deliveries. Print and return the count, or raise OrderFailed.
+        """Test interleavings of the users' steps and message deliveries. Print and return a summary, or raise OrderFailed.
 
         `always` is checked after each step and delivery, and `invariant` at the end of each interleaving. Beside `always`, it may be None.
-        At most `orders_max` interleavings run. Prefer `search="delays"`, which starts with the serial order, then delays one message,
-        then two, and says which bound it has covered. It raises UserError for a mistake in the test, such as a check that never runs.
-        The default search draws each move at random, and only cautions. `seed` chooses the sample of either.
+
+        Prefer `search="states"`, which covers every interleaving. It raises UserError if that takes more than `seconds_max` or
+        `megabytes_max`, or if the scenario needs something that its model of the chains lacks.
+
+        The other searches run at most `orders_max` interleavings, and `seed` chooses their sample. `search="delays"` starts with the
+        serial order, then delays one message, then two, and says which bound it has covered. The default search draws each move at random.
+        It only cautions about a mistake in the test, such as a check that never runs, for which the other two raise UserError.
 
         To rerun a failed interleaving, pass its name from the error as `replay`.
         `fail_fast` stops at the first failure. `shrink` leaves out of a failing order the steps that do not matter, which takes at most
@@ -348,7 +356,7 @@ class Network:
         messages stay held.
 
         The jobs of adapters run in every order that their standard allows. With `retries`, a failed job also runs again, at any point
-        at which it would succeed.
+        at which it would succeed. With `delay_arrivals`, the arrival of an adapter's message is a move of its own, before its job.
 
         `failures_max` is the most forced failures per order: a call or callback is skipped or runs out of gas, or a job runs out of gas.
         The steps of `recover` run in sequence at the end of every order, before the invariant. Their messages arrive before the next
@@ -370,6 +378,9 @@ class Network:
             keep=keep,
             failures_max=failures_max,
             recover=recover,
+            delay_arrivals=delay_arrivals,
+            seconds_max=seconds_max,
+            megabytes_max=megabytes_max,
             trace=lambda hash: self.trace(hash, fold_inbox=True).text,
             explorer=self.explorer,
         )

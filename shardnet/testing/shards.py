@@ -229,6 +229,11 @@ def client_of(shard: Shard) -> ShardClient:
     return shard._rpc
 
 
+def new_connection(shard: Shard) -> Client:
+    """Return a further connection to a shard's node, which the caller closes."""
+    return shard._session.client.with_timeout(TIMEOUT_SECONDS)
+
+
 @contextmanager
 def recorded_requests(shards: Sequence[Shard]) -> Iterator[list[ShardRequest]]:
     """Yield a list that collects the requests to `shards` during the `with` block."""

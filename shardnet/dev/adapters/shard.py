@@ -9,6 +9,7 @@ import trio
 from eth_abi.exceptions import DecodingError
 
 from node.backend.controls_interface import UnsignedTransaction
+from node.backend.interface import ShardBackend
 from node.controls.accounts import latest_account
 from node.controls.controls import FEE_MULTIPLE
 from node.executors.requests.calls import Call, EstimateGas
@@ -52,7 +53,7 @@ class AdapterShard:
     async def describe(self, placement: Placement) -> dict[str, Any]:
         """Return the JSON description of a placed adapter."""
         address = address_of(placement)
-        ids = [await self._read(adapter_interface(), address, "idOf", shard) for shard in self._network.executors]
+        ids = [await read_contract(self._backend, adapter_interface(), address, "idOf", shard) for shard in self._network.executors]
         return describe_adapter(build_of(placement), address, ids)
 
     async def has_pooled_jobs(self) -> bool:
@@ -67,7 +68,7 @@ class AdapterShard:
         """
         if await self._word(directory_address(), HOLD_SLOT):
             return
-        listed = await self._read(kit_contract(DIRECTORY_NAME).artefact(), directory_address(), "list") or ()
+        listed = await read_contract(self._backend, kit_contract(DIRECTORY_NAME).artefact(), directory_address(), "list") or ()
         for adapter in with_defaults(listed):
             for job in await self._waiting(adapter) if await self._is_adapter(adapter, abis) else ():
                 if not self._network.driver.is_paused:
@@ -78,15 +79,10 @@ class AdapterShard:
         return bool(code) and (code in _BUNDLED.adapters or await trio.to_thread.run_sync(lambda: code in abis().adapters))
 
     async def _waiting(self, adapter: str) -> list[JobRecord]:
-        jobs: list[JobRecord] = []
-        for start in range(0, JOBS_LISTED_MAX, PAGE_JOBS):
-            page = await self._read(adapter_interface(), adapter, "pendingJobs", start) or ()
-            jobs += [decode_job(adapter, fields) for fields in page[:PAGE_JOBS]]
-            if len(page) < PAGE_JOBS:
-                break
-        else:
+        jobs = await read_pending_jobs(self._backend, adapter)
+        if len(jobs) == JOBS_LISTED_MAX:
             self._network.metrics.limit_hit("jobs_listed_max")
-        return sorted((job for job in jobs if job.state == "waiting"), key=lambda job: job.number)
+        return [job for job in jobs if job.state == "waiting"]
 
     async def _execute(self, job: JobRecord) -> None:
         to = bytes.fromhex(job.adapter[2:])
@@ -111,11 +107,23 @@ class AdapterShard:
         word = await self._backend.request(Storage("latest", bytes.fromhex(address[2:]), big(slot)))
         return int.from_bytes(word or b"", "big")
 
-    async def _read(self, interface: Artefact, address: str, function: str, *arguments: object) -> Any:
-        """Return a function's decoded result, or None if the contract does not respond as expected."""
-        request = CallRequest(_RUNNER, bytes.fromhex(address[2:]), READ_GAS, big(0), big(0), interface.call(function, arguments))
-        outcome = await self._backend.request(Call("latest", request))
-        try:
-            return interface.decode_result(function, len(arguments), outcome.output) if outcome.success else None
-        except (DecodingError, OverflowError):
-            return None
+
+async def read_pending_jobs(shard: ShardBackend, adapter: str) -> list[JobRecord]:
+    """Return up to `JOBS_LISTED_MAX` jobs of an adapter that have not succeeded, oldest first."""
+    jobs: list[JobRecord] = []
+    for start in range(0, JOBS_LISTED_MAX, PAGE_JOBS):
+        page = await read_contract(shard, adapter_interface(), adapter, "pendingJobs", start) or ()
+        jobs += [decode_job(adapter, fields) for fields in page[:PAGE_JOBS]]
+        if len(page) < PAGE_JOBS:
+            break
+    return sorted(jobs, key=lambda job: job.number)
+
+
+async def read_contract(shard: ShardBackend, interface: Artefact, address: str, function: str, *arguments: object) -> Any:
+    """Return a function's decoded result, or None if the contract does not respond as expected."""
+    request = CallRequest(_RUNNER, bytes.fromhex(address[2:]), READ_GAS, big(0), big(0), interface.call(function, arguments))
+    outcome = await shard.request(Call("latest", request))
+    try:
+        return interface.decode_result(function, len(arguments), outcome.output) if outcome.success else None
+    except (DecodingError, OverflowError):
+        return None

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import math
 import os
+import socket
 from contextlib import suppress
+from contextvars import ContextVar
 from functools import lru_cache
 from urllib.parse import unquote
 
@@ -22,6 +24,15 @@ HEADS_CACHED_MAX = 512
 _HEAD_END = b"\r\n\r\n"
 _NO_PARSER = h11.Connection(h11.SERVER)
 """A parser that never receives data, and so has none left over for the next request."""
+_SOCKET: ContextVar[trio.socket.SocketType] = ContextVar("client_socket")
+
+
+async def wait_for_disconnect() -> None:
+    """Return once the client of the current HTTP request has closed its connection. Do not call this for a WebSocket."""
+    client = _SOCKET.get()
+    with suppress(OSError):
+        if await client.recv(1, socket.MSG_PEEK):
+            await trio.sleep_forever()  # The client has sent a further request.
 
 
 @lru_cache(HEADS_CACHED_MAX)
@@ -56,6 +67,7 @@ class PlainConnection(ClientConnection):
 
     async def serve(self, websockets: WebSockets) -> None:
         record_receive_times(self.socket)
+        _SOCKET.set(self.socket)
         await super().serve(websockets)
 
     async def _exchange(self, received: bytes) -> None:

@@ -180,14 +180,21 @@ export type Check = () => unknown;
 /** The options of `explore`. */
 export interface ExploreOptions extends DecodeOptions {
   /**
-   * Prefer "delays", which starts with the serial order, then delays one message, then two, and says which bound it has covered.
-   * It throws for a mistake in the test, such as a check that never runs. The default, "random", draws each move, and only cautions.
+   * Prefer "states", which covers every order. It throws if it reaches a limit, or needs something that its model of the chains lacks.
+   * "delays" starts with the serial order, then delays one message, then two, and says which bound it has covered.
+   * Both throw for a mistake in the test, such as a check that never runs. The default, "random", draws each move, and only cautions.
    */
-  search?: "delays" | "random";
+  search?: "states" | "delays" | "random";
   /** A check that runs after each step, delivery and job. Beside it, the invariant may be null. */
   always?: Check;
-  /** The maximum number of orders. If there are more, a sample runs. The default is 100. */
+  /** The maximum number of orders. If there are more, "delays" and "random" run a sample. The default is 100. */
   ordersMax?: number;
+  /** The time limit of `search: "states"`. The default is 120. */
+  secondsMax?: number;
+  /** The most memory that `search: "states"` may add to `shardnet dev`. The default is 1000. */
+  megabytesMax?: number;
+  /** Make the arrival of an adapter's message a move of its own, before its job. By default, it arrives as soon as it is sent. */
+  delayArrivals?: boolean;
   /** The seed that chooses the sample. The default is 0. */
   seed?: number;
   /** Run only this order. Copy it from the report of a failure, or from `OrderFailed.replay`. */
@@ -211,9 +218,9 @@ export interface ExploreOptions extends DecodeOptions {
 
 /** The result of `explore`. */
 export interface Exploration {
-  /** The number of orders that ran. */
+  /** The number of orders that ran on the real chains. */
   orders: number;
-  /** Whether these were all distinct orders. */
+  /** Whether these were all distinct orders, or `search: "states"` has visited all states. */
   isComplete: boolean;
   /** The printed summary. It names mistakes in the test, and the steps and messages that never succeeded or never sent anything. */
   summary: string;
@@ -224,6 +231,10 @@ export interface Exploration {
    * That leaves out orders with forced failures, whose coverage is in the summary.
    */
   delayBound?: number | null;
+  /** After `search: "states"`: the number of distinct states that the orders pass through. */
+  states?: number;
+  /** After `search: "states"`: the number of distinct states in which they end. */
+  outcomes?: number;
 }
 
 /**

@@ -12,7 +12,7 @@ export function asFailure(thrown, place, cause) {
     .split("\n")
     .filter((frame) => /:\d+:\d+\)?$/.test(frame) && !/[( ]node:/.test(frame));
   // The frames from the kit's own files outwards differ between a search and a rerun.
-  const end = frames.findIndex((frame) => /order-(run|failures|requests)\.js:/.test(frame));
+  const end = frames.findIndex((frame) => /order-(run|failures|requests|states)\.js:/.test(frame));
   const own = end < 0 ? frames : frames.slice(0, end),
     assertion = [place, error.name, ...own].join("\n");
   const location = own.find((frame) => !frame.includes("node_modules"))?.match(/([^/\\( ]+:\d+):\d+\)?$/)?.[1];

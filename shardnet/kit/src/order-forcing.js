@@ -1,6 +1,7 @@
 // Finds the failures that a real network could cause next, and makes a job run out of gas, as shardnet.testing.orders.forcing does.
 // The adapters' own messages never fail. Their standards deliver every message in the end, and the search already delays each job.
 import { OUT_OF_GAS, SKIP } from "./order-forced.js";
+import { isArrival } from "./order-jobs.js";
 import { rpc } from "./rpc.js";
 
 const DELEGATION = "0xef0100";
@@ -8,18 +9,19 @@ const DELEGATION = "0xef0100";
 const PARKED = "0x000000000000000000000000000000000000a0b6";
 
 /** Return the failing variants of the ready deliveries and jobs. For messages, these are the ones that `dev_failMessage` accepts. */
-export async function possibleFailures(clients, { held, jobs }) {
+export async function possibleFailures(clients, backlog) {
   const moves = [];
   const channels = new Set();
-  for (const { kind, source, destination, to } of held) {
+  for (const message of backlog.held) {
+    const { kind, source, destination, to } = message;
     const channel = `${source}>${destination}`;
-    if (!channels.has(channel) && ["call", "result"].includes(kind)) {
+    if (!channels.has(channel) && ["call", "result"].includes(kind) && !isArrival(backlog, message)) {
       moves.push([`${channel}>${SKIP}`, destination]);
       if (await usesGas(clients[destination], to)) moves.push([`${channel}>${OUT_OF_GAS}`, destination]);
     }
     channels.add(channel);
   }
-  for (const [name, { functionName, shard, app }] of jobs) {
+  for (const [name, { functionName, shard, app }] of backlog.jobs) {
     // A native drop pays coins, and calls no application.
     if (functionName !== "nativeDrop" && (await usesGas(clients[shard], app))) moves.push([`${name}>${OUT_OF_GAS}`, shard]);
   }

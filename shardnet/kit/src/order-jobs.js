@@ -1,5 +1,6 @@
 // Finds the messages and jobs that can run next in an order, as shardnet.testing.orders.jobs does in Python.
 // An adapter's own messages run no application, because its jobs are held. So they are delivered at once, and only the jobs are moves.
+// With `delayArrivals`, those that bring a part of the standard's message are moves too.
 //
 // An origin is the move that caused a message or job. Its `name` is USER>STEP, then .N for the Nth message or job of each move on the way,
 // which is the same in all equivalent orders. Its `line` is the number of the move's report line, or 0 for a move before the order.
@@ -36,13 +37,16 @@ export function jobsFrom({ origins }, line) {
   return [...origins].filter(([key, origin]) => key.includes(" ") && origin.line === line).map(([, { name }]) => name);
 }
 
+/** Return whether a held message is an adapter's own call. */
+export const isArrival = ({ adapters }, message) => adapters.has(message.to) && carriedId(message) !== null;
+
 /** Updates the backlog after each move. The network must hold its messages. */
 export class Scheduler {
   #orderedPaths = new Set();
 
   /** `noteMistake` takes the subject and the rest of a sentence. */
-  constructor(clients, retries, decoding, noteMistake) {
-    Object.assign(this, { clients, retries, decoding, noteMistake });
+  constructor(clients, { retries, delayArrivals }, decoding, noteMistake) {
+    Object.assign(this, { clients, retries, delayArrivals, decoding, noteMistake });
   }
 
   /** Hold the jobs of all adapters, and return the backlog from before the order. */
@@ -69,10 +73,13 @@ export class Scheduler {
     const reached = new Set();
     const calls = [];
     for (;;) {
-      const internal = internalMessages(held, adapters);
+      const internal = immediateMessages(held, adapters, this.delayArrivals);
       for (const message of held) {
         if (!internal.has(message)) note(message.id);
-        else if (carriedId(message) && note(`${message.to} ${carriedId(message)}`).line === move.line) reached.add(message.destination);
+        // A delayed arrival causes its job itself.
+        else if (carriedId(message) && !this.delayArrivals && note(`${message.to} ${carriedId(message)}`).line === move.line) {
+          reached.add(message.destination);
+        }
       }
       const delivered = await this.#deliverLeading(held, internal);
       calls.push(...delivered.filter(carriedId));
@@ -196,12 +203,12 @@ export class Scheduler {
   }
 }
 
-/** Return the adapters' own messages: their calls, transfers to escrows, and refunds. */
-function internalMessages(held, adapters) {
+/** Return the adapters' own messages that are no moves: their calls, transfers to escrows, and refunds. */
+function immediateMessages(held, adapters, delayArrivals) {
   const calls = held.filter((message) => adapters.has(message.to) && carriedId(message));
   const escrows = new Set(calls.map((call) => escrowOf(call.to, carriedId(call))));
   const coins = held.filter(({ kind, to }) => (kind === "refund" && adapters.has(to)) || (kind === "transfer" && escrows.has(to)));
-  return new Set([...calls, ...coins]);
+  return new Set([...calls.filter((call) => !(delayArrivals && isPart(call))), ...coins]);
 }
 
 function executeCall({ adapter, id }, gas) {

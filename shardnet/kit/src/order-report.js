@@ -43,7 +43,8 @@ const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 const errorLine = ({ failure: { error } }) => `${error.name}: ${error.message.trim().split("\n")[0]}`;
 
-function numbered({ lines, deliveries, activities }) {
+/** Return an order's lines as a report shows them. */
+export function numbered({ lines, deliveries, activities }) {
   const labels = activities.map(({ isIdle }, at) => (isIdle ? "sent no transaction" : deliveries[at]?.label));
   return lines.map((line, at) => `  ${at + 1}. ${line}${labels[at] ? `  [${labels[at]}]` : ""}`);
 }

@@ -6,7 +6,7 @@ import { asFailure, revertReason } from "./order-failures.js";
 import { failureOf, forcedIn, OUT_OF_GAS, plain, SKIP, weighted } from "./order-forced.js";
 import { lackingGas, possibleFailures } from "./order-forcing.js";
 import { gasHint } from "./order-gas.js";
-import { jobsFrom, Scheduler } from "./order-jobs.js";
+import { isArrival, jobsFrom, Scheduler } from "./order-jobs.js";
 import { brokenPromise, hasPendingRequest, ignoredVerdict, ownDelivery, unfinishedWork } from "./order-mistakes.js";
 import { recordRequests } from "./order-requests.js";
 
@@ -42,11 +42,11 @@ export class OrderRun {
   couldFail = false;
 
   /** `users` is a Map from names to steps. Call `start` before any other method. */
-  constructor(clients, users, { invariant, always, abi, abiAt, retries = true, failuresMax = 0, recover = [] }) {
+  constructor(clients, users, { invariant, always, abi, abiAt, retries = true, delayArrivals = false, failuresMax = 0, recover = [] }) {
     Object.assign(this, { clients, users, invariant, always, failuresMax, decoding: { abi, abiAt } });
     // The recovery has only one order, so its steps need not promise a shard.
     this.steps = new Map([...users, [RECOVERY, recover.map((step) => ({ name: step.name, run: () => step.run() }))]]);
-    this.scheduler = new Scheduler(clients, retries, this.decoding, (subject, mistake) => this.#note(subject, mistake));
+    this.scheduler = new Scheduler(clients, { retries, delayArrivals }, this.decoding, (subject, mistake) => this.note(subject, mistake));
   }
 
   async start() {
@@ -144,7 +144,7 @@ export class OrderRun {
       leftOut,
     });
     this.running = null;
-    this.order = { ...this.order, failure: failure ?? (await this.#check(this.always, "always", cause)) };
+    this.order = { ...this.order, failure: failure ?? (await this.check("always", cause)) };
     return [...this.users.keys()].filter((user) => this.users.get(user).some(({ shard }) => backlog.reached.has(shard)));
   }
 
@@ -173,7 +173,7 @@ export class OrderRun {
   async finish() {
     this.order = { ...this.order, recovery: [] };
     while (this.ready().size) await this.run([...this.ready().keys()][0]);
-    return { ...this.order, failure: this.order.failure ?? (await this.#check(this.invariant, "invariant")) };
+    return { ...this.order, failure: this.order.failure ?? (await this.check("invariant")) };
   }
 
   async save() {
@@ -195,11 +195,13 @@ export class OrderRun {
     return { ...order, forcible };
   }
 
-  #note(subject, mistake) {
+  note(subject, mistake) {
     if (mistake) this.mistakes.add(`${subject} ${mistake}.`);
   }
 
-  async #check(check, place, cause) {
+  /** Run `always` or the `invariant`, and return its failure or null. */
+  async check(place, cause) {
+    const check = this[place];
     if (!check) return null;
     const requests = [];
     let result;
@@ -209,8 +211,8 @@ export class OrderRun {
       return asFailure(error, place, cause);
     }
     const subject = place === "always" ? "The check `always`" : "The invariant";
-    this.#note(subject, unfinishedWork(result, requests) ?? ignoredVerdict(result));
-    if (place === "always") this.#note(subject, ownDelivery(requests));
+    this.note(subject, unfinishedWork(result, requests) ?? ignoredVerdict(result));
+    if (place === "always") this.note(subject, ownDelivery(requests));
     return result === false ? { error: new Error("the check returned false"), kind: `${cause} ${place}`, assertion: place } : null;
   }
 
@@ -224,8 +226,9 @@ export class OrderRun {
     const { jobs, origins } = this.order.backlog;
     const job = jobs.get(move);
     if (job) return `shard ${job.shard} ${job.failures ? "retries" : "runs"} the job from ${placeOf(job.origin, job.source)}`;
-    const { id, kind, source, destination } = this.#headOf(move);
-    return `shard ${destination} receives the ${kind} from ${placeOf(origins.get(id), source)}`;
+    const held = this.#headOf(move);
+    const kind = isArrival(this.order.backlog, held) ? "adapter's message" : held.kind;
+    return `shard ${held.destination} receives the ${kind} from ${placeOf(origins.get(held.id), held.source)}`;
   }
 
   /** Return the index of the user's next step, or -1 if none is left. */
@@ -259,7 +262,7 @@ export class OrderRun {
       hasWaited = await runsAndWaits(async () => {
         const result = await recordRequests(this.clients, requests, () => step.run());
         hasPendingWork = hasPendingRequest(requests);
-        this.#note(subject, unfinishedWork(result, requests));
+        this.note(subject, unfinishedWork(result, requests));
       });
       success = true;
       reverts.set(cause, null);
@@ -270,9 +273,9 @@ export class OrderRun {
       line += `, which reverts: ${reason}`;
       if (!reverts.has(cause)) reverts.set(cause, line);
     }
-    this.#note(subject, ownDelivery(requests));
+    this.note(subject, ownDelivery(requests));
     // With `always`, no order is skipped.
-    if (Number.isInteger(step.shard) && !this.always) this.#note(subject, brokenPromise(requests, step.shard, this.order.backlog.adapters));
+    if (Number.isInteger(step.shard) && !this.always) this.note(subject, brokenPromise(requests, step.shard, this.order.backlog.adapters));
     const activity = await finish(success);
     // A step that did not wait for its transaction may still see it mined, or the one that it sent in an earlier order.
     // Without a recorded request, a new block may also come from a command that the step ran synchronously.
@@ -325,10 +328,12 @@ export class OrderRun {
    * `key` is equal for messages that stem from one step and call the same function of the same contract. `label` is a call's function,
    * or says that a result's call failed. `caution` names the message and its failure without line numbers, or is null after a success.
    */
-  #details({ kind, source, destination, to, data }, cause, success, reason) {
+  #details(held, cause, success, reason) {
+    const { kind, source, destination, to, data } = held;
     const { abi, abiAt } = this.decoding,
       hasCallFailed = kind === "result" && data[SUCCESS_DIGIT] === "0";
-    const name = kind === "call" ? (functionName(abiAt?.(to), data) ?? functionName(abi, data)) : null;
+    const name =
+      kind === "call" && !isArrival(this.order.backlog, held) ? (functionName(abiAt?.(to), data) ?? functionName(abi, data)) : null;
     const origin = this.#describe(cause, source);
     return {
       key: JSON.stringify([cause, kind, destination, to, data.slice(0, 10), hasCallFailed]),

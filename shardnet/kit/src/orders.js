@@ -1,16 +1,20 @@
 // Runs the steps of several users and their messages in the orders that a network could choose, and reports those that fail.
 import { holdMessages } from "./holding.js";
 import { describeTrees } from "./order-activity.js";
+import { searchStates } from "./order-confirming.js";
 import { forcedIn } from "./order-forced.js";
 import { progressLine } from "./order-progress.js";
 import { failuresIn, runReplay } from "./order-replays.js";
 import { OrderFailed, otherFailures, summarize, withOrder } from "./order-report.js";
 import { OrderRun } from "./order-run.js";
 import { DelaySearch, RandomSearch } from "./order-search.js";
+import { beginSession, endSession } from "./order-session.js";
 import { Shrinker } from "./order-shrink.js";
 
 export { OrderFailed };
 
+/** Number of orders that run on the real chains before a search over states, to find mistakes in the test. */
+const FIRST_ORDERS_MAX = 4;
 /** Maximum number of failed assertions that a report names. */
 const ASSERTIONS_MAX = 4;
 const NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order.";
@@ -32,6 +36,9 @@ const OPTIONS = [
   "abiAt",
   "failuresMax",
   "recover",
+  "delayArrivals",
+  "secondsMax",
+  "megabytesMax",
 ];
 /** The options that a `Network` adds. `hasStrayCheck` is true if it got a function in place of the options. */
 const NETWORK_OPTIONS = ["trace", "explorer", "hasStrayCheck"];
@@ -41,21 +48,25 @@ export async function explore(clients, users, invariant, options = {}) {
   validate(clients, users, ordersMax);
   validateOptions(search, invariant, options.always);
   validateFailures(options);
-  const isStrict = search === "delays";
+  validateLimits(options);
+  const isStrict = search !== "random";
   const request = (method, ...params) => clients[0].request({ method, params });
   if (!(await request("dev_getAutomine")) || (await request("dev_getIntervalMining"))) {
     throw new Error("explore() cannot run with manual or interval mining: use shardnet dev with automine and without --block-time.");
   }
   const snapshot = await request("evm_snapshot");
   const isReplay = replay !== undefined;
+  const searchesStates = search === "states" && !isReplay;
   const progress = progressLine();
   const failuresMax = isReplay ? failuresIn(String(replay)) : (options.failuresMax ?? 0);
   const run = new OrderRun(clients, new Map(Object.entries(users)), { ...options, invariant, failuresMax });
   const orders = [];
   let isKept = false;
+  let session = null;
   let exploration;
   async function cleanUp() {
     progress.close();
+    await endSession(clients[0], session);
     if (!isKept) await request("evm_revert", snapshot);
     await request("anvil_setLoggingEnabled", true);
   }
@@ -64,6 +75,7 @@ export async function explore(clients, users, invariant, options = {}) {
     await holdMessages(clients);
     // A search would bury its report under thousands of transactions, so only a replay prints them.
     await request("anvil_setLoggingEnabled", isReplay);
+    session = await beginSession(clients[0], snapshot, searchesStates);
     await run.start();
     for (const mistake of missingParts(run, options)) run.mistakes.add(mistake);
     if (isReplay) {
@@ -71,11 +83,11 @@ export async function explore(clients, users, invariant, options = {}) {
       orders.push(order);
       exploration = summarize(run, orders, "replay", { cautions });
     } else {
-      const stepCounts = new Map([...run.users].map(([user, own]) => [user, own.length]));
-      const chosen = isStrict ? new DelaySearch(stepCounts, ordersMax, seed) : new RandomSearch(ordersMax, seed);
-      const ending = await runSearch(run, chosen, orders, { ordersMax, failFast, isStrict }, progress.show);
-      const failureBounds = chosen.failureBounds?.(failuresMax);
-      exploration = summarize(run, orders, ending, { seed, delayBound: chosen.isDone ? null : chosen.bound, failureBounds });
+      const budget = searchesStates ? Math.min(ordersMax, FIRST_ORDERS_MAX) : ordersMax;
+      exploration = await searchOrders(run, orders, { ordersMax: budget, seed, failFast, isStrict }, progress.show);
+      if (searchesStates && !run.mistakes.size && !(failFast && byAssertion(orders).length)) {
+        exploration = (await searchStates(session, run, orders, options, progress.show)) ?? exploration;
+      }
     }
     const groups = byAssertion(orders);
     if (groups.length) {
@@ -97,11 +109,21 @@ export async function explore(clients, users, invariant, options = {}) {
     throw withOrder(error, run, orders);
   }
   await cleanUp();
-  if (isStrict && !isReplay && onlyReverts(run, orders)) {
-    run.mistakes.add(`Every step reverts, so no message was tested: check the setup and the fees.\n  1. ${orders[0].lines[0]}`);
-  }
   if (isStrict && run.mistakes.size) throw new Error(["explore() cannot check what this test describes.", ...run.mistakes].join("\n"));
   console.log(exploration.summary);
+  return exploration;
+}
+
+/** Run a search on the real chains, append its orders to `orders`, and return its outcome. */
+async function searchOrders(run, orders, { ordersMax, seed, failFast, isStrict }, show) {
+  const stepCounts = new Map([...run.users].map(([user, own]) => [user, own.length]));
+  const chosen = isStrict ? new DelaySearch(stepCounts, ordersMax, seed) : new RandomSearch(ordersMax, seed);
+  const ending = await runSearch(run, chosen, orders, { ordersMax, failFast, isStrict }, show);
+  const failureBounds = chosen.failureBounds?.(run.failuresMax);
+  const exploration = summarize(run, orders, ending, { seed, delayBound: chosen.isDone ? null : chosen.bound, failureBounds });
+  if (isStrict && onlyReverts(run, orders)) {
+    run.mistakes.add(`Every step reverts, so no message was tested: check the setup and the fees.\n  1. ${orders[0].lines[0]}`);
+  }
   return exploration;
 }
 
@@ -162,7 +184,9 @@ function byAssertion(orders) {
 }
 
 function validateOptions(search, invariant, always) {
-  if (!["random", "delays"].includes(search)) throw new RangeError(`\`search\` is unknown: use "delays" or "random", not "${search}".`);
+  if (!["random", "delays", "states"].includes(search)) {
+    throw new RangeError(`\`search\` is unknown: use "states", "delays" or "random", not "${search}".`);
+  }
   const remedy = "pass the function itself, without calling it";
   for (const [name, check] of Object.entries({ invariant, always })) {
     if ((check ?? null) !== null && typeof check !== "function") throw new TypeError(`\`${name}\` is not a function: ${remedy}.`);
@@ -180,6 +204,12 @@ function validateFailures({ failuresMax = 0, recover = [] }) {
   }
   if (!areSteps(recover))
     throw new TypeError('`recover` has the wrong type: give a list of steps, as in [{ name: "settles", run: settle }].');
+}
+
+function validateLimits({ secondsMax = 1, megabytesMax = 1 }) {
+  for (const [name, limit] of Object.entries({ secondsMax, megabytesMax })) {
+    if (!(Number.isFinite(limit) && limit > 0)) throw new RangeError(`\`${name}\` is ${limit}: give a finite number above 0.`);
+  }
 }
 
 function validate(clients, users, ordersMax) {

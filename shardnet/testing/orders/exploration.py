@@ -2,23 +2,29 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 
 from primitives.errors import UserError
 from shardnet.testing.orders.activity import describe_trees
 from shardnet.testing.orders.cautions import unreported
+from shardnet.testing.orders.confirming import search_states
 from shardnet.testing.orders.progress import Show, progress_line
 from shardnet.testing.orders.records import Check, Order, Step
 from shardnet.testing.orders.replays import failures_in, run_replay
 from shardnet.testing.orders.report import Ending, Exploration, OrderFailed, describe_interruption, other_failures, summarize
 from shardnet.testing.orders.run import OrderRun
 from shardnet.testing.orders.search import DelaySearch, RandomSearch
+from shardnet.testing.orders.session import exploring
 from shardnet.testing.orders.shrink import Shrinker
+from shardnet.testing.orders.states import MEGABYTES_MAX, SECONDS_MAX, StateOptions
 from shardnet.testing.shards import Shard
 
 ORDERS_MAX = 100
 """Default budget of a search."""
+FIRST_ORDERS_MAX = 4
+"""Number of orders that run on the real chains before a search over states, to find mistakes in the test."""
 ASSERTIONS_MAX = 4
 """Maximum number of failed assertions that a report names."""
 _NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order."
@@ -44,26 +50,35 @@ def explore(
     explorer: str | None,
     failures_max: int = 0,
     recover: Sequence[Step] = (),
+    delay_arrivals: bool = False,
+    seconds_max: float = SECONDS_MAX,
+    megabytes_max: float = MEGABYTES_MAX,
 ) -> Exploration:
     """Implement `Network.explore`. `trace` returns the call tree of a hash as text, and `explorer` is a URL for the report."""
     __tracebackhide__ = True
     _validate(len(shards), users, orders_max)
     _validate_options(search, invariant, always)
     _validate_failures(failures_max, recover)
-    is_strict = search == "delays"
+    _validate_limits(seconds_max=seconds_max, megabytes_max=megabytes_max)
+    is_strict = search != "random"
+    searches_states = search == "states" and replay is None
     orders: list[Order] = []
     # A search would bury its report under thousands of transactions, so only a replay prints them.
-    with _holding(shards[0], is_quiet=replay is None) as keep_state, progress_line() as show, ExitStack() as stack:
+    with _holding(shards[0], is_quiet=replay is None) as (snapshot, keep_state), ExitStack() as stack:
+        session = stack.enter_context(exploring(shards[0], snapshot, searches_states=searches_states))
+        show = stack.enter_context(progress_line())
         budget = failures_max if replay is None else failures_in(replay)
-        run = OrderRun(shards, users, invariant, always, retries=retries, failures_max=budget, recover=recover)
+        run = OrderRun(
+            shards, users, invariant, always, retries=retries, failures_max=budget, recover=recover, delay_arrivals=delay_arrivals
+        )
         stack.enter_context(_noting_order(run, users, orders))
         run.mistakes |= dict.fromkeys(_missing_parts(run, users, has_check=invariant is not None or always is not None))
         if replay is None:
-            step_counts = {user: len(own) for user, own in users.items()}
-            chosen = DelaySearch(step_counts, orders_max, seed) if is_strict else RandomSearch(orders_max, seed)
-            ending = _search(run, chosen, orders, orders_max, show, fail_fast=fail_fast, is_strict=is_strict)
-            bounds = chosen.failure_bounds(failures_max) if isinstance(chosen, DelaySearch) else ()
-            exploration = summarize(run, orders, ending, seed, None if chosen.is_done else chosen.bound, (), bounds)
+            orders_max = min(orders_max, FIRST_ORDERS_MAX) if searches_states else orders_max
+            exploration = _search_orders(run, users, orders, show, orders_max, seed, fail_fast=fail_fast, is_strict=is_strict)
+            if searches_states and session is not None and not run.mistakes and not (fail_fast and _by_assertion(orders)):
+                options = StateOptions(retries, delay_arrivals, fail_fast, seconds_max, megabytes_max)
+                exploration = search_states(shards[0], session, run, orders, options, show) or exploration
         else:
             order, cautions = run_replay(run, users, replay, may_end_early=always is not None)
             orders.append(order)
@@ -84,8 +99,6 @@ def explore(
                 keep_state()
                 others.append(_kept(explorer))
             raise OrderFailed(exploration, first, users, [] if shrunk[0] else [_NONE_PASSED], others) from failure.error
-    if is_strict and replay is None and _only_reverts(run, orders):
-        run.mistakes[f"Every step reverts, so no message was tested: check the setup and the fees.\n  1. {orders[0].lines[0]}"] = None
     if is_strict and run.mistakes:
         raise UserError("\n".join(["explore() cannot check what this test describes.", *run.mistakes]))
     print(exploration.summary)
@@ -149,8 +162,8 @@ def _by_assertion(orders: Sequence[Order]) -> list[list[Order]]:
 
 
 def _validate_options(search: str, invariant: object, always: object) -> None:
-    if search not in ("random", "delays"):
-        raise ValueError(f'`search` is unknown: use "delays" or "random", not {search!r}')
+    if search not in ("random", "delays", "states"):
+        raise ValueError(f'`search` is unknown: use "states", "delays" or "random", not {search!r}')
     for name, check in {"invariant": invariant, "always": always}.items():
         if check is not None and not callable(check):
             raise TypeError(f"`{name}` is not a function: pass the function itself, without calling it")
@@ -161,6 +174,12 @@ def _validate_failures(failures_max: object, recover: object) -> None:
         raise ValueError("`failures_max` must be a whole number from 0: give the most forced failures per order, such as 1")
     if not isinstance(recover, Sequence) or not all(type(step) is Step for step in recover):
         raise TypeError('`recover` has the wrong type: give a list of steps, as in [Step("settles", settle)]')
+
+
+def _validate_limits(**limits: object) -> None:
+    for name, limit in limits.items():
+        if isinstance(limit, bool) or not isinstance(limit, int | float) or not 0 < limit < math.inf:
+            raise ValueError(f"`{name}` is {limit!r}: give a finite number above 0")
 
 
 def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max: int) -> None:
@@ -176,10 +195,10 @@ def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max:
 
 
 @contextmanager
-def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[Callable[[], object]]:
-    """Hold back cross-shard messages during the `with` block, then revert the network. Yield a function that cancels the revert.
+def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[tuple[str, Callable[[], object]]]:
+    """Hold back cross-shard messages during the `with` block, then revert the network.
 
-    `is_quiet` turns off transaction logging.
+    Yield the snapshot, and a function that cancels the revert. `is_quiet` turns off transaction logging.
     """
     if not shard.rpc("dev_getAutomine") or shard.rpc("dev_getIntervalMining"):
         raise UserError("explore() cannot run with manual or interval mining: use shardnet dev with automine and without --block-time")
@@ -189,7 +208,30 @@ def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[Callable[[], object]]:
         reverting.callback(shard.rpc, "evm_revert", snapshot)
         shard.rpc("dev_holdMessages", True)
         shard.rpc("anvil_setLoggingEnabled", not is_quiet)
-        yield reverting.pop_all
+        yield snapshot, reverting.pop_all
+
+
+def _search_orders(
+    run: OrderRun,
+    users: Mapping[str, Sequence[Step]],
+    orders: list[Order],
+    show: Show,
+    orders_max: int,
+    seed: int,
+    *,
+    fail_fast: bool,
+    is_strict: bool,
+) -> Exploration:
+    """Run a search on the real chains, append its orders to `orders`, and return its outcome."""
+    __tracebackhide__ = True
+    step_counts = {user: len(own) for user, own in users.items()}
+    chosen = DelaySearch(step_counts, orders_max, seed) if is_strict else RandomSearch(orders_max, seed)
+    ending = _search(run, chosen, orders, orders_max, show, fail_fast=fail_fast, is_strict=is_strict)
+    bounds = chosen.failure_bounds(run.failures_max) if isinstance(chosen, DelaySearch) else ()
+    exploration = summarize(run, orders, ending, seed, None if chosen.is_done else chosen.bound, (), bounds)
+    if is_strict and _only_reverts(run, orders):
+        run.mistakes[f"Every step reverts, so no message was tested: check the setup and the fees.\n  1. {orders[0].lines[0]}"] = None
+    return exploration
 
 
 def _search(

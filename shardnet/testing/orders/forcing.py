@@ -10,14 +10,13 @@ from contextlib import contextmanager
 
 from shardnet.client.adapters.jobs import JobRecord
 from shardnet.client.adapters.pending import function_of
+from shardnet.client.adapters.scheduling import PARKED, starving_code
 from shardnet.testing.orders.forced import OUT_OF_GAS, SKIP
 from shardnet.testing.orders.jobs import Backlog
 from shardnet.testing.orders.tree import Moves
 from shardnet.testing.shards import Shard
 
 _DELEGATION = "0xef0100"
-_PARKED = "0x000000000000000000000000000000000000a0b6"
-"""Holds an application's code while its job is forced to fail. It keeps that code, so that call trees can name it."""
 
 
 def possible_failures(shards: Sequence[Shard], backlog: Backlog) -> Moves:
@@ -26,7 +25,7 @@ def possible_failures(shards: Sequence[Shard], backlog: Backlog) -> Moves:
     channels = set()
     for held in backlog.held:
         channel = f"{held.source}>{held.destination}"
-        if channel not in channels and held.kind in ("call", "result"):
+        if channel not in channels and held.kind in ("call", "result") and not backlog.is_arrival(held):
             moves[f"{channel}>{SKIP}"] = held.destination
             if _uses_gas(shards[held.destination], held.to):
                 moves[f"{channel}>{OUT_OF_GAS}"] = held.destination
@@ -40,25 +39,12 @@ def possible_failures(shards: Sequence[Shard], backlog: Backlog) -> Moves:
 
 @contextmanager
 def lacking_gas(shard: Shard, job: JobRecord) -> Iterator[None]:
-    """Make a job's call of its application run out of gas during the `with` block. After an error, the caller must revert the network.
-
-    Strict adapters first call getters of the application, such as `nextNonce`. Those calls still run its own code.
-    """
+    """Make a job's call of its application run out of gas during the `with` block. After an error, the caller must revert the network."""
     code = shard.rpc("eth_getCode", job.app, "latest")
-    shard.rpc("anvil_setCode", _PARKED, code)
-    shard.rpc("anvil_setCode", job.app, _starving_code(job.selector))
+    shard.rpc("anvil_setCode", PARKED, code)
+    shard.rpc("anvil_setCode", job.app, starving_code(job.selector))
     yield
     shard.rpc("anvil_setCode", job.app, code)
-
-
-def _starving_code(selector: bytes) -> str:
-    parts = (
-        f"5f3560e01c63{selector.hex()}14603a57",  # A call with this selector jumps to the last part.
-        f"365f5f375f5f365f73{_PARKED[2:]}5af4",  # Delegate any other call to the parked code.
-        "3d5f5f3e5f3d91603857fd5bf3",  # Revert or return with its output.
-        "5b63ffffffff51",  # Read more memory than any gas limit pays for.
-    )
-    return "0x" + "".join(parts)
 
 
 def _uses_gas(shard: Shard, address: str) -> bool:

@@ -1,6 +1,7 @@
 """Finds the messages and jobs that can run next in an order (docs/decisions/0044-adapters.md). Mirrors shardnet-kit's order-jobs.js.
 
 An adapter's own messages run no application, because its jobs are held. So they are delivered at once, and only the jobs are moves.
+With `delay_arrivals`, those that bring a part of the standard's message are moves too.
 """
 
 from __future__ import annotations
@@ -13,10 +14,11 @@ from typing import Any, NamedTuple
 
 from primitives.errors import UserError
 from shardnet.client.abis import Abis
-from shardnet.client.adapters.carriers import carried_id, escrow_of, is_part
+from shardnet.client.adapters.carriers import carried_id, is_part
 from shardnet.client.adapters.directory import NotAnAdapter, find_adapters, standard_of
 from shardnet.client.adapters.jobs import RUNNER, RUNNER_WEI, JobRecord, default_gas, execute_data, failure_in, pending_jobs
 from shardnet.client.adapters.pending import NO_REASON, list_jobs, run_gas
+from shardnet.client.adapters.scheduling import immediate_messages, sufficient_gas
 from shardnet.client.calls import call_object
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import CallRefused
@@ -25,10 +27,6 @@ from shardnet.testing.messages import HeldMessage, held_messages
 from shardnet.testing.orders.ordered import lacks_next_nonce, ordered_jobs
 from shardnet.testing.shards import Shard, client_of
 
-_TRANSACTION_GAS_MAX = 2**24
-"""The gas cap of EIP-7825."""
-_OVERHEAD_GAS = 5_000_000
-"""Room for an adapter's own work around a job, including a security module."""
 _HELD_LISTED_MAX = 256
 """`dev_heldMessages` lists at most this many messages of a channel."""
 _UNENFORCED = "has no nextNonce above 0, so LayerZero may reorder what this search kept in order: implement it, or drop the ordered option"
@@ -69,6 +67,10 @@ class Backlog:
     blocked: Mapping[str, ArrivedJob] = field(default_factory=dict)
     """The jobs that wait for an earlier message, by the name of their origin."""
 
+    def is_arrival(self, message: HeldMessage) -> bool:
+        """Return whether a held message is an adapter's own call."""
+        return message.to.lower() in self.adapters and carried_id(message.sender, message.to, message.data) is not None
+
     def jobs_from(self, line: int) -> list[str]:
         """Return the names of all jobs that the move in a line has caused."""
         return [origin.name for key, origin in self.origins.items() if isinstance(key, tuple) and origin.line == line]
@@ -77,12 +79,13 @@ class Backlog:
 class Scheduler:
     """Updates the backlog after each move. The network must hold its messages."""
 
-    def __init__(self, shards: Sequence[Shard], note_mistake: Callable[[str, str], None], *, retries: bool) -> None:
+    def __init__(self, shards: Sequence[Shard], note_mistake: Callable[[str, str], None], *, retries: bool, delay_arrivals: bool) -> None:
         """`note_mistake` takes the subject and the rest of a sentence."""
         self._note_mistake = note_mistake
         self._ordered_paths: set[tuple[int, int, str]] = set()
         self._shards = shards
         self._retries = retries
+        self._delay_arrivals = delay_arrivals
 
     def start(self) -> Backlog:
         """Hold the jobs of all adapters, and return what already waits."""
@@ -107,11 +110,12 @@ class Scheduler:
         reached = set()
         calls = []
         while True:
-            internal = _internal(held, adapters)
+            internal = immediate_messages(held, adapters, delays_arrivals=self._delay_arrivals)
             for message in held:
                 if message.id not in internal:
                     note(message.id)
-                elif id := internal[message.id]:
+                # A delayed arrival causes its job itself.
+                elif (id := internal[message.id]) and not self._delay_arrivals:
                     if note((message.to.lower(), id)).line == move.line:
                         reached.add(message.destination)
             delivered = self._deliver_leading(held, internal)
@@ -140,8 +144,7 @@ class Scheduler:
         gas = default_gas(job.record, is_amsterdam=rules.prices.has_state_gas)
         call = _execute_call(job.record, gas)
         receipt = None
-        # An estimate would run the job several times. The application gets the same gas under any sufficient limit.
-        if gas + _OVERHEAD_GAS <= (limit := min(rules.block_gas // 2, _TRANSACTION_GAS_MAX)):
+        if (limit := sufficient_gas(gas, rules.block_gas)) is not None:
             with suppress(CallRefused):  # A step may have lowered the gas limit of the next block.
                 receipt = _send(shard, call, hex(limit))
         if receipt is None or receipt["status"] != "0x1":
@@ -228,18 +231,6 @@ class Scheduler:
         if cause := "no adapter is there" if delivery.get("noCode") else delivery.get("error"):
             remedy = "deploy the adapter on all shards, and do not raise the base fee in a step"
             raise UserError(f"explore() cannot deliver an adapter's message to shard {part.destination} ({cause}): {remedy}")
-
-
-def _internal(held: Sequence[HeldMessage], adapters: frozenset[str]) -> dict[str, str | None]:
-    """Return the adapters' own messages. Map the id of each call to that of the standard's message, and those of coins to None."""
-    calls = {each: id for each in held if each.to.lower() in adapters and (id := carried_id(each.sender, each.to, each.data))}
-    escrows = {escrow_of(each.to, id) for each, id in calls.items()}
-    coins = [
-        each
-        for each in held
-        if (each.kind == "refund" and each.to.lower() in adapters) or (each.kind == "transfer" and each.to.lower() in escrows)
-    ]
-    return {each.id: None for each in coins} | {each.id: id for each, id in calls.items()}
 
 
 def _execute_call(job: JobRecord, gas: int) -> dict[str, str]:

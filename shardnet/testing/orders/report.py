@@ -29,15 +29,19 @@ class Exploration:
     """The outcome of `Network.explore`, which runs user actions and messages in different orders."""
 
     orders: int
-    """Number of orders that ran."""
+    """Number of orders that ran on the real chains."""
     is_complete: bool
-    """Whether these were all distinct orders."""
+    """Whether these were all distinct orders, or `search="states"` has visited all states."""
     summary: str
     orders_estimate: int | None = None
     """If `orders_max` ended a random search after ten orders or more, a rough estimate of the number of distinct orders."""
     delay_bound: int | None = None
     """After an incomplete `search="delays"`: every order ran that has the steps as listed, and at most this many delayed messages.
     That leaves out orders with forced failures, whose coverage is in the summary."""
+    states: int | None = None
+    """After `search="states"`: the number of distinct states that the orders pass through."""
+    outcomes: int | None = None
+    """After `search="states"`: the number of distinct states in which they end."""
 
 
 class OrderFailed(AssertionError):
@@ -60,10 +64,11 @@ class OrderFailed(AssertionError):
         total = sum(map(len, users.values()))
         omission = [f"Left out {len(skipped)} of {total} steps: {', '.join(self.left_out)}."] if skipped else []
         repeat = f"Repeat it with replay={self.replay!r}"
-        super().__init__("\n".join([exploration.summary, heading, *_numbered(order), outcome, *omission, *notes, repeat, *others]))
+        super().__init__("\n".join([exploration.summary, heading, *numbered(order), outcome, *omission, *notes, repeat, *others]))
 
 
-def _numbered(order: Order) -> list[str]:
+def numbered(order: Order) -> list[str]:
+    """Return an order's lines as a report shows them."""
     labels = [f"  [{delivery.label}]" if delivery and delivery.label else "" for delivery in order.deliveries]
     labels = ["  [sent no transaction]" if activity.is_idle else label for activity, label in zip(order.activities, labels, strict=True)]
     return [f"  {at + 1}. {line}{labels[at]}" for at, line in enumerate(order.lines)]
@@ -71,7 +76,7 @@ def _numbered(order: Order) -> list[str]:
 
 def describe_interruption(run: OrderRun, users: Mapping[str, Sequence[Step]], orders: Sequence[Order]) -> str:
     """Return the order during which an error has ended the search, and the first failure among the earlier `orders`. It may be empty."""
-    lines = _numbered(run.order)
+    lines = numbered(run.order)
     further = []
     if run.running:
         name, line = run.running

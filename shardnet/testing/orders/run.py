@@ -44,16 +44,17 @@ class OrderRun:
         retries: bool = True,
         failures_max: int = 0,
         recover: Sequence[Step] = (),
+        delay_arrivals: bool = False,
     ) -> None:
         self._shards = shards
         self._users = users
         # The recovery has only one order, so its steps need not promise a shard.
-        self._steps = {**users, _RECOVERY: [replace(step, shard=None) for step in recover]}
+        self.steps = {**users, _RECOVERY: [replace(step, shard=None) for step in recover]}
         self.failures_max = failures_max
         self.could_fail = False
         """Whether any message or job could have been forced to fail."""
-        self._invariant = invariant
-        self._always = always
+        self.invariant = invariant
+        self.always = always
         self._functions: dict[tuple[int, str, bytes], str | None] = {}
         self.mistakes: dict[str, None] = {}
         """A sentence for each way in which the test checks less than it seems to, in the order of discovery."""
@@ -61,7 +62,7 @@ class OrderRun:
         """The sentence about `relayer_gas`, once a job has run out of gas in a mailbox without it."""
         self.running: tuple[str, str] | None = None
         """The name and report line of a move that has begun, but is not yet part of `order`."""
-        self._scheduler = Scheduler(shards, self._note, retries=retries)
+        self._scheduler = Scheduler(shards, self.note, retries=retries, delay_arrivals=delay_arrivals)
         self.order = self._with_forcible(Order(backlog=self._scheduler.start()))
         self.reverts: dict[StepId, str | None] = {}
         """Maps (user, step index) to the step's report line if it has reverted in every run so far, and otherwise to None."""
@@ -73,15 +74,15 @@ class OrderRun:
             return {}
         backlog = self.order.backlog
         actors = list(self._users) if self.order.recovery is None else [] if backlog.held or backlog.jobs else [_RECOVERY]
-        steps = {user: self._steps[user][at].shard for user in actors if (at := self._next_index(user)) < len(self._steps[user])}
+        steps = {user: self.steps[user][at].shard for user in actors if (at := self._next_index(user)) < len(self.steps[user])}
         moves = steps | {f"{message.source}>{message.destination}": message.destination for message in backlog.held}
         # Plain moves come first, so whoever takes the first ready move forces no failure.
         moves |= {name: job.shard for name, job in backlog.jobs.items()} | self.order.forcible
         # `always` sees the state between two moves, so with it even the order of moves on different shards matters.
-        return moves if self._always is None else dict.fromkeys(moves)
+        return moves if self.always is None else dict.fromkeys(moves)
 
     def origin_of(self, move: str) -> str:
-        if move in self._steps:
+        if move in self.steps:
             return f"{move}>{self._next_index(move) + 1}"
         backlog = self.order.backlog
         return move if move in backlog.jobs else backlog.origins[_id_of(move, backlog)].name
@@ -111,7 +112,7 @@ class OrderRun:
         ready = self.ready()
         line = self._line_of(plain(move))
         self.running = (move, line)
-        if move in self._steps:
+        if move in self.steps:
             after = max((number for number, earlier in enumerate(before.all_moves, 1) if earlier.name == move), default=0)
             origin = Origin(self.origin_of(move), after)
             done, line, activity, failure = self._step(move, line)
@@ -136,7 +137,7 @@ class OrderRun:
         )
         self.order = self._with_forcible(order)
         self.running = None
-        self.order = replace(self.order, failure=failure or self._check(self._always, "always", done.cause))
+        self.order = replace(self.order, failure=failure or self.check("always", done.cause))
         return frozenset(user for user, own in self._users.items() if any(step.shard in backlog.reached for step in own))
 
     def leave_out(self, steps: frozenset[StepId]) -> None:
@@ -165,7 +166,7 @@ class OrderRun:
         self.order = replace(self.order, recovery=())
         while ready := self.ready():
             self.run(next(iter(ready)))
-        return replace(self.order, failure=self.order.failure or self._check(self._invariant, "invariant"))
+        return replace(self.order, failure=self.order.failure or self.check("invariant"))
 
     def save(self) -> object:
         return self._shards[0].rpc("evm_snapshot"), self.order
@@ -183,11 +184,13 @@ class OrderRun:
         self.could_fail |= bool(forcible)
         return replace(order, forcible=forcible)
 
-    def _note(self, subject: str, mistake: str | None) -> None:
+    def note(self, subject: str, mistake: str | None) -> None:
         if mistake:
             self.mistakes[f"{subject} {mistake}."] = None
 
-    def _check(self, check: Check | None, place: str, cause: StepId | None = None) -> Failure | None:
+    def check(self, place: str, cause: StepId | None = None) -> Failure | None:
+        """Run `always` or the `invariant`, and return its failure."""
+        check = self.always if place == "always" else self.invariant
         if check is None:
             return None
         with recorded_requests(self._shards) as requests:
@@ -196,32 +199,33 @@ class OrderRun:
             except Exception as error:
                 return as_failure(error, place, cause)
         subject = "The check `always`" if place == "always" else "The invariant"
-        self._note(subject, unfinished_work(result) or ignored_verdict(result) or removed_asserts(check, result))
+        self.note(subject, unfinished_work(result) or ignored_verdict(result) or removed_asserts(check, result))
         if place == "always":
-            self._note(subject, own_delivery(requests))
+            self.note(subject, own_delivery(requests))
         return as_failure(AssertionError("the check returned False after this order of steps"), place, cause) if result is False else None
 
     def _line_of(self, move: str) -> str:
         """Return the report line of a ready move, without an outcome."""
         backlog = self.order.backlog
-        if move in self._steps:
-            return self._words((move, self._next_index(move)))
+        if move in self.steps:
+            return self.words((move, self._next_index(move)))
         if job := backlog.jobs.get(move):
             verb = "retries" if job.record.failures else "runs"
             return f"shard {job.shard} {verb} the job from {_place(job.origin, job.record.source)}"
         held = _head_of(move, backlog)
-        return f"shard {held.destination} receives the {held.kind} from {_place(backlog.origins[held.id], held.source)}"
+        kind = "adapter's message" if backlog.is_arrival(held) else held.kind
+        return f"shard {held.destination} receives the {kind} from {_place(backlog.origins[held.id], held.source)}"
 
     def _next_index(self, user: str) -> int:
         """Return the index of the user's next step, or the number of the user's steps if none is left."""
         past = self.order.left_out | {move.cause for move in self.order.all_moves}
-        count = len(self._steps[user])
+        count = len(self.steps[user])
         return next((index for index in range(count) if (user, index) not in past), count)
 
     def _step(self, user: str, line: str) -> tuple[Move, str, Activity, Failure | None]:
         position = self._next_index(user)
         move = Move(user, (user, position), success=False)
-        step = self._steps[user][position]
+        step = self.steps[user][position]
         # There may be nothing to recover, so such a step gets no cautions.
         reverts, idle = ({}, {}) if user == _RECOVERY else (self.reverts, self.idle)
         subject = f'The step "{line}"'
@@ -238,11 +242,11 @@ class OrderRun:
         else:
             move = replace(move, success=True)
             reverts[user, position] = None
-            self._note(subject, unfinished_work(result))
-        self._note(subject, own_delivery(requests))
+            self.note(subject, unfinished_work(result))
+        self.note(subject, own_delivery(requests))
         # With `always`, no order is skipped.
-        if step.shard is not None and self._always is None:
-            self._note(subject, broken_promise(requests, step.shard, self.order.backlog.adapters))
+        if step.shard is not None and self.always is None:
+            self.note(subject, broken_promise(requests, step.shard, self.order.backlog.adapters))
         activity = watch.finish(success=move.success)
         if any(each.start != each.stop and step.shard not in (None, shard) for shard, each in enumerate(activity.blocks)):
             raise UserError(f'the step "{user} {step.name}" changed a shard other than {step.shard}: correct or omit its shard argument')
@@ -291,11 +295,11 @@ class OrderRun:
         return self.order.all_moves[origin.line - 1].cause if origin.line else None
 
     def _describe(self, cause: StepId | None, source: int) -> str:
-        return f'"{self._words(cause)}"' if cause else f"shard {source}"
+        return f'"{self.words(cause)}"' if cause else f"shard {source}"
 
-    def _words(self, step: StepId) -> str:
+    def words(self, step: StepId) -> str:
         user, index = step
-        return f"{'recovery:' if user == _RECOVERY else user} {self._steps[user][index].name}"
+        return f"{'recovery:' if user == _RECOVERY else user} {self.steps[user][index].name}"
 
     def _details(self, held: HeldMessage, move: Move, reason: str | None) -> Delivery:
         target = (held.destination, held.to, held.data[:4])
@@ -305,7 +309,7 @@ class OrderRun:
         has_call_failed = held.kind == "result" and held.data[_SUCCESS_BYTE : _SUCCESS_BYTE + 1] == b"\0"
         origin = self._describe(move.cause, held.source)
         caution = f"the {held.kind}{f' of {function}' if function else ''} from {origin} fails on shard {held.destination}: {reason}"
-        label = "the call failed" if has_call_failed else function
+        label = "the call failed" if has_call_failed else None if self.order.backlog.is_arrival(held) else function
         return Delivery((move.cause, held.kind, target, has_call_failed), label, None if move.success else caution)
 
 

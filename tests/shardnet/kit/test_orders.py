@@ -177,7 +177,10 @@ def test_viem_tests_that_explore_message_orders_pass(project: Path) -> None:
 
 
 def test_guide_examples_of_failing_orders_match_the_real_output(project: Path) -> None:
-    tests = (project / "test" / "test_counter.py").read_text()
+    tests = (project / "test" / "test_counter.py").read_text().replace('"delays"', '"states"')
+    in_viem = (project / "test" / "counter.test.js").read_text().replace('"delays"', '"states"')
+    (project / "test" / "states.test.js").write_text(in_viem)
+    assert run(project, "node", "--test", "test/states.test.js").count("(every order)") == 2
     names = ("Counter", "Losing", "Silent")
     for name in names:
         (project / "test" / f"test_{name}_copy.py").write_text(tests.replace('"Counter"', f'"out/{name}.sol/Counter.json"'))
@@ -189,7 +192,7 @@ def test_guide_examples_of_failing_orders_match_the_real_output(project: Path) -
     guide = (ROOT / "docs" / "guide" / "message-orders.md").read_text()
     assert all(edit.strip("{} ") in guide for edit in KNOWN_ERROR_ONLY.values())
     for section in (guide.partition(heading)[2] for heading in ("## Find a bug", "## Try failures")):
-        assert section.split("```js\n")[1].partition("```")[0] in (ROOT / "shardnet/template/test/counter.test.js").read_text()
+        assert section.split("```js\n")[1].partition("```")[0] in in_viem
         assert section.partition("```python\n")[2].partition("```")[0] in tests
         quoted = section.partition("```text\n")[2].partition("```")[0].splitlines()
         assert quoted

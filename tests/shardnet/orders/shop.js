@@ -23,6 +23,7 @@ export async function openShop(network, artifact, address) {
     const pay = () => payOn(0);
     const send = (to, options) =>
       endpoint.on[0].write.send([[endpoint.ids[1], pad(to), "0x", options, false], account.address], { value: parseEther("1") });
+    let calls = 0n;
     function* buyLater() {
       yield buy();
     }
@@ -53,6 +54,7 @@ export async function openShop(network, artifact, address) {
       "buys again if refused": [buyAgain],
       "buys again if bob has paid": [async () => (await network.shards[0].getTransactionCount(network.accounts[1])) && buyAgain()],
       "sends coins": [() => network.shards[0].writeContract({ ...TRANSFER, value: 1n, account }), 0],
+      counts: [() => network.shards[0].sendTransaction({ to: account.address, value: calls++, account: network.accounts[9] }), 0],
       "lowers the gas limit": [() => network.shards[1].setBlockGasLimit({ gasLimit: 3_000_000n })],
     }[name];
     return { name, run, shard };
@@ -68,6 +70,7 @@ export async function openShop(network, artifact, address) {
       "alice has tickets": aliceHasTickets,
       "no job is left": async () => (await network.jobs()).length === 0,
       "nothing is sold": async () => (await on[1].read.sold()) === 0n,
+      "a sale is logged": async () => (await on[0].getEvents.Completed({}, { fromBlock: 0n })).length > 0,
       "a value": true,
       "forgets to await": () => void strays.push(aliceHasTickets().catch(() => {})),
       "forgets to call": () => aliceHasTickets,

@@ -9,7 +9,11 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.testing import Network, Step
 from tests.e2e.harness import ROOT
 
-CASES = [case for name in ("cases.json", "failure_cases.json") for case in json.loads(Path(__file__).with_name(name).read_text())]
+CASES = [
+    case
+    for name in ("cases.json", "failure_cases.json", "state_cases.json")
+    for case in json.loads(Path(__file__).with_name(name).read_text())
+]
 TICKETS = ROOT / "docs" / "examples" / "tickets" / "Tickets.json"
 SINK = "0x" + "a7" * 20
 """An application that returns 1, except from a call with two arguments, such as `nextNonce`."""
@@ -54,6 +58,7 @@ class Shop:
         def send(to, options):
             return self.endpoint.on[0].write.send((self.eid, bytes(12) + bytes.fromhex(to[2:]), b"", options, False), sender, value=COIN)
 
+        calls = count()
         actions = {
             "buys": (buy, 0),
             "forgets the fee": (lambda: self.on[0].write.buy(2, sender=sender), 0),
@@ -75,6 +80,7 @@ class Shop:
             "buys again if refused": (buy_again, None),
             "buys again if bob has paid": (lambda: has_bob_paid() and buy_again(), None),
             "sends coins": (lambda: network.shards[0].send(_OUTBOX, _TRANSFER, value=1, sender=sender), 0),
+            "counts": (lambda: network.shards[0].send(sender, value=next(calls), sender=network.accounts[9]), 0),
             "lowers the gas limit": (lambda: network.shards[1].rpc("evm_setBlockGasLimit", hex(3_000_000)), None),
         }
         return Step(name, *actions[name])
@@ -100,6 +106,7 @@ class Shop:
             "alice has tickets": alice_has_tickets,
             "no job is left": lambda: not self.network.jobs(),
             "nothing is sold": lambda: self.on[1].read.sold() == 0,
+            "a sale is logged": lambda: len(self.on[0].events("Completed")) > 0,
             "a value": True,
             "forgets to await": check_later,
             "forgets to call": lambda: alice_has_tickets,

@@ -1,4 +1,4 @@
-"""Python and the kit run the cases of cases.json and failure_cases.json on one network, and must agree.
+"""Python and the kit run the cases of the JSON files in this folder on one network, and must agree.
 
 A case names steps and checks of shop.py and shop.js. It expects the whole `summary`, or lines of a `failure` or an `error`. A `mistake` is
 a line of the summary by default, and of an error with `search="delays"`. `orders` lists the orders that run. Texts have Python's
@@ -35,7 +35,7 @@ def runs_of(language: str) -> list[tuple[dict, str | None]]:
 
 def assert_outcome(case: dict, search: str | None, kind: str, text: str, orders: list[str]) -> None:
     def plain(lines: list[str]) -> list[str]:
-        spelled = [re.sub(r"\b(replay|seed|search): ", r"\1=", line).replace("ordersMax", "orders_max") for line in lines]
+        spelled = [re.sub(r"\b(replay|seed|search): ", r"\1=", line).replace("Max", "_max") for line in lines]
         return [line.replace("'", '"').removesuffix(".") for line in spelled]
 
     context = f"{case['name']}: {text}"

@@ -9,8 +9,11 @@ from shardnet.testing import OrderFailed, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.planted.bugs import BUGS, ROOT, compile_into, deploy
 from tests.shardnet.planted.failures import FAILURE_BUGS, deploy_mendable
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.release, pytest.mark.network]
+STATES = {"search": "states", "orders_max": 1, "shrink": False, "seconds_max": 5 * HANG_TIMEOUT_SECONDS}
+STATE_COUNTS = {"Grants": 59_665, "Tickets": 21_355, "Market": 12_158, "Bridge": 19_636}
 
 
 @pytest.fixture(scope="module")
@@ -21,7 +24,7 @@ def folder(tmp_path_factory):
     return path
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def network(folder):
     with start_network(args=["--quiet"], folder=folder) as started:
         yield started
@@ -51,6 +54,24 @@ def test_only_a_forced_failure_reveals_the_bug_and_the_mended_application_passes
     mended = deploy_mendable(network, folder, name, is_mended=True)
     # The bug shows within the same budget.
     mended(search="delays", failures_max=failures, orders_max=max(30, 2 * found.value.exploration.orders))
+
+
+@pytest.mark.parametrize("name", BUGS)
+def test_the_search_over_states_finds_the_bug_without_help_from_real_orders(network, folder, name):
+    # The states of jobs hardly merge, so only the other searches are complete.
+    has_jobs = BUGS[name].has_jobs
+    with pytest.raises(OrderFailed) as found:
+        network.explore(*deploy(network, folder, name), fail_fast=has_jobs, **STATES)
+    assert has_jobs or found.value.exploration.states == STATE_COUNTS[name]
+    assert found.value.exploration.is_complete != has_jobs
+
+
+@pytest.mark.parametrize("name", FAILURE_BUGS)
+def test_the_search_over_states_finds_the_failure_and_proves_the_mended_application(network, folder, name):
+    failures = FAILURE_BUGS[name].failures
+    with pytest.raises(OrderFailed, match=f"Shortest failing order, with {failures} forced failure"):
+        deploy_mendable(network, folder, name)(failures_max=failures, **STATES)
+    assert deploy_mendable(network, folder, name, is_mended=True)(failures_max=failures, **STATES).is_complete
 
 
 def test_the_guide_shows_the_recovery_of_these_applications():

@@ -30,7 +30,8 @@ class Ledger:
             return hex(self.height)
         if method == "eth_getBlockByNumber":
             return {"timestamp": "0x0", "transactions": []}
-        return {"dev_getIntervalMining": 0, "dev_heldMessages": [], "eth_call": "0x"}.get(method, True)
+        results = {"dev_getIntervalMining": 0, "dev_beginExploring": {"id": None}, "dev_heldMessages": [], "eth_call": "0x"}
+        return results.get(method, True)
 
     def sets(self, name: str, value: Callable[[Counter[str]], int | None]) -> Step:
         """Return a step that sets a number, or reverts if `value` returns None."""

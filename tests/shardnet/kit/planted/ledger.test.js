@@ -12,7 +12,7 @@ async function request({ method, params }) {
   if (method === "evm_revert") state = { ...snapshots[params[0]] };
   if (method === "eth_blockNumber") return height;
   if (method === "eth_getBlockByNumber") return { timestamp: 0, transactions: [] };
-  return { dev_getIntervalMining: 0, dev_heldMessages: [], eth_call: "0x" }[method] ?? true;
+  return { dev_getIntervalMining: 0, dev_beginExploring: { id: null }, dev_heldMessages: [], eth_call: "0x" }[method] ?? true;
 }
 
 /** Return a step that sets a number, or reverts if `value` returns nothing. */

@@ -1,0 +1,103 @@
+"""Serves a shard of the model to the JSON-RPC handlers."""
+
+from __future__ import annotations
+
+from typing import Any, Protocol, cast
+
+from msgspec import structs
+
+from node.admission.impersonated import Impersonated
+from node.backend.values import BlockRef, Heads
+from node.executors.requests import calls, reads
+from node.executors.requests.base import Request, Result
+from primitives.errors import InvalidTransaction, TransactionReason
+from shard.transactions import recover_sender
+from shard.views import AccountView, NextBlock, ReceiptView, TransactionView, small
+from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.model.reads import ReadWatch
+from shardnet.dev.exploring.model.shard import Content, ModelShard
+
+_WAITING = {TransactionReason.NONCE_TOO_HIGH: "its nonce is too high", TransactionReason.FEE_BELOW_BASE: "its fee is below the base fee"}
+
+
+class Network(Protocol):
+    """The part of `ModelNetwork` that a shard's backend needs."""
+
+    clock: int
+    impersonated: Impersonated
+
+    async def append(self, shard: int, content: Content) -> object: ...
+
+
+class ShardBackend:
+    """The part of `node.backend.interface.ShardBackend` that the methods for steps and checks use. It mines each transaction at once."""
+
+    def __init__(self, network: Network, shard: ModelShard) -> None:
+        self._network = network
+        self._shard = shard
+        self.watch = ReadWatch(shard)
+        self._fee_history: dict[object, Any] = {}
+
+    def heads(self) -> Heads:
+        head = self._shard.version.head.result
+        latest = BlockRef(head.number, head.hash)
+        return Heads(latest, latest, latest, small(head.base_fee), small(head.next_base_fee))
+
+    def next_block(self, sender: bytes | None = None, nonce: int | None = None) -> NextBlock:
+        parent = self._shard.version.head.result.hash
+        clock = self._network.clock
+        return structs.replace(self._shard.origin.next_block, parent=parent, timestamp=clock, earliest_timestamp=clock)
+
+    async def request(self, request: Request[Result]) -> Result:
+        if isinstance(request, calls.FeeHistory):
+            return cast(Result, await self._real_fee_history(request))
+        if isinstance(request, calls.TraceTransaction):
+            await self.transaction(request.transaction_hash)
+        else:
+            self.watch.note(request)
+        return await self._shard.read(request)
+
+    async def transaction(self, hash: bytes) -> TransactionView | None:
+        found = await self._shard.read(reads.Transaction(hash))
+        self.watch.note_transaction(None if found is None else found.block_number)
+        return found
+
+    async def receipt(self, hash: bytes) -> ReceiptView | None:
+        found = await self._shard.read(reads.Receipt(hash))
+        self.watch.note_transaction(None if found is None else found.transaction.block_number)
+        return found
+
+    async def pooled_transaction(self, hash: bytes) -> None:
+        return None
+
+    async def pending_nonce(self, address: bytes) -> int:
+        return (await self._account(address)).nonce
+
+    async def submit(self, raw: bytes) -> bytes:
+        """Mine a transaction, and return its hash. Raise InvalidTransaction if `dev` would reject it."""
+        transaction = self._shard.runner.decode(raw)
+        sender = recover_sender(transaction)
+        if transaction.is_impersonated and not self._network.impersonated.may_send(sender, transaction.hash):
+            raise InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: 0x{sender.hex()} is not impersonated")
+        if not transaction.is_impersonated and (await self._account(sender)).has_contract_code:
+            raise Unsupported("a step signs a transaction for an account that has code")
+        try:
+            await self._network.append(self._shard.origin.number, (transaction, sender))
+        except InvalidTransaction as error:
+            if error.reason in _WAITING:
+                raise Unsupported(f"a step sends a transaction that would wait in the pool, since {_WAITING[error.reason]}") from error
+            raise
+        return transaction.hash
+
+    async def _account(self, address: bytes) -> AccountView:
+        account = await self._shard.read(reads.Account("latest", address))
+        assert account is not None, "the latest block exists"
+        return account
+
+    async def _real_fee_history(self, request: calls.FeeHistory) -> Any:
+        """Return the fees of the last real blocks. Only the suggested tip reads them, which so stays constant."""
+        if request.percentiles not in self._fee_history:
+            height = self._shard.origin.height
+            real = calls.FeeHistory(min(request.count, height + 1), height, request.percentiles)
+            self._fee_history[request.percentiles] = await self._shard.read(real)
+        return self._fee_history[request.percentiles]

@@ -1,0 +1,135 @@
+"""The fast engine, with state roots that do not depend on the order that has led to a state.
+
+A real state also has the hashes of recent blocks, and a running hash for each channel. Here the first are not written, and the others get a
+stand-in. Code that reads one of them is refused.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+from typing import Any
+
+from eth_typing import Hash32
+
+from primitives.evm.opcodes import Op
+from primitives.parameters import Parameters
+from shard.contracts import DEVELOPER, INBOX, INBOX_CONTRACT, OUTBOX, OUTBOX_CONTRACT, RINGS, SYSTEM_ADDRESS
+from shard.engine.fast import FastEngine
+from shard.engine.fast.accounts import FastAccounts
+from shard.engine.fast.block import FastBlock
+from shard.engine.fast.read_cache import CachedAccounts, ReadCache
+from shard.engine.fast.state import FastState
+from shard.engine.interface import BlockContext, NodeReader
+from shard.engine.native.host import BlockRead, OnBlockRead, Result
+from shard.engine.reference.tracing.tracer import FrameTracer
+from shard.engine.state.accounts import Accounts
+from shard.engines import replay_function
+from shard.operations import failure_slot
+from shardnet.dev.exploring.errors import Unsupported
+
+_STAND_IN = 1 << 64
+"""Replaces every word but 0, so that the next store costs the same gas. As Outbox's counter, it belongs to no later block."""
+
+
+@cache
+def _stand_ins(shard_count: int) -> frozenset[tuple[bytes, int]]:
+    """Return the account and slot of each running hash, and of Outbox's count of the messages in one block."""
+    channels = range(shard_count + 1)
+    sent = {(OUTBOX, OUTBOX_CONTRACT.slots["accumulators"] + chain) for chain in channels}
+    taken = {(INBOX, INBOX_CONTRACT.slots["accumulators"] + chain) for chain in channels}
+    return frozenset({*sent, *taken, (OUTBOX, OUTBOX_CONTRACT.slots["this_block"])})
+
+
+def require_real_word(address: bytes, slot: int, shard_count: int) -> None:
+    """Raise Unsupported if a storage word differs from that of the real chains."""
+    if address in RINGS:
+        raise Unsupported("the scenario reads the hash of a block or a beacon root")
+    if (address, slot) in _stand_ins(shard_count):
+        raise Unsupported("the scenario reads the running hash of a channel, as Inbox.taken does")
+
+
+class _BlockAccounts(CachedAccounts, FastAccounts):
+    """The state of a block. Sibling blocks read the same words, so it uses the cache of calls."""
+
+    def __init__(self, reader: NodeReader, state_root: bytes, read_cache: ReadCache, shard_count: int) -> None:
+        super().__init__(reader, state_root, read_cache)
+        self._shard_count = shard_count
+
+    def preimages(self) -> dict[bytes, bytes]:
+        return {}  # Only a dump needs them.
+
+    def commit(self, writes: dict[bytes, bytes], meter: Callable[[], None] | None = None) -> bytes:
+        for address, slot in _stand_ins(self._shard_count):
+            if self.get_storage(address, slot):
+                self.set_storage(address, slot, _STAND_IN)
+        for source in range(self._shard_count):
+            # A mark for a forced failure is spent in the block that follows it.
+            self.set_storage(DEVELOPER, failure_slot(source), 0)
+        return super().commit(writes, meter)
+
+
+class _BlockWithoutHashes(FastBlock):
+    def _record_beacon_root(self, root: bytes) -> None:
+        pass
+
+    def _record_parent_hash(self) -> None:
+        pass
+
+
+class _GuardedState(FastState):
+    """Raises Unsupported when a contract reads what only the real chains have. It is its own `AccessRecorder`."""
+
+    shard_count: int
+    real_height: int
+
+    def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: FrameTracer | None = None) -> Result:
+        self.recorder = None if message.sender == SYSTEM_ADDRESS else self
+        result = super().run_natively(message, context, is_mandatory, tracer)
+        if result is None:
+            # py-evm's interpreter does not report what a contract reads.
+            raise Unsupported("the native interpreter does not run on this machine, or a call exceeds its limits")
+        return result
+
+    def note_address(self, address: bytes, *, is_listed: bool) -> None:
+        pass
+
+    def note_slot(self, address: bytes, slot: int) -> None:
+        if address != OUTBOX:  # Outbox only extends its own hashes, and shows them to nobody.
+            require_real_word(address, slot, self.shard_count)
+
+    def get_ancestor_hash(self, block_number: int) -> Hash32:
+        if block_number > self.real_height:
+            raise Unsupported("a contract reads the hash of a block")
+        return super().get_ancestor_hash(block_number)
+
+
+class ModelEngine(FastEngine):
+    """Executes the blocks and calls that follow the real block at `real_height`."""
+
+    def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, real_height: int, observer: OnBlockRead) -> None:
+        super().__init__(parameters, shard, reader, replay_function(parameters))
+        self._real_height = real_height
+        self._observer = observer
+
+    def begin(self, parent_state_root: bytes, context: BlockContext) -> FastBlock:
+        accounts = _BlockAccounts(self._reader, parent_state_root, self._read_cache, self._parameters.shard_count)
+        return _BlockWithoutHashes(self._guarded(accounts, context), accounts, self._parameters, self._shard)
+
+    def _call_state(self, state_root: bytes, context: BlockContext) -> FastState:
+        return self._guarded(self._read(state_root), context)
+
+    def _read(self, state_root: bytes) -> Accounts:
+        return CachedAccounts(self._reader, state_root, self._read_cache)
+
+    def _guarded(self, accounts: Accounts, context: BlockContext) -> FastState:
+        state = _GuardedState(accounts, context, self._config, self._replay, self.counts)
+        state.shard_count = self._parameters.shard_count
+        state.real_height = self._real_height
+        state.on_block_read = self._note_block_read
+        return state
+
+    def _note_block_read(self, read: BlockRead) -> None:
+        if read.opcode == Op.PREVRANDAO:
+            raise Unsupported("a contract reads block.prevrandao, whose random values cannot be searched")
+        self._observer(read)

@@ -1,0 +1,174 @@
+"""One shard of the model: mines blocks on any of its states, and recognizes the states that it has seen."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import NamedTuple, TypeVar
+
+import trio
+
+from node.executors.gate import CALL_DEADLINE_MS, Gate
+from node.executors.handlers import Handlers, add_reads
+from node.executors.requests.base import Request
+from primitives.blocks import ExtraData, ShardBlock, ShardReference
+from primitives.errors import ControlReason, InvalidControl
+from primitives.genesis import Genesis
+from primitives.headers import ShardHeader
+from primitives.receipts import CrossShardReceipt
+from shard.database import Database
+from shard.edits import encode_edit
+from shard.engine.interface import TransactionOutcome
+from shard.executor.blocks.records import ExecutedBlock, records_of
+from shard.executor.blocks.rules import child_header
+from shard.executor.blocks.runner import BlockRunner
+from shard.executor.executor import ShardExecutor
+from shard.executor.store.schema import StateReader, StoredBlock
+from shard.operations import Operation
+from shard.results import EditStatus
+from shard.time_limits import CPU_LIMIT_MS
+from shard.transactions import Transaction
+from shard.views import NextBlock, small
+from shardnet.dev.attempts import Attempts, GivenUp
+from shardnet.dev.exploring.blind_spots import BlindSpots
+from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.model.database import Branch, BranchingDatabase
+from shardnet.dev.exploring.model.engine import ModelEngine
+from shardnet.dev.exploring.model.keys import Observed
+
+Result = TypeVar("Result")
+Content = CrossShardReceipt | tuple[Transaction, bytes] | None
+"""The content of a block: a message, a transaction with its sender, or nothing."""
+VERSION_BYTES = 4000
+"""Memory that a `Version` and its key take besides the branch."""
+
+
+class Origin(NamedTuple):
+    """The real shard at the start of a search."""
+
+    number: int
+    genesis: Genesis
+    """The genesis, with the rule that keeps this shard's base fee constant."""
+    database: Database
+    height: int
+    next_block: NextBlock
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Version:
+    """A shard in one state. `ModelShard.settled` returns the same object for equal keys, so compare those by identity."""
+
+    branch: Branch
+    head: StoredBlock
+    header: ShardHeader
+    logs_digest: bytes
+
+
+class ModelShard:
+    """A shard whose `version` the caller may replace between two operations."""
+
+    def __init__(self, origin: Origin, observed: Observed, spots: BlindSpots) -> None:
+        self.origin = origin
+        self.observed = observed
+        self._spots = spots
+        self._database = BranchingDatabase(origin.database)
+        parameters = origin.genesis.parameters
+        observer = partial(spots.readers.note_read, origin.number)
+        engine = ModelEngine(parameters, origin.number, StateReader(self._database), origin.height, observer)
+        executor = ShardExecutor(self._database, origin.genesis, origin.number, engine, time.monotonic, counts_lazily=True)
+        self._executor = executor
+        self.runner = BlockRunner(
+            executor.store, engine, parameters, origin.number, small(executor.head().genesis_supply), executor.crashes
+        )
+        self._reference = ShardReference.decode(origin.next_block.reference)
+        self._attempts = Attempts()
+        self._gate = Gate(CALL_DEADLINE_MS, self._attempts.clock)
+        self._handlers = Handlers()
+        add_reads(self._handlers, executor, self._gate)
+        self._versions: dict[object, Version] = {}
+        self._versions_bytes = 0
+        self.version = Version(self._database.branch, executor.latest, ShardHeader.decode(executor.latest.result.header), b"")
+        self._loaded = self.version
+
+    @property
+    def size_bytes(self) -> int:
+        return self._database.nodes_bytes + self._versions_bytes
+
+    def load(self, version: Version) -> None:
+        self.version = version
+        self._loaded = version
+        self._database.branch = version.branch
+        self._executor.chain.latest = version.head
+
+    def settled(self) -> Version:
+        """Return the first version that had the current key."""
+        version = self.version
+        key = self.observed.key(self._state_root(), version.header, version.head.result.hash, version.logs_digest)
+        if key not in self._versions:
+            self._versions[key] = version
+            self._versions_bytes += VERSION_BYTES + version.branch.size_bytes - self._loaded.branch.size_bytes
+        return self._versions[key]
+
+    async def read(self, request: Request[Result]) -> Result:
+        return await self._run(partial(self._handlers.answer, request))
+
+    def edit(self, operation: Operation) -> None:
+        """Apply a developer's edit. Raise InvalidControl if the real chain would reject it."""
+        edited = self._executor.edit([encode_edit(operation)])
+        if edited.status is EditStatus.INVALID:
+            raise InvalidControl(ControlReason.IMPOSSIBLE, edited.error)
+        if edited.status is not EditStatus.APPLIED:
+            raise Unsupported("a step makes more edits than one block holds")
+        self.version = replace(self.version, branch=self._database.branch)
+
+    async def mine(self, content: Content, timestamp: int) -> tuple[TransactionOutcome | None, list[CrossShardReceipt]]:
+        """Append a block. Return the outcome of its content, and the messages that it has sent. Raise InvalidTransaction."""
+        executed = await self._run(partial(self._execute, content, timestamp))
+        executor = self._executor
+        block, transactions, outgoing, _ = records_of(executed, executor.shard, executor.parameters, execution_ms=0)
+        executor.store.put_block(block, executed.body, transactions, outgoing, executed.result.writes)
+        executor.store.make_canonical([block])
+        executor.chain.latest = block
+        logs_digest = self.observed.logs_after(self.version.logs_digest, executed.header, transactions)
+        self.version = Version(self._database.branch, block, executed.header, logs_digest)
+        self._spots.readers.note_block(executor.shard, executed.header.number)
+        for transaction in transactions:
+            self._spots.unrelayed.note_transaction(executor.shard, transaction.logs)
+        return next(iter(executed.result.outcomes), None), [each.decoded() for each in outgoing]
+
+    def _state_root(self) -> bytes:
+        return self._executor.edits.state_root(self.version.head.result, self.version.header)
+
+    def _execute(self, content: Content, timestamp: int) -> ExecutedBlock:
+        """Execute the next block, and change nothing."""
+        parent = self.version.head.result
+        header = self.version.header
+        root = self._state_root()
+        # The parent's own summary has the running hashes that its state has replaced.
+        before = self._executor.engine.summary(root)
+        terms = self.runner.terms(header, root, self._reference, self.origin.next_block.coinbase)
+        extra = ExtraData(self.origin.next_block.version, 0, 0, 0, 0)
+        execution = self.runner.begin(parent.hash, header, root, before, terms, timestamp, extra.version, self._executor.is_whole)
+        meter = self._gate.call_meter(CPU_LIMIT_MS)
+        inbound = (content,) if isinstance(content, CrossShardReceipt) else ()
+        raws = (content[0].raw,) if isinstance(content, tuple) else ()
+        if isinstance(content, CrossShardReceipt):
+            execution.deliver(content, meter)
+        elif content is not None:
+            execution.apply(*content, meter)
+        if execution.outbox_refusals:
+            raise Unsupported("a transaction or delivery sends more messages than one block takes")
+        result = execution.finish()
+        edits = self._executor.edits.after(parent.hash)
+        child = child_header(header, terms, timestamp=timestamp, extra=extra, executed=result, edits=edits)
+        body = ShardBlock(child.encode(), inbound, (*edits, *raws)).encode()
+        return ExecutedBlock(child, body, inbound, self._reference.height, before, small(parent.supply), result)
+
+    async def _run(self, job: Callable[[], Result]) -> Result:
+        """Run a job without effects on the event loop, or in a thread if it turns out to be slow."""
+        try:
+            return self._attempts.run(job)
+        except GivenUp:
+            return await trio.to_thread.run_sync(job)

@@ -1,0 +1,120 @@
+"""Computes the effects of steps and checks. The kit runs one only if no earlier run tells its effect."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+from functools import partial
+
+from shardnet.dev.exploring.states.effects import MEMO_BYTES, Stage
+from shardnet.dev.exploring.states.read_tree import ReadTree
+from shardnet.dev.exploring.states.records import Closure, Effect, Verdict, World
+from shardnet.dev.exploring.states.serving import ModelServer, Recording, Request
+
+AskKit = Callable[[Closure], Awaitable[Verdict]]
+"""A function that lets the kit run a closure, and returns its verdict."""
+
+
+class KeyGrew(Exception):
+    """Raised when a closure has read something that the shards' keys lacked. States that differ in it may have merged."""
+
+
+class NotRepeatable(Exception):
+    """Raised when a closure has had two different effects in one state."""
+
+    def __init__(self, closure: Closure) -> None:
+        self.closure = closure
+
+
+@dataclass(slots=True)
+class _Memo:
+    """The earlier runs of one closure."""
+
+    effects: dict[tuple[int, ...], dict[object, Effect]] = field(default_factory=dict)
+    """The effects by the shards that a run has addressed, and then by the clock and those shards' versions."""
+    reads: ReadTree = field(default_factory=ReadTree)
+    runs: int = 0
+    first: tuple[World, Effect] | None = None
+
+
+class Closures:
+    """Assumes that a closure depends only on the responses that it gets, and tests that assumption. It ignores a step's `shard`."""
+
+    def __init__(self, stage: Stage, server: ModelServer, ask_kit: AskKit) -> None:
+        self._stage = stage
+        self._server = server
+        self._ask_kit = ask_kit
+        self._memos: dict[Closure, _Memo] = defaultdict(_Memo)
+        self._responses: dict[object, bytes] = {}
+        self._key_size = self._current_key_size()
+        self.recording: Recording | None = None
+        """The requests of the closure that the kit is running, if any."""
+        self.methods: set[str] = set()
+        """All methods that closures have called."""
+
+    async def effect(self, world: World, closure: Closure) -> Effect:
+        memo = self._memos[closure]
+        for shards, effects in memo.effects.items():
+            if (effect := effects.get(_inputs(world, shards))) is not None:
+                return effect
+        if (verdict := await memo.reads.find(partial(self._response, world))) is not None:
+            return Effect((), world.clock, (), verdict)
+        effect, recording = await self._run(world, closure)
+        shards = tuple(sorted({request.shard for request in recording.responses}))
+        memo.effects.setdefault(shards, {})[_inputs(world, shards)] = effect
+        if not recording.has_written:
+            memo.reads.add(recording.responses, effect.verdict)
+            self._stage.count_memo(sum(MEMO_BYTES + len(response) for response in recording.responses.values()))
+        memo.first = memo.first or (world, effect)
+        memo.runs += 1
+        if memo.runs.bit_count() == 1:
+            await self._repeat_first(closure)
+        return effect
+
+    async def repeat_all(self) -> None:
+        """Run each closure once more in its first state. Raise NotRepeatable if an effect has changed."""
+        for closure in list(self._memos):
+            await self._repeat_first(closure)
+
+    async def _repeat_first(self, closure: Closure) -> None:
+        if (first := self._memos[closure].first) is not None:
+            effect, _ = await self._run(first[0], closure)
+            if effect != first[1]:
+                raise NotRepeatable(closure)
+
+    async def _run(self, world: World, closure: Closure) -> tuple[Effect, Recording]:
+        self._stage.enter(world)
+        recording = Recording()
+        self.recording = recording
+        try:
+            verdict = await self._ask_kit(closure)
+        finally:
+            self.recording = None
+        async with self._server.lock:  # A request that the closure has not awaited may still be running.
+            pass
+        if recording.refusal is not None:
+            raise recording.refusal
+        self._require_same_keys()
+        self.methods.update(request.method for request in recording.responses)
+        return self._stage.effect(verdict), recording
+
+    async def _response(self, world: World, request: Request) -> bytes:
+        key = (request, world.shards[request.shard], world.clock)
+        if key not in self._responses:
+            self._stage.enter(world)
+            self._responses[key] = await self._server.response(request)
+            self._stage.count_memo(len(self._responses[key]))
+            self._require_same_keys()
+        return self._responses[key]
+
+    def _require_same_keys(self) -> None:
+        if self._current_key_size() != self._key_size:
+            raise KeyGrew
+
+    def _current_key_size(self) -> int:
+        return sum(shard.observed.size for shard in self._stage.network.shards)
+
+
+def _inputs(world: World, shards: tuple[int, ...]) -> tuple[object, ...]:
+    return world.clock, *[world.shards[shard] for shard in shards]

@@ -1,0 +1,122 @@
+"""Finds and runs the jobs of adapters in the model, as `shardnet.testing.orders.jobs` does on the real chains."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from node.backend.controls_interface import UnsignedTransaction
+from node.controls.controls import FEE_MULTIPLE
+from node.executors.requests.calls import Call, EstimateGas
+from node.executors.requests.reads import Code
+from node.rpc.methods.eth.execution import TIP_DEFAULT_WEI
+from primitives.dev_accounts import JOB_RUNNER
+from shard.operations import Operation, OperationKind
+from shard.views import CallRequest, ReceiptView, big
+from shardnet.client.adapters.directory import adapter_interface
+from shardnet.client.adapters.jobs import JobRecord, default_gas, execute_data
+from shardnet.client.adapters.pending import function_of
+from shardnet.client.adapters.scheduling import PARKED, starving_code, sufficient_gas
+from shardnet.dev.adapters.shard import read_pending_jobs
+from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.states.effects import Stage
+from shardnet.dev.exploring.states.records import Effect, Plan, Verdict, World
+from shardnet.dev.failing import uses_gas
+
+JOB_BYTES = 700
+"""Memory of one job in a list of ready ones."""
+
+
+class ShardJobs(NamedTuple):
+    """The jobs of one shard that have not succeeded."""
+
+    ready: tuple[JobRecord, ...]
+    has_blocked: bool
+
+
+class Jobs:
+    """Computes the ready jobs and their effects. Both depend only on their shard's version and the clock."""
+
+    def __init__(self, stage: Stage, plan: Plan) -> None:
+        self._stage = stage
+        self._network = stage.network
+        self._plan = plan
+        self._pending: dict[object, ShardJobs] = {}
+        self._effects: dict[object, Effect | None] = {}
+
+    async def pending(self, world: World, shard: int) -> ShardJobs:
+        key = (world.shards[shard], world.clock)
+        if key not in self._pending:
+            self._stage.enter(world)
+            jobs = [job for adapter in sorted(self._plan.adapters) for job in await read_pending_jobs(self._network.shard(shard), adapter)]
+            ready = tuple([job for job in jobs if await self._may_run(shard, job)])
+            self._pending[key] = ShardJobs(ready, any(job.is_blocked for job in jobs))
+            self._stage.count_memo(JOB_BYTES * len(ready))
+        return self._pending[key]
+
+    async def effect(self, world: World, shard: int, job: JobRecord, failure: str | None = None) -> Effect | None:
+        """Return the effect of a job's attempt, or None if it cannot be forced to run out of gas."""
+        key = (job.adapter, job.id, failure, world.shards[shard], world.clock)
+        if key not in self._effects:
+            self._stage.enter(world)
+            receipt = await (self._run(shard, job) if failure is None else self._run_without_gas(shard, job))
+            self._effects[key] = None if receipt is None else self._stage.effect(Verdict(reverted=not _is_done(receipt)))
+        return self._effects[key]
+
+    async def _may_run(self, shard: int, job: JobRecord) -> bool:
+        """Return whether a job is a move. A retry that fails changes nothing, so it is none."""
+        if job.is_blocked or not job.failures:
+            return not job.is_blocked
+        if not self._plan.retries:
+            return False
+        backend = self._network.shard(shard)
+        outcome = await backend.request(Call("pending", self._call(shard, job), backend.next_block()))
+        return outcome.success and int.from_bytes(outcome.output) == 1
+
+    async def _run_without_gas(self, shard: int, job: JobRecord) -> ReceiptView | None:
+        app = bytes.fromhex(job.app[2:])
+        # A native drop pays coins, and calls no application.
+        if function_of(job) == "nativeDrop" or not await uses_gas(self._network.shard(shard), app):
+            return None
+        code = await self._network.shard(shard).request(Code("latest", app)) or b""
+        await self._set_code(shard, bytes.fromhex(PARKED[2:]), code)
+        await self._set_code(shard, app, bytes.fromhex(starving_code(job.selector)[2:]))
+        receipt = await self._run(shard, job)
+        await self._set_code(shard, app, code)
+        return receipt
+
+    async def _run(self, shard: int, job: JobRecord) -> ReceiptView:
+        backend = self._network.shard(shard)
+        call = self._call(shard, job)
+        limit = sufficient_gas(self._gas_of(shard, job), self._network.shards[shard].version.header.gas_limit)
+        if limit is not None and (receipt := await self._send(shard, call, limit)).status:
+            return receipt
+        estimate = await backend.request(EstimateGas("pending", call, backend.next_block()))
+        if estimate.gas is None:
+            raise Unsupported(f"a job on shard {shard} needs more gas than a block holds")
+        return await self._send(shard, call, estimate.gas)
+
+    async def _send(self, shard: int, call: CallRequest, gas: int) -> ReceiptView:
+        backend = self._network.shard(shard)
+        fee = FEE_MULTIPLE * backend.heads().next_base_fee + TIP_DEFAULT_WEI
+        wanted = UnsignedTransaction(
+            sender=JOB_RUNNER, to=call.to, value=0, data=call.data, gas=gas, fee=fee, tip=TIP_DEFAULT_WEI, nonce=None, access_list=()
+        )
+        receipt = await backend.receipt(await self._network.send(shard, wanted, impersonates=True))
+        assert receipt is not None, "the model mines at once"
+        return receipt
+
+    async def _set_code(self, shard: int, address: bytes, code: bytes) -> None:
+        await self._network.operate(shard, Operation(OperationKind.CODE, address, code=code))
+
+    def _call(self, shard: int, job: JobRecord) -> CallRequest:
+        return CallRequest(JOB_RUNNER, bytes.fromhex(job.adapter[2:]), None, big(0), big(0), execute_data(job.id, self._gas_of(shard, job)))
+
+    def _gas_of(self, shard: int, job: JobRecord) -> int:
+        header = self._network.shards[shard].version.header
+        fork = self._network.genesis.parameters.chain_config(shard).fork_at(header.timestamp, header.version)
+        return default_gas(job, is_amsterdam=fork.prices.has_state_gas)
+
+
+def _is_done(receipt: ReceiptView) -> bool:
+    """Return whether a job's attempt has succeeded. The adapter logs the outcome last."""
+    return bool(receipt.logs) and receipt.logs[-1].topics[:1] != (adapter_interface().topics["JobFailed"],)

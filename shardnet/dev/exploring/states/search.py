@@ -1,0 +1,71 @@
+"""Runs a search over states within its limits, and starts it again whenever a closure reads more than the keys had."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+import trio
+
+from node.rpc.context import Context, Method
+from primitives.receipts import CrossShardReceipt
+from shardnet.dev.exploring.blind_spots import BlindSpots
+from shardnet.dev.exploring.model.keys import Observed
+from shardnet.dev.exploring.model.network import ModelNetwork, origins_of, require_supported
+from shardnet.dev.exploring.states.closures import AskKit, Closures, KeyGrew
+from shardnet.dev.exploring.states.deliveries import Deliveries
+from shardnet.dev.exploring.states.effects import Stage
+from shardnet.dev.exploring.states.jobs import Jobs
+from shardnet.dev.exploring.states.moves import Moves
+from shardnet.dev.exploring.states.records import Plan, State, World
+from shardnet.dev.exploring.states.serving import ModelServer
+from shardnet.dev.exploring.states.walk import Ending, Walk
+from shardnet.dev.network import DevNetwork
+
+OVERTIME_SECONDS_MAX = 60.0
+"""Time that a running closure gets after the time limit. If it were cut off, its remaining requests would reach the real chains."""
+
+
+class StateSearch:
+    """A search from the present state of the real chains, which must not change while it runs."""
+
+    def __init__(
+        self, plan: Plan, network: DevNetwork, methods: Mapping[str, Method], context: Context, spots: BlindSpots, ask_kit: AskKit
+    ) -> None:
+        """`methods` are a shard's handlers without any waits for the real chains. `context` is that of any shard."""
+        self.plan = plan
+        self._methods = methods
+        self._context = context
+        self._spots = spots
+        self._ask_kit = ask_kit
+        self._impersonated = network.backend.controls.impersonated
+        self._origins = origins_of(network)
+        self.observed = [Observed() for _ in self._origins]
+        self._prepare()
+
+    async def run(self, held: Sequence[CrossShardReceipt]) -> Ending:
+        """Search, with the messages that were `held` before. Raise Unsupported or NotRepeatable."""
+        for receipt in held:
+            require_supported(receipt, len(self._origins))
+        deadline = trio.current_time() + self.plan.seconds_max
+        with trio.move_on_at(deadline + OVERTIME_SECONDS_MAX):
+            while True:
+                try:
+                    return await self.walk.run(await self._start(held), deadline)
+                except KeyGrew:
+                    self._prepare()
+        return "time"
+
+    def _prepare(self) -> None:
+        """Forget all states and effects."""
+        network = ModelNetwork(self._origins, self.observed, self._spots, self._impersonated)
+        self._stage = Stage(network)
+        self.server = ModelServer(network, self._methods, self._context)
+        self.closures = Closures(self._stage, self.server, self._ask_kit)
+        self.deliveries = Deliveries(self._stage, self.plan)
+        self.moves = Moves(self.plan, self.closures, self.deliveries, Jobs(self._stage, self.plan))
+        self.walk = Walk(self.plan, self._stage, self.closures, self.moves)
+
+    async def _start(self, held: Sequence[CrossShardReceipt]) -> State:
+        network = self._stage.network
+        world = World(tuple(shard.settled() for shard in network.shards), network.clock, tuple(map(self._stage.message, held)))
+        return State(await self.deliveries.after_immediate(world), (0,) * (len(self.plan.steps) + 1), 0)

@@ -1,0 +1,84 @@
+// Runs steps and checks for the search over states, which is in `shardnet dev`, as shardnet.testing.orders.states does in Python.
+import { asFailure, revertReason } from "./order-failures.js";
+import { unfinishedWork } from "./order-mistakes.js";
+import { recordRequests } from "./order-requests.js";
+import { allSteps, stepIds } from "./order-run.js";
+import { rpc } from "./rpc.js";
+
+/** Default time limit of a search over states. */
+const SECONDS_MAX = 120;
+/** Default limit of the memory that a search over states adds to `dev`. */
+const MEGABYTES_MAX = 1000;
+const PROGRESS_MS = 200;
+
+/** Runs the tasks of one search. */
+export class ClosureRunner {
+  #assertions = new Map();
+
+  constructor(run) {
+    this.run = run;
+    this.users = [...run.steps];
+  }
+
+  /** Return the last reply of `dev`, which has a `report`, a `refusal`, or the closure that is `unrepeatable`. */
+  async search(session, options, show) {
+    const [client] = this.run.clients;
+    let reply = await rpc(client, "dev_searchStates", session, this.#plan(options));
+    let shown = 0;
+    while (!(reply.report || reply.refusal || reply.unrepeatable)) {
+      if ("states" in reply && performance.now() - shown >= PROGRESS_MS) {
+        shown = performance.now();
+        show(`explore: states searched: ${reply.states.toLocaleString("en")}, outcomes failed: ${reply.failed.toLocaleString("en")}`);
+      }
+      const answer = reply.task ? [reply.task.number, await this.#verdict(reply.task)] : [];
+      reply = await rpc(client, "dev_continueSearch", session, ...answer);
+    }
+    return reply;
+  }
+
+  stepId(user, step) {
+    return stepIds(...this.users[user])[step];
+  }
+
+  /** Return the subject of a sentence about a closure. */
+  describe({ kind, user, step }) {
+    if (kind === "step") return `The step "${allSteps([this.users[user]])[step].line}"`;
+    return kind === "always" ? "The check `always`" : "The invariant";
+  }
+
+  #plan({ retries = true, delayArrivals = false, failFast = false, secondsMax = SECONDS_MAX, megabytesMax = MEGABYTES_MAX }) {
+    const counts = this.users.map(([, own]) => own.length);
+    return {
+      steps: counts.slice(0, -1),
+      recoverySteps: counts.at(-1),
+      hasAlways: Boolean(this.run.always),
+      hasInvariant: Boolean(this.run.invariant),
+      adapters: [...this.run.order.backlog.adapters].map((address) => address.toLowerCase()),
+      failuresMax: this.run.failuresMax,
+      retries: Boolean(retries),
+      delayArrivals: Boolean(delayArrivals),
+      failFast: Boolean(failFast),
+      secondsMax,
+      megabytesMax,
+    };
+  }
+
+  async #verdict(task) {
+    if (task.kind !== "step") return this.#verdictOf(await this.run.check(task.kind));
+    const [, steps] = this.users[task.user];
+    const requests = [];
+    try {
+      const result = await recordRequests(this.run.clients, requests, () => steps[task.step].run());
+      this.run.note(this.describe(task), unfinishedWork(result, requests));
+      return {};
+    } catch (error) {
+      return revertReason(error) === null ? this.#verdictOf(asFailure(error, "step")) : { reverted: true };
+    }
+  }
+
+  #verdictOf(failure) {
+    if (!failure) return {};
+    if (!this.#assertions.has(failure.assertion)) this.#assertions.set(failure.assertion, this.#assertions.size);
+    return { failure: this.#assertions.get(failure.assertion) };
+  }
+}

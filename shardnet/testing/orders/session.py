@@ -1,0 +1,52 @@
+"""Tells `dev` that a search is running, and prints the cautions that `dev` finds. Mirrors shardnet-kit's order-session.js."""
+
+from __future__ import annotations
+
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
+
+from primitives.errors import UserError
+from primitives.support.texts import printable
+from shardnet.client.rpc import CallRefused, Client
+from shardnet.testing.orders.cautions import unreported
+from shardnet.testing.shards import Shard, new_connection
+
+_METHOD_NOT_FOUND = -32601
+
+
+def refusal(reason: str) -> UserError:
+    """Return the error for a scenario that the search over states cannot run."""
+    return UserError(f'search="states" cannot run, because {printable(reason)}: use search="delays"')
+
+
+@contextmanager
+def exploring(shard: Shard, snapshot: str, *, searches_states: bool) -> Iterator[int | None]:
+    """Yield the id of a session in `dev`, or None if its release has none. If this process dies, `dev` reverts to `snapshot`."""
+    __tracebackhide__ = True
+    try:
+        begun = shard.rpc("dev_beginExploring", snapshot, "states" if searches_states else "orders")
+    except CallRefused as error:
+        if error.code != _METHOD_NOT_FOUND:
+            raise
+        begun = {"refusal": "this release of shardnet dev lacks it"} if searches_states else {"id": None}
+    if "refusal" in begun:
+        raise refusal(begun["refusal"])
+    if searches_states:
+        threading.Thread(target=_guard, args=(new_connection(shard), begun["id"]), daemon=True).start()
+    try:
+        yield begun["id"]
+    finally:
+        with suppress(UserError):  # If the network has stopped, that must not hide the search's own error.
+            cautions = [] if begun["id"] is None else shard.rpc("dev_endExploring", begun["id"])
+            for caution in cautions:
+                print(f"Caution: {printable(caution)}", file=sys.stderr)
+                unreported.append(f"Caution: {printable(caution)}")
+
+
+def _guard(connection: Client, id: int) -> None:
+    """Keep a request open until the session ends, so that `dev` notices the death of this process."""
+    with closing(connection), suppress(UserError):
+        while connection.batch([("dev_guardExploring", (id,))], "/shard/0")[0]:
+            pass

@@ -1,0 +1,105 @@
+"""Runs steps and checks for the search over states, which is in `shardnet.dev.exploring`. Mirrors shardnet-kit's order-states.js."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass
+from typing import Any
+
+from shardnet.testing.orders.mistakes import unfinished_work
+from shardnet.testing.orders.progress import Show
+from shardnet.testing.orders.records import Failure, StepId, as_failure
+from shardnet.testing.orders.run import OrderRun
+from shardnet.testing.shards import Reverted, Shard
+
+SECONDS_MAX = 120.0
+"""Default time limit of a search over states."""
+MEGABYTES_MAX = 1000.0
+"""Default limit of the memory that a search over states adds to `dev`."""
+_PROGRESS_SECONDS = 0.2
+_STOP = -1
+"""The failure that ends a search at once."""
+
+
+@dataclass(frozen=True, slots=True)
+class StateOptions:
+    """The options of `explore` that only `dev` needs."""
+
+    retries: bool
+    delay_arrivals: bool
+    fail_fast: bool
+    seconds_max: float
+    megabytes_max: float
+
+
+class ClosureRunner:
+    """Runs the tasks of one search."""
+
+    def __init__(self, shard: Shard, run: OrderRun) -> None:
+        self._shard = shard
+        self._run = run
+        self._users = list(run.steps)
+        self._assertions: dict[object, int] = {}
+        self.interruption: BaseException | None = None
+        """An error such as that of `pytest.fail`, which must end the test."""
+
+    def search(self, session: int, options: StateOptions, show: Show) -> dict[str, Any]:
+        """Return the last reply of `dev`, which has a `report`, a `refusal`, or the closure that is `unrepeatable`."""
+        reply: dict[str, Any] = self._shard.rpc("dev_searchStates", session, self._plan(options))
+        shown = 0.0
+        while not reply.keys() & {"report", "refusal", "unrepeatable"}:
+            if "states" in reply and time.monotonic() - shown >= _PROGRESS_SECONDS:
+                shown = time.monotonic()
+                show(f"explore: states searched: {reply['states']:,}, outcomes failed: {reply['failed']:,}")
+            task = reply.get("task")
+            answer = () if task is None else (task["number"], self._verdict(task))
+            reply = self._shard.rpc("dev_continueSearch", session, *answer)
+        return reply
+
+    def step_id(self, user: int, step: int) -> StepId:
+        return self._users[user], step
+
+    def describe(self, closure: dict[str, Any]) -> str:
+        """Return the subject of a sentence about a closure."""
+        if closure["kind"] == "step":
+            return f'The step "{self._run.words(self.step_id(closure["user"], closure["step"]))}"'
+        return "The check `always`" if closure["kind"] == "always" else "The invariant"
+
+    def _plan(self, options: StateOptions) -> dict[str, object]:
+        *steps, recovery = (len(own) for own in self._run.steps.values())
+        return {
+            "steps": steps,
+            "recoverySteps": recovery,
+            "hasAlways": self._run.always is not None,
+            "hasInvariant": self._run.invariant is not None,
+            "adapters": sorted(self._run.order.backlog.adapters),
+            "failuresMax": self._run.failures_max,
+            "retries": bool(options.retries),
+            "delayArrivals": bool(options.delay_arrivals),
+            "failFast": bool(options.fail_fast),
+            "secondsMax": options.seconds_max,
+            "megabytesMax": options.megabytes_max,
+        }
+
+    def _verdict(self, task: dict[str, Any]) -> dict[str, object]:
+        try:
+            failure = self._run_step(task) if task["kind"] == "step" else self._run.check(task["kind"])
+        except Reverted:
+            return {"reverted": True}
+        except BaseException as error:
+            if isinstance(error, Exception | KeyboardInterrupt | SystemExit):
+                raise
+            self.interruption = error
+            return {"failure": _STOP}
+        return {} if failure is None else {"failure": self._assertions.setdefault(failure.assertion, len(self._assertions))}
+
+    def _run_step(self, task: dict[str, Any]) -> Failure | None:
+        user, index = self.step_id(task["user"], task["step"])
+        try:
+            result = self._run.steps[user][index].run()
+        except Reverted:
+            raise
+        except Exception as error:
+            return as_failure(error, "step", None)
+        self._run.note(self.describe(task), unfinished_work(result))
+        return None

@@ -1,0 +1,72 @@
+"""Every search cautions about the blind spots that a scenario touches. The released ones do so outside their summary."""
+
+from functools import partial
+
+import pytest
+
+from shardnet.testing.orders.cautions import unreported
+from tests.shardnet.adapters.support import send
+from tests.shardnet.states.support import call_data, users
+
+pytestmark = [pytest.mark.long, pytest.mark.e2e]
+SHARING = "Each delivery and job had a block of its own, but on a real network they can share one."
+
+
+@pytest.fixture(autouse=True)
+def restored(probes):
+    start = probes.network.snapshot()
+    yield
+    probes.network.revert(start)
+
+
+def cautions_of(probes, capsys, scenario, search="delays"):
+    summary = probes.explore(scenario, search=search).summary
+    printed = capsys.readouterr()
+    assert printed.out == summary + "\n"
+    assert "\n" not in summary
+    assert printed.err.splitlines() == list(unreported)
+    unreported.clear()
+    return [line.removeprefix("Caution: ") for line in printed.err.splitlines()]
+
+
+@pytest.mark.parametrize("search", ["delays", "random"])
+@pytest.mark.parametrize("function", ["noteTime()", "noteNumber()"])
+def test_a_delivery_that_reads_its_block_gets_a_caution(probes, capsys, search, function):
+    (caution,) = cautions_of(probes, capsys, users(alice=[probes.asks(function)] * 2), search)
+    assert caution.startswith(SHARING)
+    assert f" in Probe at {probes.there.address} on shard 1: " in caution
+
+
+def test_there_is_none_if_sharing_a_block_cannot_matter(probes, capsys):
+    assert cautions_of(probes, capsys, users(alice=[probes.asks("noteTime()")])) == []
+    assert cautions_of(probes, capsys, users(alice=[probes.asks("add()")] * 2, bob=[probes.there.write.noteTime])) == []
+
+
+@pytest.mark.parametrize("is_strict", [False, True])
+@pytest.mark.parametrize("standard", ["layerzero", "hyperlane"])
+def test_an_adapter_is_no_cause_but_its_application_is(probes, capsys, standard, is_strict):
+    adapter = probes.network.adapter(standard, strict=is_strict)
+    app = "0x" + "a7" * 20
+    sends = users(alice=[partial(send, adapter, 0, 1, app, call_data("add()"))])
+    # The first returns 1, except from `nextNonce`.
+    accepts = "60443614155f5260205ff3" if standard == "layerzero" else "00"
+    probes.far.rpc("anvil_setCode", app, "0x" + accepts)
+    assert cautions_of(probes, capsys, sends) == []
+    probes.far.rpc("anvil_setCode", app, "0x4250" + accepts)
+    (caution,) = cautions_of(probes, capsys, sends)
+    assert f" in the contract at {app} on shard 1: " in caution.lower()
+
+
+@pytest.mark.parametrize(("is_hyperlane", "name"), [(False, "LayerZero endpoint"), (True, "Hyperlane mailbox")])
+def test_a_message_that_nothing_relays_gets_a_caution(probes, capsys, is_hyperlane, name):
+    here, there = probes.network.deploy_everywhere("Foreign").on
+    sends = partial(here.write.send, is_hyperlane, 1)
+    expected = f"The {name} at {here.address} on shard 0 sent a message that never arrived, because nothing relays it"
+    (caution,) = cautions_of(probes, capsys, users(alice=[sends, partial(there.write.relay, is_hyperlane, 2)]))
+    assert caution.startswith(expected)
+    assert cautions_of(probes, capsys, users(alice=[sends, partial(there.write.relay, is_hyperlane, 1)])) == []
+    assert probes.explore(users(alice=[sends])).summary.splitlines()[1].startswith(expected)
+    assert not capsys.readouterr().err
+    # In its serial order, this scenario sends nothing.
+    rarely = users(alice=[probes.if_open(sends)], bob=[probes.opens])
+    assert probes.explore(rarely, orders_max=1).summary.splitlines()[1].startswith(expected)
