@@ -84,11 +84,7 @@ def explore(
             orders.append(order)
             exploration = summarize(run, orders, "replay", seed, None, cautions)
         groups = _by_assertion(orders)
-        shrinker = Shrinker(run, users, show)
-        shrinks = shrink and replay is None
-        examples = [shrinker.unforce(group[0]) if shrinks else group[0] for group in groups[:ASSERTIONS_MAX]]
-        shrunk = [shrinker.shrink(order, orders) if shrinks else order for order in examples]
-        found = sorted(((order or examples[at], len(groups[at])) for at, order in enumerate(shrunk)), key=lambda each: each[0].size)
+        found, has_control = _examples(run, users, groups, orders, show, shrinks=shrink and replay is None)
         if found and (failure := (first := found[0][0]).failure):
             others = other_failures(found[1:], len(groups) - len(found), users)
             show("explore: tracing the failing order")
@@ -98,13 +94,25 @@ def explore(
             if keep and again:
                 keep_state()
                 others.append(_kept(explorer))
-            raise OrderFailed(exploration, first, users, [] if shrunk[0] else [_NONE_PASSED], others) from failure.error
+            raise OrderFailed(exploration, first, users, [] if has_control else [_NONE_PASSED], others) from failure.error
     if is_strict and run.mistakes:
         raise UserError("\n".join(["explore() cannot check what this test describes.", *run.mistakes]))
     print(exploration.summary)
     if not exploration.is_complete or "\n" in exploration.summary:
         unreported.append(exploration.summary)
     return exploration
+
+
+def _examples(
+    run: OrderRun, users: Mapping[str, Sequence[Step]], groups: list[list[Order]], orders: Sequence[Order], show: Show, *, shrinks: bool
+) -> tuple[list[tuple[Order, int]], bool]:
+    """Return an example and the size of the first groups, shortest first. Also return False if the first could not be shrunk."""
+    __tracebackhide__ = True
+    shrinker = Shrinker(run, users, show)
+    examples = [shrinker.unforce(group[0]) if shrinks else group[0] for group in groups[:ASSERTIONS_MAX]]
+    shrunk = [shrinker.shrink(order, orders) if shrinks else order for order in examples]
+    found = sorted(((order or examples[at], len(groups[at])) for at, order in enumerate(shrunk)), key=lambda each: each[0].size)
+    return found, all(shrunk[:1])
 
 
 @contextmanager
