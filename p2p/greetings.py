@@ -1,4 +1,4 @@
-"""Messages of the greeting protocol, which two nodes speak when they connect (docs/decisions/0045-restores-and-copied-keys.md).
+"""Messages of the greeting protocol, which two nodes speak when they connect (docs/decisions/recovery.md).
 
 It has its own protocol name, because releases before 0.5.0 penalize a request type that they do not know. The encoding is that of
 `p2p.messages`.

@@ -56,7 +56,7 @@ class Parameters(BaseModel):
     developer_controls: bool = False
     """True if one node runs all validators and clients may control time, mining, balances and snapshots.
 
-    See docs/decisions/0015-developer-controls.md.
+    See docs/decisions/development-controls.md.
     """
 
     block_time_ms: Milliseconds = 1000
@@ -95,7 +95,7 @@ class Parameters(BaseModel):
     inbound_call_gas_max: Gas = 1_000_000
     """Total gas that calls from other shards may use in one block. It bounds the block's worst-case execution time.
 
-    See docs/decisions/0009-call-receipts-priced-by-time.md.
+    See docs/decisions/slow-transactions.md.
     """
     inbound_bytes_max: Annotated[int, Field(ge=RECEIPT_FIXED_BYTES + RECEIPT_DATA_BYTES_MAX, le=BLOCK_BYTES_MAX)] = INBOUND_BYTES
     """Size limit of the receipts that one block must deliver, and before rules 4 of all. Each counts as 384 bytes plus its data."""
@@ -116,7 +116,7 @@ class Parameters(BaseModel):
     economy: EconomyRules = EconomyRules()
     """Parameters of staking and rewards. Genesis files of version 1 do not have them."""
     replay_gas: Annotated[int, Field(ge=100_000, le=2**32)] = 400_000  # not in version 1 of the rules
-    """Gas limit of a rollup block (docs/decisions/0026-rollups.md). It is low, since a shard may have to re-execute the block."""
+    """Gas limit of a rollup block (docs/decisions/rollups.md). It is low, since a shard may have to re-execute the block."""
 
     # One field per fork after Prague, such as `osaka_time`: the Unix time in seconds at which the shards switch to it. 0 means at genesis,
     # and None that it is not scheduled. Read them through `chain_config`, because rules versions 1 and 2 ignore them and stay on Prague.

@@ -1,4 +1,4 @@
-"""Amounts of the messages and bytes that Outbox lets one block send (docs/decisions/0050-full-outbox.md)."""
+"""Amounts of the messages and bytes that Outbox lets one block send (docs/decisions/overload.md)."""
 
 from __future__ import annotations
 

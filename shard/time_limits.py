@@ -1,4 +1,4 @@
-"""Time limits for executing one transaction. They are node policy, not validity rules (docs/decisions/0027-slow-transactions.md)."""
+"""Time limits for executing one transaction. They are node policy, not validity rules (docs/decisions/slow-transactions.md)."""
 
 from __future__ import annotations
 

@@ -21,6 +21,8 @@ WRITTEN = [page for page in PAGES if not page.read_text().startswith("<!-- gener
 CURRENT = [page for page in WRITTEN if page.name != "CHANGELOG.md"]
 """The written pages that describe only the present release."""
 DECISIONS = [page for page in PAGES if page.parent == ROOT / "docs/decisions" and page.name != "README.md"]
+MOVED = [page for page in PAGES if page.read_text().startswith("<!-- moved")]
+"""The pointers at paths that a release prints."""
 COMMANDS = {context.command_path: context for context in contexts()}
 
 
@@ -98,19 +100,22 @@ def test_figures_in_the_readme_are_those_of_the_performance_page() -> None:
 def test_table_of_contents_lists_every_page() -> None:
     contents = ROOT / "docs/README.md"
     linked = {contents.parent / link.partition("#")[0] for link in links(contents)}
-    pages = [page for page in PAGES if page.is_relative_to(contents.parent) and page not in (contents, *DECISIONS)]
+    pages = [page for page in PAGES if page.is_relative_to(contents.parent) and page not in (contents, *DECISIONS, *MOVED)]
     assert len(pages) > 50
     assert [name(page) for page in pages if page not in linked] == []
 
 
 def test_index_of_decisions_gives_their_current_titles() -> None:
-    rows = re.findall(r"^\| (\d{4}) \| \[(.+)\]\((.+)\) \|$", (ROOT / "docs/decisions/README.md").read_text(), re.MULTILINE)
-    listed = {ROOT / "docs/decisions" / path: f"# {number} {title}" for number, title, path in rows}
+    rows = re.findall(r"^- \[(.+)\]\((.+)\)$", (ROOT / "docs/decisions/README.md").read_text(), re.MULTILINE)
+    listed = {ROOT / "docs/decisions" / path: f"# {title}" for title, path in rows}
     assert listed == {page: page.read_text().splitlines()[0] for page in DECISIONS}
 
 
 def test_pages_cited_in_any_tracked_file_exist() -> None:
-    """This covers messages, alert rules, contracts, scripts and tests. The excluded test cites missing pages on purpose."""
+    """This covers messages, alert rules, contracts, scripts and tests. The excluded test cites missing pages on purpose.
+
+    It also covers tests/printed_pages.txt, and so the messages of earlier releases.
+    """
     search = ["grep", "-IoE", r"docs/[A-Za-z0-9_./-]+\.md(#[a-z0-9_-]+)?", "--", ":!tests/tools/test_check_source.py", ":!tests/released"]
     found = subprocess.run(["git", "-c", f"safe.directory={ROOT}", *search], cwd=ROOT, capture_output=True, text=True, check=True)
     citations = set(found.stdout.splitlines())

@@ -1,4 +1,4 @@
-"""Account impersonation on a development chain (docs/decisions/0015-developer-controls.md)."""
+"""Account impersonation on a development chain (docs/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

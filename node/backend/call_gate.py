@@ -1,4 +1,4 @@
-"""Blocks JSON-RPC calls while a snapshot is taken or restored (docs/decisions/0015-developer-controls.md)."""
+"""Blocks JSON-RPC calls while a snapshot is taken or restored (docs/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The interface through which JSON-RPC controls a development chain (docs/decisions/0015-developer-controls.md)."""
+"""The interface through which JSON-RPC controls a development chain (docs/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reads what the databases of a stopped node hold, without writing a record (docs/decisions/0038-damaged-folders.md)."""
+"""Reads what the databases of a stopped node hold, without writing a record (docs/decisions/recovery.md)."""
 
 from __future__ import annotations
 

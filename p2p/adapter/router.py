@@ -1,4 +1,4 @@
-"""libp2p's GossipSub router, without the parts that block, leak memory or trust a peer (docs/decisions/0007-libp2p-hardening.md)."""
+"""libp2p's GossipSub router, without the parts that block, leak memory or trust a peer (docs/decisions/peer-network.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Refuses the failures that a message cannot have on a real network (docs/decisions/0081-forced-failures.md)."""
+"""Refuses the failures that a message cannot have on a real network (docs/decisions/explore.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Simulated senders who flood a shard with slow transactions (docs/decisions/0027-slow-transactions.md). Needs the fake executor."""
+"""Simulated senders who flood a shard with slow transactions (docs/decisions/slow-transactions.md). Needs the fake executor."""
 
 from __future__ import annotations
 

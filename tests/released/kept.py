@@ -41,7 +41,7 @@ STORAGE_DEFAULT = frozenset(
     f'commands > shardnet {command} > --storage > default: was "full" and is "compact for a new network of several nodes"'
     for command in ("genesis", "up")
 )
-"""The only default that has changed. It selects a format on disk, and no result (docs/decisions/0052-earlier-behaviour.md)."""
+"""The only default that has changed. It selects a format on disk, and no result (docs/decisions/earlier-behaviour.md)."""
 LOWER_LIMITS = frozenset({"minimum", "exclusiveMinimum", "minLength", "minItems"})
 UPPER_LIMITS = frozenset({"maximum", "exclusiveMaximum", "maxLength", "maxItems"})
 RESTRICTIONS = LOWER_LIMITS | UPPER_LIMITS | {"required", "pattern"}

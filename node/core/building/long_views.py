@@ -1,4 +1,4 @@
-"""Long views: the consensus views in which a shard's leader may execute slow transactions (docs/decisions/0027-slow-transactions.md).
+"""Long views: the consensus views in which a shard's leader may execute slow transactions (docs/decisions/slow-transactions.md).
 
 The schedule depends only on the view number, so a leader cannot claim extra time, and no message announces a long view.
 """

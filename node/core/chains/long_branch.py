@@ -1,4 +1,4 @@
-"""Rules for a long branch of blocks that are notarized but not final (docs/decisions/0075-no-limit-stops-a-chain.md)."""
+"""Rules for a long branch of blocks that are notarized but not final (docs/decisions/limits.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Decides how one chain catches up: by ranges of blocks, by a state sync, or by a checkpoint (docs/decisions/0032-catching-up.md)."""
+"""Decides how one chain catches up: by ranges of blocks, by a state sync, or by a checkpoint (docs/decisions/catching-up.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Counts and limits the gas that contract code uses in a block under construction (docs/decisions/0041-slower-validators.md)."""
+"""Counts and limits the gas that contract code uses in a block under construction (docs/decisions/slow-transactions.md)."""
 
 from __future__ import annotations
 

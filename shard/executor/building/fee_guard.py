@@ -1,4 +1,4 @@
-"""Keeps a backlog from raising the base fee above what its calls and callbacks have prepaid (docs/decisions/0080-cheaper-crossings.md).
+"""Keeps a backlog from raising the base fee above what its calls and callbacks have prepaid (docs/decisions/crossing-costs.md).
 
 Deliveries can use the whole gas target of EIP-1559, so any other traffic then raises the fee in every block. A leader lets that happen
 until the fee comes close to skipping a waiting call. It then gives calls only the part of the target that recent blocks' other traffic

@@ -1,4 +1,4 @@
-"""Ranges of empty blocks that `shardnet dev` has skipped instead of mining them (docs/decisions/0040-skipped-blocks.md).
+"""Ranges of empty blocks that `shardnet dev` has skipped instead of mining them (docs/decisions/dev.md).
 
 One record describes a range. Its blocks are derived from that record whenever they are read. A node's database has no such records.
 """

@@ -23,7 +23,7 @@ _FOLDER = Path(__file__).parents[2] / "kit" / "compiled"
 
 
 class AdapterBuild(NamedTuple):
-    """A compiled adapter with the contracts that it needs (docs/decisions/0060-strict-adapters.md). A basic adapter needs none."""
+    """A compiled adapter with the contracts that it needs (docs/decisions/adapters.md). A basic adapter needs none."""
 
     standard: str
     is_strict: bool

@@ -1,4 +1,4 @@
-"""Gives new networks compact storage, and remembers that nobody asked for it (docs/decisions/0064-compact-storage.md)."""
+"""Gives new networks compact storage, and remembers that nobody asked for it (docs/decisions/storage.md)."""
 
 from __future__ import annotations
 

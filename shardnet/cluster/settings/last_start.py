@@ -1,4 +1,4 @@
-"""Records the settings of each start, and finds those that the start before it had (docs/decisions/0086-saved-settings.md).
+"""Records the settings of each start, and finds those that the start before it had (docs/decisions/settings.md).
 
 The record only serves messages: no node gets a setting from it, and a damaged one counts as missing. It holds only settings that are
 known by name, none of which is a secret.

@@ -1,4 +1,4 @@
-"""The part of the kits' `explore` that runs in `dev` (docs/decisions/0089-searching-states.md).
+"""The part of the kits' `explore` that runs in `dev` (docs/decisions/explore.md).
 
 `methods` serves JSON-RPC, and a `session` lasts for one call of `explore`. During every search, `readers` and `unrelayed` watch the chains
 for what the search cannot cover.

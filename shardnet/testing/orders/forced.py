@@ -1,4 +1,4 @@
-"""Names the moves that force a failure (docs/decisions/0082-exploring-failures.md). Mirrors shardnet-kit's order-forced.js.
+"""Names the moves that force a failure (docs/decisions/explore.md). Mirrors shardnet-kit's order-forced.js.
 
 Such a move is a variant of a delivery or job, and is named `MOVE>FAILURE`, as in `0>1>skip`. No other move has two `>`.
 """

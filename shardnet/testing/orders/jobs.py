@@ -1,4 +1,4 @@
-"""Finds the messages and jobs that can run next in an order (docs/decisions/0044-adapters.md). Mirrors shardnet-kit's order-jobs.js.
+"""Finds the messages and jobs that can run next in an order (docs/decisions/adapters.md). Mirrors shardnet-kit's order-jobs.js.
 
 An adapter's own messages run no application, because its jobs are held. So they are delivered at once, and only the jobs are moves.
 With `delay_arrivals`, those that bring a part of the standard's message are moves too.

@@ -1,4 +1,4 @@
-"""Leaves out the steps that do not matter to a failing order (docs/decisions/0034-message-orders.md). Mirrors order-shrink.js.
+"""Leaves out the steps that do not matter to a failing order (docs/decisions/explore.md). Mirrors order-shrink.js.
 
 An invariant such as `total() == 5` fails in any order once a step is missing. So steps are left out only if that changes nothing:
 the failing order still fails in the same way, and the control orders, which pass with all steps, still pass.

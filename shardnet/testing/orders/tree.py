@@ -1,4 +1,4 @@
-"""Chooses the interleavings of the random search (docs/decisions/0034-message-orders.md). Mirrors shardnet-kit's order-tree.js.
+"""Chooses the interleavings of the random search (docs/decisions/explore.md). Mirrors shardnet-kit's order-tree.js.
 
 A "move" is a user action or a message delivery. Moves on different shards commute, so equivalent interleavings are skipped (sleep-set
 partial-order reduction). Each run picks an untested interleaving at random, so stopping early tests a random sample.

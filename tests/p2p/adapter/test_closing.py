@@ -1,4 +1,4 @@
-"""Connections and streams are released even if a deadline interrupts closing or opening them (trap 22 of decision 0007)."""
+"""Connections and streams are released even if a deadline interrupts a close or open (trap 22 in docs/decisions/peer-network.md)."""
 
 import pytest
 import trio

@@ -1,4 +1,4 @@
-"""Timestamps of new shard blocks: the clock's time, unless a developer overrides it (docs/decisions/0015-developer-controls.md)."""
+"""Timestamps of new shard blocks: the clock's time, unless a developer overrides it (docs/decisions/development-controls.md)."""
 
 from __future__ import annotations
 

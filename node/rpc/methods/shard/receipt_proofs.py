@@ -1,6 +1,6 @@
 """The shard_getReceiptProof method: proofs of cross-shard messages that anyone with the genesis file can verify offline.
 
-See docs/decisions/0012-proofs-of-receipts.md.
+See docs/decisions/bridges.md.
 """
 
 from __future__ import annotations
