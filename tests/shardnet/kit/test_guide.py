@@ -28,7 +28,7 @@ def test_guide_quotes_the_counter_of_the_template() -> None:
 
 @pytest.mark.parametrize(
     ("file", "page", "heading"),
-    [("ShardApp.sol", "cross-shard.md", "Calls from Solidity"), ("testing/ShardTest.sol", "developing.md", "forge")],
+    [("ShardApp.sol", "cross-shard.md", "Calls from Solidity"), ("testing/ShardTest.sol", "../reference/forge.md", "ShardTest")],
 )
 def test_guide_lists_the_members_and_errors_of_a_base_contract(file: str, page: str, heading: str) -> None:
     # Only the kit overrides these.

@@ -14,7 +14,7 @@ from tests.shardnet.kit.test_project import run
 from tests.shardnet.kit.test_tutorial import PYTEST
 
 CALLS = (ROOT / "docs/guide/cross-shard.md").read_text()
-TOKENS = (ROOT / "docs/guide/tokens.md").read_text()
+TOKENS = (ROOT / "docs/guide/tokens.md").read_text() + (ROOT / "docs/reference/tokens.md").read_text()
 OUTBOX = (ROOT / "docs/reference/outbox.md").read_text()
 
 

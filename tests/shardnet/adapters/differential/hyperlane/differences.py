@@ -7,7 +7,7 @@ from tests.shardnet.adapters.differential.runner import ListedDifference
 from tests.shardnet.adapters.differential.world import Observation, calldata
 from tests.shardnet.adapters.support import padded
 
-_listed = partial(ListedDifference, "docs/guide/hyperlane.md")
+_listed = partial(ListedDifference, "docs/reference/adapters.md")
 
 
 def _fails_with(seen: Observation, *errors: str) -> bool:

@@ -62,7 +62,7 @@ def test_a_multisig_module_fails_until_the_guides_function_signs(route):
     assert job.error == ("SignaturesNeeded", (route.app.modules["multisig"], "call process with them, or use the default module"))
     assert "use the default module" in job.reason
     guide = {}
-    exec(re.search(r"```python\n(from eth_account.*?)```", (ROOT / "docs/guide/hyperlane.md").read_text(), re.DOTALL)[1], guide)
+    exec(re.search(r"```python\n(from eth_account.*?)```", (ROOT / "docs/reference/adapters.md").read_text(), re.DOTALL)[1], guide)
     with pytest.raises(Reverted, match="!threshold"):
         guide["process_signed"](route.mailbox, sent, 1, ["0x" + "11" * 32])
     guide["process_signed"](route.mailbox, sent, 1, [VALIDATOR.key])

@@ -1,4 +1,4 @@
-"""Drawn calls allow no difference, but avoid those in the guide's table. Each row has a case here that shows it on both sides."""
+"""Drawn calls allow no difference, but avoid those in the manual's table. Each row has a case here that shows it on both sides."""
 
 import re
 from pathlib import Path
@@ -16,7 +16,7 @@ from tests.shardnet.adapters.differential.layerzero.worlds import NEW_ACCOUNT, A
 from tests.shardnet.adapters.differential.world import calldata
 from tests.shardnet.adapters.support import NOBODY, lz_options, padded
 
-PAGE = Path(__file__).parents[5] / "docs" / "guide" / "layerzero.md"
+PAGE = Path(__file__).parents[5] / "docs/reference/adapters.md"
 ADMINISTRATION = {
     *("owner", "transferOwnership", "renounceOwnership", "OwnershipTransferred", "recoverToken", "setLzToken", "LzTokenSet"),
     *("registerLibrary", "setDefaultSendLibrary", "setDefaultReceiveLibrary", "setDefaultReceiveLibraryTimeout"),
@@ -122,7 +122,8 @@ DIFFERENCES = {
 
 
 def test_the_guide_lists_exactly_these_differences():
-    assert re.findall(r"(?m)^\| (.+?) \|", PAGE.read_text().partition("## Differences")[2]) == ["topic", *DIFFERENCES]
+    section = PAGE.read_text().partition("# Differences from LayerZero\n")[2].partition("\n#")[0]
+    assert re.findall(r"(?m)^\| (.+?) \|", section) == ["topic", *DIFFERENCES]
 
 
 @pytest.mark.long
