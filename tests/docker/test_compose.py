@@ -23,6 +23,7 @@ SHARDS = 2
 NEWER_SETTINGS = ("SHARDNET_COMPILERS", "SHARDNET_DELIVERY_NONCES", "SHARDNET_STORAGE")
 """The variables that stop a node of 0.6.0."""
 MANUAL = ROOT / "docs/guide/compose.md"
+SETTINGS_PAGE = ROOT / "docs/reference/compose-settings.md"
 
 
 def _shorten(service: dict[str, Any]) -> None:
@@ -189,7 +190,7 @@ def test_second_genesis_run_keeps_the_existing_file(compose: dict[str, Any], wri
 
 
 def test_manual_says_when_each_variable_is_read(compose: dict[str, Any]) -> None:
-    listed = dict(re.findall(r"(?m)^\| `([A-Z_]+)` \|.*\| (.+) \|$", MANUAL.read_text()))
+    listed = dict(re.findall(r"(?m)^\| `([A-Z_]+)` \|.*\| (.+) \|$", SETTINGS_PAGE.read_text()))
     assert {name for name, moment in listed.items() if moment == "for a new volume"} == set(VARIABLES.values())
     others = listed.keys() - set(VARIABLES.values())
     assert others - compose["services"]["node-0"]["environment"].keys() == {"COMPOSE_CONTRACTS_DIR", "COMPOSE_COMPILERS_DIR"}
@@ -289,6 +290,7 @@ def test_names_that_other_tools_use_are_not_read() -> None:
 def test_manual_gives_the_addresses_of_the_first_node_and_of_monitoring(compose: dict[str, Any], written: Path) -> None:
     config = tomllib.loads((written / "network/node-0/node.toml").read_text())
     monitoring = {port for name in ("prometheus", "grafana") for port in published(compose["services"][name])}
-    listed = set(map(int, re.findall(r"http://127\.0\.0\.1:(\d+)", MANUAL.read_text())))
-    remapped = set(map(int, re.findall(r'"127\.0\.0\.1:(\d+):\d+"', MANUAL.read_text())))
+    text = MANUAL.read_text() + SETTINGS_PAGE.read_text()
+    listed = set(map(int, re.findall(r"http://127\.0\.0\.1:(\d+)", text)))
+    remapped = set(map(int, re.findall(r'"127\.0\.0\.1:(\d+):\d+"', text)))
     assert listed - remapped == {config["rpc_port"], config["metrics_port"], *monitoring}

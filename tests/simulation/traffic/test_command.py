@@ -22,6 +22,7 @@ from shardnet.cli.verify.traffic.report import MEANINGS
 from shardnet.simulator.traffic.bottleneck import Limit
 
 GUIDE = (Path(__file__).parents[3] / "docs/guide/measuring-sharding.md").read_text()
+REFERENCE = (Path(__file__).parents[3] / "docs/reference/replays.md").read_text()
 TRACE = "from,to\n" + "".join(f"0x{n:040x},0x{n + 1:040x}\n" for n in range(40))
 
 
@@ -246,9 +247,9 @@ def test_short_run_advises_more_transactions_only_if_the_file_may_have_them(simu
     assert f"too short for a queue to form. {remedy}, or lower" in simulate(f"--shards 1 --nodes 1 --traffic {options}")[1]
 
 
-def test_guide_explains_every_column_and_every_limit():
-    assert [column for columns in COLUMNS.values() for column in columns if f"`{column}`" not in GUIDE] == []
-    assert [limit for limit in Limit if f"\n|{limit}|" not in GUIDE or limit not in MEANINGS] == []
+def test_manual_explains_every_column_and_every_limit():
+    assert [column for columns in COLUMNS.values() for column in columns if f"`{column}`" not in REFERENCE] == []
+    assert [limit for limit in Limit if f"\n|{limit}|" not in REFERENCE or limit not in MEANINGS] == []
 
 
 @pytest.mark.release
