@@ -1,11 +1,14 @@
 """Tests of the generators of the reference pages."""
 
+import re
 from pathlib import Path
 
+import click
 import pytest
 
 import shardnet.testing
 from node.config import NodeConfig
+from tools.references import commands
 from tools.references.__main__ import PAGES, main
 
 
@@ -32,3 +35,19 @@ def test_reference_pages_cover_subcommands_and_settings_and_metric_labels_and_pu
     assert "|`shardnet_executor_restarts_total`|counter|`shard`|" in pages["metrics.md"]
     assert [name for name in shardnet.testing.__all__ if f"## `{name}`" not in pages["testing-api.md"]] == []
     assert "args: Sequence[object] = (), *, shard: int" in pages["testing-api.md"]
+
+
+def test_reference_of_commands_describes_each_option_in_place_or_where_it_links() -> None:
+    helps = [context.get_help() for context in commands.contexts()]
+    pieces = re.split(r"^##+ (.+)\n", commands.render(), flags=re.MULTILINE)
+    sections = {title.lower().replace(" ", "-"): body for title, body in zip(pieces[1::2], pieces[2::2], strict=True)}
+    for context in commands.contexts():
+        own = sections[context.command_path.replace(" ", "-")]
+        places = {name: anchor for anchor, names in re.findall(r"\]\(#(.+)\): (.+)", own) for name in re.findall(r"`(.+?)`", names)}
+        for option in context.command.params:
+            if isinstance(option, click.Option) and (record := option.get_help_record(context)):
+                text = next((sections[places[name]] for name in option.opts if name in places), own)
+                assert "".join("".join(record).split()) in "".join(text.split()), (context.command_path, option.opts)
+    assert "".join(sections.values()).count("Node to send requests to.") == 1
+    assert "Options as in [shardnet dev]" in sections["shardnet-anvil"]
+    assert [context.get_help() for context in commands.contexts()] == helps
