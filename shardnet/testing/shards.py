@@ -229,9 +229,9 @@ def client_of(shard: Shard) -> ShardClient:
     return shard._rpc
 
 
-def new_connection(shard: Shard) -> Client:
+def new_connection(shard: Shard, timeout: float) -> Client:
     """Return a further connection to a shard's node, which the caller closes."""
-    return shard._session.client.with_timeout(TIMEOUT_SECONDS)
+    return shard._session.client.with_timeout(timeout)
 
 
 @contextmanager

@@ -24,8 +24,8 @@ from shardnet.dev.rpc.connection import wait_for_disconnect
 if TYPE_CHECKING:
     from shardnet.dev.exploring.session import Session
 
-GUARD_SECONDS = 2.0
-"""Time for which `dev_guardExploring` waits. It is below the timeouts of clients, and a stopping server waits for it."""
+GUARD_SECONDS = 240.0
+"""Time for which `dev_guardExploring` waits. A blocked Node.js cannot renew the request, and its `fetch` gives up after 300 seconds."""
 _BROWSER = b"Mozilla/"
 Parsed = TypeVar("Parsed")
 
@@ -41,6 +41,7 @@ class Exploring:
         self._sessions = 0
         self._kit_agent = b""
         network.feed.listen(self._on_event)
+        nursery.start_soon(self._close_on_stop)
 
     def adapt(self, methods: dict[str, Method], plain: dict[str, Method]) -> dict[str, Method]:
         """Return an endpoint's methods with those for `explore`. `plain` has the same methods, but without waits for the real chains."""
@@ -59,6 +60,13 @@ class Exploring:
             return routed
         return routed | {name: Method(*signature, is_control=True) for name, signature in own.items()}
 
+    async def _close_on_stop(self) -> None:
+        """End the session when `dev` stops, which would otherwise wait for the request that guards it."""
+        try:
+            await trio.sleep_forever()
+        finally:
+            self._close()
+
     def _route(self, name: str, method: Method, context: Context, arguments: list[object]) -> Coroutine[Any, Any, object]:
         search = None if self._session is None else self._session.search
         if search is None:
@@ -69,6 +77,7 @@ class Exploring:
             return search.server.serve(recording, context.chain, name, arguments)
         if method.is_control or name.startswith(("eth_send", "dev_")):
             raise RpcError(SERVER, "a test is searching over states, so the chains cannot change: wait until it has ended")
+        search.has_browser_read |= recording is not None
         return method.handler(context, arguments)
 
     def _joins(self, method: Method, context: Context) -> bool:
@@ -95,7 +104,7 @@ class Exploring:
         return {"id": self._sessions}
 
     async def _guard(self, context: Context, arguments: list[object]) -> object:
-        """dev_guardExploring(id): Waits a moment, and returns whether the session lasts. If the client disconnects, undoes the search."""
+        """dev_guardExploring(id): Waits, and returns whether the session lasts. If the client disconnects, undoes the search."""
         session = self._session
         if session is None or session.id != arguments[0]:
             return False

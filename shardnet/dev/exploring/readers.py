@@ -40,7 +40,7 @@ class Site(NamedTuple):
 
     def describe(self, abis: Abis) -> str:
         known = abis.identify(self.address, self.code)
-        name = "the contract" if known is None else printable(known.name)
+        name = printable(known.name) if known else "the contract" if self.code else "the account"
         return f"{name} at {with_checksum('0x' + self.address.hex())} on shard {self.shard}"
 
 
@@ -84,8 +84,8 @@ class BlockReaders:
         if not (names := self.describe(Dependence.OWN_BLOCK, abis)):
             return []
         return [
-            "Each delivery and job had a block of its own, but on a real network they can share one. "
-            f"A delivery or job reads the block's time or number in {names}: check that equal values do no harm there."
+            "Each message ran in a block of its own, but on a real network several can share one. "
+            f"Messages read the block's time or number in {names}: check that two of them may see the same time and number."
         ]
 
 

@@ -191,7 +191,7 @@ export interface ExploreOptions extends DecodeOptions {
   ordersMax?: number;
   /** The time limit of `search: "states"`. The default is 120. */
   secondsMax?: number;
-  /** The most memory that `search: "states"` may add to `shardnet dev`. The default is 1000. */
+  /** About the most memory that `search: "states"` may add to `shardnet dev`. The default is 1000. */
   megabytesMax?: number;
   /** Make the arrival of an adapter's message a move of its own, before its job. By default, it arrives as soon as it is sent. */
   delayArrivals?: boolean;

@@ -1,9 +1,11 @@
 // Turns the report of a search over states into a result, and replays its failures, as shardnet.testing.orders.confirming does in Python.
 import { printable } from "./errors.js";
 import { numbered } from "./order-report.js";
+import { allSteps } from "./order-run.js";
 import { refusal } from "./order-session.js";
 import { ClosureRunner } from "./order-states.js";
 
+const FAILED_FIRST = "One of the first orders on the real chains failed, and the search over states did not finish:";
 const REAL_ONLY =
   "An order on the real chains failed all the same, so its failure depends on time, on fees, or on state outside the chains.";
 const MODEL_ONLY =
@@ -11,10 +13,7 @@ const MODEL_ONLY =
   'make the checks independent of those, or use search: "delays".';
 const LIMITS = { time: "secondsMax", memory: "megabytesMax" };
 
-/**
- * Search, and append the replays that fail to `orders`. Throw if there is neither a complete pass nor a real failure.
- * Return null if the search cannot run, but one of `orders` has already failed.
- */
+/** Search, and append the replays that fail to `orders`. Throw if there is neither a complete pass nor a real failure. */
 export async function searchStates(session, run, orders, options, show) {
   const hasFailed = orders.some(({ failure }) => failure);
   const closures = new ClosureRunner(run);
@@ -23,8 +22,15 @@ export async function searchStates(session, run, orders, options, show) {
   await run.restore(start); // A step that outlasts the time limit reaches the real chains.
   const { report } = reply;
   if (!report) {
-    if (hasFailed) return null;
-    throw reply.refusal ? refusal(reply.refusal) : unrepeatable(closures.describe(reply.unrepeatable));
+    const error = reply.refusal ? refusal(reply.refusal) : unrepeatable(closures.describe(reply.unrepeatable));
+    if (!hasFailed) throw error;
+    return {
+      orders: orders.length,
+      isComplete: false,
+      summary: `${FAILED_FIRST}\n${error.message}`,
+      ordersEstimate: null,
+      delayBound: null,
+    };
   }
   show("explore: replaying on the real chains");
   const replays = [];
@@ -66,16 +72,17 @@ function nameOf(run, move) {
 
 /** Return the cautions of the real orders about steps, as far as they hold in all states. */
 function futileSteps(run, closures, { succeededSteps, busySteps }) {
-  function without(lines, steps) {
-    const ids = steps.map(([user, step]) => closures.stepId(user, step));
-    return [...lines].filter(([id, line]) => line && !ids.includes(id)).map(([, line]) => `In every order, ${line}`);
-  }
-
-  return new Set([...without(run.reverts, succeededSteps), ...without(run.idle, busySteps)]);
+  const [succeeded, busy] = [succeededSteps, busySteps].map((steps) => steps.map(([user, step]) => closures.stepId(user, step)));
+  const reverting = allSteps(run.users).filter(({ id }) => run.reverts.get(id) && !succeeded.includes(id) && closures.reasons.has(id));
+  const lines = [
+    ...reverting.map(({ id, line }) => `${line}, which reverts: ${closures.reasons.get(id).join(", or ")}`),
+    ...[...run.idle].filter(([id, line]) => line && !busy.includes(id)).map(([, line]) => line),
+  ];
+  return new Set(lines.map((line) => `In every order, ${line}`));
 }
 
 function unrepeatable(subject) {
-  return new Error(`${subject} had two different results in the same state: let it use no variable, clock or random value of its own.`);
+  return new Error(`${subject} had two different results in the same state: let it use no variable, cache, clock or random value.`);
 }
 
 function tooLarge(option) {

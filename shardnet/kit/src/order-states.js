@@ -9,10 +9,14 @@ import { rpc } from "./rpc.js";
 const SECONDS_MAX = 120;
 /** Default limit of the memory that a search over states adds to `dev`. */
 const MEGABYTES_MAX = 1000;
+/** Maximum number of reasons that are named for a step that always reverts. */
+const REASONS_MAX = 3;
 const PROGRESS_MS = 200;
 
 /** Runs the tasks of one search. */
 export class ClosureRunner {
+  /** The first distinct reasons for which each step has reverted, by its id. */
+  reasons = new Map();
   #assertions = new Map();
 
   constructor(run) {
@@ -72,7 +76,11 @@ export class ClosureRunner {
       this.run.note(this.describe(task), unfinishedWork(result, requests));
       return {};
     } catch (error) {
-      return revertReason(error) === null ? this.#verdictOf(asFailure(error, "step")) : { reverted: true };
+      const reason = revertReason(error, this.run.decoding.abi);
+      if (reason === null) return this.#verdictOf(asFailure(error, "step"));
+      const id = this.stepId(task.user, task.step);
+      this.reasons.set(id, [...new Set([...(this.reasons.get(id) ?? []), reason])].slice(0, REASONS_MAX));
+      return { reverted: true };
     }
   }
 

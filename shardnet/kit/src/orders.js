@@ -86,7 +86,7 @@ export async function explore(clients, users, invariant, options = {}) {
       const budget = searchesStates ? Math.min(ordersMax, FIRST_ORDERS_MAX) : ordersMax;
       exploration = await searchOrders(run, orders, { ordersMax: budget, seed, failFast, isStrict }, progress.show);
       if (searchesStates && !run.mistakes.size && !(failFast && byAssertion(orders).length)) {
-        exploration = (await searchStates(session, run, orders, options, progress.show)) ?? exploration;
+        exploration = await searchStates(session, run, orders, options, progress.show);
       }
     }
     const groups = byAssertion(orders);

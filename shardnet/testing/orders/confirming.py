@@ -15,6 +15,7 @@ from shardnet.testing.orders.session import refusal
 from shardnet.testing.orders.states import ClosureRunner, StateOptions
 from shardnet.testing.shards import Shard
 
+_FAILED_FIRST = "One of the first orders on the real chains failed, and the search over states did not finish:"
 _REAL_ONLY = "An order on the real chains failed all the same, so its failure depends on time, on fees, or on state outside the chains."
 _MODEL_ONLY = (
     "This order fails in the search, but passes on the real chains, where time and base fees change: "
@@ -23,11 +24,8 @@ _MODEL_ONLY = (
 _LIMITS = {"time": "seconds_max", "memory": "megabytes_max"}
 
 
-def search_states(shard: Shard, session: int, run: OrderRun, orders: list[Order], options: StateOptions, show: Show) -> Exploration | None:
-    """Search, and append the replays that fail to `orders`. Raise UserError if there is neither a complete pass nor a real failure.
-
-    Return None if the search cannot run, but one of `orders` has already failed.
-    """
+def search_states(shard: Shard, session: int, run: OrderRun, orders: list[Order], options: StateOptions, show: Show) -> Exploration:
+    """Search, and append the replays that fail to `orders`. Raise UserError if there is neither a complete pass nor a real failure."""
     __tracebackhide__ = True
     has_failed = any(order.failure for order in orders)
     closures = ClosureRunner(shard, run)
@@ -40,9 +38,10 @@ def search_states(shard: Shard, session: int, run: OrderRun, orders: list[Order]
     if closures.interruption is not None:
         raise closures.interruption
     if report is None:
-        if has_failed:
-            return None
-        raise refusal(reply["refusal"]) if "refusal" in reply else _unrepeatable(closures.describe(reply["unrepeatable"]))
+        error = refusal(reply["refusal"]) if "refusal" in reply else _unrepeatable(closures.describe(reply["unrepeatable"]))
+        if not has_failed:
+            raise error
+        return Exploration(len(orders), is_complete=False, summary=f"{_FAILED_FIRST}\n{error}.")
     confirmed = [order for order in replays if order.failure]
     lines = [printable(line) for line in report["summary"]]
     if replays and not (confirmed or has_failed):
@@ -84,13 +83,14 @@ def _futile_steps(run: OrderRun, closures: ClosureRunner, report: dict[str, Any]
     """Return the cautions of the real orders about steps, as far as they hold in all states."""
     succeeded = {closures.step_id(*step) for step in report["succeededSteps"]}
     busy = {closures.step_id(*step) for step in report["busySteps"]}
-    lines = [line for step, line in run.reverts.items() if step not in succeeded]
+    reverting = [step for step, line in run.reverts.items() if line and step not in succeeded and step in closures.reasons]
+    lines: list[str | None] = [f"{run.words(step)}, which reverts: {', or '.join(closures.reasons[step])}" for step in reverting]
     lines += [line for step, line in run.idle.items() if step not in busy]
     return [f"In every order, {line}" for line in dict.fromkeys(lines) if line]
 
 
 def _unrepeatable(subject: str) -> UserError:
-    return UserError(f"{subject} had two different results in the same state: let it use no variable, clock or random value of its own")
+    return UserError(f"{subject} had two different results in the same state: let it use no variable, cache, clock or random value")
 
 
 def _too_large(option: str) -> str:

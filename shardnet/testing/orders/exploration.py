@@ -78,7 +78,7 @@ def explore(
             exploration = _search_orders(run, users, orders, show, orders_max, seed, fail_fast=fail_fast, is_strict=is_strict)
             if searches_states and session is not None and not run.mistakes and not (fail_fast and _by_assertion(orders)):
                 options = StateOptions(retries, delay_arrivals, fail_fast, seconds_max, megabytes_max)
-                exploration = search_states(shards[0], session, run, orders, options, show) or exploration
+                exploration = search_states(shards[0], session, run, orders, options, show)
         else:
             order, cautions = run_replay(run, users, replay, may_end_early=always is not None)
             orders.append(order)

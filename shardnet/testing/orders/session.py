@@ -14,6 +14,8 @@ from shardnet.testing.orders.cautions import unreported
 from shardnet.testing.shards import Shard, new_connection
 
 _METHOD_NOT_FOUND = -32601
+_GUARD_TIMEOUT_SECONDS = 3600.0
+"""Far above the time for which `dev` holds the request. A timeout would look like the death of this process."""
 
 
 def refusal(reason: str) -> UserError:
@@ -34,7 +36,7 @@ def exploring(shard: Shard, snapshot: str, *, searches_states: bool) -> Iterator
     if "refusal" in begun:
         raise refusal(begun["refusal"])
     if searches_states:
-        threading.Thread(target=_guard, args=(new_connection(shard), begun["id"]), daemon=True).start()
+        threading.Thread(target=_guard, args=(new_connection(shard, _GUARD_TIMEOUT_SECONDS), begun["id"]), daemon=True).start()
     try:
         yield begun["id"]
     finally:

@@ -16,6 +16,8 @@ SECONDS_MAX = 120.0
 """Default time limit of a search over states."""
 MEGABYTES_MAX = 1000.0
 """Default limit of the memory that a search over states adds to `dev`."""
+REASONS_MAX = 3
+"""Maximum number of reasons that are named for a step that always reverts."""
 _PROGRESS_SECONDS = 0.2
 _STOP = -1
 """The failure that ends a search at once."""
@@ -40,6 +42,8 @@ class ClosureRunner:
         self._run = run
         self._users = list(run.steps)
         self._assertions: dict[object, int] = {}
+        self.reasons: dict[StepId, dict[str, None]] = {}
+        """The first distinct reasons for which each step has reverted."""
         self.interruption: BaseException | None = None
         """An error such as that of `pytest.fail`, which must end the test."""
 
@@ -84,7 +88,10 @@ class ClosureRunner:
     def _verdict(self, task: dict[str, Any]) -> dict[str, object]:
         try:
             failure = self._run_step(task) if task["kind"] == "step" else self._run.check(task["kind"])
-        except Reverted:
+        except Reverted as error:
+            reasons = self.reasons.setdefault(self.step_id(task["user"], task["step"]), {})
+            if len(reasons) < REASONS_MAX:
+                reasons[error.reason] = None
             return {"reverted": True}
         except BaseException as error:
             if isinstance(error, Exception | KeyboardInterrupt | SystemExit):

@@ -85,6 +85,10 @@ contract Probe {
         mark = block.basefee;
     }
 
+    function noteQuote() external {
+        mark = OUTBOX.quote(1 - INBOX.thisShard(), 100_000);
+    }
+
     function noteRandom() external {
         mark = block.prevrandao;
     }

@@ -8,7 +8,7 @@ from itertools import count
 import pytest
 
 from primitives.errors import UserError
-from shard.contracts import INBOX, INBOX_CONTRACT
+from shard.contracts import INBOX, INBOX_CONTRACT, OUTBOX
 from shardnet.testing import OrderFailed, Step, start_network
 from tests.shardnet.states.support import STATES, call_data, users
 
@@ -32,7 +32,7 @@ def test_a_bug_that_needs_time_to_pass_is_named(probes):
     _, time, sharing = probes.explore(scenario, lambda: probes.there.read.count() == 0, **SERIAL).summary.splitlines()
     probe = f"Probe at {probes.there.address} on shard 1"
     assert time == f"Assumption: only steps move the clock. The time is read by {probe}."
-    assert sharing.startswith("Each delivery and job had a block of its own")
+    assert sharing.startswith("Each message ran in a block of its own")
     assert probe in sharing
 
 
@@ -40,7 +40,7 @@ def test_the_real_orders_may_find_what_the_model_cannot(probes):
     with pytest.raises(OrderFailed) as raised:
         probes.explore(toggling(probes, *[probes.asks("addIfFeeChanged()")] * 2), lambda: probes.there.read.count() == 0)
     _, fee, real = raised.value.exploration.summary.splitlines()
-    assert fee == f"Assumption: base fees never change. A fee is read by Probe at {probes.there.address} on shard 1."
+    assert fee == f"Assumption: base fees never change. A fee is read or quoted by Probe at {probes.there.address} on shard 1."
     assert real.startswith("An order on the real chains failed all the same")
 
 
@@ -68,6 +68,24 @@ def test_a_step_that_keeps_a_variable_is_an_error(probes, runs):
         probes.explore(scenario, **SERIAL)
 
 
+def test_a_variable_that_a_step_passes_to_a_check_is_an_error(probes):
+    kept = {}
+
+    def keeps():
+        probes.here.write.add()
+        kept["was open"] = probes.there.read.isOpen()
+
+    with pytest.raises(UserError, match="The invariant had two different results"):
+        probes.explore(toggling(probes, keeps), lambda: not kept["was open"], **SERIAL)
+
+
+def test_a_quote_of_a_fee_is_named(probes):
+    _, fee = probes.explore(users(alice=[probes.here.write.noteQuote, probes.asks("add()")])).summary.splitlines()
+    assert fee.endswith(f"A fee is read or quoted by Probe at {probes.here.address} on shard 0.")
+    quotes = partial(probes.far.call, "0x" + OUTBOX.hex(), call_data("quote(uint32,uint64)", 0, 100_000))
+    assert "A fee is read or quoted by the account at" in probes.explore(users(bob=[probes.opens]), quotes).summary
+
+
 def test_a_check_that_keeps_a_variable_is_an_error(probes):
     calls = count()
     with pytest.raises(UserError, match="The invariant had two different results"):
@@ -88,6 +106,19 @@ def test_work_that_never_succeeds_is_named_but_not_if_only_the_real_orders_fail_
         "In every order, alice acts 2, which reverts: open",
         "In every order, alice acts 4, which sends no transaction: check that the step calls its function",
     ]
+
+
+def test_each_reason_of_a_step_that_always_reverts_is_named(probes):
+    def reverts():
+        probes.far.call(probes.there, call_data("addIfClosed()" if probes.there.read.isOpen() else "unknown()"))
+
+    summary = probes.explore(toggling(probes, reverts), **SERIAL).summary
+    assert summary.endswith("In every order, alice acts 1, which reverts: execution reverted, or open")
+
+
+def test_a_real_failure_is_reported_although_the_search_is_refused(probes):
+    with pytest.raises(OrderFailed, match=r"^One of the first orders .*\n.* cannot run, because a contract reads block.prevrandao"):
+        probes.explore(users(alice=[probes.asks("noteRandom()")]), lambda: False)
 
 
 @pytest.mark.parametrize(
@@ -114,6 +145,7 @@ def test_a_contract_that_reads_what_the_model_lacks_is_refused(probes, function,
         (("eth_getBalance", "0x" + "77" * 20, "finalized"), 'uses the block tag "finalized"'),
         (("eth_getLogs", {"fromBlock": "safe"}), 'uses the block tag "safe"'),
         (("eth_getStorageAt", "0x" + INBOX.hex(), hex(INBOX_CONTRACT.slots["accumulators"])), "running hash"),
+        (("evm_setNextBlockTimestamp", 2**33), "instead of evm_increaseTime"),
         (("anvil_mine", 2, 60), "at an interval"),
         (("evm_mine", 2**33), "at a timestamp"),
     ],

@@ -9,7 +9,7 @@ from tests.shardnet.adapters.support import send
 from tests.shardnet.states.support import call_data, users
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
-SHARING = "Each delivery and job had a block of its own, but on a real network they can share one."
+SHARING = "Each message ran in a block of its own, but on a real network several can share one."
 
 
 @pytest.fixture(autouse=True)

@@ -33,14 +33,15 @@ def hangs():
 network.explore({"alice": [Step("hangs", hangs)]}, lambda: True, search="states", seconds_max=3600)
 """
 JAVASCRIPT = """
+import { readSync, writeSync } from "node:fs";
 import { connect } from "./kit/src/index.js";
 const network = await connect(process.argv[2]);
 let runs = 0;
 async function hangs() {
   await network.shards[1].mine({ blocks: 1 });
   if (++runs !== Number(process.argv[3])) return;
-  console.log("hanging");
-  await new Promise((resolve) => process.stdin.on("data", resolve));
+  writeSync(1, "hanging\\n");
+  readSync(0, Buffer.alloc(1)); // This blocks the event loop, as a breakpoint does.
 }
 await network.explore({ alice: [{ name: "hangs", run: hangs }] }, () => true, { search: "states", secondsMax: 3600 });
 """
@@ -101,7 +102,9 @@ def test_a_browser_sees_the_real_chains_and_cannot_change_them(probes, tmp_path)
         assert browser.call("shard_getNetwork")["shardCount"] == "0x2"
         with pytest.raises(CallRefused, match="a test is searching over states"):
             browser.call("evm_mine")
-        assert "Searched 2 states (every order)" in process.communicate(timeout=HANG_TIMEOUT_SECONDS)[0]
+        summary = process.communicate(timeout=HANG_TIMEOUT_SECONDS)[0]
+    assert summary.startswith("Searched 2 states (every order)")
+    assert "Assumption: no step or check uses a browser." in summary
     browser.close()
 
 

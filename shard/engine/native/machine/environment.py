@@ -61,8 +61,18 @@ def push_environment(frame: Frame) -> Step:
             return Step.INVALID_INSTRUCTION
     step = push(frame, word)
     if START.reports_block_reads and frame.opcode in (Op.TIMESTAMP, Op.NUMBER, Op.SLOTNUM, Op.PREVRANDAO, Op.BASEFEE, Op.GASPRICE):
-        return ask(Step.NOTE_BLOCK_READ, frame.at)
+        return _report_block_read(frame)
     return step
+
+
+def _report_block_read(frame: Frame) -> Step:
+    """Tell the host of a read, once per message, account and opcode. A request takes as long as hundreds of instructions."""
+    bit = 1 << (frame.opcode & 63)
+    account = frame.here
+    if account.block_reads & bit:
+        return Step.INTERPRET
+    account.block_reads |= bit
+    return ask(Step.NOTE_BLOCK_READ, frame.at)
 
 
 def load_call_data(frame: Frame) -> Step:

@@ -61,7 +61,7 @@ class Start(Record):
     reports_accesses: bool
     """True if the host reads the accessed accounts and slots when the message has ended."""
     reports_block_reads: bool
-    """True if the host wants a request whenever a contract has read a value that differs between blocks."""
+    """True if the host wants a request when a contract first reads a value that differs between blocks."""
 
 
 class Block(Record):
@@ -213,6 +213,8 @@ class Account(Record):
     """True once an instruction has needed the account's warmth, even if it could not pay. A prestate trace shows such accounts."""
     is_listed: bool
     """True if the account belongs in an access list. Like `is_accessed`, it stays true when a frame fails."""
+    block_reads: int
+    """A bit for each value of the block that the account has read, once the host knows of it."""
     bucket: int
     next: Account
 

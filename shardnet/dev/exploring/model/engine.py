@@ -6,6 +6,7 @@ stand-in. Code that reads one of them is refused.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable
 from functools import cache
 from typing import Any
@@ -26,6 +27,7 @@ from shard.engine.reference.tracing.tracer import FrameTracer
 from shard.engine.state.accounts import Accounts
 from shard.engines import replay_function
 from shard.operations import failure_slot
+from shard.system import receipt_of_log
 from shardnet.dev.exploring.errors import Unsupported
 
 _STAND_IN = 1 << 64
@@ -85,23 +87,38 @@ class _GuardedState(FastState):
 
     def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: FrameTracer | None = None) -> Result:
         self.recorder = None if message.sender == SYSTEM_ADDRESS else self
+        self._has_read_terms = False
         result = super().run_natively(message, context, is_mandatory, tracer)
         if result is None:
             # py-evm's interpreter does not report what a contract reads.
             raise Unsupported("the native interpreter does not run on this machine, or a call exceeds its limits")
+        if self._has_read_terms and self.on_block_read is not None:
+            for caller in _quoting_callers(message, result):
+                self.on_block_read(BlockRead(self, Op.BASEFEE, caller, context.origin))
         return result
 
     def note_address(self, address: bytes, *, is_listed: bool) -> None:
         pass
 
     def note_slot(self, address: bytes, slot: int) -> None:
-        if address != OUTBOX:  # Outbox only extends its own hashes, and shows them to nobody.
+        if address == OUTBOX:  # It only extends its own hashes, and shows them to nobody.
+            self._has_read_terms |= 0 <= slot - OUTBOX_CONTRACT.slots["terms"] <= self.shard_count
+        else:
             require_real_word(address, slot, self.shard_count)
 
     def get_ancestor_hash(self, block_number: int) -> Hash32:
         if block_number > self.real_height:
             raise Unsupported("a contract reads the hash of a block")
         return super().get_ancestor_hash(block_number)
+
+
+def _quoting_callers(message: Any, result: Result) -> list[bytes]:
+    """Return the accounts that have called Outbox more often than they have sent a message, as one does for a fee's quote."""
+    calls = Counter({caller: count for caller, callee, count, _ in result.calls if callee == OUTBOX})
+    if message.storage_address == OUTBOX:
+        calls[message.sender] = 1
+    sent = Counter(receipt.sender for log in result.logs if (receipt := receipt_of_log(log, 0)) is not None)
+    return list(calls - sent)
 
 
 class ModelEngine(FastEngine):

@@ -12,6 +12,8 @@ from shardnet.dev.exploring.states.read_tree import ReadTree
 from shardnet.dev.exploring.states.records import Closure, Effect, Verdict, World
 from shardnet.dev.exploring.states.serving import ModelServer, Recording, Request
 
+FIRST_SAMPLES = 4
+"""Number of a closure's first runs that are repeated. So are its 8th, its 16th, and so on."""
 AskKit = Callable[[Closure], Awaitable[Verdict]]
 """A function that lets the kit run a closure, and returns its verdict."""
 
@@ -35,7 +37,8 @@ class _Memo:
     """The effects by the shards that a run has addressed, and then by the clock and those shards' versions."""
     reads: ReadTree = field(default_factory=ReadTree)
     runs: int = 0
-    first: tuple[World, Effect] | None = None
+    samples: list[tuple[World, Effect]] = field(default_factory=list)
+    """The first runs, and then ever fewer. They are repeated at the end."""
 
 
 class Closures:
@@ -66,22 +69,27 @@ class Closures:
         if not recording.has_written:
             memo.reads.add(recording.responses, effect.verdict)
             self._stage.count_memo(sum(MEMO_BYTES + len(response) for response in recording.responses.values()))
-        memo.first = memo.first or (world, effect)
         memo.runs += 1
-        if memo.runs.bit_count() == 1:
-            await self._repeat_first(closure)
+        if memo.runs <= FIRST_SAMPLES or memo.runs.bit_count() == 1:
+            memo.samples.append((world, effect))
+        if memo.runs == 1:
+            await self._repeat(closure, world, effect)
         return effect
 
-    async def repeat_all(self) -> None:
-        """Run each closure once more in its first state. Raise NotRepeatable if an effect has changed."""
-        for closure in list(self._memos):
-            await self._repeat_first(closure)
+    async def repeat_samples(self) -> None:
+        """Run some earlier runs again. Raise NotRepeatable if an effect has changed.
 
-    async def _repeat_first(self, closure: Closure) -> None:
-        if (first := self._memos[closure].first) is not None:
-            effect, _ = await self._run(first[0], closure)
-            if effect != first[1]:
-                raise NotRepeatable(closure)
+        Each closure runs before those that preceded it in the search. If they pass it a variable, that then comes from another state.
+        """
+        memos = list(self._memos.items())[::-1]
+        for turn in range(max((len(memo.samples) for _, memo in memos), default=0) + 1):
+            for closure, memo in memos:
+                await self._repeat(closure, *memo.samples[turn % len(memo.samples)])
+
+    async def _repeat(self, closure: Closure, world: World, effect: Effect) -> None:
+        again, _ = await self._run(world, closure)
+        if again != effect:
+            raise NotRepeatable(closure)
 
     async def _run(self, world: World, closure: Closure) -> tuple[Effect, Recording]:
         self._stage.enter(world)

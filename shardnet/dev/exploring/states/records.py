@@ -14,6 +14,8 @@ _Count = Annotated[int, msgspec.Meta(ge=0)]
 _Limit = Annotated[float, msgspec.Meta(gt=0)]
 _Address = Annotated[str, msgspec.Meta(pattern="^0x[0-9a-f]{40}$")]
 STOP = -1
+ADAPTERS_MAX = 256
+"""Maximum number of adapters in a plan. The kits find fewer."""
 
 
 class Plan(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
@@ -24,7 +26,7 @@ class Plan(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=Tr
     recovery_steps: _Count
     has_always: bool
     has_invariant: bool
-    adapters: frozenset[_Address]
+    adapters: Annotated[frozenset[_Address], msgspec.Meta(max_length=ADAPTERS_MAX)]
     """The adapters whose jobs the kit holds."""
     failures_max: _Count
     retries: bool

@@ -40,6 +40,8 @@ class StateSearch:
         self._impersonated = network.backend.controls.impersonated
         self._origins = origins_of(network)
         self.observed = [Observed() for _ in self._origins]
+        self.has_browser_read = False
+        """Whether a browser has read the real chains while a closure ran."""
         self._prepare()
 
     async def run(self, held: Sequence[CrossShardReceipt]) -> Ending:

@@ -82,7 +82,8 @@ class ModelServer:
         if request.shard == len(self._contexts):
             raise Unsupported(f"a step or check calls {request.method} on the beacon chain")
         if request.method not in READS and request.method not in WRITES:
-            raise Unsupported(f"a step or check calls {request.method}")
+            is_timing = request.method.endswith(("_setNextBlockTimestamp", "_setTime"))
+            raise Unsupported(f"a step or check calls {request.method}{', instead of evm_increaseTime' if is_timing else ''}")
         return await self._methods[request.method].handler(self._contexts[request.shard], arguments)
 
 

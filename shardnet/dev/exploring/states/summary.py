@@ -66,13 +66,15 @@ def _assumptions(search: StateSearch, readers: BlockReaders, abis: Abis) -> Iter
     if names := readers.describe(Dependence.TIME, abis):
         yield f"only steps move the clock. The time is read by {names}."
     if names := readers.describe(Dependence.BASE_FEE, abis):
-        yield f"base fees never change. A fee is read by {names}."
+        yield f"base fees never change. A fee is read or quoted by {names}."
     if methods & _FEE_METHODS:
         yield "base fees never change. A step or check reads a balance or a gas price."
     if "eth_getBlockByNumber" in methods:
-        yield "only steps move the clock, base fees never change, and no block's hash matters. A step or check reads a block."
+        yield "a block's time, base fee and hash do not matter, since the model simplifies them. A step or check reads a block."
+    if search.has_browser_read:
+        yield "no step or check uses a browser. One has read the real chains, which lack the steps of the search."
     if search.deliveries.has_hurried_arrival:
-        yield "an adapter's message arrives as soon as it is sent, and only its job waits. The option to delay arrivals lifts this."
+        yield "an adapter's message arrives as soon as it is sent, and only its job waits. To vary that, set delay_arrivals (delayArrivals)."
 
 
 def _futile_work(search: StateSearch, codes: Mapping[Target, bytes], abis: Abis) -> Iterator[str]:

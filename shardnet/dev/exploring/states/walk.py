@@ -17,8 +17,9 @@ from shardnet.dev.worker import SLICE_SECONDS
 
 MOVES_MAX = 200
 """Maximum number of moves in one order, as in the kits. Contracts can send each other messages without end."""
-STATE_BYTES = 420
-"""Memory of one state."""
+STATE_BYTES = 650
+"""Memory of one state with its path, besides the entries of its tuples."""
+ENTRY_BYTES = 8
 Ending = Literal["complete", "failure", "time", "memory"]
 
 
@@ -51,6 +52,7 @@ class Walk:
         self._closures = closures
         self._moves = moves
         self._waiting = Frontier[tuple[State, Path]]()
+        self._states_bytes = 0
         self.states: set[State] = set()
         self.outcomes: set[object] = set()
         """The shards and the clock at the end of each order, with its failure or None."""
@@ -71,10 +73,10 @@ class Walk:
                 turn_end = time.monotonic() + SLICE_SECONDS
                 if trio.current_time() >= deadline:
                     return "time"
-                if self._stage.size_bytes + STATE_BYTES * len(self.states) > self._plan.megabytes_max * 1e6:
+                if self._stage.size_bytes + self._states_bytes > self._plan.megabytes_max * 1e6:
                     return "memory"
             await self._expand(*self._waiting.take())
-        await self._closures.repeat_all()
+        await self._closures.repeat_samples()
         return "complete"
 
     async def _expand(self, state: State, path: Path) -> None:
@@ -90,6 +92,7 @@ class Walk:
                 if after in self.states:
                     continue
                 self.states.add(after)
+                self._states_bytes += STATE_BYTES + ENTRY_BYTES * sum(map(len, (after.world.shards, after.world.messages, after.positions)))
                 failure = await self._check(after, "always") if self._plan.has_always else None
             longer = Path(move, path, path.length + 1)
             if failure is None:
