@@ -1,4 +1,4 @@
-"""Log output as text or JSON lines, to standard error or a rotating file (docs/guide/monitoring.md#logs).
+"""Log output as text or JSON lines, to standard error or a rotating file (docs/reference/health.md#logs).
 
 A background thread writes the lines, so logging never waits for the disk. Anything else that the process or its executors print, such as
 a traceback or a C library's warning, is captured line by line and logged too.
@@ -91,7 +91,7 @@ class TextFormatter(logging.Formatter):
 
 
 class JsonFormatter(logging.Formatter):
-    """Formats a record as one JSON object, with a key for each field of its `LogEvent`. See docs/guide/monitoring.md#logs."""
+    """Formats a record as one JSON object, with a key for each field of its `LogEvent`. See docs/reference/health.md#logs."""
 
     def format(self, record: logging.LogRecord) -> str:
         text = record.getMessage()[:TEXT_CHARACTERS_MAX]

@@ -18,7 +18,7 @@ DEFAULTS_TEXT = f"{MESSAGES_PER_BLOCK}, or {WIDE_MESSAGES} under rules {WIDE_RUL
 LIMIT_HINT = f"the limit follows from the network's {OPTION}"
 """A remark for users, who may not run the network."""
 SAFE_MESSAGES_MIN = 240
-"""The lowest limit that a block's required deliveries cannot exceed (docs/decisions/overload.md#consequences)."""
+"""The lowest limit that a block's required deliveries cannot exceed (docs/decisions/overload.md#required-deliveries)."""
 
 
 def check_messages(count: int | None) -> int | None:

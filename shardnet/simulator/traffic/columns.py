@@ -1,4 +1,4 @@
-"""Finds the columns of a traffic file, and says what each of its rows stands for (docs/guide/traffic-files.md).
+"""Finds the columns of a traffic file, and says what each of its rows stands for (docs/reference/traffic-files.md).
 
 A file is never recognised as a whole, because users select and reorder columns. Each column is found by its name.
 Only BlockEmulator's files have no names. They are read by position, so each of their rows must have that shape.

@@ -14,7 +14,7 @@ from shardnet.simulator.traffic.results import Result, Status
 
 @dataclass(frozen=True, slots=True)
 class Summary:
-    """The figures of one run (docs/guide/measuring-sharding.md#the-files). None stands for a figure without any sample."""
+    """The figures of one run (docs/reference/replays.md#the-files). None stands for a figure without any sample."""
 
     shards: int
     nodes: int

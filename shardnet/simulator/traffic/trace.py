@@ -1,4 +1,4 @@
-"""Reads the transfers of a replay from a traffic file, and counts the rows that it leaves out (docs/guide/traffic-files.md)."""
+"""Reads the transfers of a replay from a traffic file, and counts the rows that it leaves out (docs/reference/traffic-files.md)."""
 
 from __future__ import annotations
 

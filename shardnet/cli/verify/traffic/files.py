@@ -1,4 +1,4 @@
-"""Writes the results of `shardnet simulate --traffic` to a folder (docs/guide/measuring-sharding.md#the-files)."""
+"""Writes the results of `shardnet simulate --traffic` to a folder (docs/reference/replays.md#the-files)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The options that choose the rows of a replay, and the report's lines about rows (docs/guide/traffic-files.md#choose-the-rows)."""
+"""The options that choose the rows of a replay, and the report's lines about rows (docs/reference/traffic-files.md#choose-the-rows)."""
 
 from __future__ import annotations
 

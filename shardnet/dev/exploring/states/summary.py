@@ -74,7 +74,7 @@ def _assumptions(search: StateSearch, readers: BlockReaders, abis: Abis) -> Iter
     if search.has_browser_read:
         yield "no step or check uses a browser. One has read the real chains, which lack the steps of the search."
     if search.deliveries.has_hurried_arrival:
-        yield "an adapter's message arrives as soon as it is sent, and only its job waits. To vary that, set delay_arrivals (delayArrivals)."
+        yield "an adapter's message arrives as soon as it is sent. Only its job waits. Vary it with delay_arrivals or delayArrivals."
 
 
 def _futile_work(search: StateSearch, codes: Mapping[Target, bytes], abis: Abis) -> Iterator[str]:

@@ -1,4 +1,4 @@
-// Small changes to ethereumjs, made while Node loads it (docs/decisions/upgrades.md#differences-from-ethereumjs).
+// Small changes to ethereumjs, made while Node loads it (docs/reference/protocol/amsterdam.md#differences-from-ethereumjs).
 // Each takes effect only where `corrected(name)` returns true. So one process can run a case with any set of them, or with none.
 // `at` must occur `times` times in the file, and `$&` in `write` stands for it.
 

@@ -1,0 +1,23 @@
+"""An observer learns which values of its block a contract reads."""
+
+from primitives.evm.opcodes import Op
+from shard.engine.fast.frames import OutermostCall, PlainContext
+from shard.engine.native.host import Counts, Inputs, encode_block, run_message
+from shard.engine.native.loading.known_answers import CONTRACT, GAS, new_state
+
+VARYING = [Op.TIMESTAMP, Op.NUMBER, Op.PREVRANDAO, Op.BASEFEE, Op.GASPRICE]
+
+
+def run(code, observer):
+    state = new_state()
+    message = OutermostCall(GAS, CONTRACT, CONTRACT, 0, b"", code)
+    return run_message(Inputs(state, message, PlainContext(0, CONTRACT), encode_block(state), on_block_read=observer), Counts())
+
+
+def test_each_value_is_reported_once_per_message_and_changes_no_result():
+    sums = bytes(each for opcode in [*VARYING, Op.CHAINID, Op.COINBASE] * 3 for each in (opcode, Op.ADD))
+    code = bytes([Op.PUSH0]) + sums + bytes.fromhex("5f5260205ff3")
+    for _ in range(2):
+        reads = []
+        assert run(code, reads.append) == run(code, None)
+        assert [(read.opcode, read.address) for read in reads] == [(opcode, CONTRACT) for opcode in VARYING]
