@@ -81,3 +81,5 @@ def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_pa
         assert [line for line, own in zip(shown.splitlines(), lines, strict=True) if not re.fullmatch(pattern_of(line), own)] == [], printed
     assert "= 4 passed in" in done.stdout
     assert "\nready at http://127.0.0.1:" in done.stdout
+    one_shard, two_shards = re.findall(r"^ +\d+ +\d+ +[\d.]+% +(\d+) .* gas limit$", done.stdout, re.MULTILINE)
+    assert f"a simulated {one_shard} transfers per second. Two carry {two_shards} under" in README
