@@ -30,7 +30,6 @@ from shardnet.dev.holding import LISTED_PER_CHANNEL_MAX
 from shardnet.dev.network import DevNetwork
 
 _MASKS = [bloom_bits(topic) for topic in TOPICS]
-_LIMITS = {"time": "search_seconds_max", "memory": "search_megabytes_max"}
 _LOG = logging.getLogger("shardnet.dev")
 
 
@@ -109,8 +108,10 @@ class Session:
             ending = await search.run(held)
         finally:
             self.search = None
-        if ending in _LIMITS:
-            network.metrics.limit_hit(_LIMITS[ending])
+        if ending == "time":
+            network.metrics.limit_hit("search_seconds_max")
+        elif ending == "memory":
+            network.metrics.limit_hit("search_megabytes_max")
         failing = [target for target, has_succeeded in search.moves.tally.targets.items() if not has_succeeded]
         codes = {each: await self._code(each.shard, each.address) for each in failing}
         found = await trio.to_thread.run_sync(lambda: report(search, ending, self._readers, codes, self._abis()))

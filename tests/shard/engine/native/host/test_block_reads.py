@@ -1,5 +1,8 @@
 """An observer learns which values of its block a contract reads."""
 
+import pytest
+
+from primitives.errors import Interrupted
 from primitives.evm.opcodes import Op
 from shard.engine.fast.frames import OutermostCall, PlainContext
 from shard.engine.native.host import Counts, Inputs, encode_block, run_message
@@ -21,3 +24,15 @@ def test_each_value_is_reported_once_per_message_and_changes_no_result():
         reads = []
         assert run(code, reads.append) == run(code, None)
         assert [(read.opcode, read.address) for read in reads] == [(opcode, CONTRACT) for opcode in VARYING]
+
+
+def test_exception_of_the_observer_ends_the_message_and_hides_no_later_read():
+    def interrupt(read):
+        raise Interrupted("enough")
+
+    code = bytes([Op.TIMESTAMP])
+    with pytest.raises(Interrupted):
+        run(code, interrupt)
+    reads = []
+    assert run(code, reads.append) == run(code, None)
+    assert [read.opcode for read in reads] == [Op.TIMESTAMP]
