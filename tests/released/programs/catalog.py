@@ -19,7 +19,7 @@ _FORGE = r"wallets/forge/(foundry\.toml|solc\.cjs|src/Jar\.sol|script/Cross\.s\.
 _STORE = r"wallets/store\.json"
 SCRIPTS = {
     "docs/wallets/web3_transfer.py": (scripts.wallet, _STORE),
-    "docs/wallets/ethers.mjs": (scripts.wallet, _STORE),
+    "docs/wallets/ethers.mjs": (scripts.ethers, _STORE),
     "docs/wallets/viem.mjs": (scripts.wallet, _STORE),
     "docs/wallets/cast.sh": (scripts.wallet, _STORE),
     "docs/wallets/forge/flow.sh": (scripts.wallet, _FORGE),

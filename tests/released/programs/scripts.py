@@ -4,6 +4,7 @@ import json
 import os
 import re
 import sys
+import time
 import tomllib
 from pathlib import Path
 
@@ -12,21 +13,42 @@ from shardnet.testing import connect
 from tests.e2e import harness
 from tests.e2e.background import background
 from tests.e2e.clients import PACKAGES, require_hardhat_3, require_installed
+from tests.e2e.explorer.forwarding import forwarded
 from tests.released.kept import ROOT, SINCE_0_2
 from tests.released.programs.stage import Stage
 from tests.released.solidity import compile_sources
 
 _INTERPRETERS = {".py": [sys.executable], ".mjs": ["node"], ".sh": []}
+_ETHERS_CACHE_SECONDS = 0.25
 _RECEIVER = "0x" + "12" * 20
 _IDENTITY = f"0x{4:040x}"
 """The precompile that returns its input."""
 
 
-def wallet(stage: Stage, path: str) -> None:
+def wallet(stage: Stage, path: str, url: str | None = None) -> None:
+    url = url or stage.url
     if not path.endswith(".py"):
         require_installed("a wallet", *(PACKAGES / name for name in ("ethers", "viem", "solc", ".bin/cast", ".bin/forge")))
-    output = stage.run(*_INTERPRETERS[Path(path).suffix], path, f"{stage.url}/shard/0", f"{stage.url}/shard/1")
+    output = stage.run(*_INTERPRETERS[Path(path).suffix], path, f"{url}/shard/0", f"{url}/shard/1")
     assert output == stage.files[path.replace("docs/wallets/", "transcripts/")].decode()
+
+
+def ethers(stage: Stage, path: str) -> None:
+    """Run ethers' script. If it leaves ethers' cache on, each of its transactions takes longer to arrive than the cache lasts.
+
+    Such a script reuses a nonce whenever a transaction is final sooner. It does so on the idle node of its own release too.
+    """
+    if b"cacheTimeout: -1" in stage.files[path]:
+        wallet(stage, path)
+        return
+    with forwarded(int(stage.url.rpartition(":")[2]), requests=_delay_transactions) as url:
+        wallet(stage, path, url)
+
+
+def _delay_transactions(data: bytes) -> bytes:
+    if b"eth_sendRawTransaction" in data:
+        time.sleep(_ETHERS_CACHE_SECONDS)
+    return data
 
 
 def hardhat(stage: Stage, path: str, **variables: str) -> None:

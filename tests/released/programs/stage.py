@@ -62,10 +62,9 @@ class Stage(ExitStack):
 
     @cached_property
     def url(self) -> str:
-        """The address of the scripts' network. Before 0.3.0 they were written for nodes: `dev` mines too fast for ethers' cache."""
+        """The address of the scripts' network. Before 0.3.0 they were written for nodes with the default block time."""
         if self.release in SINCE_0_3:
             return self.dev_url
-        # The default block time. With a shorter one, a block can be due just as ethers has polled, and then it reuses a nonce too.
         options = harness.make_options(nodes=1, block_time_ms=1000)
         with patch.dict(os.environ, self._environment, clear=True):
             cluster = self.enter_context(harness.running(self.folder / "network", options))
