@@ -199,10 +199,15 @@ def open_client(folder: Path, node: int, url: str | None) -> Client:
     return client
 
 
-def require_network(layout: Layout) -> Options:
-    """Return the saved options of the network in a folder. Raise an error if the folder holds no network."""
+def require_network(layout: Layout, *, finds_dev: bool = True) -> Options:
+    """Return the saved options of the network in a folder. Raise an error if the folder holds no network.
+
+    The error suggests `shardnet dev` only if the command `finds_dev` when it runs.
+    """
     if layout.folder == DEFAULT_FOLDER and not layout.folder.exists():
-        remedy = f"start {own_command('dev')} or {own_command('up')}, or name a network with --rpc or --data-dir"
+        remedy = f"start {own_command('up')}, or name a network with --data-dir"
+        if finds_dev:
+            remedy = f"start {own_command('dev')} or {own_command('up')}, or name a network with --rpc or --data-dir"
         raise StartupRefused(f"there is no network in {layout.folder.absolute()}: change to the folder where you started one, {remedy}")
     return require_options(layout)
 

@@ -37,7 +37,7 @@ def can_stop(data_dir: Path, node: int | None, rpc: str | None, timeout: float, 
     else:
         layout = Layout(data_dir)
         name = f"node {node}"
-        options = require_network(layout)
+        options = require_network(layout, finds_dev=False)
         if node is None or node not in options.here:
             raise InvalidConfig("--node", f"{data_dir} has no node {node}: use one of {', '.join(map(str, options.here))}")
         urls = {index: options.url(index) for index in options.here}

@@ -78,7 +78,7 @@ def _connect(folder: Path, rpc: str | None, node_key: Path | None, selection: di
     if rpc is not None and node_key is not None:
         pools.add_node(rpc, node_key)
     else:
-        pools.add_network(Layout(folder), require_network(Layout(folder)))
+        pools.add_network(Layout(folder), require_network(Layout(folder), finds_dev=False))
     return pools
 
 

@@ -119,6 +119,17 @@ def test_down_in_the_wrong_folder_says_how_to_stop_a_network_or_dev(tmp_path, mo
     assert "run this command in the folder where you started the network" in error
 
 
+@pytest.mark.parametrize("words", ["pool list", "can-stop --node 0", "status", "balance 0"])
+def test_command_without_a_network_suggests_dev_only_if_it_looks_for_dev(words, tmp_path, monkeypatch, capsys) -> None:
+    monkeypatch.chdir(tmp_path)
+    searches = []
+    monkeypatch.setattr("shardnet.cli.named_accounts.find_dev", lambda: searches.append("dev"))
+    assert run(*words.split()) == 2
+    error = capsys.readouterr().err
+    assert "there is no network in" in error
+    assert ("shardnet dev" in error) == bool(searches)
+
+
 def test_json_error_on_a_closed_stdout_causes_no_traceback(tmp_path: Path) -> None:
     reading, writing = os.pipe()
     os.close(reading)
