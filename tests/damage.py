@@ -3,6 +3,9 @@
 import shutil
 from pathlib import Path
 
+from shard.database.files import SYNCED
+from shard.database.record_file import read_record
+
 WAYS = ("missing", "empty", "cut", "changed", "older")
 DATABASE_FILES = ("CURRENT", "MANIFEST-*", "*.log", "*.ldb", "SYNCED", "LOCK", "LOG", "LOG.old")
 
@@ -20,10 +23,19 @@ def damage(folder: Path, pattern: str, way: str, older: Path) -> None:
     for path in [file for match in found for file in (match.iterdir() if match.is_dir() else [match])]:
         data = bytearray(path.read_bytes())
         if way == "changed" and data:
-            data[len(data) // 2] ^= 1
+            data[_middle(path)] ^= 1
         else:
-            del data[0 if way == "empty" else len(data) // 2 :]
+            del data[0 if way == "empty" else _middle(path) :]
         path.write_bytes(data)
+
+
+def _middle(path: Path) -> int:
+    """Return the middle of a file, or of a write-ahead log's synced part. Any power cut may lose the rest, so that would be no damage."""
+    size = path.stat().st_size
+    number, synced_bytes = read_record(path.with_name(SYNCED)) or (0, 0)
+    if path.name == f"{number:06}.log" and synced_bytes:
+        size = min(size, synced_bytes)
+    return size // 2
 
 
 def _remove(path: Path, keeps_folder: bool) -> None:

@@ -8,7 +8,6 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-import msgspec
 import trio
 
 from node import wiring
@@ -33,7 +32,7 @@ class Opened:
     """The error, if the start or a later read fails."""
     has_lost_votes: bool = False
     warnings: list[str] = field(default_factory=list)
-    contents: dict[str, dict[bytes, object]] = field(default_factory=dict)
+    contents: dict[str, dict[bytes, bytes]] = field(default_factory=dict)
     """All records of each database."""
 
 
@@ -55,10 +54,9 @@ def open_folder(folder: Path) -> Opened:
     return opened
 
 
-def _records(database: LevelDatabase) -> dict[bytes, object]:
-    """Return all records. The saved recent states are decoded, because a start that rebuilds them saves them in another order."""
-    records = database.iterate(b"", b"\xff")
-    return {key: msgspec.msgpack.decode(value) if key == RECENT_STATES_KEY else value for key, value in records}
+def _records(database: LevelDatabase) -> dict[bytes, bytes]:
+    """Return all records but the cache of recent states. When a start rebuilds that, it may include nodes that are also stored."""
+    return {key: value for key, value in database.iterate(b"", b"\xff") if key != RECENT_STATES_KEY}
 
 
 async def _start(config: NodeConfig, opened: Opened) -> str:
