@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from shardnet.cli.main import main
+from shardnet.client.hints import own_command
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options, read_options
 from shardnet.cluster.supervisor import lock_folder
@@ -127,7 +128,7 @@ def test_command_without_a_network_suggests_dev_only_if_it_looks_for_dev(words, 
     assert run(*words.split()) == 2
     error = capsys.readouterr().err
     assert "there is no network in" in error
-    assert ("shardnet dev" in error) == bool(searches)
+    assert (own_command("dev") in error) == bool(searches)
 
 
 def test_json_error_on_a_closed_stdout_causes_no_traceback(tmp_path: Path) -> None:
@@ -445,6 +446,7 @@ class Finder:
             os.kill(os.getpid(), signal.SIGINT)
 sys.meta_path.insert(0, Finder())
 from shardnet.cli.main import main
+from shardnet.client.hints import own_command
 main(["status"])
 """
 
