@@ -446,7 +446,6 @@ class Finder:
             os.kill(os.getpid(), signal.SIGINT)
 sys.meta_path.insert(0, Finder())
 from shardnet.cli.main import main
-from shardnet.client.hints import own_command
 main(["status"])
 """
 
