@@ -85,9 +85,9 @@ def test_revert_rewinds_the_clock_to_the_snapshot(dev: Dev) -> None:
     assert int(dev("evm_increaseTime", 0), 16) < before
 
 
-def check_rollup(dev: Dev) -> None:
+def check_rollup(dev: Dev, folder: Path) -> None:
     """Start a rollup on shard 0, and wait until it has posted a block with a deposit."""
-    command = [*COMMAND, "rollup", "start", "--from", "1", "--port", "0", "--rpc", dev.url, "--json"]
+    command = [*COMMAND, "rollup", "start", "--from", "1", "--port", "0", "--rpc", dev.url, "--data-dir", str(folder), "--json"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout is not None
@@ -108,7 +108,7 @@ def check_after_ten_thousand_blocks(tmp_path: Path, transactions: int) -> None:
         assert time_of(dev) >= time_of(dev, "0x1") + 10_000
         dev.send_across()
         assert (dev.balance(RECEIVER, 1), time_of(dev, shard=1) >= time_of(dev)) == (1, True)
-        check_rollup(dev)
+        check_rollup(dev, tmp_path)
         dev("anvil_mine", "0x64")
         last = time_of(dev)
     with running("--state", str(tmp_path / "state")) as dev:
