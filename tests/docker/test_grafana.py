@@ -124,6 +124,19 @@ def test_selectors_take_one_job_and_start_with_all_its_nodes() -> None:
     assert dashboard()["uid"] == "shardnet"
 
 
+@pytest.mark.parametrize(
+    ("line", "job"),
+    [
+        ('up{instance="node-0:9100",job="shardnet"} 1 1700000000000', "shardnet"),
+        ('up{job="default/shardnet",pod="node-0"} 1 1700000000000', "default/shardnet"),
+        ('shardnet_peers{exported_job="other",instance="a:1",job="testnet"} 3 1700000000000', "testnet"),
+    ],
+)
+def test_job_selector_extracts_the_job_from_a_query_result(line: str, job: str) -> None:
+    """Grafana formats each series of `query_result` as one line, with no space after the commas."""
+    assert re.findall(variable("job")["regex"].strip("/"), line) == [job]
+
+
 @pytest.mark.parametrize("kind", ["alerting", "dashboards", "datasources", "plugins"])
 def test_mount_has_every_folder_that_grafana_reads(kind: str) -> None:
     assert provisioned(kind)["apiVersion"] == 1
