@@ -8,6 +8,7 @@ from functools import cache, partial
 from pathlib import Path
 
 import click
+from click.decorators import FC
 
 from primitives.dev_accounts import GRANT_WEI
 from shardnet.cli.accounts.send_trace import follow_and_trace, print_advice
@@ -26,14 +27,14 @@ from shardnet.client.sender import load_account
 from shardnet.client.traces.simulated import has_failure, simulation_tree
 from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
-WAIT_HELP = (
-    "Step to wait for. included, safe: the shard's committee has confirmed the block. finalized: a final beacon block records it, "
-    "and a message to another shard is delivered there."
-)
-wait_option = click.option(
-    "--wait", type=click.Choice(["included", "safe", "finalized"]), default="included", show_default=True, help=WAIT_HELP
-)
 timeout_option = click.option("--timeout", type=FloatRange(0.1, 86_400), default=120.0, show_default=True, help="Seconds to wait.")
+
+
+def wait_option(more_help: str = "", default: str = "included") -> Callable[[FC], FC]:
+    """Return the option --wait. `more_help` says what else the command waits for with `finalized`."""
+    steps = "included, safe: the shard's committee has confirmed the block. finalized: a final beacon block records it."
+    choices = click.Choice(["included", "safe", "finalized"])
+    return click.option("--wait", type=choices, default=default, show_default=True, help=f"Step to wait for. {steps} {more_help}".strip())
 
 
 class DataType(click.ParamType[bytes]):
@@ -71,7 +72,10 @@ class DataType(click.ParamType[bytes]):
 @full_option
 @fold_inbox_option
 @abi_paths
-@wait_option
+@wait_option(
+    "With --to-shard, finalized also waits for the delivery of that transfer or call. "
+    "To wait for the messages that a contract sends, add --trace."
+)
 @timeout_option
 @on_network
 def send(
@@ -201,7 +205,7 @@ def follow(client: Client, wanted: TransactionRequest, seconds_max: float, as_js
 @click.command(epilog="Example: shardnet faucet 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --shard 1")
 @click.argument("address", type=ADDRESS)
 @shard_of_url("Shard on which to receive the coins.")
-@wait_option
+@wait_option()
 @timeout_option
 @on_network
 def faucet(address: str, shard: int, wait: str, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:

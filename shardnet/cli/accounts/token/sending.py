@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from primitives.errors import UserError
-from shardnet.cli.accounts.send import WAIT_HELP, timeout_option
+from shardnet.cli.accounts.send import timeout_option, wait_option
 from shardnet.cli.accounts.token.shared import nft_contract, token_steps
 from shardnet.cli.accounts.token.twins import warn_of_different_copies
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, TOKENS, on_network, open_client, shard_of_url
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 @click.option("--id", "number", type=click.IntRange(1, 2**256 - 1), help="Id of an NFT, in place of --amount.")
 @shard_of_url("Shard that the tokens leave.")
 @click.option("--to-shard", type=SHARD, required=True, help="Shard that the tokens arrive on.")
-@click.option("--wait", type=click.Choice(["included", "safe", "finalized"]), default="finalized", show_default=True, help=WAIT_HELP)
+@wait_option("Only finalized also waits for the tokens to arrive on the other shard.", default="finalized")
 @timeout_option
 @on_network
 def send(

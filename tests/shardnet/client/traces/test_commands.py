@@ -215,3 +215,12 @@ def test_send_and_dry_run_name_an_inner_call_that_ran_out_of_gas(command, option
     sending = ("send", "--from", 0, "--to", STINGY, "--value", 1, *options)
     assert "out of gas in an inner call" in command(*sending, code=1)
     assert "out of gas" not in command(*sending, "--data", "0x01", code=1)
+
+
+def test_wait_finalized_leaves_the_messages_of_a_contract_to_trace_as_its_help_says(network: Network, command) -> None:
+    network.client.call("dev_holdMessages", True)
+    text = command("send", "--from", 0, "--to", SHOP, "--value", 1.1, "buy", 1, "--wait", "finalized")
+    assert ("recorded in a final beacon block" in text, "the message is held" in text) == (True, True)
+    told = " ".join(command("send", "--help").split())
+    assert "With --to-shard, finalized also waits for the delivery" in told
+    assert "To wait for the messages that a contract sends, add --trace." in told
