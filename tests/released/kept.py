@@ -20,6 +20,7 @@ VERSIONS = {
     "a73801b": "0.6.0",
     "ec18f11": "0.7.0",
     "54633cc": "0.8.0",
+    "9587d5d": "0.9.0",
 }
 """The number of each release by its commit, oldest first."""
 LAST = list(VERSIONS)[-1]
@@ -33,6 +34,9 @@ SINCE_0_5 = [release for release in SINCE_0_4 if release != "9f190d7"]
 SINCE_0_6 = [release for release in SINCE_0_5 if release != "c7957ad"]
 SINCE_0_7 = [release for release in SINCE_0_6 if release != "a73801b"]
 SINCE_0_8 = [release for release in SINCE_0_7 if release != "ec18f11"]
+SINCE_0_9 = [release for release in SINCE_0_8 if release != "54633cc"]
+SAME_FORMATS = frozenset({"9587d5d"})
+"""The releases that changed no stored format. Their archives in `DATA` hold only the folders that are new."""
 DATA = Path(__file__).parent / "data"
 """Holds archives of the data that releases stored."""
 CHANGES = "changes.txt"
@@ -57,6 +61,11 @@ class Break(NamedTuple):
     def __str__(self) -> str:
         """Return the sentence that a failed test shows."""
         return f"{self.place}: {self.problem}"
+
+
+def with_all_data(releases: Iterable[str]) -> list[str]:
+    """Return the releases whose archives also hold the folders that earlier releases introduced."""
+    return [release for release in releases if release not in SAME_FORMATS]
 
 
 def released(release: str, kind: str) -> Any:

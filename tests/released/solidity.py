@@ -16,7 +16,18 @@ from typing import Any
 from tests.released.abis import signatures
 from tests.released.kept import ROOT
 
-BASES = ("ShardApp", "ShardTest", "AdapterTest", "StrictAdapterTest", "RelayerGasTest", "ShardERC20", "ShardERC20App", "ShardERC20Core")
+BASES = (
+    "ShardApp",
+    "TwinGuard",
+    "ShardTest",
+    "AdapterTest",
+    "StrictAdapterTest",
+    "RelayerGasTest",
+    "ShardERC20",
+    "GuardedShardERC20",
+    "ShardERC20App",
+    "ShardERC20Core",
+)
 """Users inherit from these contracts, so their internal functions are part of the interface."""
 _PACKAGES = ROOT / "tests/shardnet/adapters/project/node_modules"
 

@@ -7,12 +7,12 @@ import pytest
 from primitives.dev_accounts import COIN
 from tests.e2e.harness import balance
 from tests.released import zk
-from tests.released.kept import SINCE_0_3, SINCE_0_4, compare, released, require_kept
+from tests.released.kept import SINCE_0_3, SINCE_0_4, compare, released, require_kept, with_all_data
 from tests.released.services import serving
 from tests.released.shapes import strange
 from tests.released.test_data import shardnet, started, unpack
 
-pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.parametrize("release", SINCE_0_3)]
+pytestmark = [pytest.mark.e2e, pytest.mark.release]
 
 ZK_DEPOSIT_WEI = 5 * COIN
 ZK_FEE_WEI = COIN // 1000
@@ -23,6 +23,7 @@ def described(tmp_path_factory):
     return zk.describe(tmp_path_factory.mktemp("described"))
 
 
+@pytest.mark.parametrize("release", with_all_data(SINCE_0_3))
 def test_zk_rollup_stored_by_a_release_proves_a_withdrawal_with_its_stored_key(release, tmp_path):
     rollup = unpack(release, tmp_path)["zk"]
     folder = tmp_path / "zk"
@@ -48,5 +49,6 @@ def test_zk_rollup_stored_by_a_release_proves_a_withdrawal_with_its_stored_key(r
     assert key.read_bytes() == stored_key
 
 
+@pytest.mark.parametrize("release", SINCE_0_3)
 def test_zk_commands_stay_compatible_with_each_release(release, described):
     require_kept(release, "zk", compare(released(release, "zk"), described, "zk", strange))

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from tests.released.kept import LAST, RELEASES, SINCE_0_6
-from tests.released.test_data import unpack
+from tests.released.kept import RELEASES, SINCE_0_6, with_all_data
+from tests.released.test_data import LAST_WITH_ALL_DATA, unpack
 from tests.shardnet.backups.support import names_in, restore_damaged, run, starts, warnings_of
 
 pytestmark = pytest.mark.release
@@ -28,7 +28,7 @@ def test_every_folder_of_a_release_is_restored_without_a_warning(release, tmp_pa
         assert starts(home)
 
 
-@pytest.mark.parametrize("release", SINCE_0_6)
+@pytest.mark.parametrize("release", with_all_data(SINCE_0_6))
 def test_checksums_written_by_a_release_reveal_a_changed_file(release, tmp_path):
     unpack(release, tmp_path)
     settings = tmp_path / "backup/node-0/node.toml"
@@ -39,7 +39,7 @@ def test_checksums_written_by_a_release_reveal_a_changed_file(release, tmp_path)
 @pytest.mark.parametrize("way", ["missing", "cut"])
 @pytest.mark.parametrize("name", ["solo", "backup"])
 def test_backup_with_any_one_damaged_file_is_refused_or_starts(name, way, tmp_path):
-    unpack(LAST, tmp_path)
+    unpack(LAST_WITH_ALL_DATA, tmp_path)
     saved = tmp_path / "saved"
     run("backup", saved, "--data-dir", tmp_path / name)
     paths = [*names_in(saved, "*"), *names_in(saved, "node-0/**/*")]

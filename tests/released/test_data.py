@@ -8,6 +8,7 @@ From 0.5.0 on, it holds `restored`, a network with wide committees, adapters and
 From 0.6.0 on, those two also have strict adapters, and the backup has checksums, which test_backups.py uses.
 From 0.7.0 on, it holds `team`, a network with compact storage, code from genesis, short nonces of deliveries and a verified contract.
 From 0.8.0 on, it holds `fourth`, which moved to rules 4 and has saved settings, and `failed.state`, a state file with forced failures.
+0.9.0 changed no format, so its archive holds only `token`, a network with a user's own token and a transfer of it in flight.
 """
 
 import json
@@ -21,7 +22,19 @@ import pytest
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
 from tests.e2e.harness import balance, make_options, run_command, wait_for
-from tests.released.kept import DATA, LAST, RELEASES, SINCE_0_2, SINCE_0_3, SINCE_0_4, SINCE_0_5, SINCE_0_7, SINCE_0_8
+from tests.released.kept import (
+    DATA,
+    RELEASES,
+    SINCE_0_2,
+    SINCE_0_3,
+    SINCE_0_4,
+    SINCE_0_5,
+    SINCE_0_7,
+    SINCE_0_8,
+    SINCE_0_9,
+    VERSIONS,
+    with_all_data,
+)
 from tests.released.services import serving
 from tests.shardnet.dev.support import RECEIVER as DEV_RECEIVER
 from tests.shardnet.dev.support import running
@@ -29,6 +42,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release]
 
+LAST_WITH_ALL_DATA = with_all_data(VERSIONS)[-1]
 RECEIVER = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
 RECEIVER_WEI = 10_005 * 10**18
 """The receiver's balance on shard 1 after five messages of one coin each, which were in flight when the network stopped."""
@@ -44,6 +58,7 @@ CHECKED = {
     "backup": {"restored"},
     "team": {"team"},
     "fourth": {"fourth"},
+    "token": {"token"},
     "dev.state": {"dev"},
     "skipped.state": {"skipped"},
     "failed.state": {"failed"},
@@ -91,6 +106,12 @@ def require_same_responses(clients, rows):
     for row in rows:
         result = clients[row["shard"]].call(row["method"], *row["params"])
         assert without_additions(result, row["answer"]["result"]) == row["answer"]["result"], (row["method"], row["params"])
+
+
+def require_same_pages(options, pages):
+    (page,) = pages
+    with urlopen(f"http://127.0.0.1:{options.rpc_port}{page['path']}", timeout=HANG_TIMEOUT_SECONDS) as response:
+        assert without_additions(json.load(response), page["answer"]) == page["answer"]
 
 
 def require_same_outputs(folder, rows):
@@ -155,11 +176,11 @@ def test_archive_of_a_release_holds_nothing_that_the_tests_ignore(release, tmp_p
 @pytest.mark.parametrize(
     ("release", "steps"),
     [
-        *((release, ("use", 3, "use")) for release in RELEASES),
+        *((release, ("use", 3, "use")) for release in with_all_data(RELEASES)),
         # These upgrade while the stored messages are still in flight.
         *((release, (4, "use")) for release in ("253bf59", "ec18f11", "54633cc")),
         # A channel closes only once, so only these close it under their own rules.
-        *((release, ("use",)) for release in ("c632a9e", LAST)),
+        *((release, ("use",)) for release in ("c632a9e", LAST_WITH_ALL_DATA)),
     ],
     ids=lambda value: value if isinstance(value, str) else "-".join(map(str, value)),
 )
@@ -177,7 +198,7 @@ def test_network_of_a_release_keeps_its_responses_and_advances_before_and_after_
         shardnet(folder, "audit")
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", with_all_data(RELEASES))
 def test_dev_chain_stored_by_a_release_can_revert_to_its_snapshot(release, tmp_path):
     recorded, folder = unpack(release, tmp_path), tmp_path / "solo"
     with started(folder) as (_, clients):
@@ -186,7 +207,7 @@ def test_dev_chain_stored_by_a_release_can_revert_to_its_snapshot(release, tmp_p
         shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--wait", "finalized")
 
 
-@pytest.mark.parametrize("release", SINCE_0_2)
+@pytest.mark.parametrize("release", with_all_data(SINCE_0_2))
 def test_network_pruned_by_a_release_still_serves_its_data_and_accepts_transactions(release, tmp_path):
     recorded, folder = unpack(release, tmp_path), tmp_path / "pruned"
     # With the folder's own `keep`, the recorded blocks would be pruned within seconds.
@@ -199,7 +220,7 @@ def test_network_pruned_by_a_release_still_serves_its_data_and_accepts_transacti
         shardnet(folder, "audit")
 
 
-@pytest.mark.parametrize("release", SINCE_0_4)
+@pytest.mark.parametrize("release", with_all_data(SINCE_0_4))
 def test_network_upgraded_by_a_release_stays_on_amsterdam_and_accepts_transactions(release, tmp_path):
     recorded, folder = unpack(release, tmp_path), tmp_path / "upgraded"
     with started(folder) as (_, clients):
@@ -209,7 +230,7 @@ def test_network_upgraded_by_a_release_stays_on_amsterdam_and_accepts_transactio
         shardnet(folder, "audit")
 
 
-@pytest.mark.parametrize("release", SINCE_0_5)
+@pytest.mark.parametrize("release", with_all_data(SINCE_0_5))
 def test_restored_network_and_backup_of_a_release_keep_their_adapters_and_retry_the_failed_job(release, tmp_path):
     recorded = unpack(release, tmp_path)["restored"]
     folder = tmp_path / "restored"
@@ -230,19 +251,17 @@ def test_restored_network_and_backup_of_a_release_keep_their_adapters_and_retry_
     require_job_succeeds()
 
 
-@pytest.mark.parametrize("release", SINCE_0_7)
+@pytest.mark.parametrize("release", with_all_data(SINCE_0_7))
 def test_compact_network_of_a_release_keeps_its_states_and_verified_sources(release, tmp_path):
     recorded, folder = unpack(release, tmp_path)["team"], tmp_path / "team"
     with started(folder) as (options, clients):
         require_same_responses(clients, recorded["rows"])
-        (page,) = recorded["pages"]
-        with urlopen(f"http://127.0.0.1:{options.rpc_port}{page['path']}", timeout=HANG_TIMEOUT_SECONDS) as response:
-            assert without_additions(json.load(response), page["answer"]) == page["answer"]
+        require_same_pages(options, recorded["pages"])
         shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
         shardnet(folder, "audit")
 
 
-@pytest.mark.parametrize("release", SINCE_0_8)
+@pytest.mark.parametrize("release", with_all_data(SINCE_0_8))
 def test_network_that_a_release_moved_to_rules_4_keeps_its_rules_and_saved_settings(release, tmp_path):
     recorded, folder = unpack(release, tmp_path), tmp_path / "fourth"
     with started(folder) as (_, clients):
@@ -254,7 +273,25 @@ def test_network_that_a_release_moved_to_rules_4_keeps_its_rules_and_saved_setti
     assert "event" in json.loads((folder / "node-0/node.log").read_text().splitlines()[-1])
 
 
-@pytest.mark.parametrize("release", SINCE_0_2)
+@pytest.mark.parametrize("release", SINCE_0_9)
+def test_token_transfer_that_a_release_left_in_flight_arrives_once_and_can_be_sent_back(release, tmp_path):
+    recorded, folder = unpack(release, tmp_path)["token"], tmp_path / "token"
+
+    def holdings():
+        return json.loads(shardnet(folder, "token", "balance", recorded["token"], "1", "--json"))
+
+    with started(folder) as (options, clients):
+        require_same_responses(clients, recorded["rows"])
+        require_same_pages(options, recorded["pages"])
+        wait_for("the tokens in flight", lambda: holdings()["balance"] == recorded["balance"])
+        route = ("--shard", "1", "--to-shard", "0", "--wait", "finalized")
+        shardnet(folder, "token", "send", recorded["token"], "--from", "1", "--to", "0", "--amount", "257", *route)
+        after = holdings()
+        assert (after["balance"], after["total"]) == ("0", recorded["total"])
+        shardnet(folder, "audit")
+
+
+@pytest.mark.parametrize("release", with_all_data(SINCE_0_2))
 def test_state_file_written_by_a_release_loads_and_the_chains_advance(release, tmp_path):
     recorded, state = unpack(release, tmp_path), str(tmp_path / "dev.state")
     with running("--state", state) as dev:
@@ -266,7 +303,7 @@ def test_state_file_written_by_a_release_loads_and_the_chains_advance(release, t
         assert dev.balance(DEV_RECEIVER, shard=1) == 5
 
 
-@pytest.mark.parametrize("release", SINCE_0_4)
+@pytest.mark.parametrize("release", with_all_data(SINCE_0_4))
 def test_state_file_with_skipped_blocks_of_a_release_loads_and_the_chains_advance(release, tmp_path):
     recorded, state = unpack(release, tmp_path), str(tmp_path / "skipped.state")
     with running("--state", state) as dev:
@@ -279,7 +316,7 @@ def test_state_file_with_skipped_blocks_of_a_release_loads_and_the_chains_advanc
         assert dev("anvil_nodeInfo")["hardFork"].lower() == "amsterdam"
 
 
-@pytest.mark.parametrize("release", SINCE_0_8)
+@pytest.mark.parametrize("release", with_all_data(SINCE_0_8))
 def test_state_file_with_forced_failures_of_a_release_keeps_its_traces_and_the_chains_advance(release, tmp_path):
     recorded, state = unpack(release, tmp_path), str(tmp_path / "failed.state")
     with running("--state", state) as dev:

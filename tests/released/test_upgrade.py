@@ -29,7 +29,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.timeout(900)]
 
-RELEASE = "54633cc"
+RELEASE = "9587d5d"
 """The last release."""
 RELEASE_0_7 = "ec18f11"
 """The last release that does not know rules 4."""
