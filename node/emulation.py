@@ -12,7 +12,7 @@ from primitives.errors import StartupRefused
 
 VARIABLE = "EMULATE_SHARDNET"
 """The name does not start with `SHARDNET_`, because released nodes refuse to start with an unknown variable of that form."""
-RELEASES = ("0.1.0", "0.1.1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")
+RELEASES = ("0.1.0", "0.1.1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0")
 
 
 @unique

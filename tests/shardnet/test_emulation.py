@@ -179,7 +179,7 @@ def test_behaviour_ends_after_its_last_release(behaviour, dev_of, monkeypatch):
 
 def test_no_behaviour_differs_from_0_8_0_and_the_first_release_selects_all(monkeypatch):
     assert not any(map(emulates, Earlier))
-    for release, expected in (("", False), ("0.9.0", False), ("0.8.0", False), ("0.1.0\r", True)):
+    for release, expected in (("", False), ("0.10.0", False), ("0.9.0", False), ("0.8.0", False), ("0.1.0\r", True)):
         monkeypatch.setenv(VARIABLE, release)
         assert set(map(emulates, Earlier)) == {expected}
 
