@@ -12,13 +12,14 @@ from click.decorators import FC
 
 from primitives.dev_accounts import GRANT_WEI
 from shardnet.cli.accounts.send_trace import follow_and_trace, print_advice
-from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, split_address
+from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, is_by_name, split_address
 from shardnet.cli.develop.trace import TreeFormat, fold_inbox_option, full_option, print_tree
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client, shard_of_url
 from shardnet.cli.steps import print_steps
 from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis import Abis
+from shardnet.client.abis.examples import with_example_last
 from shardnet.client.abis.signatures import BadCall
 from shardnet.client.hints import own_command
 from shardnet.client.outbox import GAS_MIN, Call
@@ -137,12 +138,14 @@ def send(
     if call is not None and finds_gas:
         call = replace(call, gas=int(client.call("beacon_getParameters")["receiptGasMax"], 16))
     request = TransactionRequest(key=key, to=to, value=value, shard=shard, to_shard=target, data=data, wait=wait, call=call, nonce=nonce)
+    decodes_example = not as_json and (trace or dry_run or is_by_name(words))
+    output_abis = cache(lambda: with_example_last(abis())) if decodes_example else abis
     if dry_run:
-        return _dry_run(client, request, timeout, form, abis())
+        return _dry_run(client, request, timeout, form, output_abis())
     if trace:
-        follow_and_trace(client, request, timeout, form, abis())
+        follow_and_trace(client, request, timeout, form, output_abis())
     else:
-        follow(client, request, timeout, as_json, abis)
+        follow(client, request, timeout, as_json, output_abis)
     return 0
 
 
@@ -157,12 +160,16 @@ def _call_options(options: dict[str, object], is_remote: bool) -> list[str]:
 
 def _call_data(client: Client, contract: Target, words: Sequence[str], value: int, abis: Abis, *, may_read: bool) -> bytes:
     """Return the call data of a function and its arguments. Reject a function that only reads, unless `may_read`."""
-    has_selector = partial(contract.has_selector, client, abis)
-    records = partial(contract.records, client, abis)
-    owners = contract.owners(client, abis)
-    is_compiled = partial(contract.is_compiled, client, abis)
     function, data = encode_call(
-        words, value, owners, abis, needs_outputs=False, records=records, has_selector=has_selector, is_compiled=is_compiled
+        words,
+        value,
+        contract.owners(client, abis),
+        abis,
+        needs_outputs=False,
+        records=partial(contract.records, client, abis),
+        example_owners=partial(contract.example_owners, client, abis),
+        has_selector=partial(contract.has_selector, client, abis),
+        is_compiled=partial(contract.is_compiled, client, abis),
     )
     if function.mutability in ("view", "pure") and not may_read:
         raise BadCall(

@@ -13,7 +13,7 @@ import click
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.cli.accounts.send import DataType
-from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, split_address
+from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, is_by_name, split_address
 from shardnet.cli.options import ADDRESS, COINS, SENDER, abi_paths, on_network, open_client, print_json, shard_of_url
 from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis import Abis
@@ -86,10 +86,13 @@ def call(
     target = Target(to, shard, "--shard", block)
     owners = target.owners(client, abis)
     records = partial(target.records, client, abis)
+    example_owners = partial(target.example_owners, client, abis)
     function = None
     if data is None:
         is_compiled = partial(target.is_compiled, client, abis)
-        function, data = encode_call(words, value, owners, abis, needs_outputs=True, records=records, is_compiled=is_compiled)
+        function, data = encode_call(
+            words, value, owners, abis, needs_outputs=True, records=records, example_owners=example_owners, is_compiled=is_compiled
+        )
     name = function.signature if function else "the call"
     request = {"to": to, "value": hex(value), "data": "0x" + data.hex()} | ({"from": caller} if caller else {})
     try:
@@ -100,7 +103,8 @@ def call(
             raise UserError(f"the caller has fewer coins than --value on shard {shard}: {advice}") from None
         if not error.is_revert:
             raise
-        _print_failure(f"{name} failed on shard {shard}", error, abis, [*owners, *records()], as_json)
+        last = example_owners() if is_by_name(words) and not as_json else ()
+        _print_failure(f"{name} failed on shard {shard}", error, abis, [*owners, *records(), *last], as_json)
         return 1
     if not _is_hex(output):
         raise UserError(f"the node answered {name} with {shortened(repr(output))}, which is not hexadecimal: try another node")

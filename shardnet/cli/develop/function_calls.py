@@ -16,6 +16,7 @@ from shardnet.cli.options import ADDRESS
 from shardnet.cli.warnings import warn_if_stale
 from shardnet.client.abis import Abis, Contract
 from shardnet.client.abis.catalog import Owners
+from shardnet.client.abis.examples import with_example_last
 from shardnet.client.abis.proxies import ContractFinder
 from shardnet.client.abis.signatures import NAME, BadCall, parse_signature
 from shardnet.client.format import with_checksum
@@ -68,6 +69,11 @@ def split_address(to: str | None, words: Sequence[str], has_data: bool) -> tuple
     return to, words
 
 
+def is_by_name(words: Sequence[str]) -> bool:
+    """Return whether the words of a call give its function by name, and not by signature or with --data."""
+    return bool(words and NAME.fullmatch(words[0]))
+
+
 @dataclass(frozen=True, slots=True)
 class Target:
     """A contract's address on one shard, at one block."""
@@ -101,6 +107,12 @@ class Target:
     def records(self, client: Client, abis: Abis) -> list[Contract]:
         """Return the node's verified records of the contract at the address and of its implementations."""
         return ContractFinder(ShardClient(client, self.shard), abis, self.block).records(self.address)
+
+    def example_owners(self, client: Client, abis: Abis) -> Owners:
+        """Return `owners` with the README's ticket shop if the address runs its code, and no other ABI has that code. Else return ()."""
+        abis = with_example_last(abis)
+        owners = self.owners(client, abis)
+        return owners if abis.example is not None and abis.example in owners else ()
 
     def has_selector(self, client: Client, abis: Abis, selector: bytes) -> bool:
         """Return whether a function's selector occurs in the code at the address, or in that of its implementations."""
@@ -136,19 +148,26 @@ def encode_call(
     *,
     needs_outputs: bool,
     records: Callable[[], list[Contract]] = list,
+    example_owners: Callable[[], Owners] = tuple,
     has_selector: Callable[[bytes], bool] | None = None,
     is_compiled: Callable[[bytes], bool] | None = None,
 ) -> tuple[Function, bytes]:
     """Return the function that the first word names, and the call data for the other words. Raise BadCall if it rejects `value` wei.
 
+    `example_owners` are searched only for a name that neither the artifacts nor the `records` resolve, so they change no working command.
     With `has_selector`, a function that was guessed from another artifact gets coins only if the code has its selector.
     With `is_compiled`, a guess needs no warning if its only cause is that several artifacts have the code.
     """
     from shard.contracts.artefacts import signature_hash
     from shardnet.cli.develop.abi_arguments import encode_arguments
-    from shardnet.client.abis.functions import find_with_records
+    from shardnet.client.abis.functions import find_function, find_with_records
 
-    function = find_with_records(words[0], len(words) - 1, owners, abis, records, needs_outputs=needs_outputs)
+    try:
+        function = find_with_records(words[0], len(words) - 1, owners, abis, records, needs_outputs=needs_outputs)
+    except BadCall:
+        if not is_by_name(words) or not (owners := example_owners()):
+            raise
+        function = find_function(words[0], len(words) - 1, owners, abis, needs_outputs=needs_outputs)
     selector = signature_hash(function.entry)[:4]
     if function.is_guess and is_compiled is not None and is_compiled(selector):
         function = replace(function, warning="")

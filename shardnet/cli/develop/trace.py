@@ -11,6 +11,7 @@ import click
 from primitives.support.texts import printable
 from shardnet.cli.options import abi_paths, on_network, open_client, print_json
 from shardnet.cli.warnings import read_abis, with_verified
+from shardnet.client.abis.examples import with_example_last
 from shardnet.client.hints import CommandTarget
 from shardnet.client.traces import mined
 from shardnet.client.traces.tree import Node
@@ -53,7 +54,8 @@ def trace(
     form = TreeFormat(as_json, full, fold_inbox)
     abis = read_abis(abi_paths)
     client = open_client(data_dir, node, rpc)
-    tree = mined.trace(client, with_verified(abis, client), name.lower())
+    abis = with_verified(abis, client)
+    tree = mined.trace(client, abis if as_json else with_example_last(abis), name.lower())
     print_tree(tree, form)
     print_token_advice(tree, client.place)
 

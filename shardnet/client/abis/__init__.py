@@ -4,7 +4,7 @@
 This object identifies contracts by address or deployed code (see `contracts`), and decodes data into `values.Decoded`. Decoding tries the
 contract's own ABI first, then its implementation's if it is a proxy (see `proxies`), then all others. If ABIs of equal priority disagree,
 the result is marked as ambiguous. `lookup` finds one contract by its name, for deployment. Commands add the records of
-`verified` for code that no artifact has.
+`verified` for code that no artifact has, and after those the ticket shop of `examples`.
 
 ABI files and chain data are both untrusted. Decoding never raises: data that fits no ABI gives None. Every name and every `text` is free
 of control characters, so it is safe in a terminal or a log. HTML must still escape it.

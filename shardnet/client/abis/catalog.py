@@ -32,13 +32,21 @@ class Abis:
     Each decoding method first tries the ABIs that the caller suggests (`owners`), and then all others. It returns None if no ABI matches.
     """
 
-    def __init__(self, contracts: Sequence[Contract] = (), problems: Sequence[str] = (), verified: VerifiedAbis | None = None) -> None:
+    def __init__(
+        self,
+        contracts: Sequence[Contract] = (),
+        problems: Sequence[str] = (),
+        verified: VerifiedAbis | None = None,
+        example: Contract | None = None,
+    ) -> None:
         self.contracts = tuple(contracts)
         """The project's contracts, without the system contracts."""
         self.problems = tuple(problems)
         """One sentence for each file that was skipped."""
         self.verified = verified
         """The source of a node's verified records, if they are used."""
+        self.example = example
+        """A contract of the manual, if it is used. Like a record, it is not in `contracts` or `index`, and decodes only its own code."""
         self._artifacts_of = lru_cache(CODES_CACHED_MAX)(self._best_artifacts)
         self._by_code = lru_cache(CODES_CACHED_MAX)(self._match)
 
@@ -56,6 +64,10 @@ class Abis:
             return None
         return self.verified.record_at(shard, address, code)
 
+    def is_example(self, code: bytes) -> bool:
+        """Return whether `code` is the runtime code of `example`, and no artifact has it."""
+        return self.example is not None and self.example.likeness(code) > 0 and not self._artifacts_of(code)
+
     @cached_property
     def adapters(self) -> dict[bytes, str]:
         """The standard of each known adapter by its exact runtime code: the bundled ones, and the project's builds of their sources."""
@@ -65,7 +77,7 @@ class Abis:
 
     def creation(self, data: bytes) -> tuple[Contract, Decoded | None] | None:
         """Return the contract that the init code `data` deploys and its decoded constructor arguments, or None if it is unknown."""
-        found = [each for each in (*self.contracts, *token_contracts()) if starts_with(data, each.creation_code)]
+        found = [each for each in (*self.contracts, *token_contracts(), self.example) if each and starts_with(data, each.creation_code)]
         if not found:
             return None
         contract = combined([each for each in found if (each.name, each.creation_code) == (found[0].name, found[0].creation_code)])

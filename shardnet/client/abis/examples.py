@@ -1,4 +1,4 @@
-"""The README's ticket shop, which the explorer of every node decodes without a setting."""
+"""The README's ticket shop, which the explorer of every node and the commands decode without a setting."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from pathlib import Path
 
 import shardnet
 from shardnet.client.abis.catalog import Abis
+from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.files import read_file
 
 _SHOP = "docs/examples/tickets/Tickets.json"
@@ -15,12 +16,20 @@ _SHOP = "docs/examples/tickets/Tickets.json"
 @lru_cache(1)
 def with_example(abis: Abis) -> Abis:
     """Return `abis` with the ticket shop, unless they have a contract with its name or its code."""
+    shop = _read_shop()
+    if shop is None or any(each.name == shop.name or each.likeness(shop.runtime_code) for each in abis.contracts):
+        return abis
+    return Abis((*abis.contracts, shop), abis.problems)
+
+
+def with_example_last(abis: Abis) -> Abis:
+    """Return `abis` with the ticket shop as their last resort: it describes only its own code, and only if no other ABI has that code."""
+    return Abis(abis.contracts, abis.problems, abis.verified, example=_read_shop())
+
+
+def _read_shop() -> Contract | None:
+    """Return the ticket shop, or None if this installation lacks the examples."""
     package = Path(shardnet.__file__).parent
     # A wheel has a copy of the examples (setup.py).
     path = next((tree / _SHOP for tree in (package / "bundled", package.parent) if (tree / _SHOP).is_file()), None)
-    if path is None:
-        return abis
-    (shop,) = read_file(path)
-    if any(each.name == shop.name or each.likeness(shop.runtime_code) for each in abis.contracts):
-        return abis
-    return Abis((*abis.contracts, shop), abis.problems)
+    return None if path is None else read_file(path)[0]

@@ -35,6 +35,12 @@ class ContractFinder:
         """Return the contract that is deployed at an address, if it is known."""
         if address is None:
             return None
+        if known := self._identify(address):
+            return known
+        return self._abis.example if self._abis.is_example(self.code(address) or b"") and not self.record(address) else None
+
+    def _identify(self, address: str) -> Contract | None:
+        """Return the built-in contract or the artifact at an address, or None."""
         account = bytes.fromhex(address[2:])
         return self._abis.identify(account) or self._abis.identify(account, self.code(address) or b"")
 
@@ -49,7 +55,7 @@ class ContractFinder:
 
     def record(self, address: str | None) -> Contract | None:
         """Return the node's verified record of the code at an address, if the contract is not known otherwise."""
-        if address is None or self._abis.verified is None or self.contract(address):
+        if address is None or self._abis.verified is None or self._identify(address):
             return None
         return self._abis.record(self._rpc.shard, bytes.fromhex(address[2:]), self.code(address) or b"")
 
@@ -62,7 +68,7 @@ class ContractFinder:
 
     def addresses(self, address: str | None) -> list[str]:
         """Return an address, followed by those of its implementations if it is a proxy."""
-        return self._chain(address) if self._abis.contracts or address is None else [address]
+        return self._chain(address) if self._abis.contracts or self._abis.example or address is None else [address]
 
     def is_safe(self, address: str) -> bool:
         """Return whether an address is a Safe's proxy."""
