@@ -13,6 +13,7 @@ import msgspec
 from primitives.errors import StartupRefused, UserError
 from primitives.support.texts import printable
 from shardnet.cli.operate.display import make_table
+from shardnet.cli.operate.verdict import Checked, network_verdict, node_verdict
 from shardnet.cli.options import as_json, data_dir, print_json, require_network, running_dev, url_or_file
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import show_coins
@@ -42,7 +43,10 @@ _OLD_NODE_HALT = "is final although it is invalid here"
 @click.option("--rpc", metavar="URL", callback=url_or_file, help="JSON-RPC address of any node (or @FILE), in place of the folder's nodes.")
 @as_json
 def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json: bool) -> int:
-    """Show the blocks, peers, process, release and rules of each node, and how many nodes may fail."""
+    """Show the blocks, peers, process, release and rules of each node, and how many nodes may fail.
+
+    The last line says whether the network is healthy. The exit code does not: it is 0 if at least one node responds.
+    """
     if rpc is None and not observers:
         rpc = running_dev(data_dir)
     if rpc is not None:
@@ -87,7 +91,11 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
         for index, health in enumerate(other_healths):
             _print_health(f"observer {index}", health)
         _print_quorum(quorum, {index: node for node in range(options.nodes) for index in options.validators_of(node)})
-        if not any(statuses):
+        if any(statuses):
+            names = [*(f"node {index}" for index in options.here), *(f"observer {index}" for index in range(len(others)))]
+            checked = list(map(Checked, names, [*statuses, *others], [*healths, *other_healths]))
+            click.echo(network_verdict(checked, is_whole_network=len(options.here) == options.nodes))
+        else:
             click.echo(f"error: {_stopped(data_dir, pids)}", err=True)
     return 0 if any(statuses) else UserError.exit_code
 
@@ -110,6 +118,7 @@ def _show_one(url: str, as_json: bool) -> int:
         _print_health(url, health)
         _print_quorum(quorum, {})
         _print_slashed([node])
+        click.echo(node_verdict(node, health))
     else:
         click.echo(f"error: {error}", err=True)
     return 0 if node is not None else UserError.exit_code

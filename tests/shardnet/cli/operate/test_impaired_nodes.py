@@ -64,9 +64,10 @@ def can_stop(folder, node):
 def test_node_that_cannot_validate_counts_as_failed_on_that_chain(network, tmp_path, capsys, problem, has_report):
     network(problem, has_report)
     run("status", "--data-dir", tmp_path)
-    assert capsys.readouterr().out.splitlines()[-2:] == [
+    assert capsys.readouterr().out.splitlines()[-3:] == [
         "shard 0  further node failures tolerated: 0; validator 1 (node 1) cannot validate its blocks",
         "beacon  further node failures tolerated: 1",
+        f"The network is not healthy: node 1 reports {'a stalled chain' if 'halted' in problem else 'problems, which are listed above'}.",
     ]
     assert run("can-stop", "--data-dir", tmp_path, "--node", 2, "--timeout", 0) == 1
     assert "shard 0 could stall without it, because validator 1 cannot validate its blocks; see status" in capsys.readouterr().err
