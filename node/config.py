@@ -101,7 +101,7 @@ class NodeConfig(BaseModel):
     unlimited_clients: Annotated[tuple[str, ...], Field(max_length=256)] = ()
     """IP addresses and networks, such as `172.16.0.0/12`, whose requests have no rate limit. All other limits still apply to them."""
     faucet: bool = True
-    """Whether `dev_faucet` sends coins to anybody who requests them."""
+    """Whether anybody can request coins with `dev_faucet`, and send from the public test accounts with `dev_sendTestTransaction`."""
     faucet_key: Path | None = None
     """Path of a file with the secret key from which the faucet pays. Without it, the faucet uses its public key."""
     abi: Annotated[tuple[Path, ...], Field(max_length=256)] = ()

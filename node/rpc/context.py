@@ -15,6 +15,7 @@ from node.rpc.errors import BUSY, SERVER, RpcError
 from node.rpc.faucet import Faucet
 from node.rpc.forwarding.shown import Shown
 from node.rpc.limits import CLIENT_EXECUTIONS_MAX, EXECUTIONS_QUEUED_MAX
+from node.rpc.public_accounts import PublicAccounts
 from node.rpc.rate_limits import ClientUsage
 from node.rpc.remote_shards import RemoteShards
 from node.rpc.render import DeliveryFormat
@@ -77,6 +78,7 @@ class Context:
     """Number of the chain that this endpoint serves, which is a shard or the beacon chain."""
     cache: ShardCache
     faucet: Faucet
+    public_accounts: PublicAccounts
     hub: SubscriptionHub
     """The node's subscriptions and filters, shared by all endpoints."""
     call_gate: CallGate

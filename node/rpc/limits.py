@@ -203,6 +203,8 @@ FAUCET_REPLACED_SECONDS = 300.0
 """Time in which a repeated request returns a grant that was paid under a new hash. web3.py and viem wait up to 180 s for a receipt."""
 FAUCET_NONCE_TRIES_MAX = 4
 """Number of attempts to send a faucet transfer. An attempt fails if another transaction takes its nonce first."""
+TEST_SEND_WAIT_SECONDS_MAX = 5.0
+"""Longest wait of dev_sendTestTransaction for the same account's earlier requests. The request then gets -32005, and sends nothing."""
 MESSAGES_PER_TRANSACTION_MAX = 64
 """Maximum number of cross-shard messages that shard_getCrossShardTransaction reports for one transaction."""
 BEACON_BLOCKS_MAX = 32

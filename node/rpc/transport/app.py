@@ -40,6 +40,7 @@ from node.rpc.limits import (
     SMALL_REQUEST_BYTES,
 )
 from node.rpc.methods.registry import EVERYWHERE, SHARD, existing
+from node.rpc.public_accounts import PublicAccounts
 from node.rpc.rate_limits import ClientUsage, ConnectionQuota
 from node.rpc.remote_shards import RemoteShards
 from node.rpc.subscriptions.hub import SubscriptionHub
@@ -102,7 +103,7 @@ class RpcRouter:
 
         `adapt` receives each endpoint's methods by name, and returns the methods to serve. `more_health` returns extra /health fields.
         `shown` has the records that `remote` keeps for each chain. Without `origins`, every web page may call.
-        A `faucet_key` of None turns the faucet off.
+        A `faucet_key` of None turns the faucet off, and dev_sendTestTransaction with it.
         """
         call_gate = call_gate or CallGate()
         self._backend = backend
@@ -120,6 +121,7 @@ class RpcRouter:
         self._addresses: dict[str, Dispatcher] = {}
         self._served: dict[int, Dispatcher] = {}
         self.faucet = Faucet(observe, backend.genesis, faucet_key)
+        public_accounts = PublicAccounts(backend.genesis, self.faucet.payer)
         self.hub = SubscriptionHub(backend, observe, call_gate, remote)
         large_results = LargeResults(observe)
         for chain in range(parameters.shard_count + 1):
@@ -131,6 +133,7 @@ class RpcRouter:
                 chain=chain,
                 cache=ShardCache(shown=shown[chain] if shown else None),
                 faucet=self.faucet,
+                public_accounts=public_accounts,
                 hub=self.hub,
                 call_gate=call_gate,
                 remote=remote,

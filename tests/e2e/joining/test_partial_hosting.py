@@ -59,6 +59,14 @@ def send(w3: Any, account: Any, **fields: Any) -> Any:
 
 
 @pytest.mark.timeout(480)
+def test_node_signs_for_a_test_account_on_a_shard_that_it_does_not_host(guest: Guest, web3: Any) -> None:
+    call = {"from": known_account(9).address, "to": new_account().address, "value": hex(COIN)}
+    with guest.client() as client:
+        hashes = client.batch([("dev_sendTestTransaction", (call,))] * 3, "/shard/1")
+    assert [web3.eth.wait_for_transaction_receipt(each, HANG_TIMEOUT_SECONDS)["status"] for each in hashes] == [1, 1, 1]
+
+
+@pytest.mark.timeout(480)
 def test_wallet_can_use_a_shard_that_the_node_does_not_host(cluster: NodeCluster, guest: Guest, web3: Any) -> None:
     sender, receiver = known_account(0), new_account()
     assert web3.eth.chain_id == 735_701

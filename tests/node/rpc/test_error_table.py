@@ -43,7 +43,7 @@ def address(account):
     return bytes.fromhex(account.address[2:])
 
 
-def genesis():
+def genesis(more_accounts=()):
     accounts = [
         GenesisAccount(address=address(RICH), balance=10**18),
         GenesisAccount(address=address(POOR), balance=10**13),
@@ -52,7 +52,7 @@ def genesis():
         *(GenesisAccount(address=bytes.fromhex(at[2:]), nonce=1, code=code) for at, code in CONTRACTS.items()),
     ]
     made = make_genesis()
-    return made.model_copy(update={"accounts": (*made.accounts, *accounts)})
+    return made.model_copy(update={"accounts": (*made.accounts, *accounts, *more_accounts)})
 
 
 @pytest.fixture
@@ -61,9 +61,9 @@ def call_deadline_ms():
 
 
 @asynccontextmanager
-async def real_node(pool_limits=None, call_deadline_ms=LATE_MS):
+async def real_node(pool_limits=None, call_deadline_ms=LATE_MS, more_accounts=()):
     """Provide a client of a node at genesis, with a real backend and real pools and executors for two shards."""
-    core = make_core(genesis=genesis(), limits=pool_limits or PoolLimits())
+    core = make_core(genesis=genesis(more_accounts), limits=pool_limits or PoolLimits())
     links = {shard: InlineExecutor(core.context.genesis, shard, MemoryDatabase(), call_deadline_ms=call_deadline_ms) for shard in range(2)}
     async with trio.open_nursery() as nursery, started(links[0]), started(links[1]):
         core.start()

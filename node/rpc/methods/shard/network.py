@@ -64,6 +64,7 @@ async def get_network(context: Context, arguments: list[object]) -> object:
         "ready": backend.is_ready(),
         "peers": hex(backend.peers()),
         "faucet": None if faucet is None else data(faucet),
+        "testAccounts": [{"index": hex(each.index), "address": data(each.address)} for each in context.public_accounts.offered],
         "beacon": {
             "chain": hex(parameters.beacon),
             "chainId": hex(parameters.chain_id(parameters.beacon)),

@@ -76,6 +76,7 @@ PARAMETERS: dict[str, list[Schema]] = {
     "beacon_sendOperation": [DATA],
     "beacon_sendEvidence": [DATA],
     "dev_faucet": [ADDRESS, UINT],
+    "dev_sendTestTransaction": [TRANSACTION],
     "dev_snapshot": [],
     "dev_revert": [UINT],
     "dev_mine": [COUNT, COUNT],

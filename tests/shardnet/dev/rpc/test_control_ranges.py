@@ -192,6 +192,19 @@ def test_impersonated_account_sends_every_type_of_transaction(dev: Dev, method: 
     dev("dev_stopImpersonatingAccount", WHO)
 
 
+@covers("dev_sendTestTransaction")
+def test_public_account_sends_but_an_impersonated_one_does_not(dev: Dev, method: str) -> None:
+    call = {"from": TEST_ACCOUNTS[9].address, "to": WHO}
+    for wei in (0, COIN):
+        assert dev("eth_getTransactionReceipt", dev(method, call | {"value": hex(wei)}))["status"] == "0x1"
+    assert dev.balance(RECEIVER) == COIN
+    refuses(dev, method, call | {"value": hex(WORD_MAX)}, match="insufficient funds")
+    refuses(dev, method, call | {"gas": hex(2**64 - 1)}, match="gas limit")
+    dev("dev_impersonateAccount", WHO)
+    refuses(dev, method, call | {"from": WHO}, match="unknown account")
+    dev("dev_stopImpersonatingAccount", WHO)
+
+
 @covers("dev_dropTransaction", "anvil_dropTransaction", "anvil_removePoolTransactions")
 def test_dropping(dev: Dev, method: str) -> None:
     sent = dev.send(ahead=1)
