@@ -20,6 +20,7 @@ from primitives.support.hash_backend import ETH_HASH_BACKEND
 from shard.engine.native.loading.cache import installed_folder
 from shard.engine.native.loading.compiling import COMMAND
 from shard.engine.native.loading.key import ROOT, current_key
+from shardnet.cli import other_network
 from tests import solc_cache
 from tests.areas import AREAS, QUICK, SUITES, function_of, suite_of
 from tests.ports import forbid_unreserved_ports
@@ -36,6 +37,8 @@ for _name in [name for name in os.environ if name.startswith("SHARDNET_") or nam
     del os.environ[_name]
 # Commands that name no network would find the developer's own `shardnet dev` through this folder, and send transactions to it.
 os.environ["XDG_STATE_HOME"] = os.devnull
+# Their errors would name the developer's own network on the default port. No process listens on port 0.
+other_network.DEFAULT_PORT = 0
 # A shell starts background jobs with Ctrl-C ignored. Commands that tests interrupt would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 # Without cached bytecode, every worker and each of several hundred child processes compiles the source again.

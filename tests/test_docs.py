@@ -154,9 +154,11 @@ def test_protocol_pages_give_the_default_parameters() -> None:
 
 @pytest.mark.parametrize("page", WRITTEN, ids=name)
 def test_docs_examples_that_set_genesis_options_also_pass_data_dir(page: Path) -> None:
-    """The default folder may hold the network of `make up`, which refuses other options."""
+    """The default folder may hold the network of `make start`, which refuses other options."""
     others = {"--persona", "--alloc", "--mnemonic", "--funded-accounts", *map(flag, GENESIS_OPTIONS + FORK_OPTIONS)}
-    examples = [set(re.findall(r"--[a-z-]+", words)) for words in re.findall(r"(?:shardnet|make) up\b([^`\n]*)", page.read_text())]
+    examples = [
+        set(re.findall(r"--[a-z-]+", words)) for words in re.findall(r"(?:shardnet|make) (?:start|up)\b([^`\n]*)", page.read_text())
+    ]
     assert [options for options in examples if options & others and "--data-dir" not in options] == []
 
 

@@ -200,7 +200,7 @@ def _other_network(against: str, settings: Options) -> tuple[str, StartNetwork]:
 def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -> None:
     """Send the load that --profile names to a running network."""
     if not values["rpc"]:
-        raise InvalidConfig("--profile", "this option needs a running network: start one with shardnet up, and pass its URL with --rpc")
+        raise InvalidConfig("--profile", "this option needs a running network: start one with shardnet start, and give its URL as --rpc")
     if len(set(values["rpc"])) > 1:
         raise InvalidConfig("--profile", "a profile is sent to one node: pass --rpc once")
     for name in sorted(set(given) - PROFILE_OPTIONS):

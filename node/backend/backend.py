@@ -316,7 +316,7 @@ def require_dev_mode(core: Core) -> None:
         raise InvalidControl(
             ControlReason.NOT_GRANTED,
             "this network has no development controls, because several validators must agree on every block: start a network of one "
-            "node with shardnet up --nodes 1 --data-dir .shardnet-solo",
+            "node with shardnet start --nodes 1 --data-dir .shardnet-solo",
         )
     if not isinstance(core.production, DeveloperProduction):
         if context.local:

@@ -55,8 +55,10 @@ _SECTIONS = {
         "jobs": ("shardnet.cli.develop.jobs", "List and retry the adapters' jobs that have not succeeded."),
     },
     "Run a network": {
-        "up": ("shardnet.cli.operate.up", "Start or resume a local network."),
-        "down": ("shardnet.cli.operate.network", "Stop the network in a folder."),
+        "start": ("shardnet.cli.operate.start", "Start or resume a local network in the background."),
+        "stop": ("shardnet.cli.operate.network", "Stop the network in a folder."),
+        "up": ("shardnet.cli.operate.up", "Like start, but in the foreground, and with protocol version 3 by default."),
+        "down": ("shardnet.cli.operate.network", "The same as stop."),
         "status": ("shardnet.cli.operate.status", "Show the state of each node and chain."),
         "can-stop": ("shardnet.cli.operate.can_stop", "Wait until a node can be stopped without stalling a chain."),
         "upgrade": ("shardnet.cli.operate.upgrade", "Move a running network to newer rules or a newer hard fork."),
@@ -138,7 +140,7 @@ def _with_whole_lines(command: click.Command) -> click.Command:
     return command
 
 
-@click.group(cls=_LazyGroup, context_settings=CONTEXT_SETTINGS, epilog="Example: shardnet up --nodes 4 --shards 2")
+@click.group(cls=_LazyGroup, context_settings=CONTEXT_SETTINGS, epilog="Example: shardnet start --nodes 4 --shards 2")
 @click.version_option(package_name="shardnet")
 def cli() -> None:
     """A sharded Ethereum test network on this machine."""

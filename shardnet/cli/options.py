@@ -22,9 +22,10 @@ from primitives.support.texts import printable
 from shardnet.cli.named_accounts import MNEMONIC_VARIABLE, current_accounts
 from shardnet.cli.named_accounts import running_dev as running_dev
 from shardnet.cli.option_types import Float
+from shardnet.cli.other_network import require_no_network_elsewhere
 from shardnet.cli.url_shard import require_known_shard, take_url_shard, warn_of_url_shard
 from shardnet.client.format import with_checksum
-from shardnet.client.hints import DEFAULT_FOLDER, CommandTarget, own_command
+from shardnet.client.hints import DEFAULT_FOLDER, CommandTarget, own_command, start_command
 from shardnet.client.rpc import Client
 from shardnet.cluster.fork_options import FORK_NAMES, HARDFORK_HELP, delay_flag
 from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
@@ -102,69 +103,75 @@ messages_per_block = click.option(
 
 _COIN_DIGITS_MAX = 200
 """Decimal precision for converting coins to wei. The default of 28 digits would round the amount."""
-network_options = stacked(
-    click.option("--nodes", type=int, show_default="4", help="Number of nodes."),
-    click.option("--validators-per-node", type=int, show_default="1", help="Number of validators per node."),
-    click.option("--shards", type=int, show_default="2", help="Number of shards."),
-    click.option("--block-time", type=Float(), metavar="SECONDS", show_default="1", help="Time between blocks when there is work."),
-    click.option("--idle-block-time", type=Float(), metavar="SECONDS", show_default="5", help="Time between blocks when there is none."),
-    click.option(
-        "--network-delay",
-        type=Float(),
-        metavar="SECONDS",
-        show_default="0.25",
-        help="Delay between nodes that consensus timeouts assume, 0.1 to 2.",
-    ),
-    click.option("--epoch-length", type=int, show_default="60", help="Beacon blocks per epoch."),
-    click.option(
-        "--epochs-per-year",
-        type=int,
-        show_default="365",
-        help="Epochs over which a year's new coins are issued, 1 to 100000. With more, stakes and the minimum deposit grow more slowly.",
-    ),
-    click.option("--gas-limit", type=int, show_default="150000000", help="Gas limit of a block."),
-    click.option("--chain-id-base", type=int, show_default="735700", help="Chain id of shard 0; shard s has this + s."),
-    click.option(
-        "--committees",
-        type=click.Choice(["auto", "everyone", "sampled", "wide"]),
-        show_default="auto",
-        help="Validators of a shard: everyone, or sampled for each epoch. wide samples so many that under a third of the eligible "
-        "validators cannot forge a crosslink. auto samples if there are 4 nodes for each of 2 or more shards. The choice is permanent.",
-    ),
-    click.option(
-        "--rules",
-        type=int,
-        metavar="VERSION",
-        show_default=str(DEFAULT),
-        help="Version of the protocol rules. 2 has no Osaka, and 4 has cheaper messages between shards.",
-    ),
-    messages_per_block,
-    click.option("--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help=HARDFORK_HELP),
-    click.option("--osaka-after", type=int, metavar="SECONDS", help="Start on Prague, and change to Osaka this long after genesis."),
-    *(
-        click.option(delay_flag(fork), type=int, metavar="SECONDS", help=f"Change to {fork.title} this long after genesis.")
-        for fork in FORKS[OSAKA.number + 1 :]
-    ),
-    click.option(
-        "--transaction-gas-cap/--no-transaction-gas-cap",
-        default=None,
-        show_default="off",
-        help="From Osaka on, allow a transaction at most 16,777,216 gas, as Ethereum does (EIP-7825).",
-    ),
-    click.option("--keep", metavar="DURATION", show_default="all", help="History to keep, such as 24h or all. Saved for later runs."),
-    click.option(
-        "--storage",
-        type=click.Choice(["full", "compact"]),
-        envvar="SHARDNET_STORAGE",
-        show_envvar=True,
-        show_default="compact for a new network of several nodes",
-        help="Format of new records. compact needs less disk. It is permanent, and 0.6.0 cannot read it. Saved for later runs.",
-    ),
-    click.option("--rpc-port", type=int, show_default="8545", help="JSON-RPC port; node i serves shard s on this + 100 i + s."),
-    click.option("--p2p-port", type=int, show_default="9000", help="Port for other nodes; node i uses this + i."),
-    click.option("--metrics-port", type=int, show_default="9100", help="Port for the explorer and metrics; node i uses this + i."),
-)
-"""Adds the options that define a new network to a command. Omitted options arrive as None."""
+
+
+def network_options(rules: int = DEFAULT) -> Callable[[Command], Command]:
+    """Return a decorator that adds the options of a new network. Omitted options arrive as None. `rules` is the default shown in --help."""
+    return stacked(
+        click.option("--nodes", type=int, show_default="4", help="Number of nodes."),
+        click.option("--validators-per-node", type=int, show_default="1", help="Number of validators per node."),
+        click.option("--shards", type=int, show_default="2", help="Number of shards."),
+        click.option("--block-time", type=Float(), metavar="SECONDS", show_default="1", help="Time between blocks when there is work."),
+        click.option(
+            "--idle-block-time", type=Float(), metavar="SECONDS", show_default="5", help="Time between blocks when there is none."
+        ),
+        click.option(
+            "--network-delay",
+            type=Float(),
+            metavar="SECONDS",
+            show_default="0.25",
+            help="Delay between nodes that consensus timeouts assume, 0.1 to 2.",
+        ),
+        click.option("--epoch-length", type=int, show_default="60", help="Beacon blocks per epoch."),
+        click.option(
+            "--epochs-per-year",
+            type=int,
+            show_default="365",
+            help="Epochs over which a year's new coins are issued, 1 to 100000. "
+            "With more, stakes and the minimum deposit grow more slowly.",
+        ),
+        click.option("--gas-limit", type=int, show_default="150000000", help="Gas limit of a block."),
+        click.option("--chain-id-base", type=int, show_default="735700", help="Chain id of shard 0; shard s has this + s."),
+        click.option(
+            "--committees",
+            type=click.Choice(["auto", "everyone", "sampled", "wide"]),
+            show_default="auto",
+            help="Validators of a shard: everyone, or sampled for each epoch. wide samples so many that under a third of the eligible "
+            "validators cannot forge a crosslink. auto samples if there are 4 nodes for each of 2 or more shards. The choice is permanent.",
+        ),
+        click.option(
+            "--rules",
+            type=int,
+            metavar="VERSION",
+            show_default=str(rules),
+            help="Version of the protocol rules. 2 has no Osaka, and 4 has cheaper messages between shards.",
+        ),
+        messages_per_block,
+        click.option("--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help=HARDFORK_HELP),
+        click.option("--osaka-after", type=int, metavar="SECONDS", help="Start on Prague, and change to Osaka this long after genesis."),
+        *(
+            click.option(delay_flag(fork), type=int, metavar="SECONDS", help=f"Change to {fork.title} this long after genesis.")
+            for fork in FORKS[OSAKA.number + 1 :]
+        ),
+        click.option(
+            "--transaction-gas-cap/--no-transaction-gas-cap",
+            default=None,
+            show_default="off",
+            help="From Osaka on, allow a transaction at most 16,777,216 gas, as Ethereum does (EIP-7825).",
+        ),
+        click.option("--keep", metavar="DURATION", show_default="all", help="History to keep, such as 24h or all. Saved for later runs."),
+        click.option(
+            "--storage",
+            type=click.Choice(["full", "compact"]),
+            envvar="SHARDNET_STORAGE",
+            show_envvar=True,
+            show_default="compact for a new network of several nodes",
+            help="Format of new records. compact needs less disk. It is permanent, and 0.6.0 cannot read it. Saved for later runs.",
+        ),
+        click.option("--rpc-port", type=int, show_default="8545", help="JSON-RPC port; node i serves shard s on this + 100 i + s."),
+        click.option("--p2p-port", type=int, show_default="9000", help="Port for other nodes; node i uses this + i."),
+        click.option("--metrics-port", type=int, show_default="9100", help="Port for the explorer and metrics; node i uses this + i."),
+    )
 
 
 on_network = stacked(data_dir, node_choice, rpc, as_json)
@@ -204,10 +211,11 @@ def require_network(layout: Layout, *, finds_dev: bool = True) -> Options:
 
     The error suggests `shardnet dev` only if the command `finds_dev` when it runs.
     """
+    require_no_network_elsewhere(layout)
     if layout.folder == DEFAULT_FOLDER and not layout.folder.exists():
-        remedy = f"start {own_command('up')}, or name a network with --data-dir"
+        remedy = f"run {start_command()}, or name a network with --data-dir"
         if finds_dev:
-            remedy = f"start {own_command('dev')} or {own_command('up')}, or name a network with --rpc or --data-dir"
+            remedy = f"run {own_command('dev')} or {start_command()}, or name a network with --rpc or --data-dir"
         raise StartupRefused(f"there is no network in {layout.folder.absolute()}: change to the folder where you started one, {remedy}")
     return require_options(layout)
 

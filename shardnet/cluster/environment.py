@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from primitives.settings.table import OF_OTHER_COMMANDS, SETTINGS
+from shardnet.client.hints import start_name
 
 PREFIX = "SHARDNET_"
 SHARED = frozenset(each.name for each in SETTINGS if each.scope == "shared")
@@ -26,7 +27,9 @@ def explain_ignored(environment: Mapping[str, str]) -> list[str]:
     unknown = [name for name in names if _setting(name) not in _KNOWN]
     sentences = []
     if own:
-        sentences.append(f"{', '.join(own)} ignored: each node needs its own value, use the options of shardnet up or the node's node.toml")
+        sentences.append(
+            f"{', '.join(own)} ignored: each node needs its own value, use the options of shardnet {start_name()} or the node's node.toml"
+        )
     if unknown:
         sentences.append(f"{', '.join(unknown)} ignored: there is no such setting, correct the name or unset it")
     for host in environment.get(f"{PREFIX}ALLOWED_HOSTS", "").split(","):

@@ -15,7 +15,7 @@ import psutil
 from node.executors.process_table import PROCESS_ERRORS
 from primitives.errors import StartupRefused, UserError
 from shard.database.locks import take_lock
-from shardnet.client.hints import node_command, own_command
+from shardnet.client.hints import node_command, start_command
 from shardnet.cluster.layout import Layout, Options, how_to_rebuild
 from shardnet.cluster.processes import find_nodes, is_outdated, last_lines, start_node, stop_nodes, terminate
 
@@ -100,8 +100,8 @@ class Fleet:
         running = find_nodes(self._layout, self._options)
         if not running and not is_awaited and len(down) == len(self._nodes):
             exit_reasons = "".join(f"node {node.index} {self._exit_reason(node)}; " for node in ended)
-            up_command = own_command("up", self._layout.folder)
-            raise NetworkFailed(f"{exit_reasons}all nodes have exited: run {up_command} to resume the chains")
+            restart = start_command(self._layout.folder)
+            raise NetworkFailed(f"{exit_reasons}all nodes have exited: run {restart} to resume the chains")
         self._report_ended(ended, sum(node.index not in running for node in down))
         for node in down:
             if node.index in running:

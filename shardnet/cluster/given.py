@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 from primitives.errors import StartupRefused
-from shardnet.client.hints import own_command
+from shardnet.client.hints import start_command
 from shardnet.cluster.fork_options import FORK_OPTIONS, SCHEDULE_OPTIONS
 from shardnet.cluster.layout import (
     EPOCHS_PER_YEAR,
@@ -64,7 +64,7 @@ def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
         stored = None
     if stored is not None and stored.only is not None:
         raise StartupRefused(
-            f"--fresh would delete the keys of a multi-machine network: resume it with {own_command('up', layout.folder)}, "
+            f"--fresh would delete the keys of a multi-machine network: resume it with {start_command(layout.folder)}, "
             "or choose another --data-dir for a new network"
         )
     return new_options(given, stored or _DEFAULTS)

@@ -21,7 +21,7 @@ from primitives.support.disks import disk_remedy
 from primitives.support.fields import declare_fields
 from primitives.support.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
-from shardnet.client.hints import own_command
+from shardnet.client.hints import start_command, stop_command
 from shardnet.cluster.fork_options import DELAY_OPTIONS, FORK_OPTIONS, check_fork_options, limit_options
 from shardnet.cluster.machines import HOSTS_FILE, HOSTS_FOLDER, find_hosts, unusable_hosts
 
@@ -398,7 +398,7 @@ def how_to_start(layout: Layout) -> str:
     """Return advice on how to start the nodes in a network's folder, for use in error messages."""
     hosts = read_hosts(layout)
     if hosts is None:
-        return f"start the network with {own_command('up', layout.folder)}"
+        return f"start the network with {start_command(layout.folder)}"
     if any(layout.hosts.glob("*/node-*")):
         return f"start each machine's nodes there, from its copy of a folder in {layout.hosts}"
     return f"start each machine's nodes there ({', '.join(dict.fromkeys(hosts))}), from that machine's own folder"
@@ -406,7 +406,7 @@ def how_to_start(layout: Layout) -> str:
 
 def how_to_rebuild(layout: Layout) -> str:
     """Return advice on how to restore a node's deleted files, for use in error messages."""
-    return f"to write the missing files again, run {own_command('down', layout.folder)} and {own_command('up', layout.folder)}"
+    return f"to write the missing files again, run {stop_command(layout.folder)} and {start_command(layout.folder)}"
 
 
 def is_copied(layout: Layout) -> bool:
@@ -418,7 +418,7 @@ def require_options(layout: Layout, remedy: str = "") -> Options:
     """Return the options of the network in a folder. Raise `StartupRefused` if there is no network."""
     options = read_options(layout)
     if options is None:
-        remedy = remedy or f"start one with {own_command('up', layout.folder)}"
+        remedy = remedy or f"start one with {start_command(layout.folder)}"
         raise StartupRefused(f"there is no network in {layout.folder.absolute()}: {remedy}, or name another --data-dir")
     return options
 

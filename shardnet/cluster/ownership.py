@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 from primitives.errors import InvalidConfig
 from primitives.hashing import sha256
-from shardnet.client.hints import own_command
+from shardnet.client.hints import shell_word, start_command
 from shardnet.client.rpc import CallRefused, Client
 from shardnet.cluster.layout import Layout
 
@@ -26,11 +26,13 @@ def require_same_network(layout: Layout, url: str, genesis_root: str | None, opt
     if option is not None:
         raise InvalidConfig(option, f"{mismatch}: leave out {option}, or name the folder of that network with --data-dir")
     # Imported late: most commands never search for processes.
-    from shardnet.cluster.processes import how_to_free_port
+    from shardnet.cluster.processes import how_to_free_port, network_on_port
 
-    stop_other = how_to_free_port(urlsplit(url).port or 80)
-    up_command = own_command("up", layout.folder)
-    raise InvalidConfig("--data-dir", f"{mismatch}: name the folder of that network, or {stop_other} and start this one with {up_command}")
+    port = urlsplit(url).port or 80
+    other = network_on_port(port)
+    use_other = "name the folder of that network" if other is None else f"use that network with --data-dir {shell_word(str(other))}"
+    start_this = f"{how_to_free_port(port)} and start this one with {start_command(layout.folder)}"
+    raise InvalidConfig("--data-dir", f"{mismatch}: {use_other}, or {start_this}")
 
 
 def fetch_genesis_root(client: Client) -> str | None:

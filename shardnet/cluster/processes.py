@@ -19,7 +19,7 @@ from node.monitoring.logs import aside
 from p2p.hosts import bind_all, resolve_host
 from p2p.other_listeners import check_other_listener
 from primitives.errors import OutdatedRelease, StartupRefused
-from shardnet.client.hints import node_command, own_command
+from shardnet.client.hints import node_command, own_command, stop_command
 from shardnet.cluster.environment import node_environment
 from shardnet.cluster.layout import Layout, Options, how_to_rebuild, how_to_start
 
@@ -220,4 +220,4 @@ def how_to_free_port(port: int) -> str:
     folder = Path(config).parent.parent
     if not Layout(folder).network.exists():
         return f"stop process {process.pid}, a node of {folder}, which holds it"
-    return f"stop the network in {folder} with {own_command('down', folder)}"
+    return f"stop the network in {folder} with {stop_command(folder)}"

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from pathlib import Path
 from types import FrameType
 from typing import Any, Protocol
@@ -22,7 +22,7 @@ from primitives.errors import StartupRefused, StorageFailed, UserError
 from primitives.support.disks import describe_full_disk
 from primitives.support.texts import printable
 from shard.database.locks import take_lock
-from shardnet.client.hints import own_command
+from shardnet.client.hints import own_command, start_command, start_name, stop_command, suggesting_up
 from shardnet.cluster.catching_up import CatchUpWatch
 from shardnet.cluster.fleet import LOG_LINES_SHOWN, Fleet, NetworkFailed
 from shardnet.cluster.health import fetch_health
@@ -108,7 +108,7 @@ def _refusal(layout: Layout) -> StartupRefused:
     require_no_prune(layout)
     if not (holder := _read_holder(layout)):
         return StartupRefused(f"{layout.folder} is being read by another command, such as backup: try again when it has ended")
-    down = own_command("down", layout.folder)
+    down = stop_command(layout.folder)
     return StartupRefused(
         f"a network is already running in {layout.folder} (process {holder}): stop it with {down}, or name another --data-dir"
     )
@@ -314,7 +314,7 @@ def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
     started = time.monotonic()
     with layout.supervisor_log.open("wb") as log:
         process = subprocess.Popen(
-            [sys.executable, "-P", "-m", "shardnet.cluster.supervisor", str(layout.folder.absolute())],
+            [sys.executable, "-P", "-m", "shardnet.cluster.supervisor", str(layout.folder.absolute()), start_name()],
             stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=subprocess.STDOUT,
@@ -338,7 +338,7 @@ def _await_ready(layout: Layout, process: subprocess.Popen[bytes], note: Callabl
         is_its_own = state.get("pid") == process.pid
         reason = state.get("reason") if is_its_own else ""
         if code == 0:
-            raise NetworkFailed(f"the network was stopped before it was ready: start it again with {own_command('up', layout.folder)}")
+            raise NetworkFailed(f"the network was stopped before it was ready: start it again with {start_command(layout.folder)}")
         if code is not None:
             require_room(layout.folder)
             raise NetworkFailed(reason or "\n".join(last_lines(layout.supervisor_log, LOG_LINES_SHOWN)) or f"it exited with code {code}")
@@ -368,10 +368,13 @@ class _LogObserver:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Supervise the network in the folder given as first argument, and return the exit code."""
+    """Supervise the network in the folder given as first argument, and return the exit code.
+
+    The optional second argument is the command that started the network, which hints then suggest.
+    """
     layout = Layout(Path(arguments[0]))
     try:
-        with lock_folder(layout):
+        with suggesting_up() if "up" in arguments[1:] else nullcontext(), lock_folder(layout):
             Supervisor(layout, require_options(layout), _LogObserver(), READY_TIMEOUT_SECONDS).run()
     except UserError as error:
         print(error, flush=True)

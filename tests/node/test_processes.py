@@ -11,6 +11,7 @@ UNUSED_BY_NODE = {"aioquic", "dns", "httpx", "requests", "zeroconf", "websockets
 ALL = EXECUTION | NODE | {"pydantic", "eth_utils", "rich"}
 LIGHT_COMMANDS = (
     "main",
+    "operate.start",
     "operate.up",
     "operate.status",
     "operate.network",

@@ -31,7 +31,7 @@ from node.rpc.transport.websocket import WebSockets
 from p2p.hosts import bind_all, resolve_host
 from p2p.ip_addresses import with_port
 from p2p.resolving import opening_port
-from primitives.errors import StartupRefused
+from primitives.errors import PortInUse, StartupRefused
 from primitives.support.log_events import LogEvent
 
 _LOG = logging.getLogger("node.rpc.server")  # JSON logs show this name, so it stays as released
@@ -125,9 +125,9 @@ def _bind(host: str, addresses: Sequence[str], port: int, option: str) -> list[s
     try:
         return bind_all(addresses, port, ACCEPT_BACKLOG_MAX)
     except OSError as error:
-        in_use = f"the port is in use; stop the process using it, or choose another with {option}"
-        cause = in_use if error.errno == errno.EADDRINUSE else error.strerror
-        raise StartupRefused(f"JSON-RPC cannot listen on {with_port(host, port)}: {cause}") from error
+        if error.errno == errno.EADDRINUSE:
+            raise PortInUse(with_port(host, port), port, option) from error
+        raise StartupRefused(f"JSON-RPC cannot listen on {with_port(host, port)}: {error.strerror}") from error
 
 
 async def serve(

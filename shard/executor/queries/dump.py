@@ -49,7 +49,7 @@ class Dumper:
             Interrupted: raised by `meter`.
         """
         if not self._executor.parameters.developer_controls:
-            why = "only a development chain stores the addresses that a dump needs: use shardnet dev, or up --nodes 1 in another --data-dir"
+            why = "only a development chain stores the addresses that a dump needs: use shardnet dev, or start --nodes 1 in another folder"
             raise InvalidQuery(QueryReason.NO_PREIMAGE, why)
         header = require_block(self._reader.header(selector))
         root = require_block(self._reader.state_root(selector))

@@ -32,8 +32,8 @@ GAS_LIMIT = 2_000_000
 GAS_LIMIT_MAX = 4_000_000
 EPOCH_SECONDS_MAX = 30
 START = (
-    "shardnet up --data-dir .shardnet-small --nodes 1 --validators-per-node 4 --epoch-length 4 --block-time 0.25 --idle-block-time 0.25 "
-    "--gas-limit 2000000"
+    "shardnet start --data-dir .shardnet-small --nodes 1 --validators-per-node 4 --epoch-length 4 --block-time 0.25 "
+    "--idle-block-time 0.25 --gas-limit 2000000"
 )
 
 

@@ -24,7 +24,7 @@ from shardnet.client.rpc import BatchClient
 
 ACTOR_COINS = 100 * COIN
 """The wei that each scenario actor receives as initial funding on each shard."""
-START = "shardnet up --data-dir .shardnet-usual"
+START = "shardnet start --data-dir .shardnet-usual"
 """The command that we suggest when the current network's gas limit is too low for a scenario. It starts a default network."""
 THREADS_MAX = 32
 """Maximum number of copies of a scenario that execute at the same time. Further copies wait."""
@@ -105,7 +105,7 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     payer = Keys.from_key(options.key)
     first = ScenarioShard(first_client, 0, options.seconds_max)
     if first.ask("eth_getCode", DEPLOYER, "latest") == "0x":
-        raise NotPlayed("this network lacks the deployer contract: start a new one with shardnet up")
+        raise NotPlayed("this network lacks the deployer contract: start a new one with shardnet start")
     needed = rules_of(first.ask("eth_getBlockByNumber", "latest", False)).prices.enough_for(GAS)
     if options.name in OF_CONTRACTS and int(first.ask("beacon_getParameters")["gasLimit"], 16) < needed:
         raise WrongNetwork(

@@ -12,7 +12,7 @@ from typing import Any
 import click
 
 from primitives.dev_accounts import TEST_MNEMONIC
-from primitives.errors import InvalidConfig
+from primitives.errors import InvalidConfig, PortInUse
 from primitives.forks import FORKS, FORKS_BY_NAME, OSAKA
 from primitives.rules import DEFAULT, VERSIONS
 from primitives.settings.message_limit import SendingLimit
@@ -22,6 +22,7 @@ from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, DEFAULT_HOST, Decorato
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
+from shardnet.cli.other_network import name_holder
 from shardnet.cli.warnings import check_abis, is_exposed_here, warn_if_exposed, warn_of_low_message_limit
 from shardnet.client.adapters.placements import adapter_text, parse_placement
 from shardnet.client.hints import shell_word
@@ -38,7 +39,7 @@ def _check_rules(rules: int | None) -> int | None:
     """Return the value of --rules. Raise `InvalidConfig` unless that version allows the edits of the development controls."""
     usable = [version for version, features in VERSIONS.items() if features.has_free_edits]
     if rules is not None and rules not in usable:
-        other = ": for older rules, use shardnet up --nodes 1" if RULES_MIN <= rules < usable[0] else ""
+        other = ": for older rules, use shardnet start --nodes 1" if RULES_MIN <= rules < usable[0] else ""
         raise InvalidConfig("--rules", f"must be {usable[0]} to {usable[-1]}, not {rules}{other}")
     return rules
 
@@ -158,6 +159,8 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
         from shardnet.dev.server import run
 
         run(settings, on_ready)
+    except PortInUse as error:
+        raise name_holder(error) from None
     finally:
         gc.enable()
 

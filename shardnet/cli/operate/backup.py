@@ -22,7 +22,7 @@ from shardnet.client.hints import own_command, shell_word
 _FOLDER = click.Path(file_okay=False, path_type=Path)
 
 
-@click.command(epilog="Example: shardnet backup backup-1\nStop the network first: shardnet down")
+@click.command(epilog="Example: shardnet backup backup-1\nStop the network first: shardnet stop")
 @click.argument("target", type=_FOLDER, required=False)
 @data_dir
 @as_json
@@ -51,7 +51,7 @@ def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
         click.echo(printable(f"{data_dir} or its parent is read-only, so restore the backup to a writable place with {elsewhere}"))
 
 
-@click.command(epilog="Example: shardnet restore backup-1\nStop the network first: shardnet down")
+@click.command(epilog="Example: shardnet restore backup-1\nStop the network first: shardnet stop")
 @click.argument("source", metavar="BACKUP", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @data_dir
 @click.option("--id", "given_id", metavar="ID", help="On several machines: new on the first, and the id that it prints on the others.")

@@ -12,7 +12,7 @@ import click
 from primitives.dev_accounts import COIN, TEST_ACCOUNT_COINS, TEST_MNEMONIC
 from shardnet.cli.operate.next_steps import next_steps
 from shardnet.cli.options import print_json
-from shardnet.client.format import show_coins, show_gas_price
+from shardnet.client.format import counted, show_coins, show_gas_price
 from shardnet.cluster.accounts.stored import PUBLIC, own_accounts
 from shardnet.cluster.fork_options import describe_forks, read_message_limit
 from shardnet.cluster.generation.forgery import forgery_fields
@@ -111,6 +111,11 @@ def print_addresses(layout: Layout, options: Options) -> None:
             "(docs/guide/development-chain.md)"
         )
     click.echo()
+
+
+def describe_size(layout: Layout, options: Options) -> str:
+    """Return a phrase such as `4 nodes with 2 shards in .shardnet`."""
+    return f"{counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}"
 
 
 def ready_after(options: Options, seconds: float, stop: str) -> str:

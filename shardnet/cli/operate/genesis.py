@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 @click.command(epilog="Example: shardnet genesis --out network --hosts node-0,node-1,node-2,node-3 --listen-host 0.0.0.0")
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), help="Folder to write to. It must not contain a genesis file.")
-@network_options
+@network_options()
 @access_options
 @alloc_options
 @click.option("--hosts", metavar="A,B,...", help="Host name or address of each node, separated by commas. A host may run several nodes.")
@@ -153,7 +153,7 @@ def _write_files(
     configs = [layout.config(index) for index in range(options.nodes)]
     if as_json:
         written_to = [str(path) for path in configs]
-        folders = [{"host": one.name, "nodes": one.nodes, "folder": str(one.folder), "command": one.command} for one in machines]
+        folders = [{"host": one.name, "nodes": one.nodes, "folder": str(one.folder), "command": one.script_command} for one in machines]
         summary = {"genesis": str(layout.genesis), "genesis_root": "0x" + written.root.hex(), "configurations": written_to}
         print_json(summary | ({"hosts": folders} if machines else {}) | _odds(options))
         return

@@ -1,4 +1,4 @@
-"""`shardnet down` and `shardnet logs`: stop a local network and show its logs."""
+"""`shardnet stop`, `shardnet down` and `shardnet logs`: stop a local network and show its logs."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ from primitives.errors import StartupRefused, UserError
 from primitives.support.texts import printable
 from shardnet.cli.operate.saving import describe_unsaved
 from shardnet.cli.options import as_json, data_dir, print_json, require_node, running_dev
-from shardnet.client.hints import own_command
+from shardnet.cli.other_network import require_no_network_elsewhere
+from shardnet.client.hints import start_command, stop_command
 from shardnet.cluster.layout import Layout, how_to_start, require_options
 from shardnet.cluster.logfiles import LogFollower, has_log, parse_line, read_lines
 from shardnet.cluster.processes import find_nodes, network_on_port, terminate
@@ -34,6 +35,7 @@ def down(data_dir: Path, as_json: bool) -> None:
     layout = Layout(data_dir)
     if (url := running_dev(data_dir)) is not None:
         click.echo(f"shardnet dev keeps running at {url}: stop it with Ctrl-C in its terminal", err=True)
+    require_no_network_elsewhere(layout, lambda other: f"stop it with {stop_command(other)}")
     options = require_options(layout, "run this command in the folder where you started the network")
     supervisor = find_supervisor(layout)
     if supervisor is not None:
@@ -41,7 +43,7 @@ def down(data_dir: Path, as_json: bool) -> None:
         deadline = time.monotonic() + STOP_TIMEOUT_SECONDS
         while find_supervisor(layout) is not None:
             if time.monotonic() > deadline:
-                again = own_command("down", data_dir)
+                again = stop_command(data_dir)
                 raise UserError(f"the network's supervisor did not stop in time: kill it with kill -9 {supervisor}, then run {again} again")
             time.sleep(_WATCH_SECONDS)
     nodes = find_nodes(layout, options)
@@ -50,11 +52,16 @@ def down(data_dir: Path, as_json: bool) -> None:
     if as_json:
         print_json({"was_running": was_running, "forced": forced})
     else:
-        click.echo(f"stopped; {own_command('up', data_dir)} continues the chains" if was_running else f"no network runs on {data_dir}")
+        click.echo(f"stopped; {start_command(data_dir)} continues the chains" if was_running else f"no network runs on {data_dir}")
         for line in describe_unsaved(read_last_start(layout)) if was_running else ():
             click.echo(printable(line), err=True)
         if not was_running and (other := network_on_port(options.rpc_port_of(options.here[0], 0))) is not None:
-            click.echo(f"the network in {other} keeps running on the same ports: stop it with {own_command('down', other)}", err=True)
+            click.echo(f"the network in {other} keeps running on the same ports: stop it with {stop_command(other)}", err=True)
+
+
+stop = click.Command(
+    "stop", params=down.params, callback=down.callback, help=down.help, epilog="Example: shardnet stop\nIn a clone: make stop"
+)
 
 
 @click.command(epilog="Example: shardnet logs --node 2 -f")
@@ -66,6 +73,7 @@ def down(data_dir: Path, as_json: bool) -> None:
 def logs(data_dir: Path, node: int | None, lines: int, follow: bool, as_json: bool) -> None:
     """Show the logs of all nodes, ordered by time."""
     layout = Layout(data_dir)
+    require_no_network_elsewhere(layout)
     options = require_options(layout)
     if node is not None:
         require_node(layout, options, node)

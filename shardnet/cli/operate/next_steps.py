@@ -1,4 +1,4 @@
-"""The advice at the end of `shardnet up`: one address to open, and one command that works on this network."""
+"""The advice at the end of `shardnet start` and `shardnet up`: one address to open, and one command that works on this network."""
 
 from __future__ import annotations
 
@@ -12,14 +12,16 @@ _SENDER_WEI_MIN = 2 * COIN
 
 
 def next_steps(layout: Layout, options: Options, *, is_detached: bool) -> str:
-    """Return the lines that say what to do next. The command has a line of its own, so that it can be pasted."""
+    """Return the lines that say what to do next."""
+    explorer = options.explorer_url(options.here[0]).removesuffix("/")
+    return f"Next, open {explorer} in a browser to watch the blocks.\n{first_command(layout, options, is_detached=is_detached)}"
+
+
+def first_command(layout: Layout, options: Options, *, is_detached: bool = True) -> str:
+    """Return the lines that suggest a command to try. The command has a line of its own, so that it can be pasted."""
     purpose, words = _suggestion(layout, options)
     place = "" if is_detached else " in another terminal"
-    return (
-        f"Next, open {options.explorer_url(options.here[0]).removesuffix('/')} in a browser to watch the blocks.\n"
-        f"To {purpose}, run{place}:\n"
-        f"  {own_command(words, layout.folder)}\n"
-    )
+    return f"To {purpose}, run{place}:\n  {own_command(words, layout.folder)}\n"
 
 
 def _suggestion(layout: Layout, options: Options) -> tuple[str, str]:

@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from primitives.support.collector import long_lived
+from shardnet.cli.operate.project_abis import project_of
 from shardnet.cli.options import as_json, compilers
 from shardnet.cli.warnings import check_abis
 
@@ -83,7 +84,8 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
             from shardnet.client.abis.publishing import publisher
             from shardnet.client.abis.watching import WatchedAbis
         abis = Abis()  # A node never publishes the working folder's ABIs by default.
-        current = WatchedAbis(settings.abi).current if settings.abi else lambda: abis
+        project = project_of(settings)
+        current = WatchedAbis(settings.abi, project or Path()).current if settings.abi or project else lambda: abis
         run(settings, publisher(lambda: with_example(current())), launcher)
     finally:
         if launcher is not None:

@@ -15,8 +15,9 @@ from primitives.errors import InvalidConfig, StartupRefused, UserError
 from primitives.settings.retention import format_keep, is_unlimited, keep_seconds_min, retention_of
 from primitives.support.texts import printable
 from shardnet.cli.options import as_json, data_dir, print_json
+from shardnet.cli.other_network import require_no_network_elsewhere
 from shardnet.client.format import counted
-from shardnet.client.hints import own_command, shell_word
+from shardnet.client.hints import shell_word, start_command, stop_command
 from shardnet.cluster.environment import node_environment
 from shardnet.cluster.layout import Layout, require_options
 from shardnet.cluster.processes import find_nodes
@@ -79,11 +80,12 @@ def _load_configs(
         return {"node": load_config(config, usable_environment(), observer)}
     if has_data(data_dir) and not layout.network.exists():
         raise StartupRefused(f"{data_dir} is the folder of one node: name its node.toml with --config, or add --genesis")
+    require_no_network_elsewhere(layout)
     options = require_options(layout)
     require_no_prune(layout)
     if find_supervisor(layout) is not None or find_nodes(layout, options):
-        down = own_command("down", layout.folder)
-        up = own_command("up", layout.folder)
+        down = stop_command(layout.folder)
+        up = start_command(layout.folder)
         up += f" --keep {shell_word(printable(keep or '24h'))}"
         raise StartupRefused(f"the network in {layout.folder} is running: stop it with {down}, then prune again or auto-prune with {up}")
     present = [node for node in options.here if layout.node(node).exists()]

@@ -1,4 +1,4 @@
-"""The options --save and --forget of `up`, and the messages about settings that last for one start."""
+"""The options --save and --forget of `start` and `up`, and the messages about settings that last for one start."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import click
 from primitives.settings.retention import KEEP_ALL
 from primitives.support.texts import printable
 from shardnet.cli.options import stacked
+from shardnet.client.hints import start_name
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.settings.last_start import Start, record_start
 from shardnet.cluster.settings.names import OF_ONE_CHAIN, PATH_LISTS, SAVABLE, WITH_SAVED_OPTION, can_save, spell, variable_of
@@ -76,7 +77,13 @@ def plan_saving(save: bool, forgotten: tuple[str, ...], given: dict[str, Any]) -
 
 def print_start(start: Start) -> None:
     """Say whether verification is on and which settings are not saved, and warn of those that this start lacks."""
-    for line in (_verification(start), *describe_unsaved(start)):
+    click.echo(_verification(start))
+    print_unsaved(start)
+
+
+def print_unsaved(start: Start) -> None:
+    """Say which settings are not saved, and warn of those that this start lacks."""
+    for line in describe_unsaved(start):
         click.echo(printable(line))
     for name, value in sorted(start.missing.items()):
         remedy = _remedy(start, name)
@@ -89,7 +96,7 @@ def describe_unsaved(start: Start) -> Iterator[str]:
     """Yield the lines that name the settings which the next start must be given again."""
     savable = [name for name in start.unsaved if can_save(name)]
     if savable:
-        yield f"not saved for the next start, unless you give them with up --save: {_spelled(start, savable)}"
+        yield f"not saved for the next start, unless you give them with {start_name()} --save: {_spelled(start, savable)}"
     if others := [name for name in start.unsaved if name not in savable]:
         yield f"for this start only, and never saved: {_spelled(start, others)}"
 

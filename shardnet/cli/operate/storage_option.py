@@ -9,7 +9,7 @@ from typing import Any
 import click
 
 from shardnet.cli.warnings import with_usable_storage
-from shardnet.client.hints import own_command
+from shardnet.client.hints import start_command
 from shardnet.cluster.generation.default_storage import gets_default_storage, has_default_storage
 from shardnet.cluster.generation.storage import COMPACT, FULL, configured_compact, is_development_chain, refuse_full
 from shardnet.cluster.layout import Layout, Options
@@ -41,6 +41,6 @@ def keeps_compact(layout: Layout, given: Mapping[str, Any], compact: Sequence[in
         return False
     if not has_default_storage(layout):
         refuse_full(layout, compact)
-    remedy = f"for the full format, delete the chains with {own_command(f'up --fresh --storage {FULL}', layout.folder)}"
+    remedy = f"for the full format, delete the chains with {start_command(layout.folder, f'--fresh --storage {FULL}')}"
     click.echo(f"note: this network stays compact, as it was created by default, and gives the same results: {remedy}", err=True)
     return True

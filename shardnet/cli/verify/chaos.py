@@ -10,8 +10,9 @@ import click
 
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.options import as_json, data_dir, print_json, require_node
+from shardnet.cli.other_network import require_no_network_elsewhere
 from shardnet.cli.signals import sigterm_as_interrupt
-from shardnet.client.hints import own_command
+from shardnet.client.hints import start_command
 from shardnet.cluster.faults.chaos import Fault, Kill, Partition, Pause, Slow, await_progress, finalized_heights, parse_groups
 from shardnet.cluster.layout import Layout, Options, require_options
 
@@ -104,6 +105,7 @@ def slow(node: int, delay: float, seconds: float, data_dir: Path, as_json: bool)
 def require_devnet(folder: Path, node: int = 0) -> tuple[Layout, Options]:
     """Return the layout and options of the running, single-machine development network that has `node`. Otherwise raise an error."""
     layout = Layout(folder)
+    require_no_network_elsewhere(layout)
     options = require_options(layout)
     if not json.loads(layout.genesis.read_bytes())["parameters"]["devnet"]:
         raise UserError(f"the network in {folder} is not a development network, so it accepts no faults")
@@ -111,7 +113,7 @@ def require_devnet(folder: Path, node: int = 0) -> tuple[Layout, Options]:
         raise UserError(f"other machines run nodes of the network in {folder}: faults can be injected only if one machine runs all nodes")
     require_node(layout, options, node, "NODE")
     if not finalized_heights(layout, options):
-        raise UserError(f"no node of {folder} answers: start the network with {own_command('up', folder)}")
+        raise UserError(f"no node of {folder} answers: start the network with {start_command(folder)}")
     return layout, options
 
 

@@ -52,10 +52,13 @@ def artifact_files(paths: Sequence[Path] = (), folder: Path = Path()) -> list[Pa
 
 def candidate_files(paths: Sequence[Path], folder: Path) -> Iterator[Path]:
     """Yield the files under `paths` that may hold ABIs. If no paths are given, search the project's build folders."""
-    roots = paths
-    for names in (DEFAULT_FOLDERS, OTHER_FOLDERS):
-        roots = roots or [folder / name for name in names if os.path.isdir(folder / name)]
-    return (file for root in roots for file in (_search(root) if os.path.isdir(root) else (root,)))
+    return (file for root in paths or build_folders(folder) for file in (_search(root) if os.path.isdir(root) else (root,)))
+
+
+def build_folders(project: Path) -> list[Path]:
+    """Return the existing folders into which a project's tools compile its contracts."""
+    usual, others = ([project / name for name in names if os.path.isdir(project / name)] for names in (DEFAULT_FOLDERS, OTHER_FOLDERS))
+    return usual or others
 
 
 def _search(root: Path) -> Iterator[Path]:

@@ -74,7 +74,7 @@ def read_accounts(path: Path) -> Accounts | None:
         remedy = disk_remedy(error, "run the command as the owner of the network's folder")
         raise StartupRefused(f"{path} cannot be read ({error.strerror}): {remedy}") from error
     except (ValueError, KeyError, TypeError, AttributeError):
-        raise StartupRefused(f"{path} is damaged: restore it, or move it aside and give the network's --mnemonic to up") from None
+        raise StartupRefused(f"{path} is damaged: restore it, or move it aside and start with the network's --mnemonic") from None
 
 
 def own_accounts(layout: Layout) -> Accounts | None:

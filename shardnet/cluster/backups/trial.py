@@ -103,7 +103,7 @@ class _Trial:
                 local = list(options.here)
         for node in range(options.nodes):
             if node not in options.here and folders.databases(layout.node(node)):
-                self.warnings.append(f"{layout.config(node)} is missing, so up will not start that node")
+                self.warnings.append(f"{layout.config(node)} is missing, so that node will not start")
             elif (node in local or (node in options.here and options.hosts is None)) and not folders.databases(layout.node(node)):
                 self.warnings.append(f"{layout.node(node)} holds no chains")
         nodes = [self._reader.read(layout.node(node)) for node in local]
@@ -116,7 +116,7 @@ class _Trial:
         try:
             accounts = own_accounts(layout)
         except UserError:
-            self.warnings.append(f"{layout.accounts} is invalid: repair it before you run up")
+            self.warnings.append(f"{layout.accounts} is invalid: repair it before you start the network")
             accounts = None
         with suppress(UserError):
             for node in rebuild_nodes(layout, options):

@@ -25,7 +25,7 @@ def describe_committees(options: Options) -> str:
 def forgery_fields(options: Options) -> dict[str, object]:
     """Return JSON fields with the kind of committees, and the odds per day that just under a third of the validators forge a crosslink."""
     chance = 0.0
-    if _is_possible(options):
+    if is_forgery_possible(options):
         from shardnet.cluster.generation.odds import chance_in_any, chance_of_forgery
 
         chance = chance_in_any(chance_of_forgery(options.validators, options.shards), _draws_per_day(options))
@@ -36,7 +36,7 @@ def describe_forgery(options: Options) -> str:
     """Return one or two lines that say whether a crosslink can be forged, with the odds per day and the remedy."""
     if not _can_become_possible(options):
         return _IMPOSSIBLE
-    if not _is_possible(options):
+    if not is_forgery_possible(options):
         return f"{_IMPOSSIBLE}, up to {VALIDATORS_SAFE_MAX} validators: to grow beyond that safely, {_REMEDY}"
     from consensus.beacon.seats import sizes, tolerated
     from shardnet.cluster.generation.odds import chance_in_any, chance_of_forgery, percent
@@ -55,7 +55,8 @@ def _can_become_possible(options: Options) -> bool:
     return options.is_sampled and not options.is_wide and options.shards > SHARDS_SAFE_MAX
 
 
-def _is_possible(options: Options) -> bool:
+def is_forgery_possible(options: Options) -> bool:
+    """Return whether under a third of the validators can fill a quorum of a shard's committee."""
     return _can_become_possible(options) and options.validators > VALIDATORS_SAFE_MAX
 
 

@@ -27,6 +27,11 @@ class Host:
     @property
     def command(self) -> str:
         """The command that starts this machine's nodes. The user runs it on that machine, in the parent directory of the copied folder."""
+        return f"{NAME} start --data-dir {shell_word(self.folder.name)}"
+
+    @property
+    def script_command(self) -> str:
+        """The equivalent of `command` in JSON output, where it has been released."""
         return f"{NAME} up --detach --data-dir {shell_word(self.folder.name)}"
 
 

@@ -9,7 +9,7 @@ import tomlkit
 from primitives.errors import StartupRefused
 from primitives.settings.config_text import parse_config
 from primitives.support.texts import read_text
-from shardnet.client.hints import own_command
+from shardnet.client.hints import start_command
 from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.toml_edits import set_values
 from shardnet.cluster.layout import Layout, Options, replace_file
@@ -37,7 +37,7 @@ def rebuild_nodes(layout: Layout, options: Options) -> list[int]:
         raise StartupRefused(
             f"the validator keys of node {', '.join(map(str, silent))} are missing, and without them no chain can grow: "
             f"restore their key files, such as {layout.validator_keys(silent[0])}, "
-            f"or delete the chains with {own_command('up --fresh', layout.folder)}"
+            f"or delete the chains with {start_command(layout.folder, '--fresh')}"
         )
     _write_missing(layout, options)
     return missing

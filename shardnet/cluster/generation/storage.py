@@ -12,7 +12,7 @@ from contextlib import suppress
 from primitives.errors import StartupRefused
 from primitives.settings.config_text import parse_config
 from primitives.support.texts import read_text
-from shardnet.client.hints import own_command
+from shardnet.client.hints import start_command
 from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.toml_edits import set_values
 from shardnet.cluster.layout import Layout, Options
@@ -45,7 +45,7 @@ def refuse_full(layout: Layout, compact: Sequence[int]) -> None:
     if compact:
         raise StartupRefused(
             f"the databases of node {', '.join(map(str, compact))} are compact, which is permanent: omit --storage {FULL} and "
-            f"{STORAGE_VARIABLE} to resume, or delete the chains with {own_command(f'up --fresh --storage {FULL}', layout.folder)}"
+            f"{STORAGE_VARIABLE} to resume, or delete the chains with {start_command(layout.folder, f'--fresh --storage {FULL}')}"
         )
 
 

@@ -70,8 +70,7 @@ def record_start(
     """
     last = read_last_start(layout)
     given = set_by_variables(environment)
-    others: Settings = {PERSONA: [f"{name}@{node}" for node, name in sorted(personas.items())]}
-    others[EMULATION] = environment.get(EMULATION_VARIABLE, "")
+    others = outside_settings(environment, personas)
     chosen: Settings = {name: value for name, value in others.items() if value}
     start = Start(unsaved=dict(chosen))
     for node in options.here:
@@ -89,6 +88,11 @@ def record_start(
         _add_missing(start.missing, before, values | others, {*given, *saved, *chosen})
     replace_file(layout.folder / LAST_START_FILE, json.dumps(asdict(start), indent=2, sort_keys=True) + "\n")
     return start
+
+
+def outside_settings(environment: Mapping[str, str], personas: Mapping[int, str]) -> Settings:
+    """Return the values that a start records although `resolve` does not know them: the personas and the emulated release."""
+    return {PERSONA: [f"{name}@{node}" for node, name in sorted(personas.items())], EMULATION: environment.get(EMULATION_VARIABLE, "")}
 
 
 def _add_missing(missing: Settings, before: Settings, now: Settings, given: Collection[str]) -> None:

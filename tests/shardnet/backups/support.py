@@ -59,8 +59,8 @@ def node_starts(folder):
 def starts(folder):
     """Return whether `up` gets as far as starting the nodes, and each of them as far as opening its ports."""
     with pytest.MonkeyPatch.context() as patched:
-        for name in ("_run", "require_free_ports"):
-            patched.setattr(import_module("shardnet.cli.operate.up"), name, lambda *_: [])
+        for module, name in (("up", "_run"), ("preparing", "require_free_ports")):
+            patched.setattr(import_module(f"shardnet.cli.operate.{module}"), name, lambda *_: [])
         code, _ = attempt("up", "--data-dir", folder)
     return code == 0 and all(map(node_starts, folder.glob("node-*")))
 

@@ -182,7 +182,7 @@ def test_three_of_four_nodes_can_be_started_by_hand(four, name):
 
 def test_nodes_need_no_list_of_accounts(four):
     (four / "test-accounts.json").write_text("?")
-    assert warnings_of("restore", four) == [f"{four}/test-accounts.json is invalid: repair it before you run up"]
+    assert warnings_of("restore", four) == [f"{four}/test-accounts.json is invalid: repair it before you start the network"]
 
 
 def test_node_with_the_databases_of_another_network_is_tolerated_but_is_no_copy(compose):

@@ -19,9 +19,9 @@ from shardnet.cluster.supervisor import lock_folder
 from tests.shardnet.cluster.support import reserved_options, running_node
 
 COMMANDS = (
-    "init", "dev", "deploy", "call", "trace", "adapter", "jobs", "up", "down", "status", "can-stop", "upgrade", "logs", "pool", "prune",
-    "backup", "restore", "genesis", "node", "send", "faucet", "balance", "token", "pay", "bridge", "rollup", "zk", "placement", "stake",
-    "gov", "economy", "scenario", "audit", "verify-receipt", "chaos", "fault", "simulate", "bench",
+    "init", "dev", "deploy", "call", "trace", "adapter", "jobs", "start", "stop", "up", "down", "status", "can-stop", "upgrade", "logs",
+    "pool", "prune", "backup", "restore", "genesis", "node", "send", "faucet", "balance", "token", "pay", "bridge", "rollup", "zk",
+    "placement", "stake", "gov", "economy", "scenario", "audit", "verify-receipt", "chaos", "fault", "simulate", "bench",
 )  # fmt: skip
 GROUPS = {"pool": ["list"], "pay": ["list"], "bridge": ["status"], "rollup": ["status"], "zk": ["status"], "scenario": ["run"]}
 """Command groups, each with one of its subcommands, because only those have options."""
@@ -147,11 +147,11 @@ def test_json_option_prints_errors_as_json(tmp_path: Path, capsys: Captured) -> 
 
 
 @pytest.mark.parametrize("command", ["status", "logs", "audit"])
-def test_command_without_a_network_suggests_shardnet_up(command: str, tmp_path: Path, capsys: Captured) -> None:
+def test_command_without_a_network_suggests_shardnet_start(command: str, tmp_path: Path, capsys: Captured) -> None:
     assert run(command, "--data-dir", tmp_path) == 2
     error = capsys.readouterr().err
     assert error.count("\n") == 1
-    assert re.search(r"start one with \S*shardnet up --data-dir", error)
+    assert re.search(r"start one with \S*shardnet start --data-dir", error)
 
 
 def test_genesis_lists_the_files_that_it_wrote(tmp_path: Path, capsys: Captured) -> None:
@@ -348,9 +348,9 @@ def test_commands_explain_an_unreachable_or_invalid_rpc_url(tmp_path: Path, caps
 
 
 @pytest.mark.network
-def test_commands_on_a_stopped_network_suggest_shardnet_up(tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_commands_on_a_stopped_network_suggest_shardnet_start(tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "executable", "/nowhere/python")
-    hint = f"start the network with shardnet up --data-dir {tmp_path}"
+    hint = f"start the network with shardnet start --data-dir {tmp_path}"
     write_network(tmp_path, reserved_options(nodes=1, shards=1))
     assert run("status", "--data-dir", tmp_path, "--json") == 1
     told = json.loads(capsys.readouterr().out)

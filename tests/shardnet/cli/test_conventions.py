@@ -66,7 +66,7 @@ def failing(error: Exception) -> int:
 
 def test_help_groups_commands_and_truncates_no_summary(capsys: Captured) -> None:
     assert run("--help") == 0
-    assert re.search(r"^Run a network:\n  up .*\n  down ", capsys.readouterr().out, re.MULTILINE)
+    assert re.search(r"^Run a network:\n  start .*\n  stop ", capsys.readouterr().out, re.MULTILINE)
     for words, command in commands():
         if words and isinstance(command, click.Group):
             assert run(*words, "--help") == 0
@@ -77,7 +77,7 @@ def test_every_suggestion_of_the_fresh_flag_warns_that_it_deletes_data() -> None
     root = Path(__file__).parents[3]
     sources = [path.read_text() for package in ("node", "shard", "shardnet") for path in (root / package).rglob("*.py")]
     calls = (node for source in sources if "--fresh" in source for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Call))
-    messages = [text for call in calls if "--fresh" in (text := ast.unparse(call)) and not text.startswith("own_command")]
+    messages = [text for call in calls if "--fresh" in (text := ast.unparse(call)) and not text.startswith("start_command")]
     assert len(messages) > 7
     assert [message for message in messages if "delete" not in message.lower()] == []
 
@@ -174,7 +174,7 @@ def test_output_to_a_full_disk_gives_a_one_line_error() -> None:
 
 def test_up_command_reports_a_full_disk_before_starting_nodes(tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "statvfs", lambda path: os.statvfs_result((4096, 4096, 2048, 3, 3, 100, 50, 50, 0, 255)))
-    monkeypatch.setattr("shardnet.cli.operate.up.require_free_ports", lambda options: [])
+    monkeypatch.setattr("shardnet.cli.operate.preparing.require_free_ports", lambda options: [])
     monkeypatch.setattr("shardnet.cli.operate.up.start_detached", lambda *arguments: pytest.fail("it started"))
     assert run("up", "--detach", "--nodes", 1, "--data-dir", tmp_path) == 1
     assert capsys.readouterr().err == f"error: the disk is full, so {tmp_path} cannot be written: free some space, then try again\n"

@@ -41,7 +41,7 @@ def test_commands_refuse_to_run_if_another_network_occupies_their_ports(
     stopped, _, url = networks
     assert run(*command.split(), "--data-dir", stopped.folder) == 2
     told = f"error: option --data-dir: {url} belongs to a different network from the one in {stopped.folder}: "
-    advice = r"name the folder of that network, or stop .* and start this one with \S*shardnet up --data-dir \S+\n"
+    advice = r"name the folder of that network, or stop .* and start this one with \S*shardnet start --data-dir \S+\n"
     assert re.fullmatch(re.escape(told) + advice, capsys.readouterr().err)
 
 

@@ -21,7 +21,7 @@ def test_only_shared_settings_reach_nodes_through_the_environment() -> None:
 
 def test_ignored_environment_variables_get_a_warning_with_advice() -> None:
     own, unknown = explain_ignored({"SHARDNET_RPC_PORT": "1", "SHARDNET_PEERS": "[]", "SHARDNET_ALOWED_HOSTS": "a"})
-    assert own.startswith("SHARDNET_PEERS, SHARDNET_RPC_PORT ignored: each node needs its own value, use the options of shardnet up")
+    assert own.startswith("SHARDNET_PEERS, SHARDNET_RPC_PORT ignored: each node needs its own value, use the options of shardnet start")
     assert unknown == "SHARDNET_ALOWED_HOSTS ignored: there is no such setting, correct the name or unset it"
 
 

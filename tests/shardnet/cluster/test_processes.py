@@ -24,7 +24,7 @@ from shardnet.cluster.processes import explain_unresponsive, find_nodes, require
 @pytest.mark.parametrize(
     ("running", "told"),
     [
-        ({}, r"start the network with \S*shardnet up --data-dir \S+$"),
+        ({}, r"start the network with \S*shardnet start --data-dir \S+$"),
         ({0: 71}, r"node 1 is not running, restart it with \S*shardnet node --config \S+/node-1/node.toml$"),
         ({0: 71, 1: 72}, r"node 1 \(process 72\) does not answer, .* busy: see \S*shardnet logs --node 1 --data-dir \S+$"),
     ],
@@ -68,7 +68,7 @@ def test_unreadable_process_hides_no_node(method, error, tmp_path, monkeypatch):
     ("config", "told"),
     [
         (None, rf"stop process {os.getpid()} \(\S+\), which holds it"),
-        ("net/node-0/node.toml", r"stop the network in \S+/net with \S*shardnet down --data-dir \S+/net"),
+        ("net/node-0/node.toml", r"stop the network in \S+/net with \S*shardnet stop --data-dir \S+/net"),
         ("alone/node-0/node.toml", rf"stop process {os.getpid()}, a node of \S+/alone, which holds it"),
     ],
     ids=["a stranger", "a network of ours", "a node of no network"],
@@ -92,4 +92,4 @@ def test_down_names_another_network_on_the_ports_of_a_stopped_one(config, tmp_pa
             write_network(tmp_path / name, Options(nodes=1, shards=1, rpc_port=taken.getsockname()[1]))
         result = CliRunner().invoke(down, ["--data-dir", str(tmp_path / "stopped")])
     assert (result.exit_code, result.stdout) == (0, f"no network runs on {tmp_path / 'stopped'}\n")
-    assert bool(re.search(r"down --data-dir \S+/other$", result.stderr)) == (config is not None)
+    assert bool(re.search(r"stop --data-dir \S+/other$", result.stderr)) == (config is not None)

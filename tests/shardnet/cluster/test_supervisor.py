@@ -138,7 +138,7 @@ def test_network_keeps_running_after_a_node_is_killed_and_its_folder_deleted(mon
 
 def test_supervisor_fails_when_no_node_is_left(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
     start(monkeypatch, options, {0: "killed", 1: "killed"})
-    with pytest.raises(NetworkFailed, match=r"node [01] was ended by SIGKILL; all nodes have exited: run .* up --data-dir"):
+    with pytest.raises(NetworkFailed, match=r"node [01] was ended by SIGKILL; all nodes have exited: run .* start --data-dir"):
         Supervisor(layout, options, Recorder()).run()
 
 

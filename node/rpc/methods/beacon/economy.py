@@ -40,7 +40,7 @@ _TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "u
 def _state(context: Context) -> StakedState:
     state = context.backend.beacon.staked()
     if state is None:
-        raise RpcError(SERVER, "this network uses version 1 of the rules, which has no staking: create a new one with `shardnet up`")
+        raise RpcError(SERVER, "this network uses version 1 of the rules, which has no staking: create a new one with `shardnet start`")
     return state
 
 

@@ -118,7 +118,7 @@ def test_scenario_fails_on_a_halted_shard_and_succeeds_on_retry():
 def test_scenario_explains_missing_contracts_and_an_unfunded_payer():
     network = Network(1)
     network.eth_getCode = lambda chain, address, tag: "0x"
-    with pytest.raises(NotPlayed, match="start a new one with shardnet up"):
+    with pytest.raises(NotPlayed, match="start a new one with shardnet start"):
         play("art", network)
     poor = PlayOptions("art", "0x" + "11" * 32, seconds_max=0.3)
     with pytest.raises(NotPlayed, match="coins on shard 0: name a richer account with --from"):
@@ -127,7 +127,7 @@ def test_scenario_explains_missing_contracts_and_an_unfunded_payer():
 
 @pytest.mark.parametrize("name", OF_NETWORK)
 def test_scenarios_that_measure_the_network_reject_an_unsuitable_gas_limit_and_the_load_option(name):
-    with pytest.raises(WrongNetwork, match=r"start another network with shardnet up --data-dir .* --gas-limit 2000000$"):
+    with pytest.raises(WrongNetwork, match=r"start another network with shardnet start --data-dir .* --gas-limit 2000000$"):
         play(name, Network(2))
     with pytest.raises(NotPlayed, match="leave out --load"):
         play(name, Network(2), load=1)

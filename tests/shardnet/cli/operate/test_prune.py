@@ -132,7 +132,7 @@ def test_prune_changes_nothing_while_any_node_is_running(network, capsys):
     assert capsys.readouterr().err.count(f"{held} is in use: stop that node") == 2
     with lock_folder(Layout(network)):
         assert run("prune", "--data-dir", network, "--keep", "32s") == 2
-    assert "shardnet down" in capsys.readouterr().err
+    assert "shardnet stop" in capsys.readouterr().err
     assert (files(network / "node-0"), files(network / "node-3/node")) == before
 
 

@@ -49,8 +49,8 @@ def test_single_node_network_cannot_be_partitioned() -> None:
 
 
 @pytest.mark.parametrize("kind", [Kill, Pause, lambda *words: Slow(*words, 100)])
-def test_injecting_a_fault_into_a_stopped_node_fails_and_suggests_shardnet_up(kind, layout):
-    with pytest.raises(UserError, match=r"cannot inject the fault: start the network with .* up --data-dir"):
+def test_injecting_a_fault_into_a_stopped_node_fails_and_suggests_shardnet_start(kind, layout):
+    with pytest.raises(UserError, match=r"cannot inject the fault: start the network with .* start --data-dir"):
         kind(layout, OPTIONS, 1).inject(1.0)
 
 

@@ -84,4 +84,4 @@ def test_setting_toml_values_edits_inline_tables_but_not_lookalike_text_in_strin
 def test_config_update_warns_about_a_manually_changed_rpc_port(layout: Layout) -> None:
     layout.config(1).write_text(layout.config(1).read_text().replace("rpc_port = 8645", "rpc_port = 8555  # wallet"))
     (warning,) = update_configs(layout, Options(nodes=2), {})
-    assert warning.endswith("is 8555, but commands look for the node at 8645: restore it, and change ports with up --rpc-port")
+    assert warning.endswith("is 8555, but commands look for the node at 8645: restore it, and change ports with start --rpc-port")

@@ -1,0 +1,112 @@
+"""`shardnet start`: runs a local network in the background, with the defaults and the short output that suit people."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+import click
+
+from primitives.errors import StartupRefused
+from primitives.rules import DEFAULT, NEWEST
+from primitives.support.texts import printable
+from shardnet.cli.operate.already_running import is_already_running
+from shardnet.cli.operate.display import describe, describe_size, ready_after
+from shardnet.cli.operate.launch_options import Launch, launch_options, parse_launch
+from shardnet.cli.operate.next_steps import first_command
+from shardnet.cli.operate.preparing import Prepared, prepare
+from shardnet.cli.operate.project_abis import offer_project, published_folders
+from shardnet.cli.operate.saving import print_unsaved
+from shardnet.cli.options import as_json, print_json
+from shardnet.client.hints import stop_command
+from shardnet.cluster.fork_options import RULES_MIN, read_message_limit
+from shardnet.cluster.generation.forgery import describe_forgery, is_forgery_possible
+from shardnet.cluster.layout import Layout, Options, read_options, require_options
+from shardnet.cluster.supervisor import lock_folder, start_detached
+from shardnet.cluster.upgrading.adopted import running_upgrade, stored_upgrade
+
+NEW_NETWORK_RULES = 4
+"""The protocol version of a network that `start` creates. Like the default of `up`, it stays once it is released."""
+
+
+@click.command(epilog="Example: shardnet start --nodes 4 --shards 2\nIn a clone: make start")
+@launch_options(NEW_NETWORK_RULES)
+@click.option("--detach", is_flag=True, expose_value=False, hidden=True, help="Accepted as in up. It changes nothing.")
+@as_json
+def start(as_json: bool, **values: Any) -> None:
+    """Start a local network in the background, or resume the one in the folder.
+
+    A new network uses protocol version 4, and an existing one keeps its version. In a project's folder, the explorer decodes with the
+    project's ABIs.
+    """
+    launch = parse_launch(values)
+    layout = launch.layout
+    if is_already_running(launch):
+        _print_running(layout, require_options(layout), as_json)
+        return
+    with lock_folder(layout):
+        prepared = prepare(_with_rules(launch))
+    options = prepared.options
+    offer_project()
+    if not as_json:
+        _announce(layout, prepared)
+    seconds = start_detached(layout, lambda sentence: click.echo(sentence, err=True))
+    if as_json:
+        print_json({"event": "ready", "seconds": round(seconds, 2), "was_running": False} | describe(layout, options))
+        return
+    _print_summary(layout, options, published_folders(layout, options))
+    click.echo(ready_after(options, seconds, stop_command(layout.folder)))
+
+
+def _with_rules(launch: Launch) -> Launch:
+    """Return the request with a protocol version, if it creates chains and the user has not chosen one."""
+    layout = launch.layout
+    given = launch.saving.given
+    is_resumed = not launch.is_fresh and read_options(layout) is not None
+    if is_resumed or "rules" in given:
+        return launch
+    return replace(launch, saving=replace(launch.saving, given=given | {"rules": _previous_rules(layout) or NEW_NETWORK_RULES}))
+
+
+def _previous_rules(layout: Layout) -> int | None:
+    """Return the protocol version of the network that --fresh replaces, including its upgrades.
+
+    Return None if there is no such network, or if this release cannot create one with its version.
+    """
+    options = None
+    with suppress(StartupRefused):  # --fresh is the way to replace a damaged network.
+        options = read_options(layout)
+    limit = read_message_limit(layout.genesis, None if options is None else stored_upgrade(layout, options))
+    if limit is None:
+        return None if options is None else options.rules or DEFAULT
+    return limit.rules if RULES_MIN <= limit.rules <= NEWEST else None
+
+
+def _announce(layout: Layout, prepared: Prepared) -> None:
+    click.echo(f"starting {describe_size(layout, prepared.options)}")
+    if is_forgery_possible(prepared.options):
+        click.echo(describe_forgery(prepared.options))
+    for line in prepared.node_notes():
+        click.echo(line)
+    if prepared.start is not None:
+        print_unsaved(prepared.start)
+
+
+def _print_running(layout: Layout, options: Options, as_json: bool) -> None:
+    if as_json:
+        print_json({"event": "ready", "seconds": 0.0, "was_running": True} | describe(layout, options))
+        return
+    _print_summary(layout, options, [])
+    click.echo(f"the network in {layout.folder} is already running; {stop_command(layout.folder)} stops it")
+
+
+def _print_summary(layout: Layout, options: Options, abi_folders: list[str]) -> None:
+    node = options.here[0]
+    abis = f"  with the ABIs in {', '.join(abi_folders)}" if abi_folders else ""
+    click.echo(printable(f"explorer  {options.explorer_url(node).removesuffix('/')}{abis}"))
+    for shard in range(options.shards):
+        click.echo(f"shard {shard:<3} {options.url(node)}/shard/{shard}  chain id {options.chain_id_base + shard}")
+    if (limit := read_message_limit(layout.genesis, running_upgrade(layout, options))) is not None:
+        click.echo(f"protocol  version {limit.rules}")
+    click.echo(f"\n{first_command(layout, options)}")

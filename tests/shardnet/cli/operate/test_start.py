@@ -1,0 +1,197 @@
+"""`start` differs from `up --detach` only in its protocol version, its output, and its answer to a network that is already running."""
+
+import json
+import os
+import shlex
+from contextlib import contextmanager
+from importlib import import_module
+
+import pytest
+
+from primitives.forks import OSAKA, Upgrade
+from shardnet.cli.operate import network, up
+from shardnet.cluster.layout import Layout, require_options
+from shardnet.cluster.supervisor import lock_folder
+from tests.e2e.harness import make_options
+from tests.shardnet.cli.operate.test_keep import files
+from tests.shardnet.cli.operate.test_own_accounts import PHRASE
+from tests.shardnet.cli.test_commands import port_flags, run
+
+START = import_module("shardnet.cli.operate.start")
+
+
+@pytest.fixture
+def layout(tmp_path):
+    return Layout(tmp_path / "net")
+
+
+@pytest.fixture
+def command(layout, monkeypatch):
+    """Run `start` or `up` in a copy of the environment, without starting nodes. Return its exit code."""
+    monkeypatch.setattr(START, "start_detached", lambda *arguments: 1.0)
+    monkeypatch.setattr(up, "_run", lambda *arguments: None)
+    ports = port_flags(make_options(8, shards=4))
+
+    def invoke(name, words="", **variables):
+        with monkeypatch.context() as patched:
+            patched.setattr(os, "environ", {**os.environ, **variables})
+            return run(name, "--data-dir", layout.folder, *ports, *shlex.split(words))
+
+    return invoke
+
+
+@contextmanager
+def supervised(layout, state="ready"):
+    """Make this process the folder's supervisor."""
+    with lock_folder(layout):
+        layout.state.write_text(json.dumps({"pid": os.getpid(), "state": state}))
+        yield
+
+
+def rules_of(layout):
+    return json.loads(layout.genesis.read_text())["parameters"]["rules_version"]
+
+
+def test_start_takes_the_options_of_up_and_stop_those_of_down():
+    assert [each.opts for each in START.start.params] == [each.opts for each in up.up.params]
+    assert (network.stop.params, network.stop.callback) == (network.down.params, network.down.callback)
+
+
+@pytest.mark.parametrize(("name", "words", "rules"), [("start", "", 4), ("start", "--rules 2", 2), ("up", "", 3)])
+def test_network_keeps_the_protocol_version_that_it_was_created_with(command, layout, name, words, rules):
+    assert (command(name, f"--nodes 1 {words}"), rules_of(layout)) == (0, rules)
+    for again in ("start", "up"):
+        assert (command(again), rules_of(layout)) == (0, rules)
+        assert (command(again, "--fresh --yes"), rules_of(layout)) == (0, rules)
+    assert (command("start", "--fresh --yes --rules 3"), rules_of(layout)) == (0, 3)
+
+
+@pytest.mark.parametrize("damaged", ["network.json", "genesis.json"])
+@pytest.mark.parametrize(("name", "rules"), [("up", 3), ("start", 4)])
+def test_fresh_start_of_a_damaged_network_keeps_its_protocol_version(command, layout, name, rules, damaged):
+    assert command(name, "--nodes 1") == 0
+    (layout.folder / damaged).write_text("{")
+    assert (command("start", "--fresh --yes --nodes 1"), rules_of(layout)) == (0, rules)
+
+
+def test_fresh_start_keeps_the_protocol_version_of_an_upgrade(command, layout, monkeypatch):
+    assert command("up", "--nodes 1") == 0
+    monkeypatch.setattr(START, "stored_upgrade", lambda *arguments: Upgrade(4, OSAKA))
+    assert (command("start", "--fresh --yes"), rules_of(layout)) == (0, 4)
+
+
+def test_start_prints_the_addresses_a_command_and_how_to_stop(command, layout, capsys):
+    assert command("start") == 0
+    options = require_options(layout)
+    output = capsys.readouterr()
+    *lines, send, _, last = output.out.splitlines()
+    assert lines == [
+        f"starting 4 nodes with 2 shards in {layout.folder}",
+        f"explorer  http://127.0.0.1:{options.metrics_port}",
+        f"shard 0   http://127.0.0.1:{options.rpc_port}/shard/0  chain id 735700",
+        f"shard 1   http://127.0.0.1:{options.rpc_port}/shard/1  chain id 735701",
+        "protocol  version 4",
+        "",
+        "To send a coin from shard 0 to shard 1, run:",
+    ]
+    assert send.endswith(f"shardnet send --from 0 --to 1 --value 1 --to-shard 1 --wait finalized --data-dir {layout.folder}")
+    assert last.endswith(f"shardnet stop --data-dir {layout.folder} stops the network")
+    assert output.err == ""
+
+
+def test_start_prints_the_warnings_of_up(command, capsys):
+    words = "--host 0.0.0.0 --nodes 8 --validators-per-node 4 --shards 4 --committees sampled --persona lagger@1 --engine reference"
+    assert command("start", words) == 0
+    output = capsys.readouterr()
+    assert "warning: 0.0.0.0 can be reached from outside" in output.err
+    assert "a forged crosslink is possible" in output.out
+    assert "node 1 breaks the rules" in output.out
+    assert "give them with start --save: --engine reference" in output.out
+    assert command("start") == 0
+    assert "warning: the last start had --engine reference" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        ("", ""),
+        ("", "--detach --nodes 4 --rules 4 --faucet --keep all --engine fast --hardfork osaka --forget engine"),
+        ("--no-faucet --no-cors --keep 24h --shards 1", ""),
+        *((words, words) for words in ("--no-faucet", "--keep 24h", "--engine reference --log-format json", "--persona lagger@1")),
+        *((words, words) for words in ("--engine reference --save", f"--mnemonic '{PHRASE}'", "--abi docs/examples/tickets")),
+    ],
+)
+def test_start_succeeds_if_the_network_already_runs_with_these_options(command, layout, capsys, first, second):
+    assert command("start", first) == 0
+    with supervised(layout):
+        before = files(layout.folder)
+        assert command("start", second) == 0
+        assert "is already running; " in capsys.readouterr().out
+        assert command("start", f"{second} --json") == 0
+        assert json.loads(capsys.readouterr().out)["was_running"] is True
+        assert files(layout.folder) == before
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "cause"),
+    [
+        ("", "--no-faucet", "differs in --faucet:"),
+        ("", "--no-cors", "differs in --allow-origin:"),
+        ("", "--host 0.0.0.0", "differs in --host:"),
+        ("", "--keep 24h --engine reference", "differs in --engine, --keep:"),
+        ("", "--storage full", "differs in --storage:"),
+        ("", "--abi docs/examples/tickets", "differs in --abi:"),
+        ("", "--persona lagger@1", "differs in --persona:"),
+        ("--persona lagger@1", "", "differs in --persona:"),
+        ("--engine reference", "--engine reference --save", "differs in --save:"),
+        ("--engine reference --save", "--forget engine", "differs in --forget:"),
+        ("", "--fresh --yes", "is already running"),
+        ("", "--nodes 2", "created with --nodes 4, not 2"),
+        ("", "--rules 3", "created with --rules 4, not --rules 3"),
+        ("", f"--mnemonic '{PHRASE}'", "created with another mnemonic"),
+    ],
+)
+def test_start_fails_if_the_network_runs_with_other_options(command, layout, capsys, first, second, cause):
+    assert command("start", first) == 0
+    with supervised(layout):
+        before = files(layout.folder)
+        assert command("start", second) == 2
+        assert cause in capsys.readouterr().err
+        assert files(layout.folder) == before
+
+
+def test_variables_count_as_options_of_a_running_network(command, layout, capsys):
+    assert command("start", "--no-faucet") == 0
+    assert command("start", SHARDNET_FAUCET="true") == 0
+    with supervised(layout):
+        assert command("start", SHARDNET_FAUCET="true") == 0
+        assert command("start", "--no-faucet", SHARDNET_FAUCET="true") == 2
+        assert command("start", SHARDNET_FAUCET="true", EMULATE_SHARDNET="0.4.0") == 2
+        assert "differs in EMULATE_SHARDNET:" in capsys.readouterr().err
+
+
+def test_option_is_compared_with_the_running_nodes_even_if_their_file_was_edited(command, layout):
+    assert command("start", "--no-faucet") == 0
+    config = layout.config(2)
+    config.write_text(config.read_text().replace("faucet = false", "faucet = true"))
+    assert command("start") == 0
+    with supervised(layout):
+        assert command("start", "--no-faucet") == 2
+
+
+def test_network_that_is_not_ready_or_has_unknown_settings_is_not_reported_as_running(command, layout):
+    assert command("start") == 0
+    for state in ("starting", "stopping"):
+        with supervised(layout, state):
+            assert command("start") == 2
+    (layout.folder / "last-start.json").unlink()
+    with supervised(layout):
+        assert command("start") == 2
+
+
+@pytest.mark.parametrize(("name", "suggested"), [("up", "down"), ("start", "stop")])
+def test_hints_of_up_keep_suggesting_down(command, layout, capsys, name, suggested):
+    assert command(name) == 0
+    with supervised(layout):
+        assert command(name, "--no-faucet") == 2
+    assert f"shardnet {suggested} --data-dir" in capsys.readouterr().err
