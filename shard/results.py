@@ -52,6 +52,7 @@ class SlowWork(msgspec.Struct, frozen=True, kw_only=True):
 class WaitingCall(msgspec.Struct, frozen=True):
     """A sample of the calls and callbacks that wait for delivery."""
 
+    source: int
     place: int
     """Number of receipts, from all sources, to deliver until those that this sample represents have arrived."""
     price: Big = b""

@@ -236,14 +236,14 @@ class Inbound:
             )
         return one_block_of(height, summary.incoming, reference.inbound, found, parameters, version) if found else {}
 
-    def samples(self, summary: Summary, reference: ShardReference, sources: Collection[int], base_fee: int) -> tuple[WaitingCall, ...]:
+    def samples(self, summary: Summary, reference: ShardReference, sources: Collection[int]) -> tuple[WaitingCall, ...]:
         """Return samples of the calls and callbacks from `sources` that wait after a block with this summary."""
         backlogs = []
         for source in sources:
             first = summary.incoming[source].count
             end = self._release.released(source, reference.inbound[source].count)
             backlogs.append(self.channels[source].available(first, min(end, first + SCANNED_RECEIPTS // len(sources))))
-        return sample_backlogs(backlogs, base_fee)
+        return sample_backlogs(backlogs)
 
     def for_checking(
         self, summary: Summary, reference: ShardReference, proposed: Sequence[CrossShardReceipt]

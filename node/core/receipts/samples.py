@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from primitives.receipts import CALL_KINDS, CrossShardReceipt, ReceiptKind
-from shard.prices import PRICE_FLOOR_QUOTIENT
 from shard.results import WaitingCall
 from shard.views import big
 
@@ -19,23 +18,24 @@ SCANNED_RECEIPTS = 40_960
 FIRST_PART_RECEIPTS = 16
 
 
-def sample_backlogs(backlogs: Sequence[Sequence[CrossShardReceipt]], base_fee: int) -> tuple[WaitingCall, ...]:
-    """Return samples of each channel's waiting receipts. Leave out the calls that are too cheap for `base_fee` already."""
+def sample_backlogs(backlogs: Sequence[Sequence[CrossShardReceipt]]) -> tuple[WaitingCall, ...]:
+    """Return samples of each channel's waiting receipts. Leave out calls without a price, which no lower base fee can save."""
     samples: list[WaitingCall] = []
     for backlog in backlogs:
         first = 0
         while first < len(backlog):
             end = min(len(backlog), max(FIRST_PART_RECEIPTS, 2 * first))
             place = sum(min(end, len(each)) for each in backlogs)  # Channels take turns.
-            samples += _sample_part(backlog[first:end], place, base_fee)
+            samples += _sample_part(backlog[first:end], place)
             first = end
     return tuple(samples)
 
 
-def _sample_part(part: Sequence[CrossShardReceipt], place: int, base_fee: int) -> Iterator[WaitingCall]:
+def _sample_part(part: Sequence[CrossShardReceipt], place: int) -> Iterator[WaitingCall]:
+    source = part[0].source
     prices = {each.fee // each.gas_limit for each in part if each.kind in CALL_KINDS and each.gas_limit}
-    if payable := [price for price in prices if PRICE_FLOOR_QUOTIENT * price >= base_fee]:
-        yield WaitingCall(place, price=big(min(payable)))
+    if payable := prices - {0}:
+        yield WaitingCall(source, place, price=big(min(payable)))
     results = [each for each in part if each.kind == ReceiptKind.RESULT]
     for result in results[:1] + results[1:][-1:]:
-        yield WaitingCall(place, call_id=result.data[:32])
+        yield WaitingCall(source, place, call_id=result.data[:32])

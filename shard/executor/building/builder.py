@@ -18,7 +18,7 @@ from shard.executor.building.body import Candidates, Checked
 from shard.executor.building.code_gas import CodeGas
 from shard.executor.building.delivery import deliver_more
 from shard.executor.building.delivery_room import DeliveryRoom
-from shard.executor.building.fee_guard import call_gas_limit
+from shard.executor.building.fee_guard import FeeGuard, read_outlook
 from shard.executor.building.open_block import OpenBlock
 from shard.executor.building.outbox_room import Needs, OutboxRoom
 from shard.inbound import choose_inbound, choose_more
@@ -179,7 +179,7 @@ class BlockBuilder:
         edits = self._edits.after(parent_hash)
         root = self._edits.state_root(parent, parent_header)
         terms = self._runner.terms(parent_header, root, reference, context.coinbase)
-        call_gas = call_gas_limit(self._runner, parent_hash, root, terms, context.waiting)
+        outlook = read_outlook(self._runner, parent_hash, root, terms, context.waiting)
         may_open = self._openings.begin(parent_header.number + 1)
         execution = self._runner.begin(
             parent_hash, parent_header, root, before=before, terms=terms, timestamp=timestamp, version=extra.version, may_open=may_open
@@ -192,7 +192,7 @@ class BlockBuilder:
         code_gas = CodeGas(context.code_gas_max)
         outbox = OutboxRoom(execution, self._outbox_needs)
         outbox.reserve(context.outbox_share, context.outbox_turn)
-        room = DeliveryRoom(self._parameters, extra.version, execution, chosen, terms.gas_limit, call_gas)
+        room = DeliveryRoom(self._parameters, extra.version, execution, terms.gas_limit, FeeGuard(self._parameters, chosen, outlook))
         crashes = self._runner.crashes
         chosen += tuple(
             deliver_more(execution, more, context.work_ms_max, code_gas, self._parameters, crashes, self._monotonic, outbox, room)

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Sequence
-
 from primitives.parameters import Parameters
-from primitives.receipts import CrossShardReceipt, ReceiptKind
+from primitives.receipts import CrossShardReceipt
 from shard.engine.interface import BlockExecution
-from shard.inbound_budget import GasRoom, InboundBudget, is_call
+from shard.executor.building.fee_guard import FeeGuard
+from shard.inbound_budget import GasRoom, InboundBudget
 
 
 def delivery_share(parameters: Parameters, gas_limit: int) -> int:
@@ -22,52 +20,19 @@ class DeliveryRoom:
     A receipt that never fits still arrives, because each block must deliver the first waiting one.
     """
 
-    def __init__(
-        self,
-        parameters: Parameters,
-        version: int,
-        execution: BlockExecution,
-        required: Sequence[CrossShardReceipt],
-        gas_limit: int,
-        call_gas_limit: int | None,
-    ) -> None:
-        """Start with a block that has delivered exactly `required`. Calls and callbacks get about `call_gas_limit`, if that is given."""
+    def __init__(self, parameters: Parameters, version: int, execution: BlockExecution, gas_limit: int, fee_guard: FeeGuard) -> None:
+        """Start with a block that has delivered exactly its required receipts."""
         self._execution = execution
         self._rules = GasRoom(parameters, version, execution)
         self._budget = InboundBudget.of(parameters)
         self._budget.credit_gas = parameters.block_rules(version).credit_gas
-        self._lowered_share = delivery_share(parameters, gas_limit) if gas_limit < parameters.gas_limit else None
-        self._call_gas_limit = call_gas_limit
-        self._sources = max(1, parameters.shard_count - 1)
-        self._calls: Counter[int] = Counter()
-        self._call_gas: Counter[int] = Counter()
-        """The gas that calls and callbacks have used, by source. Only the sum of the required ones is known, so they share it equally."""
-        calls = [receipt for receipt in required if receipt.kind != ReceiptKind.CREDIT]
-        call_gas = execution.gas_used - (len(required) - len(calls)) * self._budget.credit_gas
-        for receipt in calls:
-            self.count(receipt, call_gas // len(calls))
+        self._share = delivery_share(parameters, gas_limit)
+        self._is_lowered = gas_limit < parameters.gas_limit
+        self._fee_guard = fee_guard
 
-    def count(self, receipt: CrossShardReceipt, gas_used: int) -> None:
-        """Note that the block has delivered a receipt."""
-        if receipt.kind != ReceiptKind.CREDIT:
-            self._calls[receipt.source] += 1
-            self._call_gas[receipt.source] += gas_used
-
-    def fits(self, receipt: CrossShardReceipt) -> bool:
-        """Return whether the block has the gas for this receipt."""
-        if self._lowered_share is not None and self._execution.gas_used + self._budget.gas_of(receipt) > self._lowered_share:
+    def admit(self, receipt: CrossShardReceipt) -> bool:
+        """Return whether the block should deliver this receipt next. Call it once per receipt, because the fee guard counts them."""
+        gas_used = self._execution.gas_used
+        if self._is_lowered and gas_used + self._budget.gas_of(receipt) > self._share:
             return False
-        if self._call_gas_limit is not None and is_call(receipt) and not self._fits_limit(receipt, self._call_gas_limit):
-            return False
-        return self._rules.fits(receipt)
-
-    def _fits_limit(self, call: CrossShardReceipt, limit: int) -> bool:
-        """Return whether a call fits the limit of all calls, or its source's equal share, which no other source can take from it."""
-        own = self._call_gas[call.source]
-        used = self._call_gas.total()
-        # A call is expected to use the mean gas of the earlier ones. Its reserved gas may be far more.
-        if self._calls[call.source]:
-            expected = own // self._calls[call.source]
-        else:
-            expected = min(used // max(1, self._calls.total()), self._budget.gas_of(call))
-        return used + expected <= limit or own + expected <= limit // self._sources
+        return self._rules.fits(receipt) and self._fee_guard.admit(receipt, gas_used, self._share)

@@ -10,7 +10,6 @@ from primitives.limits import limit_parameters
 from primitives.receipts import EMPTY_CHANNEL, Summary
 from primitives.upgrades import version_of
 from shard.contracts import OUTBOX
-from shard.views import small
 from tests.shard.executor import support
 from tests.shard.executor.proposer import CODES
 from tests.shard.executor.support import COINBASE, ROOM_MS, make_executor, reference, without_time
@@ -46,7 +45,7 @@ class Chain:
         available = {source: sent[taken[source].count :] for source, sent in self.inbound.items()}
         context = msgspec.structs.replace(support.context(head.number + 1, available=available, inbound=totals), version=self.version)
         if self.genesis.parameters.block_rules(self.version).counts_actual_usage:
-            context = msgspec.structs.replace(context, waiting=sample_backlogs(list(available.values()), small(head.next_base_fee)))
+            context = msgspec.structs.replace(context, waiting=sample_backlogs(list(available.values())))
         built = self.builder.build(head.hash, context, transactions, ROOM_MS)
         assert len(built.result.transaction_hashes) == len(transactions), built.rejected
         return built, (built.block, reference(inbound=totals), COINBASE, available)

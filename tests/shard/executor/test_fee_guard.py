@@ -1,4 +1,4 @@
-"""A leader slows a backlog only if the rising base fee would otherwise skip its calls or callbacks."""
+"""A leader delivers calls at the pace of rules 3, faster if that is safe, and slower only for a call that is about to be skipped."""
 
 from dataclasses import replace
 
@@ -10,7 +10,7 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.engine.reference.messages import FEE_TOO_LOW
 from shard.views import small
 from tests.shard.executor.crossing import BURNER, Chain
-from tests.shard.executor.support import GWEI, address
+from tests.shard.executor.support import GWEI, LOGGER, address, receipts
 from tests.shard.executor.test_optional_usage import calls
 
 GAS = 100_000
@@ -19,25 +19,29 @@ TARGET = 10 * GAS
 BASE_FEE = GWEI // 100
 
 
-def new_chain():
-    return Chain(shard_count=3, gas_limit=2 * TARGET, receipt_gas_max=GAS, inbound_call_gas_max=GAS, base_fee_initial=BASE_FEE)
+def new_chain(rules=4, base_fee=BASE_FEE):
+    return Chain(rules, shard_count=3, gas_limit=2 * TARGET, receipt_gas_max=GAS, inbound_call_gas_max=GAS, base_fee_initial=base_fee)
 
 
 def next_fee(chain):
     return small(chain.builder.latest.result.next_base_fee)
 
 
-def priced(count, skipped_above, first=0):
-    """Return calls that are skipped once the base fee exceeds this multiple of its first value."""
+def priced(count, skipped_above, first=0, to=BURNER, source=1):
+    """Return calls that are skipped once the base fee exceeds this multiple of its first value. A call of `LOGGER` uses little gas."""
     fee = int(skipped_above * BASE_FEE) // 8 * GAS
-    return tuple(replace(each, fee=fee) for each in calls(count, BURNER, GAS, first=first))
+    return tuple(replace(each, fee=fee) for each in calls(count, to, GAS, source=source, first=first))
+
+
+def mine(chain, user_gas):
+    return chain.mine(*([chain.sign(b"", BURNER, 0, user_gas)] if user_gas else []))
 
 
 def drain(chain, user_gas):
     """Deliver the backlog beside steady local traffic. Return the number of deliveries in each block, and how many were skipped."""
     counts, skipped = [], 0
     while sum(counts) < sum(map(len, chain.inbound.values())):
-        records = chain.mine(*([chain.sign(b"", BURNER, 0, user_gas)] if user_gas else []))
+        records = mine(chain, user_gas)
         counts.append(len(chain.block.inbound))
         skipped += sum(record.note is not None and record.note.error == FEE_TOO_LOW for record in records)
     return counts, skipped
@@ -49,7 +53,7 @@ def drain(chain, user_gas):
         {1: priced(70, 1.25)},
         {1: priced(60, 100) + priced(10, 1.25, first=60)},
         {1: priced(1, 0.5) + priced(69, 1.25, first=1)},
-        {1: priced(35, 1.25), 2: tuple(replace(each, source=2) for each in priced(35, 1.25))},
+        {1: priced(35, 1.25), 2: priced(35, 1.25, source=2)},
     ],
     ids=["one price", "cheap calls far back", "behind a lost call", "two sources"],
 )
@@ -60,15 +64,19 @@ def test_backlog_does_not_price_itself_out(inbound):
     assert drain(chain, 7 * GAS)[1] == lost
 
 
-def test_slowed_backlog_leaves_another_source_its_share():
+def test_paused_channel_leaves_half_of_the_spare_gas_to_other_sources():
     chain = new_chain()
-    chain.inbound[1] = priced(200, 1.25)
-    for _ in range(3):
-        chain.mine(chain.sign(b"", BURNER, 0, 7 * GAS))
-    assert len(chain.block.inbound) <= 3
-    chain.inbound[2] = calls(6, gas=22_000, source=2)
-    chain.mine(chain.sign(b"", BURNER, 0, 7 * GAS))
-    assert sum(each.source == 2 for each in chain.block.inbound) == 6
+    mine(chain, 2 * GAS)
+    chain.inbound = {1: priced(60, 0.8), 2: priced(60, 100, source=2)}
+    mine(chain, 2 * GAS)
+    assert [each.source for each in chain.block.inbound] == [2] * 4
+
+
+def test_paused_channel_delivers_the_transfers_before_its_next_call():
+    chain = new_chain()
+    chain.inbound[1] = (*priced(1, 1), *receipts(80, first=1), *priced(5, 1, first=81))
+    chain.mine()
+    assert len(chain.block.inbound) == 81
 
 
 @pytest.mark.long
@@ -86,19 +94,59 @@ def test_backlog_does_not_price_out_the_callbacks_behind_it():
     assert drain(chain, 6 * GAS)[1] == 0
 
 
+@pytest.mark.parametrize("user_gas", [0, 8 * GAS, TARGET])
+def test_backlog_that_arrives_in_time_even_in_full_blocks_drains_at_full_speed(user_gas):
+    chain = new_chain()
+    chain.inbound[1] = priced(120, 2, to=LOGGER)
+    assert drain(chain, user_gas) == ([41, 41, 38], 0)
+
+
 @pytest.mark.parametrize(
-    ("skipped_above", "user_gas"),
-    [(20, 8 * GAS), (1.6, 8 * GAS), (1.01, 0), (0.5, 8 * GAS)],
-    ids=["far from the limit", "arrives just in time", "the fee does not rise", "lost already"],
+    "sent",
+    [priced(400, 2, to=LOGGER), priced(399, 1000, to=LOGGER) + priced(1, 2, first=399)],
+    ids=["one price", "one cheap call at the end"],
 )
-def test_backlog_that_is_not_in_danger_drains_at_full_speed(skipped_above, user_gas):
+def test_backlog_that_full_blocks_would_price_out_starts_at_the_pace_of_rules_3(sent):
     chain = new_chain()
-    chain.inbound[1] = priced(60, skipped_above)
-    counts, _ = drain(chain, user_gas)
-    assert counts == ([10] * 6 if skipped_above > 1 else [43, 17])
+    chain.inbound[1] = sent
+    counts, skipped = drain(chain, 0)
+    assert (counts[:3], max(counts), skipped) == ([10] * 3, 41, 0)
 
 
-def test_backlog_keeps_full_speed_if_users_alone_fill_the_target():
+def test_light_calls_after_heavy_blocks_do_not_make_the_backlog_look_short():
     chain = new_chain()
-    chain.inbound[1] = priced(60, 1.5)
-    assert drain(chain, TARGET)[0][:4] == [10] * 4
+    chain.inbound[1] = priced(10, 3) + priced(20, 3, first=10, to=LOGGER) + priced(100, 3, first=30)
+    assert drain(chain, 0)[0][:2] == [10, 10]
+
+
+def test_calls_that_are_too_cheap_wait_for_the_fee_to_fall():
+    chain = new_chain()
+    chain.inbound[1] = priced(60, 0.5)
+    counts, skipped = drain(chain, 0)
+    assert counts[:skipped] == [1] * 5, "only the required deliveries are skipped"
+
+
+@pytest.mark.parametrize("skipped_above", [1.2, 0.5], ids=["about to be skipped", "too cheap"])
+def test_calls_keep_the_pace_of_rules_3_if_the_fee_cannot_fall(skipped_above):
+    chain = new_chain()
+    mine(chain, 9 * GAS)
+    chain.inbound[1] = priced(60, skipped_above, to=LOGGER)
+    assert drain(chain, 9 * GAS)[0] == [10] * 6
+
+
+def test_calls_without_a_price_do_not_hold_up_their_channel():
+    chain = new_chain()
+    chain.inbound[1] = priced(60, 0)
+    assert drain(chain, 0) == ([43, 17], 60)
+
+
+def test_calls_do_not_wait_at_the_lowest_base_fee():
+    chain = new_chain(base_fee=7)
+    chain.inbound[1] = tuple(replace(each, fee=GAS) for each in priced(60, 1))
+    assert drain(chain, 0) == ([10] * 6, 0)
+
+
+def test_rules_3_never_pause():
+    chain = new_chain(rules=3)
+    chain.inbound[1] = priced(60, 0.5)
+    assert drain(chain, 0)[0] == [10] * 6

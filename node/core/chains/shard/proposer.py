@@ -150,8 +150,7 @@ class ShardProposer:
         only = self._policy.only_sender(parent.info.height)
         if context.available and self._context.parameters.block_rules(context.version).counts_actual_usage:
             reference = ShardReference.decode(context.reference)
-            base_fee = small(parent.executed.result.next_base_fee)
-            waiting = self._chain.inbound.samples(parent.executed.summary, reference, context.available, base_fee)
+            waiting = self._chain.inbound.samples(parent.executed.summary, reference, context.available)
             context = msgspec.structs.replace(context, waiting=waiting)
         return self._builder.start(parent.executed.result, self._above_head(parent), context, only)
 

@@ -28,18 +28,18 @@ def test_leader_samples_the_backlog_only_under_rules_4(version, places):
     proposer, head = node.chain.proposer, node.chain.tree.head
     context = proposer._build_context(head, 1, 0, 1_000_000)
     started = proposer._start_block(head, msgspec.structs.replace(context, version=version))
-    assert started.context.waiting == tuple(WaitingCall(place, big(2 * GWEI)) for place in places)
+    assert started.context.waiting == tuple(WaitingCall(1, place, big(2 * GWEI)) for place in places)
 
 
 def test_place_counts_the_turns_of_other_channels():
-    assert [each.place for each in sample_backlogs([calls(20), receipts(18, source=2)], GWEI)] == [32, 38]
+    assert [each.place for each in sample_backlogs([calls(20), receipts(18, source=2)])] == [32, 38]
 
 
 def test_calls_that_cannot_run_are_left_out():
     first, second = calls(2)
-    assert sample_backlogs([(replace(first, gas_limit=0), replace(second, fee=0))], GWEI) == ()
+    assert sample_backlogs([(replace(first, gas_limit=0), replace(second, fee=0))]) == ()
 
 
 def test_part_is_represented_by_its_first_and_last_callback():
     results = [replace(each, kind=ReceiptKind.RESULT, data=each.nonce.to_bytes(32) + b"\1") for each in calls(5)]
-    assert [each.call_id for each in sample_backlogs([results], GWEI)] == [bytes(32), (4).to_bytes(32)]
+    assert [each.call_id for each in sample_backlogs([results])] == [bytes(32), (4).to_bytes(32)]
