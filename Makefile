@@ -20,7 +20,7 @@ RELEASE_SUITES = $(addprefix --suite=,$(or $(AREA),release))
 HAS_DEPLOY = $(filter deploy,$(or $(AREA),deploy))
 WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 
-.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy require-root test-install test-arm up test test-long test-gate durations test-release release-parallel release-real-time areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes npm-clients clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs planted-states receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy require-root test-install test-arm start stop up test test-long durations test-release release-parallel release-real-time areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes npm-clients clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint javascript types imports source timeouts contracts example bench seeds mutations planted-bugs planted-states receipts receipts-broken economy references references-check terminal-pictures screenshots dashboard-picture lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -41,12 +41,19 @@ setup-deploy:
 	@$(SETUP) docker
 	@$(SETUP) kubernetes
 	@$(SETUP) actionlint
+	@$(SETUP) compose
 
 # Without root, the tests of some targets would all be skipped, and so pass.
 require-root:
 	@[ "$$(id -u)" = 0 ] || { echo "these tests create namespaces: run make $(MAKECMDGOALS) as root" >&2; exit 1; }
 
-up: setup ## Start a local network in the foreground; options through ARGS="--nodes 1 --data-dir .shardnet-solo"
+start: setup ## Start a local network in the background; options through ARGS="--nodes 1 --data-dir .shardnet-solo"
+	@.venv/bin/shardnet start $(ARGS)
+
+stop: setup ## Stop that network, and keep its chains
+	@.venv/bin/shardnet stop $(ARGS)
+
+up: setup ## Start a local network in the foreground, by default with protocol version 3
 	@.venv/bin/shardnet up $(ARGS)
 
 test: setup-checks ## Run the quick tests
@@ -55,11 +62,8 @@ test: setup-checks ## Run the quick tests
 test-long: setup-checks ## Run the long tests that do not depend on real time
 	$(PARALLEL) --suite=long $(ARGS)
 
-test-gate: setup-checks ## Run the tests of both targets above, with one collection
-	$(PARALLEL) --suite=gate $(ARGS)
-
 durations: setup ## Divide the tests between test and test-long by their durations in the last .ci/run
-	$(PYTHON) -m tests.durations build/reports/ci/test-gate/durations.json
+	$(PYTHON) -m tests.durations build/reports/ci/test/durations.json build/reports/ci/test-long/durations.json
 
 test-release: setup ## Run all other tests; as root; AREA="faults apps" selects areas
 	@all=$$($(PYTHON) -m tests.touched | xargs); \
@@ -204,8 +208,11 @@ terminal-pictures: setup ## Regenerate the terminal pictures in docs/images; sta
 screenshots: setup-checks ## Regenerate the explorer screenshots in docs/images
 	$(PYTHON) -m tests.e2e.explorer.pictures
 
+dashboard-picture: setup-checks clients ## Regenerate the picture of the Grafana dashboard in docs/images
+	$(PYTHON) -m tests.e2e.monitoring.picture
+
 lock: ## Rewrite the lock files from requirements/*.in
 	@tools/lock.sh $(ARGS)
 
 clean: ## Remove environments, caches and builds
-	rm -rf .venv .venv-vyper .venv-ape .venv-wake .venv-uv .venv-kubernetes .venv-actionlint .venv-biome .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
+	rm -rf .venv .venv-vyper .venv-ape .venv-wake .venv-uv .venv-kubernetes .venv-actionlint .venv-compose .venv-biome .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache

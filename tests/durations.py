@@ -70,12 +70,14 @@ def render(timings: Mapping[str, Timing]) -> str:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("measurements", type=Path, help="the durations.json of a whole run of the gate")
-    file = parser.parse_args().measurements
-    if not file.is_file():
-        print(f"{file} is missing: run .ci/run to its end first", file=sys.stderr)
-        return 2
-    DURATIONS.write_text(render({test: Timing(**fields) for test, fields in json.loads(file.read_text()).items()}))
+    parser.add_argument("measurements", type=Path, nargs="+", help="the durations.json of each step of a whole run of the gate")
+    timings = {}
+    for file in parser.parse_args().measurements:
+        if not file.is_file():
+            print(f"{file} is missing: run .ci/run to its end first", file=sys.stderr)
+            return 2
+        timings |= {test: Timing(**fields) for test, fields in json.loads(file.read_text()).items()}
+    DURATIONS.write_text(render(timings))
     return 0
 
 

@@ -12,6 +12,7 @@ from primitives.parameters import Parameters
 from shardnet.client.format import with_checksum
 from shardnet.cluster.fork_options import FORK_OPTIONS
 from shardnet.cluster.layout import GENESIS_OPTIONS, flag
+from tests.readme import COMPOSE_COMMANDS, SOLIDITY
 from tools.citations import anchors
 from tools.references.commands import contexts
 
@@ -91,10 +92,20 @@ def test_links_and_anchors_resolve(page: Path) -> None:
 
 def test_figures_in_the_readme_are_those_of_the_performance_page() -> None:
     number = r"(?<![\w-])\d+(?:[.,]\d+)+|\d+ ms|\d+%|\b\d{3}\b"
-    section = (ROOT / "README.md").read_text().partition("\n## Speed\n")[2].partition("\n## ")[0]
+    section = (ROOT / "README.md").read_text().partition("\n## Performance\n")[2].partition("\n## ")[0]
     figures = set(re.findall(number, section))
     assert len(figures) > 3
     assert figures <= set(re.findall(number, (ROOT / "docs/reference/performance.md").read_text()))
+
+
+def test_solidity_in_the_readme_consists_of_lines_of_the_ticket_shop() -> None:
+    shop = (ROOT / "docs/examples/tickets/src/Tickets.sol").read_text().splitlines()
+    assert [line for line in SOLIDITY.splitlines() if line not in shop and not line.lstrip().startswith("//")] == []
+
+
+def test_readme_starts_compose_with_the_commands_of_the_guide() -> None:
+    """tests/docker/engine runs the guide's commands."""
+    assert (ROOT / "docs/guide/compose.md").read_text().partition("```sh\n")[2].startswith(COMPOSE_COMMANDS)
 
 
 def test_table_of_contents_lists_every_page() -> None:

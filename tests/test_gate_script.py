@@ -38,7 +38,7 @@ def test_gate_fails_if_it_cannot_delete_the_results_of_an_earlier_run(run_gate, 
 @pytest.mark.parametrize("variable", ["MAKEFLAGS", "GNUMAKEFLAGS"])
 @pytest.mark.parametrize("flags", ["--ignore-errors", "ARGS=tests/p2p"])
 def test_flags_of_an_outer_make_hide_no_failure(run_gate, variable, flags):
-    assert "FAILED make test-gate" in run_gate('test -n "$(ARGS)"', **{variable: flags}).stdout
+    assert "FAILED make test\n" in run_gate('test -n "$(ARGS)"', **{variable: flags}).stdout
 
 
 def test_workflow_gives_the_gate_the_history_of_the_release_records():

@@ -2,7 +2,7 @@
 # Checks the installation without a compiler. `make test-install` runs it; it changes nothing in this tree, so it can run beside other tests.
 #
 #   wheels   the lock files resolve to wheels on every supported platform and Python
-#   clone    in a fresh clone of HEAD on Python 3.13: `make up`, a message between shards, the conformance suites, and LevelDB's forks
+#   clone    in a fresh clone of HEAD on Python 3.13: `make start`, a message between shards, the conformance suites, and LevelDB's forks
 #   quick    in such a clone: `make test` for an ordinary user without Node.js, a compiler or the public test vectors
 #   macos    the same, as far as Linux can imitate a Mac; runs only if it is named
 #   types    from a wheel of HEAD: every package has py.typed, and mypy reports a wrong argument in a user's test;
@@ -81,13 +81,13 @@ check_clone() {
     local python vectors
     python=$(find_python)
     git -c advice.detachedHead=false clone --quiet "$root" "$clone"
-    CC=false CXX=false UV=$uv make --no-print-directory -C "$clone" up PYTHON="$python" \
-        ARGS="--detach --rpc-port $port --p2p-port $((port + 500)) --metrics-port $((port + 600))"
+    CC=false CXX=false UV=$uv make --no-print-directory -C "$clone" start PYTHON="$python" \
+        ARGS="--rpc-port $port --p2p-port $((port + 500)) --metrics-port $((port + 600))"
     (
         cd "$clone"
         .venv/bin/shardnet send --from 0 --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --value 1 --shard 0 --to-shard 1 --wait finalized
         .venv/bin/shardnet audit
-        .venv/bin/shardnet down
+        make --no-print-directory stop
         say "four nodes on $(.venv/bin/python -V) delivered a message between shards"
     )
     vectors=$(.venv/bin/python -c 'from tests.conformance.cases import EXPECTS_VECTORS, VECTORS; print(VECTORS if EXPECTS_VECTORS else "")')

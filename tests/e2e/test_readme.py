@@ -1,8 +1,8 @@
 """Runs the README's shell examples as they stand, and compares their output with the one that it shows.
 
-Shell functions add free ports to `make up` and `shardnet dev`, and stop the latter. `make test` is only resolved, since it is the suite
-itself, and links replace `npm install`. tools/check_install.sh tests both installations, tests/docker/engine runs the Compose command, and
-tests/shardnet/adapters/test_explore.py finds the failing order.
+Shell functions add free ports to `make start` and `shardnet dev`, and stop the latter. `make test` is only resolved, since the gate runs
+it, and links replace `npm install`. tools/check_install.sh tests both installations, tests/docker/engine runs the Compose commands, and
+tests/shardnet/kit/test_tutorial.py runs the test of `explore`.
 """
 
 import os
@@ -19,14 +19,19 @@ from tests.readme import EXAMPLES, README
 pytestmark = pytest.mark.release
 
 END = "end of an example"
+SECOND_PURCHASE = """
+shardnet send --from 0 --to $shop --value 2.01 buy 2 --trace --fold-inbox >second-purchase.txt || true
+"""
+"""The README describes this command without showing it."""
 PRELUDE = r"""
 set -eo pipefail
 folder=$PWD
-trap 'cd "$folder"; [ ! -d .shardnet ] || .venv/bin/shardnet down >/dev/null' EXIT
+trap 'cd "$folder"; [ ! -d .shardnet ] || .venv/bin/shardnet stop >/dev/null' EXIT
 make() {
     case $1 in
-        up) command make --old-file=setup up "$2 $PORTS" ;;
-        *) command make --dry-run "$@" >/dev/null ;;
+        start) command make --old-file=setup "$@" ARGS="$PORTS" ;;
+        test) command make --dry-run "$@" >/dev/null ;;
+        *) command make --old-file=setup "$@" ;;
     esac
 }
 npm() {
@@ -70,7 +75,7 @@ def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_pa
     ports = f"--rpc-port {options.rpc_port} --p2p-port {options.p2p_port} --metrics-port {options.metrics_port}"
     environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL")}
     environment |= {"PORTS": ports, "PACKAGES": str(PACKAGES), "FOUNDRY_OFFLINE": "true", "npm_config_update_notifier": "false"}
-    script = PRELUDE + "".join(f"{commands}echo {END}\n" for commands, _ in EXAMPLES)
+    script = PRELUDE + "".join(f"{commands}{SECOND_PURCHASE if shown else ''}echo {END}\n" for commands, shown in EXAMPLES)
     done = subprocess.run(["bash", "-c", script], cwd=tmp_path, env=environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     compared = [(shown, printed) for (_, shown), printed in zip(EXAMPLES, done.stdout.split(f"{END}\n")[:-1], strict=True) if shown]
@@ -79,7 +84,11 @@ def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_pa
         lines = printed.splitlines()
         assert len(lines) == len(shown.splitlines()), printed
         assert [line for line, own in zip(shown.splitlines(), lines, strict=True) if not re.fullmatch(pattern_of(line), own)] == [], printed
+    assert re.search(r"reverted: SoldOut\(2, 1\).*\n.*refunds 2\.0", (tmp_path / "second-purchase.txt").read_text())
+    assert "protocol  version 4\n" in done.stdout
+    assert done.stdout.count(" recovered after ") == 6
+    assert "shardnet start continues the chains" in done.stdout
     assert "= 4 passed in" in done.stdout
     assert "\nready at http://127.0.0.1:" in done.stdout
     one_shard, two_shards = re.findall(r"^ +\d+ +\d+ +[\d.]+% +(\d+) .* gas limit$", done.stdout, re.MULTILINE)
-    assert f"a simulated {one_shard} transfers per second. Two carry {two_shards} under" in README
+    assert f"one shard handles {one_shard} transfers per second, and two shards handle {two_shards}." in README

@@ -30,8 +30,9 @@ def coins_of(containers: Containers, address: str, shard: int = 0) -> int:
 
 def test_readme_purchase_runs_in_the_workspace(containers: Containers) -> None:
     (opener,) = re.findall(r"`(docker compose exec .*?)`", README)
-    (commands,) = [commands.partition("\n")[2] for commands, shown in EXAMPLES if shown]
+    commands = "".join(commands for commands, _ in EXAMPLES if "shardnet send" in commands).replace("source .venv/bin/activate\n", "")
     printed = containers.shell(f"{opener} <<'END'\nset -e\n{commands}END")
+    assert "credited on shard 1" in printed
     assert "Tickets.buy{value: 2.01}(2)" in printed
     assert "event Completed(" in printed
     assert b'"Tickets"' in containers.fetch(ABIS)

@@ -1,12 +1,14 @@
 """`explore` searches the orders of jobs and their retries."""
 
+import re
+
 import pytest
 
 from primitives.dev_accounts import COIN
 from primitives.errors import UserError
 from shardnet.client.abis.adapters import kit_contract
 from shardnet.testing import Adapter, OrderFailed, Step
-from tests.readme import FAILING_ORDER
+from tests.e2e.harness import ROOT
 from tests.shardnet.adapters.support import (
     NOBODY,
     ON_BOTH_KINDS,
@@ -63,7 +65,8 @@ def test_hyperlane_5_3_0_lets_an_old_exchange_rate_overwrite_a_new_one(network):
     assert sorted(failed.value.lines[:2]) == ["alice bridges 10", "keeper adds yield and rebases"]
     assert failed.value.lines[2:] == ("shard 1 runs the job from line 2", "shard 1 runs the job from line 1")
     assert failed.value.replay == "alice,keeper,keeper>1.1,alice>1.1"
-    assert str(failed.value).startswith(f"{FAILING_ORDER}\nCall tree of line 1")
+    (shown,) = re.findall(r"^```text\n(Ran \d+ orders.*?)```", (ROOT / "docs/guide/standards.md").read_text(), re.MULTILINE | re.DOTALL)
+    assert str(failed.value).startswith(f"{shown}Call tree of line 1")
     with pytest.raises(OrderFailed, match=r"a replay.*\n(.*\n)*.*line 1  \[handle\]"):
         network.explore(users, invariant, replay=failed.value.replay)
 

@@ -4,12 +4,14 @@ import re
 import shutil
 import sys
 from pathlib import Path
+from textwrap import indent
 
 import pytest
 
 from shardnet.testing import Step, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
+from tests.readme import EXPLORE_REPORT, EXPLORE_TEST
 from tests.shardnet.kit.test_project import run
 
 PAGE = (ROOT / "docs/guide/tutorial.md").read_text()
@@ -46,6 +48,11 @@ def test_tutorial_quotes_the_example_and_its_mend_gives_the_finished_lender() ->
     assert FILES["src/Lender.sol"] == (EXAMPLE / "first/Lender.sol").read_text()
     finished = FILES | {"src/Lender.sol": mended(FILES["src/Lender.sol"])}
     assert finished == {name: (EXAMPLE / name).read_text() for name in FILES}
+
+
+def test_readme_quotes_the_tutorials_search_and_its_report() -> None:
+    assert indent(EXPLORE_TEST, "    ") in FILES["test/test_lending.py"]
+    assert blocks("text")[-1] == EXPLORE_REPORT
 
 
 @pytest.mark.long

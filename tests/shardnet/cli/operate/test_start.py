@@ -10,9 +10,10 @@ import pytest
 
 from primitives.forks import OSAKA, Upgrade
 from shardnet.cli.operate import network, up
+from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, require_options
 from shardnet.cluster.supervisor import lock_folder
-from tests.e2e.harness import make_options
+from tests.e2e.harness import ROOT, make_options
 from tests.shardnet.cli.operate.test_keep import files
 from tests.shardnet.cli.operate.test_own_accounts import PHRASE
 from tests.shardnet.cli.test_commands import port_flags, run
@@ -80,22 +81,22 @@ def test_fresh_start_keeps_the_protocol_version_of_an_upgrade(command, layout, m
     assert (command("start", "--fresh --yes"), rules_of(layout)) == (0, 4)
 
 
-def test_start_prints_the_addresses_a_command_and_how_to_stop(command, layout, capsys):
+def test_start_prints_the_summary_that_the_guide_shows(command, layout, capsys):
     assert command("start") == 0
     options = require_options(layout)
     output = capsys.readouterr()
-    *lines, send, _, last = output.out.splitlines()
-    assert lines == [
-        f"starting 4 nodes with 2 shards in {layout.folder}",
-        f"explorer  http://127.0.0.1:{options.metrics_port}",
-        f"shard 0   http://127.0.0.1:{options.rpc_port}/shard/0  chain id 735700",
-        f"shard 1   http://127.0.0.1:{options.rpc_port}/shard/1  chain id 735701",
-        "protocol  version 4",
-        "",
-        "To send a coin from shard 0 to shard 1, run:",
-    ]
-    assert send.endswith(f"shardnet send --from 0 --to 1 --value 1 --to-shard 1 --wait finalized --data-dir {layout.folder}")
-    assert last.endswith(f"shardnet stop --data-dir {layout.folder} stops the network")
+    with_defaults = {
+        f" --data-dir {layout.folder}": "",
+        str(layout.folder): ".shardnet",
+        own_command("").strip(): "shardnet",
+        f":{options.rpc_port}": ":8545",
+        f":{options.metrics_port}": ":9100",
+        "after 1.0 s": "after 3.4 s",
+    }
+    printed = output.out
+    for own, default in with_defaults.items():
+        printed = printed.replace(own, default)
+    assert f"```text\n{printed}```" in (ROOT / "docs/guide/running.md").read_text()
     assert output.err == ""
 
 
