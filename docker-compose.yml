@@ -1,4 +1,4 @@
-# `docker compose up --build` builds the image and starts a network of four nodes and two shards, with Prometheus and Grafana beside it.
+# `docker compose build` builds the image. `docker compose up` then starts four nodes with two shards, Prometheus and Grafana.
 # Node i answers JSON-RPC for its shard s on port 8545 + 100 i + s and metrics on 9100 + i, inside and outside alike.
 # Prometheus is on port 9090 with alert rules, Grafana on 3000 with a dashboard for everybody; all ports are open to this machine only.
 # Put settings in .env, and other changes, such as ports, in docker-compose.override.yml (docs/guide/compose.md#settings).

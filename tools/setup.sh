@@ -9,6 +9,7 @@
 #   tools/setup.sh wake         also Wake (.venv-wake), for the project in tests/shardnet/dev/projects/wake
 #   tools/setup.sh uv           only the pinned uv (.venv-uv), which later runs use
 #   tools/setup.sh actionlint   only the linter of workflows (.venv-actionlint); needs micromamba
+#   tools/setup.sh compose      only a recent Docker Compose (.venv-compose); needs micromamba
 #
 # PYTHON names the interpreter. UV names the uv to install with; an empty UV forbids uv, and selects pip.
 # System packages are installed only by root with CI=true. This script must run under macOS's bash 3.2 and without GNU tools.
@@ -64,7 +65,7 @@ require_platform() {
     esac
     case $platform in
         "Linux x86_64" | "Linux aarch64" | "Darwin arm64") ;;
-        *) fail "$platform is not supported: run \`docker compose up\` on x86-64 or ARM64, or use Linux with glibc or macOS on Apple silicon" ;;
+        *) fail "$platform is not supported: follow docs/guide/compose.md on x86-64 or ARM64, or use Linux with glibc or macOS on Apple silicon" ;;
     esac
 }
 
@@ -277,8 +278,8 @@ install_kubernetes() {
 case $mode in
     base | checks | docker | ape | wake | uv) ;;
     kubernetes) require_kubernetes_machine ;;
-    actionlint) require_micromamba actionlint ;;
-    *) fail "unknown mode $mode: use checks, docker, kubernetes, ape, wake, uv, actionlint or none" ;;
+    actionlint | compose) require_micromamba "$mode" ;;
+    *) fail "unknown mode $mode: use checks, docker, kubernetes, ape, wake, uv, actionlint, compose or none" ;;
 esac
 require_platform
 # uv's installer writes to ~/.local/bin, which is on the PATH of new shells only.
@@ -297,6 +298,9 @@ lock
 if [ "$mode" = actionlint ]; then
     # actionlint passes the scripts in a workflow to shellcheck.
     install_from_conda_forge .venv-actionlint actionlint=1.7 shellcheck
+    exit
+elif [ "$mode" = compose ]; then
+    install_from_conda_forge .venv-compose docker-compose=5.5
     exit
 fi
 prepare .venv "$(digest requirements/build.lock requirements/runtime.lock requirements/dev.lock tools/clone_package.py)" install_project

@@ -189,6 +189,15 @@ def test_second_genesis_run_keeps_the_existing_file(compose: dict[str, Any], wri
     assert genesis.read_bytes() == before
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(("first", "later", "rules"), [("4", "", 4), ("", "4", 3)])
+def test_network_keeps_the_rules_of_its_first_start(compose: dict[str, Any], tmp_path: Path, first: str, later: str, rules: int) -> None:
+    _run_genesis(compose, tmp_path, GENESIS_RULES=first)
+    warnings = _run_genesis(compose, tmp_path, GENESIS_RULES=later)
+    assert json.loads((tmp_path / "network/genesis.json").read_text())["parameters"]["rules_version"] == rules
+    assert ("GENESIS_RULES is ignored" in warnings) == bool(later)
+
+
 def test_manual_says_when_each_variable_is_read(compose: dict[str, Any]) -> None:
     listed = dict(re.findall(r"(?m)^\| `([A-Z_]+)` \|.*\| (.+) \|$", SETTINGS_PAGE.read_text()))
     assert {name for name, moment in listed.items() if moment == "for a new volume"} == set(VARIABLES.values())

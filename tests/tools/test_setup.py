@@ -183,7 +183,7 @@ def test_make_setup_uses_the_python_variable_and_remembers_it_for_later_runs(mac
         (python_of_release("3.14.0"), {"UV": ""}, "leave UV unset"),
         (python_of_release("3.12.2"), {"PYTHON": "python3"}, "3.12.3"),
         (PYTHON, {"UV": "missing"}, "set UV="),
-        (PYTHON, {"PROCESSOR": "x86_64"}, "docker compose up"),
+        (PYTHON, {"PROCESSOR": "x86_64"}, "docs/guide/compose.md"),
         (PYTHON, {"SYSTEM": "Linux", "PROCESSOR": "x86_64"}, "without glibc"),
     ],
     ids=["no Python", "no pip", "wrong PYTHON", "3.14 without pip", "uv forbidden", "early 3.12", "wrong UV", "Intel Mac", "musl"],
@@ -254,11 +254,12 @@ def test_target_whose_tests_need_root_fails_without_it(linux: Machine, target: s
     assert f"run make {target} " in done.stderr
 
 
-def test_actionlint_is_installed_once_and_only_with_micromamba(linux: Machine) -> None:
-    assert [linux.run("tools/setup.sh", "actionlint").returncode for _ in range(2)] == [0, 0]
+@pytest.mark.parametrize(("mode", "package"), [("actionlint", "actionlint"), ("compose", "docker-compose")])
+def test_program_from_conda_forge_is_installed_once_and_only_with_micromamba(linux: Machine, mode: str, package: str) -> None:
+    assert [linux.run("tools/setup.sh", mode).returncode for _ in range(2)] == [0, 0]
     (call,) = linux.calls("micromamba create")
-    assert "--override-channels --channel conda-forge actionlint=" in call
+    assert f"--override-channels --channel conda-forge {package}=" in call
     (linux.folder / "bin/micromamba").unlink()
-    done = linux.run("tools/setup.sh", "actionlint")
+    done = linux.run("tools/setup.sh", mode)
     assert (done.returncode, done.stderr.count("\n")) == (1, 1)
     assert "micromamba" in done.stderr

@@ -12,9 +12,8 @@ import pytest
 
 from tests.docker.clones import clone_as_on_windows
 from tests.docker.engine import images, saved
-from tests.docker.engine.containers import SERVICES, Containers, examples
+from tests.docker.engine.containers import FIRST_START, Containers, examples
 from tests.docker.engine.engine import ONLY_BUILDS, Engine
-from tests.readme import COMPOSE_ARGUMENTS
 
 
 @pytest.fixture(scope="package")
@@ -39,11 +38,11 @@ def engine() -> Iterator[Engine]:
 def containers(engine: Engine) -> Iterator[Containers]:
     (engine.clone / ".env").write_text(examples("compose", "Rate limits")[0] + "SHARDNET_ALLOWED_HOSTS=host.docker.internal\n")
     with engine.in_namespace() as namespace:
-        # The README's command must replace a stale image. Its build needs no network, because all layers are cached.
+        # The guide's commands must replace a stale image. Their build needs no network, because all layers are cached.
         engine.docker("tag", images.base_name(), "shardnet:latest")
         found = Containers(engine, namespace)
         try:
-            engine.compose(*COMPOSE_ARGUMENTS, *SERVICES)
+            found.shell(FIRST_START)
             found.await_ready()
             yield found
         finally:

@@ -41,6 +41,10 @@ def examples(guide: str, heading: str) -> list[str]:
     return re.findall(r"^```\w+\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
 
 
+FIRST_START = (ROOT / "docs/guide/compose.md").read_text().partition("```sh\n")[2].partition("```")[0]
+"""The commands with which the guide to Compose builds the image and creates a network."""
+
+
 class Containers:
     """The compose services, reached from the network in which they publish their ports."""
 
