@@ -13,10 +13,9 @@ from node.explorer.site import ABIS_PATH, Site
 from node.rpc.transport.exchange import EXPLORER_PATH, HttpError, Request, Response
 
 _NUMBER = "0|[1-9][0-9]{0,15}"
-_HASH = "0x[0-9a-fA-F]{64}"
-_LINK = re.compile(
-    f"/shard/(?P<shard>{_NUMBER})(?:/tx/{_HASH}|/block/(?:{_NUMBER}|{_HASH})|/(?:address|token)/(?P<address>0x[0-9a-fA-F]{{40}}))?/?"
-)
+_HASH = "(?:0x)?[0-9a-fA-F]{64}"
+_ADDRESS = "(?:0x)?(?P<address>[0-9a-fA-F]{40})"
+_LINK = re.compile(f"/shard/(?P<shard>{_NUMBER})(?:/tx/{_HASH}|/block/(?:{_NUMBER}|{_HASH})|/(?:address|token)/{_ADDRESS})?/?")
 _BAD_LINK = f"no such link: use {EXPLORER_PATH}/shard/N followed by /tx/HASH, /address/ADDRESS, /token/ADDRESS or /block/NUMBER"
 
 
@@ -46,5 +45,5 @@ def _link_target(path: str) -> str:
     home = "../" * (path.count("/") - 1)
     if link["address"]:
         # A browser keeps a link's fragment, such as Hardhat's `#code`, only if the location has none. The page then chooses the view.
-        return f"{home}?shard={link['shard']}&address={link['address']}"
+        return f"{home}?shard={link['shard']}&address=0x{link['address']}"
     return f"{home}#{path.removesuffix('/')}"

@@ -1,6 +1,7 @@
 // The entry point: routing, the node status banner, and the update of the current view after each poll.
 
 import { refreshAbis } from "./lib/abis.js";
+import { withPrefix } from "./lib/checksum.js";
 import { h, link, slot } from "./lib/dom.js";
 import { ago, int, short, visible } from "./lib/format.js";
 import { watchHeads } from "./lib/heads.js";
@@ -87,7 +88,7 @@ function followLink() {
 }
 
 function routeOf(hash) {
-  const path = hash.replace(/^#/, "").replace(/\/$/, "") || "/";
+  const path = hash.replace(/^#/, "").replace(/\/$/, "").split("/").map(withPrefix).join("/") || "/";
   for (const [pattern, view] of ROUTES) {
     const found = pattern.exec(path);
     // Keep the case of a searched address, because its checksum is validated.

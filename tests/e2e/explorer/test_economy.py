@@ -50,7 +50,9 @@ def test_stake_lookup_shows_an_accounts_stake_and_release_epoch(cluster, page, h
     page.wait_text("Stake of an account")
     page.fill("#staker", "0x12")
     page.click("form.inline button")
-    assert page.evaluate("document.querySelector('#staker').validationMessage") == "An address has 0x and 40 hexadecimal digits."
+    assert (
+        page.evaluate("document.querySelector('#staker').validationMessage") == "An address has 40 hexadecimal digits, with or without 0x."
+    )
     page.fill("#staker", STAKER)
     page.click("form.inline button")
     page.wait("/Worth\\s+5\\d\\d\\./.test(document.body.innerText)")  # 500 coins, and the rewards of the epochs since.

@@ -159,7 +159,7 @@ def test_faucet_page_validates_the_address_and_funds_the_chosen_shard(page: Page
     page.open(home + "#/faucet")
     page.fill("#faucet-address", "0x12")
     page.click("button", "Give 100 coins")
-    page.wait_text("An address is 0x and 40 hexadecimal digits")
+    page.wait_text("An address has 40 hexadecimal digits")
     page.fill("#faucet-address", receiver.swapcase().replace("X", "x", 1))
     page.click("button", "Give 100 coins")
     page.wait_text("wrong checksum (EIP-55)")
@@ -349,6 +349,32 @@ def test_explorer_shows_an_unhosted_shard_through_peers(page: Page, cluster: Nod
         page.open(f"http://127.0.0.1:{guest.metrics_port}/#/shard/1/tx/{sent['transactionHash']}")
         page.wait_text("Succeeded", receiver)
         page.open(f"http://127.0.0.1:{guest.metrics_port}/#/address/{receiver}")
-        page.wait_text("together 1 coins")
+        page.wait_text("together 1 coin")
         page.open("about:blank")
         page.wait("location.href === 'about:blank'")
+
+
+def test_addresses_and_hashes_need_no_prefix(page: Page, cluster: NodeCluster, home: str) -> None:
+    address = new_account().address
+    sent = send(cluster, 5, to=address, value=1, gas=21_000)["transactionHash"]
+    for route in (f"search/{address[2:]}", f"address/{address[2:]}", f"search/0X{address[2:]}"):
+        page.open(f"{home}#/supply")
+        page.open(f"{home}#/{route}")
+        page.wait_text("On all shards", address)
+    for route in (f"search/{sent[2:]}", f"tx/{sent[2:]}", f"shard/0/tx/{sent[2:]}"):
+        page.open(f"{home}#/supply")
+        page.open(f"{home}#/{route}")
+        page.wait_text("Succeeded", sent)
+    for text, proof in ((address[2:], "On all shards"), (address[2:].swapcase(), "wrong checksum")):
+        page.fill("#query", text)
+        page.press("Enter", 13, "\r")
+        page.wait_text(proof)
+    page.open(f"{home}#/economy")
+    page.fill("#staker", address[2:])
+    page.press("Enter", 13, "\r")
+    page.wait(f"location.hash === '#/economy/{address.lower()}'")
+    page.open(f"{home}#/faucet")
+    page.fill("#faucet-address", address[2:])
+    page.click("button", "Give 100 coins")
+    page.wait_text("100 coins on", "in block")
+    assert balance(cluster.client(0, 0), address) == 100 * COIN + 1

@@ -79,7 +79,7 @@ def test_without_a_state_dump_search_finds_contracts_in_recent_history(page: Pag
     assert created_address(bytes(32), SHOP.bytecode).lower() in page.text().lower()
     page.click(f"main a[href*='{direct}']")
     wait_result(page, "SEATS", "3")
-    assert "Account 0" not in page.text()
+    assert "Account 0" in page.text()
     assert "check the address before you send" in page.text()
 
 

@@ -58,6 +58,14 @@ async def test_standard_link_redirects_within_a_proxys_prefix(client, link, end)
 
 
 @pytest.mark.parametrize(
+    ("link", "view"), [(f"tx/{HASH[2:]}", f"#/shard/1/tx/{HASH[2:]}"), (f"address/{ADDRESS[2:]}", f"?shard=1&address={ADDRESS}")]
+)
+async def test_standard_link_may_lack_the_prefix_0x(client, link, view):
+    response = await client.http("GET", f"/explorer/shard/1/{link}")
+    assert response.headers[b"location"].decode() == f"../../../{view}"
+
+
+@pytest.mark.parametrize(
     "link", ["", "x", "1/tx", f"1/tx/{ADDRESS}", f"1/address/{HASH}", "1/block/1\n", "1/block/\u0661", "1//example.org"]
 )
 async def test_malformed_link_names_the_valid_forms(client, link):

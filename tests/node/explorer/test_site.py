@@ -150,8 +150,8 @@ def test_index_page_links_only_to_served_files():
 @pytest.mark.parametrize("script", sorted(FOLDER.rglob("*.js")), ids=lambda path: path.relative_to(FOLDER).as_posix())
 def test_scripts_import_only_local_files_and_never_inject_html(script: Path):
     text = script.read_text()
-    # The lookbehind skips the word in a string, such as " from ".
-    for wanted in re.findall(r"""(?<!["'] )(?:from|import)\s*\(?["']([^"']+)["']""", text):
+    # The lookbehinds skip the word in a string, such as " from " or "--from".
+    for wanted in re.findall(r"""(?<!["'] )(?<!--)(?:from|import)\s*\(?["']([^"']+)["']""", text):
         assert wanted.startswith("."), wanted
         assert (script.parent / wanted).resolve().is_file(), wanted
     assert not re.search(r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\(|new Function|javascript:", text)

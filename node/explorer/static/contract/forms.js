@@ -9,6 +9,7 @@ import { reasonOf } from "../lib/reason.js";
 import { CallRefused } from "../lib/rpc.js";
 import { abiName } from "../lib/signatures.js";
 import { decodeValues, typeOf } from "../lib/values.js";
+import { callCommand, commandBox } from "../wallet/commands.js";
 import { NotSent, sentenceOf } from "../wallet/senders.js";
 import { BadInput, encodeArgument, exampleOf, joined, weiOf } from "./arguments.js";
 import { withDraft, withFolding } from "./drafts.js";
@@ -71,7 +72,7 @@ async function write({ app: { rpc, session }, shard, owners }, call) {
   const signer = session.current;
   try {
     if (!signer && session.senders.length) throw new NotSent("Choose a wallet under “From”.");
-    if (!signer) throw new NotSent("Install a browser wallet and reload this page, or use shardnet send.");
+    if (!signer) return { failure: commandBox("Nothing was sent. Install a browser wallet and reload this page, or send from a terminal.", callCommand(rpc, shard, call)) };
     const from = await session.connect(signer);
     if (await rpc.shard(shard, "eth_getCode", call.to, "latest") === "0x") throw new NotSent(`Nothing was sent, because shard ${shard} no longer has this contract.`);
     const rejected = await rpc.shard(shard, "eth_estimateGas", { ...call, from }).then(() => null, (error) => error);

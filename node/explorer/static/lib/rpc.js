@@ -5,7 +5,7 @@ const TIMEOUT_SECONDS = 10;
 /** On several nodes, the faucet responds only once its grant is mined. */
 const FAUCET_TIMEOUT_SECONDS = 60;
 /** A batch returns when its slowest call does. So each of these methods is batched only with itself. */
-const SLOW_METHODS = new Set(["eth_getLogs", "ots_searchTransactionsBefore", "trace_filter", "shard_getRevenue", "shard_getMove", "shard_advisePlacement", "dev_faucet"]);
+const SLOW_METHODS = new Set(["eth_getLogs", "ots_searchTransactionsBefore", "trace_filter", "shard_getRevenue", "shard_getMove", "shard_advisePlacement", "dev_faucet", "dev_sendTestTransaction"]);
 const FORBIDDEN = 403, REFUSAL_CHARACTERS_MAX = 300;
 
 /** The node responded with an error. */

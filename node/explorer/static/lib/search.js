@@ -1,7 +1,7 @@
 // Parses a search text, and looks it up on all chains.
 
 import { chainWords } from "./parts.js";
-import { addressError, withChecksum } from "./checksum.js";
+import { addressError, withChecksum, withPrefix } from "./checksum.js";
 import { contractsNamed } from "./deployments.js";
 import { int, visible } from "./format.js";
 import { searchedText } from "./panels.js";
@@ -22,7 +22,7 @@ export function watchSearch() {
   const form = document.getElementById("search"), field = document.getElementById("query");
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    const text = [...field.value.trim().replace(/,/g, "")].slice(0, QUERY_CHARACTERS_MAX).join("");
+    const text = withPrefix([...field.value.trim().replace(/,/g, "")].slice(0, QUERY_CHARACTERS_MAX).join(""));
     if (!text) return field.focus();
     location.hash = addressError(text) === null ? `#/address/${text.toLowerCase()}` : `#/search/${encodeURIComponent(text)}`;
     field.value = "";
@@ -35,12 +35,13 @@ export function watchSearch() {
 }
 
 /** Return the `matches` of a text, each with a route, a name and perhaps a detail. A `note` explains an empty or incomplete result. */
-export async function find(app, text) {
+export async function find(app, query) {
+  const text = withPrefix(query);
   const listed = (matches) => ({ matches, note: !matches.length && NOTHING });
   if (/^0x[0-9a-f]{40}$/i.test(text)) return { matches: addressError(text) ? [] : [{ route: `/address/${text.toLowerCase()}`, name: "Address" }], note: addressError(text) };
   if (NUMBER.test(text)) return listed(byNumber(app, Number(text.replace(/^#\s*/, ""))));
-  if (/^(?:0x)?[0-9a-f]{64}$/i.test(text)) {
-    const { matches, error } = await byHash(app, text.toLowerCase().replace(/^(?!0x)/, "0x"));
+  if (/^0x[0-9a-f]{64}$/i.test(text)) {
+    const { matches, error } = await byHash(app, text.toLowerCase());
     return error && !matches.length ? { matches, note: `Nothing was found, but not every chain could be searched: ${visible(error.message)}` } : listed(matches);
   }
   return byName(app, text);

@@ -1,5 +1,6 @@
 // The coin flows of the last epoch, the validators' terms, and an account's stake.
 
+import { addressError, withPrefix } from "../lib/checksum.js";
 import { h, s, slot } from "../lib/dom.js";
 import { coins, count, counted, int } from "../lib/format.js";
 import { guarded, updateAll } from "../lib/panels.js";
@@ -19,8 +20,8 @@ export async function economyView(app, account) {
   const field = h("input", { id: "staker", name: "account", placeholder: "0x…", value: account, autocomplete: "off", spellcheck: "false", "aria-label": "Address" });
   const form = h("form", { class: "inline", on: { submit: (event) => {
     event.preventDefault();
-    const text = field.value.trim();
-    field.setCustomValidity(/^0x[0-9a-f]{40}$/i.test(text) ? "" : "An address has 0x and 40 hexadecimal digits.");
+    const text = withPrefix(field.value.trim());
+    field.setCustomValidity(addressError(text) ?? "");
     if (field.reportValidity()) location.hash = `#/economy/${text.toLowerCase()}`;
   }, input: () => field.setCustomValidity("") } }, field, h("button", { type: "submit", class: "button" }, "Show"));
   const history = shared(() => rpc.beacon("beacon_getEconomyHistory", null, "0x1")), stakes = shared(() => rpc.beacon("beacon_getStakes"));

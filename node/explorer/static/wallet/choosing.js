@@ -7,6 +7,7 @@ import { short } from "../lib/format.js";
 import { sentenceOf } from "./senders.js";
 
 export const NO_WALLET = "No wallet was found in this browser.";
+const NO_SENDER_ADVICE = "Install one, such as MetaMask or Rabby, and reload this page. Or run the command that the Wallet page shows.";
 
 export const shortAddress = (address) => short(withChecksum(address), 6, 4);
 
@@ -46,7 +47,7 @@ export function chooseSender(session, title, listed, use) {
   };
   const update = () =>
     list.set(keyOf(listed()), () => [
-      !listed().length && h("p", { class: "lead" }, `${NO_WALLET} Install one, such as MetaMask or Rabby, and reload this page.`),
+      !listed().length && h("p", { class: "lead" }, `${NO_WALLET} ${NO_SENDER_ADVICE}`),
       listed().length > 0 && h("ul", { class: "choices" }, listed().map(item)),
     ]);
   update();

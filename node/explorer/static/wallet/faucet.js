@@ -1,6 +1,6 @@
 // The form that requests coins from a development network's faucet. It needs no wallet.
 
-import { addressError, withChecksum } from "../lib/checksum.js";
+import { addressError, withChecksum, withPrefix } from "../lib/checksum.js";
 import { h, slot } from "../lib/dom.js";
 import { coins, int, visible } from "../lib/format.js";
 import { guarded } from "../lib/panels.js";
@@ -104,7 +104,7 @@ export function faucetPanel(app) {
   };
   const submit = async (event) => {
     event.preventDefault();
-    const receiver = address.field.value.trim();
+    const receiver = withPrefix(address.field.value.trim());
     status.textContent = addressError(receiver) ?? "Asking the faucet…";
     if (addressError(receiver)) return address.field.focus();
     button.disabled = true;

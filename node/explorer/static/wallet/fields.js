@@ -1,6 +1,6 @@
 // The fields of the transfer form.
 
-import { addressError } from "../lib/checksum.js";
+import { addressError, withPrefix } from "../lib/checksum.js";
 import { h, slot } from "../lib/dom.js";
 import { amount, hueOf } from "../lib/parts.js";
 import { wholeTokens } from "../lib/token_facts.js";
@@ -77,9 +77,9 @@ export class TransferFields {
     return {
       shard: Number(this.shard.value),
       toShard: Number(this.toShard.value),
-      tokenText: this.choice === COINS ? null : this.choice === OTHER ? this.token.value : this.choice,
+      tokenText: this.choice === COINS ? null : this.choice === OTHER ? withPrefix(this.token.value.trim()) : this.choice,
       amountText: this.amount.value,
-      recipientText: this.recipient.value,
+      recipientText: withPrefix(this.recipient.value.trim()),
     };
   }
 
@@ -97,7 +97,7 @@ export class TransferFields {
   /** Whether the user is typing into the field `name`, and it holds the start of an address. */
   isTypingAddress(name) {
     const field = { token: this.token, recipient: this.recipient }[name];
-    return field === document.activeElement && /^0?$|^0x[0-9a-f]{0,39}$/i.test(field.value);
+    return field === document.activeElement && /^(?:0x)?[0-9a-f]{0,39}$/i.test(field.value);
   }
 
   /** Mark the field of an `Invalid` as wrong, or none. Return that field. */
@@ -110,8 +110,8 @@ export class TransferFields {
 
   /** Show the assets and balances of a `Portfolio`, or of null. */
   show(portfolio) {
-    const text = this.read().tokenText?.trim();
-    const address = text === undefined ? null : text.toLowerCase();
+    const text = this.read().tokenText;
+    const address = text?.toLowerCase() ?? null;
     if (text && !addressError(text)) nameToken(address);
     this.showAssets(portfolio?.tokens() ?? []);
     if (portfolio && !this.isRouteChosen && !this.amount.value) this.startWhereHeld(portfolio, address);

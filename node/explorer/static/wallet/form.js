@@ -5,11 +5,13 @@ import { visible } from "../lib/format.js";
 import { panel } from "../lib/parts.js";
 import { CallRefused, Unreachable } from "../lib/rpc.js";
 import { chooseAccount } from "./choosing.js";
+import { commandBox, transferCommand } from "./commands.js";
 import { TransferFields } from "./fields.js";
 import { Invalid } from "./inputs.js";
 import { largestAmount, planTransfer } from "./plan.js";
 import { isSurprising, previewOf } from "./preview.js";
 import { hasOpenRequest, sendPlan } from "./requests.js";
+import { senderHint } from "./sender_hint.js";
 import { sentenceOf } from "./senders.js";
 
 /** The preview waits for this pause in the user's typing. */
@@ -27,6 +29,8 @@ export class TransferForm {
     this.status = slot(h("div", { class: "preview", role: "status" }));
     this.button = h("button", { type: "submit", class: "button" });
     this.inputs = h("fieldset", null, this.fields.element);
+    this.hint = senderHint(app.session);
+    this.command = slot(h("div", { class: "terminal" }));
     /** Counts the previews and submissions. Only the newest one may show its result. */
     this.runs = 0;
     /** The plan that was last shown for the present input, or null. */
@@ -45,10 +49,8 @@ export class TransferForm {
       this.submit();
     };
     const on = { input, submit, click: ignoreRepeat, keydown: ignoreRepeat };
-    this.element = panel(
-      "Send to any shard",
-      h("form", { id: "transfer", autocomplete: "off", on }, this.inputs, this.status.element, this.button),
-    );
+    const form = h("form", { id: "transfer", autocomplete: "off", on }, this.inputs, this.status.element, this.button);
+    this.element = panel("Send to any shard", [form, this.command.element], this.hint.element);
   }
 
   say(content) {
@@ -68,12 +70,21 @@ export class TransferForm {
       this.setBusy(null);
     }
     this.fields.show(portfolio);
+    this.hint.update();
+    this.showCommand();
     const { shard, toShard, from, tokenText } = this.input();
     this.label = from ? `Send ${shard === toShard ? "on" : "to"} shard ${toShard}` : "Connect wallet";
     if (!this.busySender && this.button.textContent !== this.label) this.button.textContent = this.label;
     const basis = [from, ...[null, tokenText?.toLowerCase()].map((token) => portfolio?.balance(shard, token))].join();
     if (basis !== this.basis && !this.keepsStatus) this.schedulePreview();
     this.basis = basis;
+  }
+
+  /** Show the transfer as a command, as long as the page has no account to send it from. */
+  showCommand() {
+    const { session, rpc } = this.app;
+    const words = session.address || session.testAccounts.length ? null : transferCommand(rpc, this.fields.read());
+    this.command.set(JSON.stringify(words), () => words && commandBox("Without a wallet, send from a terminal.", words));
   }
 
   schedulePreview() {

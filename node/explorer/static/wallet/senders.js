@@ -1,4 +1,4 @@
-// The accounts that can send from the page: the test accounts of `shardnet dev`, and browser wallets (EIP-1193).
+// The accounts that can send from the page: test accounts, for which the node signs, and browser wallets (EIP-1193).
 //
 // A sender has a unique `key`, a `name`, and its `address` in lower case, which is undefined until a wallet has shared it.
 
@@ -27,8 +27,10 @@ export function sentenceOf(error, nothing = "Nothing was sent", failed = "Sendin
 const textOf = (error) => visible(String(error?.message ?? error).slice(0, ERROR_CHARACTERS_MAX));
 
 export class TestAccount {
-  constructor(rpc, address, index) {
+  /** `method` is the JSON-RPC method that signs and sends for the account. */
+  constructor(rpc, method, address, index) {
     this.rpc = rpc;
+    this.method = method;
     this.address = address.toLowerCase();
     this.key = this.address;
     this.name = `Account ${index}`;
@@ -39,7 +41,7 @@ export class TestAccount {
   }
 
   send(shard, call) {
-    return this.rpc.shard(shard, "eth_sendTransaction", call).catch((error) => {
+    return this.rpc.shard(shard, this.method, call).catch((error) => {
       if (!isUnanswered(error)) throw new NotSent(`The node refused the transaction: ${textOf(error)}`);
       throw new NotSent("The node did not respond, so check the account's transactions before you send again.");
     });
@@ -145,11 +147,12 @@ export class Wallet {
     return sent.toLowerCase();
   }
 
-  /** Offer a token to the wallet's list of a shard (EIP-747). Return whether the wallet took it. */
+  /** Offer a token to the wallet's list of a shard (EIP-747). Return whether the wallet accepted it. */
   async addToken(shard, { address, symbol, decimals }) {
     await this.switchTo(shard);
     // MetaMask rejects a symbol that is longer, or that differs from the contract's, as an escaped one does. It reads a missing one itself.
     const options = { address, decimals, ...(/^[^\\]{1,11}$/.test(symbol ?? "") && { symbol }) };
-    return Boolean(await this.provider.request({ method: "wallet_watchAsset", params: { type: "ERC20", options } }));
+    // Rabby returns nothing after it has added a token, and throws if its user declines. So only `false` means a refusal.
+    return (await this.provider.request({ method: "wallet_watchAsset", params: { type: "ERC20", options } })) !== false;
   }
 }

@@ -58,11 +58,20 @@ export class Session {
     return address;
   }
 
-  /** Read the test accounts, which only a development chain has. */
+  /** Read the accounts for which the node signs. */
   async loadTestAccounts() {
-    const { config, rpc } = this.app;
-    if (!config.minesOnDemand) return;
-    const accounts = (await orNull(rpc.shard(0, "eth_accounts"))) ?? [];
-    this.testAccounts = accounts.slice(0, TEST_ACCOUNTS_MAX).map((address, index) => new TestAccount(rpc, address, index));
+    this.testAccounts = this.app.config.minesOnDemand ? await unlockedAccounts(this.app) : publicAccounts(this.app);
   }
+}
+
+/** Return the accounts of `shardnet dev`, which may have any mnemonic, and may be impersonated. */
+async function unlockedAccounts({ rpc }) {
+  const addresses = (await orNull(rpc.shard(0, "eth_accounts"))) ?? [];
+  return addresses.slice(0, TEST_ACCOUNTS_MAX).map((address, index) => new TestAccount(rpc, "eth_sendTransaction", address, index));
+}
+
+/** Return the public test accounts that a network's node offers. There are none on a private network, or if its faucet is off. */
+function publicAccounts({ rpc, network }) {
+  const offered = network.status.testAccounts ?? [];
+  return offered.map(({ address, index }) => new TestAccount(rpc, "dev_sendTestTransaction", address, Number(index)));
 }

@@ -8,9 +8,10 @@ from tests.e2e.explorer.browser import Page
 
 _ANNOUNCE = """(({ name, account, isConnected }) => {
   const listeners = [];
-  const request = async ({ method }) => {
+  const request = async ({ method, params }) => {
     (window.requests ??= []).push([name, method]);
     isConnected ||= method === 'eth_requestAccounts';
+    if (window.answers && method in answers) return answers[method](...(Array.isArray(params) ? params : [params]));
     return method.endsWith('ccounts') ? (isConnected ? [account] : []) : null;
   };
   const on = (event, listener) => event === 'accountsChanged' && listeners.push(listener);
@@ -21,7 +22,10 @@ _ANNOUNCE = """(({ name, account, isConnected }) => {
 
 
 def announce(page: Page, name: str, account: str, *, is_connected: bool = False) -> None:
-    """Announce a wallet to the open page. The page's `shareAccounts` then sends this wallet's event `accountsChanged`."""
+    """Announce a wallet to the open page.
+
+    The page's `shareAccounts` then sends this wallet's event `accountsChanged`. The page's `answers` may map further methods to functions.
+    """
     page.evaluate(f"{_ANNOUNCE}({json.dumps({'name': name, 'account': account, 'isConnected': is_connected})})")
 
 

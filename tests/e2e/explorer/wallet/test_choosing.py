@@ -2,12 +2,14 @@
 
 from pathlib import Path
 
+import pytest
+
 from primitives.dev_accounts import COIN
 from shardnet.testing import Network
 from tests.e2e.accounts import new_account
 from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.samples import choose
-from tests.e2e.explorer.sending import OUTBOX
+from tests.e2e.explorer.sending import CHAIN_IDS, OUTBOX
 from tests.e2e.explorer.wallet.form import BUTTON, NEWEST, text_of, wait_in
 from tests.e2e.explorer.wallet.looks import check_looks
 from tests.e2e.explorer.wallet.stand_ins import announce, requests_of
@@ -68,6 +70,27 @@ def test_page_follows_the_wallets_account_but_keeps_a_typed_address(clean_page: 
         wait_in(page, "#account", "Connect wallet")
         assert "7 coins" not in page.text()
     assert page.evaluate(FAUCET_ADDRESS) == first
+
+
+@pytest.mark.parametrize(
+    ("response", "sentence"),
+    [
+        pytest.param("true", "The token is in Fox.", id="metamask"),
+        pytest.param("undefined", "The token is in Fox.", id="rabby"),
+        pytest.param("false", "The wallet did not add it.", id="refused"),
+        pytest.param("Promise.reject({ code: 4001 })", "Nothing was added, because you declined.", id="declined"),
+    ],
+)
+def test_page_reports_whether_the_wallet_added_a_token(clean_page: Page, network: Network, response: str, sentence: str) -> None:
+    page = clean_page
+    token = network.deploy_token()
+    page.open(f"{network.explorer}#/wallet/{token.address}")
+    wait_in(page, BUTTON, "Send")
+    page.evaluate(f"""window.answers = {{
+      eth_chainId: () => '{hex(CHAIN_IDS[0])}', eth_getBlockByHash: (hash) => ({{ hash }}), wallet_watchAsset: () => {response} }}""")
+    announce(page, "Fox", network.accounts[0], is_connected=True)
+    page.click("button", "Add token to wallet")
+    wait_in(page, ".held-tokens .said", sentence)
 
 
 def test_keyboard_alone_leads_from_the_overview_to_an_arrival(clean_page: Page, network: Network) -> None:
