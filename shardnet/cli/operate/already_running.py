@@ -1,22 +1,26 @@
 """Decides whether a running network is the one that `shardnet start` was asked for.
 
-The command succeeds without a restart only if a restart would change nothing. Otherwise an option such as `--no-faucet` would be ignored.
+The command succeeds without a restart only if a restart would change no setting. Otherwise `--no-faucet` could be ignored.
 """
 
 from __future__ import annotations
 
 import os
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 
 from node.faults.personas.names import parse_personas
 from primitives.errors import StartupRefused
 from shardnet.cli.operate.launch_options import Launch
-from shardnet.client.hints import stop_command
+from shardnet.client.hints import start_command, stop_command
 from shardnet.cluster.accounts.choosing import require_same_alloc, resume_accounts
 from shardnet.cluster.fork_options import require_same_forks
+from shardnet.cluster.generation.default_storage import has_default_storage
+from shardnet.cluster.generation.storage import is_development_chain
 from shardnet.cluster.given import merge_options
 from shardnet.cluster.layout import Options, flag, require_options
+from shardnet.cluster.processes import find_nodes
 from shardnet.cluster.settings.last_start import outside_settings, read_last_start
 from shardnet.cluster.settings.names import OPTIONS, TRACKED, WITH_SAVED_OPTION, variable_of
 from shardnet.cluster.settings.saved import read_saved
@@ -26,7 +30,7 @@ from shardnet.cluster.upgrading.adopted import running_upgrade
 
 
 def is_already_running(launch: Launch) -> bool:
-    """Return whether the folder's network is ready, with the requested options. Raise `StartupRefused` if it has other options.
+    """Return whether the folder's network is ready, with the requested options. Raise `StartupRefused` if they differ or a node is down.
 
     Return False for a network that is starting or stopping, whose settings are unknown, or that --fresh would delete. The folder's lock
     then refuses the start.
@@ -44,6 +48,10 @@ def is_already_running(launch: Launch) -> bool:
             f"a network is already running in {layout.folder} (process {supervisor}), and it differs in {', '.join(differing)}: "
             f"stop it with {stop_command(layout.folder)}, or name another --data-dir"
         )
+    running = find_nodes(layout, stored)
+    if down := [str(node) for node in stored.here if node not in running]:
+        restart = f"{stop_command(layout.folder)} and {start_command(layout.folder)}"
+        raise StartupRefused(f"the network in {layout.folder} is running without node {', '.join(down)}: restart it with {restart}")
     return True
 
 
@@ -56,6 +64,8 @@ def _other_options(launch: Launch, stored: Options) -> Iterator[str]:
     if launch.alloc is not None:
         require_same_alloc(layout, launch.alloc, launch.cap_coins)
     wanted = merge_options(stored, given)
+    if is_development_chain(layout) or has_default_storage(layout):
+        wanted = replace(wanted, storage=stored.storage)  # A restart would keep the format of these networks too.
     yield from (flag(name) for name in given if getattr(wanted, name) != getattr(stored, name))
 
 

@@ -97,7 +97,7 @@ def prepare(launch: Launch) -> Prepared:
     _apply_settings(layout, options, [name for name in NODE_OPTIONS if name in given], accounts)
     saving.store(layout, options)
     _warn(update_configs(layout, options, misbehaving, launch.log_format))
-    _warn_of_access(layout, options, accounts)
+    warn_of_access(layout, options, accounts)
     warn_of_low_gas_limit(options)
     warn_of_low_message_limit(options.messages_per_block if stored is None else None)
     warn_of_ignored_variables()
@@ -157,7 +157,8 @@ def _apply_settings(layout: Layout, options: Options, given: list[str], accounts
         supply_faucet_keys(layout, options, accounts)
 
 
-def _warn_of_access(layout: Layout, options: Options, accounts: Accounts | None) -> None:
+def warn_of_access(layout: Layout, options: Options, accounts: Accounts | None) -> None:
+    """Warn about the ways in which strangers can get coins or reset the chains. `accounts` is None for the public ones."""
     is_lost = accounts is None and layout.genesis.exists() and not is_funded(layout, PUBLIC)
     if is_lost:
         problem = f"the genesis does not fund the public accounts, and {layout.accounts} is missing"

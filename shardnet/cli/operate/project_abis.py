@@ -14,6 +14,8 @@ from shardnet.cli.warnings import is_exposed_here
 from shardnet.client.abis.files import build_folders
 from shardnet.cluster.environment import node_environment
 from shardnet.cluster.layout import Layout, Options
+from shardnet.cluster.processes import environment_of
+from shardnet.cluster.supervisor import find_supervisor
 
 if TYPE_CHECKING:
     from node.config import NodeConfig
@@ -25,6 +27,13 @@ PROJECT_VARIABLE = "PROJECT_FOR_SHARDNET"
 def offer_project() -> None:
     """Offer the current folder to the nodes that this process starts."""
     os.environ[PROJECT_VARIABLE] = os.getcwd()
+
+
+def is_offered(layout: Layout) -> bool:
+    """Return whether the running network in a folder was started with the offer of the current folder."""
+    supervisor = find_supervisor(layout)
+    environment = None if supervisor is None else environment_of(supervisor)
+    return environment is not None and environment.get(PROJECT_VARIABLE) == os.getcwd()
 
 
 def project_of(config: NodeConfig) -> Path | None:

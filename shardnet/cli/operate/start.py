@@ -15,11 +15,13 @@ from shardnet.cli.operate.already_running import is_already_running
 from shardnet.cli.operate.display import describe, describe_size, ready_after
 from shardnet.cli.operate.launch_options import Launch, launch_options, parse_launch
 from shardnet.cli.operate.next_steps import first_command
-from shardnet.cli.operate.preparing import Prepared, prepare
-from shardnet.cli.operate.project_abis import offer_project, published_folders
+from shardnet.cli.operate.preparing import Prepared, prepare, warn_of_access
+from shardnet.cli.operate.project_abis import is_offered, offer_project, published_folders
 from shardnet.cli.operate.saving import print_unsaved
 from shardnet.cli.options import as_json, print_json
-from shardnet.client.hints import stop_command
+from shardnet.cli.warnings import warn_of_ignored_variables
+from shardnet.client.hints import start_command, stop_command
+from shardnet.cluster.accounts.stored import own_accounts
 from shardnet.cluster.fork_options import RULES_MIN, read_message_limit
 from shardnet.cluster.generation.forgery import describe_forgery, is_forgery_possible
 from shardnet.cluster.layout import Layout, Options, read_options, require_options
@@ -42,13 +44,13 @@ def start(as_json: bool, **values: Any) -> None:
     """
     launch = parse_launch(values)
     layout = launch.layout
+    offer_project()
     if is_already_running(launch):
         _print_running(layout, require_options(layout), as_json)
         return
     with lock_folder(layout):
         prepared = prepare(_with_rules(launch))
     options = prepared.options
-    offer_project()
     if not as_json:
         _announce(layout, prepared)
     seconds = start_detached(layout, lambda sentence: click.echo(sentence, err=True))
@@ -94,10 +96,17 @@ def _announce(layout: Layout, prepared: Prepared) -> None:
 
 
 def _print_running(layout: Layout, options: Options, as_json: bool) -> None:
+    warn_of_access(layout, options, own_accounts(layout))
+    warn_of_ignored_variables()
+    abi_folders = published_folders(layout, options)
+    if abi_folders and not is_offered(layout):
+        restart = f"{stop_command(layout.folder)} and {start_command(layout.folder)}"
+        click.echo(printable(f"warning: the running explorer lacks this project's ABIs: to add them, run {restart}"), err=True)
+        abi_folders = []
     if as_json:
         print_json({"event": "ready", "seconds": 0.0, "was_running": True} | describe(layout, options))
         return
-    _print_summary(layout, options, [])
+    _print_summary(layout, options, abi_folders)
     click.echo(f"the network in {layout.folder} is already running; {stop_command(layout.folder)} stops it")
 
 

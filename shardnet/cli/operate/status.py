@@ -92,8 +92,9 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
             _print_health(f"observer {index}", health)
         _print_quorum(quorum, {index: node for node in range(options.nodes) for index in options.validators_of(node)})
         if any(statuses):
-            names = [*(f"node {index}" for index in options.here), *(f"observer {index}" for index in range(len(others)))]
-            checked = list(map(Checked, names, [*statuses, *others], [*healths, *other_healths]))
+            checked = list(map(Checked, (f"node {index}" for index in options.here), statuses, healths))
+            # A silent observer says nothing about the network: its URL may be mistyped.
+            checked += [Checked(f"observer {index}", node, other_healths[index]) for index, node in enumerate(others) if node is not None]
             click.echo(network_verdict(checked, is_whole_network=len(options.here) == options.nodes))
         else:
             click.echo(f"error: {_stopped(data_dir, pids)}", err=True)

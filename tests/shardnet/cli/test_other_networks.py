@@ -51,6 +51,9 @@ def test_commands_work_with_the_matching_folder_or_an_explicit_url(
 ) -> None:
     stopped, running, url = networks
     assert run("status", "--data-dir", running.folder) == 0
+    verdict = capsys.readouterr().out.splitlines()[-1]
+    assert run("status", "--data-dir", running.folder, "--observer", "http://127.0.0.1:1") == 0
+    assert capsys.readouterr().out.splitlines()[-1] == verdict
     assert run("status", "--data-dir", running.folder, "--observer", url) == 0
     for place in (("--data-dir", running.folder), ("--data-dir", stopped.folder, "--rpc", url), ("--data-dir", tmp_path, "--rpc", url)):
         capsys.readouterr()

@@ -1,6 +1,7 @@
 """`start` gives the explorer the ABIs of the project in its folder, but only if no other machine can read them."""
 
 import json
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -43,10 +44,10 @@ def test_node_publishes_a_project_only_on_loopback_and_without_other_abis(monkey
 def test_explorer_follows_the_build_folder_and_nothing_is_saved(tmp_path):
     options = make_options(nodes=1)
 
-    def shardnet(*words):
+    def shardnet(*words, warning=""):
         line = command_line(*map(str, words))
         done = subprocess.run(line, cwd=tmp_path, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
-        assert (done.returncode, done.stderr) == (0, "")
+        assert (done.returncode, done.stderr.partition(": to add")[0]) == (0, warning)
         return done.stdout
 
     def compile_contract(name):
@@ -64,9 +65,10 @@ def test_explorer_follows_the_build_folder_and_nothing_is_saved(tmp_path):
         shutil.rmtree(tmp_path / "out")
         compile_contract("Door")
         wait_for("the new ABI", lambda: "pingDoor" in published())
-        assert "is already running" in shardnet("start")
+        assert re.search("with the ABIs in out/.*is already running", shardnet("start"), re.DOTALL)
         shardnet("stop")
         shardnet("up", "--detach")
         assert "pingDoor" not in published()
+        assert "ABIs" not in shardnet("start", warning="warning: the running explorer lacks this project's ABIs")
     finally:
         shardnet("stop")

@@ -9,7 +9,7 @@ from importlib import import_module
 import pytest
 
 from primitives.forks import OSAKA, Upgrade
-from shardnet.cli.operate import network, up
+from shardnet.cli.operate import already_running, network, up
 from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, require_options
 from shardnet.cluster.supervisor import lock_folder
@@ -31,6 +31,7 @@ def command(layout, monkeypatch):
     """Run `start` or `up` in a copy of the environment, without starting nodes. Return its exit code."""
     monkeypatch.setattr(START, "start_detached", lambda *arguments: 1.0)
     monkeypatch.setattr(up, "_run", lambda *arguments: None)
+    monkeypatch.setattr(already_running, "find_nodes", lambda layout, options: dict.fromkeys(options.here))
     ports = port_flags(make_options(8, shards=4))
 
     def invoke(name, words="", **variables):
@@ -116,6 +117,8 @@ def test_start_prints_the_warnings_of_up(command, capsys):
     ("first", "second"),
     [
         ("", ""),
+        ("", "--storage full"),
+        ("--nodes 1 --storage compact", "--nodes 1 --storage compact"),
         ("", "--detach --nodes 4 --rules 4 --faucet --keep all --engine fast --hardfork osaka --forget engine"),
         ("--no-faucet --no-cors --keep 24h --shards 1", ""),
         *((words, words) for words in ("--no-faucet", "--keep 24h", "--engine reference --log-format json", "--persona lagger@1")),
@@ -140,7 +143,7 @@ def test_start_succeeds_if_the_network_already_runs_with_these_options(command, 
         ("", "--no-cors", "differs in --allow-origin:"),
         ("", "--host 0.0.0.0", "differs in --host:"),
         ("", "--keep 24h --engine reference", "differs in --engine, --keep:"),
-        ("", "--storage full", "differs in --storage:"),
+        ("--storage full", "--storage compact", "differs in --storage:"),
         ("", "--abi docs/examples/tickets", "differs in --abi:"),
         ("", "--persona lagger@1", "differs in --persona:"),
         ("--persona lagger@1", "", "differs in --persona:"),
@@ -159,6 +162,23 @@ def test_start_fails_if_the_network_runs_with_other_options(command, layout, cap
         assert command("start", second) == 2
         assert cause in capsys.readouterr().err
         assert files(layout.folder) == before
+
+
+def test_second_start_repeats_the_warnings(command, layout, capsys):
+    assert command("start", "--host 0.0.0.0", SHARDNET_FAUCETT="false") == 0
+    first = capsys.readouterr().err
+    with supervised(layout):
+        assert command("start", SHARDNET_FAUCETT="false") == 0
+    assert first.count("warning: ") == 2
+    assert capsys.readouterr().err == first
+
+
+def test_start_fails_if_a_node_of_the_running_network_is_down(command, layout, monkeypatch, capsys):
+    assert command("start") == 0
+    monkeypatch.setattr(already_running, "find_nodes", lambda *arguments: {0: 1, 2: 1})
+    with supervised(layout):
+        assert command("start") == 2
+    assert "is running without node 1, 3: restart it with " in capsys.readouterr().err
 
 
 def test_variables_count_as_options_of_a_running_network(command, layout, capsys):
