@@ -140,6 +140,7 @@ AREAS = {
             "shardnet/cluster/",
             "shardnet/template",
             "tools/check_install.sh",
+            "tools/clients.sh",
             "tools/setup.sh",
         ),
     ),

@@ -32,6 +32,7 @@ PACKAGES = {
     "Safe": "@safe-global/safe-contracts",
     "axe-core": "axe-core",
     "MetaMask's transaction controller": "@metamask/transaction-controller",
+    "Grafana's npm packages": "@grafana/ui",
     "Kubernetes": "kubernetes-server",
 }
 """The package that is pinned for each row."""

@@ -40,8 +40,9 @@ install_part() {
         ;;
     # OpenZeppelin's plugin needs the compiler of its precompiled proxies, so lock files pin its dependencies too.
     # The lock file of MetaMask's controllers keeps out packages whose licences have not been checked.
+    # So does the lock file of Grafana's packages. @grafana/prometheus is under the AGPL, so only tests may load it.
     # To change one, run `npm install --omit-lockfile-registry-resolved` in its folder.
-    tests/e2e/verification/* | tests/e2e/explorer/wallet/controllers)
+    tests/e2e/verification/* | tests/e2e/explorer/wallet/controllers | tests/e2e/monitoring/grafana)
         [ "$1/node_modules/.package-lock.json" -nt "$1/package-lock.json" ] || npm ci --prefix "$1" --ignore-scripts
         ;;
     # Hardhat's plugin finds its peer viem in the root folder.
@@ -65,9 +66,9 @@ fi
 if has_node_22; then
     parts+=(tests/shardnet/dev/projects/vitest docs/wallets/hardhat3)
     [ "${1:-}" != all ] || parts+=(tests/e2e/verification/hardhat{2,3} tests/e2e/teams/packages docs/examples/observer)
-    [ "${1:-}" != all ] || parts+=(tests/e2e/explorer/wallet/controllers)
+    [ "${1:-}" != all ] || parts+=(tests/e2e/explorer/wallet/controllers tests/e2e/monitoring/grafana)
 else
-    echo "clients: Node 22 is missing, so the tests of Hardhat 3, Vite, prool, js-libp2p and MetaMask's controllers will be skipped"
+    echo "clients: Node 22 is missing, so the tests of Hardhat 3, Vite, prool, js-libp2p, MetaMask and the dashboard will be skipped"
 fi
 
 # A part's output is printed in one piece. The status of a failure is always 1, because after 255 xargs would not wait for the others.

@@ -41,6 +41,10 @@ def graphs() -> list[dict[str, Any]]:
     return [panel for panel in dashboard()["panels"] if panel["type"] != "row"]
 
 
+def stat_panels() -> list[dict[str, Any]]:
+    return [panel for panel in graphs() if panel["type"] == "stat"]
+
+
 def panel_titled(title: str) -> dict[str, Any]:
     (found,) = [panel for panel in graphs() if panel["title"] == title]
     return found

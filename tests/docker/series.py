@@ -13,9 +13,8 @@ from consensus.simplex.pacing import Interval
 from node.core.production.developer.events import SetMining
 from node.monitoring.disk_forecast import Forecast
 from node.monitoring.metrics import NodeMetrics
-from tests.docker.dashboard import parse
+from tests.docker.dashboard import parse, stat_panels
 from tests.docker.dockerfile import ROOT
-from tests.docker.tiles import stat_panels
 from tests.needs import need_program
 from tests.node.support import make_core, solo_genesis
 

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from shardnet.cluster.layout import Options
-from tests.docker.dashboard import PROVISIONING, TARGET_LABELS, Named, dashboard, graphs, parse, targets, tokens, variable
+from tests.docker.dashboard import PROVISIONING, TARGET_LABELS, Named, dashboard, graphs, parse, stat_panels, targets, tokens, variable
 from tests.docker.dockerfile import ROOT
 
 GRID_COLUMNS = 24
@@ -113,6 +113,12 @@ def test_every_query_follows_the_job_and_those_below_the_top_tiles_follow_the_no
             assert all(("job", "$job") in metric.values for metric in metrics), panel["title"]
             is_filtered = f'{metrics[0].metric}{{job="$job", instance=~"$node"' in target["expr"]
             assert is_filtered == ("$node" in target["expr"]) == (panel["gridPos"]["y"] > first_header), panel["title"]
+
+
+def test_tiles_use_instant_queries() -> None:
+    """With a range query, a tile would keep showing the last value of a node that is down."""
+    for panel in stat_panels():
+        assert all((target["instant"], target["range"]) == (True, False) for target in panel["targets"]), panel["title"]
 
 
 def test_selectors_take_one_job_and_start_with_all_its_nodes() -> None:

@@ -1,4 +1,4 @@
-"""The dashboard's tiles under `promtool test rules`, on simulated series."""
+"""The queries of the dashboard's tiles under `promtool test rules`, on simulated series. `tests/e2e/monitoring` renders the tiles."""
 
 import math
 from pathlib import Path
@@ -7,9 +7,8 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.docker.dashboard import expand, panel_titled
+from tests.docker.dashboard import expand, panel_titled, stat_panels
 from tests.docker.series import END_SECONDS, HEAD, RULES, STEP_SECONDS, Curve, Network, frozen, promtool
-from tests.docker.tiles import NO_DATA, stat_panels, tile_of, tiles
 
 pytestmark = pytest.mark.long
 
@@ -114,22 +113,3 @@ def test_no_tile_has_a_value_from_nodes_that_are_down(tmp_path: Path, at: int, a
 
 def test_no_tile_has_a_value_for_a_job_without_targets(tmp_path: Path) -> None:
     check(tmp_path, busy("other"), {panel["title"]: {} for panel in stat_panels()})
-
-
-@pytest.mark.parametrize("title", [panel["title"] for panel in stat_panels()])
-def test_tile_is_gray_without_data(title: str) -> None:
-    """Grafana gives "No data" the colour of the lowest threshold. A range query would keep showing the last value of the period."""
-    panel = panel_titled(title)
-    assert tiles(panel, lambda _: []) == [NO_DATA]
-    assert all((target["instant"], target["range"]) == (True, False) for target in panel["targets"])
-
-
-def test_first_row_is_green_only_for_good_results() -> None:
-    def colors(title: str, value: float) -> dict[str, str]:
-        panel = panel_titled(title)
-        return {target["refId"]: tile_of(panel, target, {}, value).color for target in panel["targets"]}
-
-    assert (colors(UP, 0)["up"], colors(UP, 1)) == ("red", {"up": "green", "down": "red"})
-    assert (colors(ALERTS, 0)["none"], colors(ALERTS, 1)["firing"], colors(ALERTS, 1)["pending"]) == ("green", "red", "orange")
-    assert colors(AGE, 0) == colors(AGE, 600) == {"live": "green", "stalled": "red"}
-    assert colors(RATE, 0) == colors(IN_FLIGHT, 0) == {"A": "blue"}

@@ -15,6 +15,7 @@ from shardnet.cluster.generation.configs import update_configs
 from shardnet.cluster.processes import stop_nodes
 from tests.e2e.harness import NodeCluster, try_call, wait_for
 from tests.e2e.joining.guest import Guest, joining
+from tests.e2e.monitoring.rendering import Dashboard
 from tests.e2e.prometheus import Prometheus
 
 CULPRIT = 3
@@ -25,10 +26,11 @@ UNDONE_BLOCKS = 25
 
 @dataclass(frozen=True)
 class Network:
-    """Four nodes, the Prometheus that scrapes them, and a folder for further files."""
+    """Four nodes, the Prometheus that scrapes them, its dashboard, and a folder for further files."""
 
     cluster: NodeCluster
     prometheus: Prometheus
+    dashboard: Dashboard
     folder: Path
 
 

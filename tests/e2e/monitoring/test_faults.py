@@ -12,10 +12,11 @@ from functools import partial
 import pytest
 
 from shardnet.cluster.health import fetch_health
-from tests.e2e.harness import NODES, make_options, running, wait_for
+from tests.e2e.harness import NODES, make_options, running
 from tests.e2e.monitoring import faults
 from tests.e2e.monitoring.faults import CULPRIT, Network
-from tests.e2e.monitoring.signs import FIRING, signs
+from tests.e2e.monitoring.rendering import Screen, rendering, require_grafana
+from tests.e2e.monitoring.signs import FIRING, PANELS, signs
 from tests.e2e.prometheus import scraping
 
 pytestmark = [pytest.mark.real_time, pytest.mark.timeout(480)]
@@ -85,25 +86,26 @@ TABLE = {
 @pytest.fixture(scope="module")
 def network(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Network]:
     """Yield a network whose first epoch outlasts the tests, so that no fault costs a validator its seat."""
+    require_grafana()
     folder = tmp_path_factory.mktemp("monitoring")
     with running(folder / "network", make_options(shards=1, idle_block_time_ms=1000, epoch_length=2000)) as cluster:
         faults.give_own_clock(cluster, folder)
         cluster.wait_growth(CULPRIT, 3)
-        with scraping(cluster, folder, delay="6s") as prometheus:
-            yield Network(cluster, prometheus, folder)
+        with scraping(cluster, folder, delay="6s") as prometheus, rendering(prometheus, folder, panels=PANELS) as dashboard:
+            yield Network(cluster, prometheus, dashboard, folder)
 
 
 def wait_for_signs(network: Network, accepts: Callable[[set[str]], bool]) -> None:
     seen: list[set[str]] = []
 
-    def is_accepted() -> bool:
-        found = signs(network.prometheus)
+    def is_accepted(screen: Screen) -> bool:
+        found = signs(network.prometheus, screen)
         if found not in seen[-1:]:
             seen.append(found)
             print(sorted(found))
         return accepts(found)
 
-    wait_for("expected signs", is_accepted)
+    network.dashboard.wait_for("expected signs", is_accepted)
 
 
 def wait_until_quiet(network: Network) -> None:
@@ -116,7 +118,7 @@ def test_healthy_network_shows_in_no_panel_and_no_alert(network: Network) -> Non
     wait_until_quiet(network)
     for _ in range(HEALTHY_BLOCKS):
         network.cluster.wait_growth(0, 1)
-        assert signs(network.prometheus) == set()
+        assert signs(network.prometheus, network.dashboard.read()) == set()
     assert network.prometheus.query(f"count_over_time({FIRING}[1h])") == []
     assert [fetch_health(network.cluster.options, node)["warnings"] for node in range(NODES)] == [[]] * NODES
 
