@@ -149,8 +149,7 @@ class RpcRouter:
             dispatcher = Dispatcher(context, adapt(table))
             self._served[chain] = _for_peers(context, BEACON_PEER_METHODS if is_beacon else PEER_METHODS, large_results)
             path = "/beacon" if is_beacon else f"/shard/{chain}"
-            self._addresses[path] = dispatcher
-            self._addresses[path + "/"] = dispatcher
+            self._addresses |= dict.fromkeys((path, path + "/"), dispatcher)
 
     async def serve(self, request: Request, connection: Connection) -> None:
         """Handle an HTTP request and send its response. Raise `DisconnectedError` if the connection is lost or unusable."""
