@@ -91,4 +91,4 @@ def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_pa
     assert "= 4 passed in" in done.stdout
     assert "\nready at http://127.0.0.1:" in done.stdout
     one_shard, two_shards = re.findall(r"^ +\d+ +\d+ +[\d.]+% +(\d+) .* gas limit$", done.stdout, re.MULTILINE)
-    assert f"one shard handles {one_shard} transfers per second, and two shards handle {two_shards}." in README
+    assert f"one shard handles {one_shard} transfers per second, and two shards handle {two_shards}." in " ".join(README.split())

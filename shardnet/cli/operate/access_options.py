@@ -49,7 +49,12 @@ access_options = stacked(
         type=click.Path(dir_okay=False, path_type=Path),
         help="File of further accounts, one per line: ADDRESS [COINS]. Without --mnemonic, the network gets a random phrase.",
     ),
-    click.option("--faucet/--no-faucet", default=None, show_default="on", help="Let anybody request coins. Saved for later runs."),
+    click.option(
+        "--faucet/--no-faucet",
+        default=None,
+        show_default="on",
+        help="Let anybody request coins, and send from the public test accounts in the explorer. Saved for later runs.",
+    ),
     click.option("--allow-origin", callback=_origin, show_default="*", help="Origin of web pages that may call JSON-RPC. Saved too."),
     click.option("--no-cors", "has_no_cors", is_flag=True, help="Let no web page call JSON-RPC, except the node's explorer. Saved too."),
 )

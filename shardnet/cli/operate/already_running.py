@@ -22,11 +22,13 @@ from shardnet.cluster.given import merge_options
 from shardnet.cluster.layout import Options, flag, require_options
 from shardnet.cluster.processes import find_nodes
 from shardnet.cluster.settings.last_start import outside_settings, read_last_start
-from shardnet.cluster.settings.names import OPTIONS, TRACKED, WITH_SAVED_OPTION, variable_of
+from shardnet.cluster.settings.names import EMULATION, OPTIONS, TRACKED, WITH_SAVED_OPTION, variable_of
 from shardnet.cluster.settings.saved import read_saved
 from shardnet.cluster.settings.values import read_configured, resolve
 from shardnet.cluster.supervisor import find_supervisor, read_state
 from shardnet.cluster.upgrading.adopted import running_upgrade
+
+_FLAG_PAIRS = {"faucet": "--faucet/--no-faucet", "allow_origin": "--allow-origin/--no-cors"}
 
 
 def is_already_running(launch: Launch) -> bool:
@@ -66,7 +68,7 @@ def _other_options(launch: Launch, stored: Options) -> Iterator[str]:
     wanted = merge_options(stored, given)
     if is_development_chain(layout) or has_default_storage(layout):
         wanted = replace(wanted, storage=stored.storage)  # A restart would keep the format of these networks too.
-    yield from (flag(name) for name in given if getattr(wanted, name) != getattr(stored, name))
+    yield from (_label(name) for name in given if getattr(wanted, name) != getattr(stored, name))
 
 
 def _other_settings(launch: Launch, stored: Options) -> Iterator[str]:
@@ -96,4 +98,6 @@ def _unsaved_changes(launch: Launch) -> Iterator[str]:
 
 
 def _label(name: str) -> str:
-    return flag(name) if name in OPTIONS or name in WITH_SAVED_OPTION else variable_of(name)
+    """Return the options with which a user gives a setting or a field of `Options`, or its variable if there is no option."""
+    is_variable = name == EMULATION or (name in TRACKED and name not in OPTIONS and name not in WITH_SAVED_OPTION)
+    return variable_of(name) if is_variable else _FLAG_PAIRS.get(name, flag(name))

@@ -116,6 +116,8 @@ def _print_summary(layout: Layout, options: Options, abi_folders: list[str]) -> 
     click.echo(printable(f"explorer  {options.explorer_url(node).removesuffix('/')}{abis}"))
     for shard in range(options.shards):
         click.echo(f"shard {shard:<3} {options.url(node)}/shard/{shard}  chain id {options.chain_id_base + shard}")
+    if not options.faucet:
+        click.echo("faucet    off, so the explorer offers no test accounts (saved from --no-faucet; --faucet undoes it)")
     if (limit := read_message_limit(layout.genesis, running_upgrade(layout, options))) is not None:
         click.echo(f"protocol  version {limit.rules}")
     click.echo(f"\n{first_command(layout, options)}")

@@ -139,8 +139,8 @@ def test_start_succeeds_if_the_network_already_runs_with_these_options(command, 
 @pytest.mark.parametrize(
     ("first", "second", "cause"),
     [
-        ("", "--no-faucet", "differs in --faucet:"),
-        ("", "--no-cors", "differs in --allow-origin:"),
+        ("", "--no-faucet", "differs in --faucet/--no-faucet:"),
+        ("", "--no-cors", "differs in --allow-origin/--no-cors:"),
         ("", "--host 0.0.0.0", "differs in --host:"),
         ("", "--keep 24h --engine reference", "differs in --engine, --keep:"),
         ("--storage full", "--storage compact", "differs in --storage:"),
@@ -162,6 +162,13 @@ def test_start_fails_if_the_network_runs_with_other_options(command, layout, cap
         assert command("start", second) == 2
         assert cause in capsys.readouterr().err
         assert files(layout.folder) == before
+
+
+def test_start_reminds_of_a_faucet_that_an_earlier_start_turned_off(command, capsys):
+    assert command("start", "--no-faucet") == 0
+    capsys.readouterr()
+    assert command("start") == 0
+    assert "\nfaucet    off, " in capsys.readouterr().out
 
 
 def test_second_start_repeats_the_warnings(command, layout, capsys):
