@@ -17,6 +17,7 @@ from primitives.receipts import CrossShardReceipt
 from shard.executor.blocks.runner import BlockRunner
 from shard.executor.blocks.terms import BASE_FEE_CHANGE_DENOMINATOR, ELASTICITY, HeaderTerms, adjusted_base_fee
 from shard.inbound_budget import InboundBudget, is_call
+from shard.placement.record import Gas
 from shard.prices import PRICE_FLOOR_QUOTIENT
 from shard.results import WaitingCall
 from shard.views import small
@@ -27,6 +28,8 @@ RECENT_BLOCKS = 4
 """Number of blocks from which the traffic is estimated."""
 SPARE_TARGET_DIVISOR = 8
 """Calls wait for a lower base fee only if other traffic leaves the gas target divided by this number. Otherwise the fee hardly falls."""
+PAUSE_BLOCKS_MAX = 100
+"""A channel pauses only for a call that this many blocks can save. Otherwise one very cheap call could block it for far longer."""
 _FULL_BLOCK_FEE_FACTOR = 1 + (ELASTICITY - 1) / BASE_FEE_CHANGE_DENOMINATOR
 
 
@@ -40,7 +43,7 @@ class Outlook(NamedTuple):
     paused_sources: frozenset[int] = frozenset()
     """The sources whose calls wait for the base fee to fall."""
     pause_gas: float = math.inf
-    """The gas at which the calls of other sources stop meanwhile, so that the fee does fall."""
+    """The gas of all deliveries at which the calls of other sources stop meanwhile, so that the fee does fall."""
 
 
 def read_outlook(runner: BlockRunner, parent_hash: bytes, root: bytes, terms: HeaderTerms, waiting: Sequence[WaitingCall]) -> Outlook:
@@ -54,20 +57,31 @@ def read_outlook(runner: BlockRunner, parent_hash: bytes, root: bytes, terms: He
     blocks_per_receipt = min(blocks / each.place for each, blocks in deadlines)
     receipt_gas = sum(gas.calls + gas.credits for gas, _ in recent) / max(1, sum(count for _, count in recent))
 
-    endangered = frozenset(each.source for each, blocks in deadlines if blocks < 0)
-    pause_gas = _pause_gas(terms, max((gas.users + gas.credits for gas, _ in recent), default=0))
-    if endangered and pause_gas is not None:
-        return Outlook(blocks_per_receipt, receipt_gas, endangered, pause_gas)
+    pause = _plan_pause(terms, max((gas for gas, _ in recent), key=lambda gas: gas.users + gas.credits, default=Gas()))
+    if pause is not None and (savable := frozenset(each.source for each, blocks in deadlines if -pause.gained_blocks <= blocks < 0)):
+        return Outlook(blocks_per_receipt, receipt_gas, savable, pause.delivery_gas)
     return Outlook(blocks_per_receipt, receipt_gas)
 
 
-def _pause_gas(terms: HeaderTerms, other_gas: int) -> int | None:
-    """Return half of the gas that other traffic leaves of the target. Return None if a pause would hardly lower the base fee."""
+class _Pause(NamedTuple):
+    """The effect of a pause, if the traffic stays as it is."""
+
+    delivery_gas: int
+    """The gas that deliveries may use meanwhile: that of the credits, and half of what other traffic leaves of the target."""
+    gained_blocks: float
+    """The number of full blocks whose rise of the base fee the longest pause undoes."""
+
+
+def _plan_pause(terms: HeaderTerms, traffic: Gas) -> _Pause | None:
+    """Return the effect of a pause beside the users and credits of `traffic`. Return None if it would hardly lower the base fee."""
     target = terms.gas_limit // ELASTICITY
+    other_gas = traffic.users + traffic.credits
     spare_gas = target - other_gas
+    next_fee = adjusted_base_fee(terms.base_fee, other_gas + spare_gas // 2, terms.gas_limit)
     # The fall of a fee of a few wei is rounded to zero.
-    does_fall = adjusted_base_fee(terms.base_fee, other_gas + spare_gas // 2, terms.gas_limit) < terms.base_fee
-    return spare_gas // 2 if does_fall and spare_gas >= target // SPARE_TARGET_DIVISOR else None
+    if next_fee >= terms.base_fee or spare_gas < target // SPARE_TARGET_DIVISOR:
+        return None
+    return _Pause(traffic.credits + spare_gas // 2, PAUSE_BLOCKS_MAX * math.log(terms.base_fee / next_fee, _FULL_BLOCK_FEE_FACTOR))
 
 
 def _blocks_left(price: int, base_fee: int) -> float:

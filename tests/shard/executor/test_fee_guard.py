@@ -72,6 +72,25 @@ def test_paused_channel_leaves_half_of_the_spare_gas_to_other_sources():
     assert [each.source for each in chain.block.inbound] == [2] * 4
 
 
+def test_credits_do_not_count_twice_against_the_calls_of_other_sources():
+    chain = new_chain()
+    chain.inbound[2] = receipts(32, source=2)
+    chain.mine()
+    chain.inbound[1] = priced(60, 0.8)
+    chain.inbound[2] = (*chain.inbound[2], *receipts(32, first=32, source=2), *priced(60, 100, first=64, source=2))
+    chain.mine()
+    assert sum(each.source == 2 for each in chain.block.inbound) == 32 + 2
+
+
+@pytest.mark.parametrize(("user_gas", "is_paused"), [(0, True), (8 * GAS, False)])
+def test_channel_pauses_only_if_the_fee_can_fall_far_enough_within_the_limit(user_gas, is_paused):
+    chain = new_chain()
+    mine(chain, user_gas)
+    chain.inbound[1] = priced(60, 0.05)
+    mine(chain, user_gas)
+    assert len(chain.block.inbound) == (1 if is_paused else 10)
+
+
 def test_paused_channel_delivers_the_transfers_before_its_next_call():
     chain = new_chain()
     chain.inbound[1] = (*priced(1, 1), *receipts(80, first=1), *priced(5, 1, first=81))
