@@ -46,6 +46,7 @@ from benchmarks.partition import measure_partition
 from benchmarks.payments import measure_payments
 from benchmarks.placement import measure_placement
 from benchmarks.pruning import measure_pruning
+from benchmarks.reads.command import reads
 from benchmarks.scaling.command import scaling
 from benchmarks.scaling.demand_command import demand
 from benchmarks.soak.command import soak
@@ -77,6 +78,7 @@ OWN_COMMANDS = {
     "start-times": start_times,
     "dev": dev,
     "fork": fork,
+    "reads": reads,
     "soak": soak,
     "age": age,
     "cost-per-gas": cost_per_gas,
@@ -122,6 +124,7 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
     shardnet bench start-times --help the time of up, status and dev,
     shardnet bench dev --help the steps of a test suite, shardnet bench fork --help a fork of another chain,
     shardnet bench network --help the cost and latency of the default network,
+    shardnet bench reads --help the CPU time of JSON-RPC reads,
     shardnet bench cost-per-gas --help the time of each instruction and precompile,
     shardnet bench age --help what an old network costs,
     and shardnet bench soak --help memory and restarts over a long run.""",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import socket
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from urllib.parse import urlsplit
@@ -30,17 +30,26 @@ class Response:
 class RawConnection:
     """A keep-alive HTTP connection that posts raw bytes to one URL."""
 
-    def __init__(self, url: str) -> None:
-        """Connect to `url`. Raise `OSError` if that fails."""
+    def __init__(self, url: str, headers: Sequence[str] = ()) -> None:
+        """Connect to `url`. Raise `OSError` if that fails. `headers` are further lines for the head of each request."""
         parts = urlsplit(url)
         assert parts.hostname is not None, url
         self._socket = socket.create_connection((parts.hostname, parts.port or 80), timeout=60)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self._head = f"POST {parts.path or '/'} HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\nContent-Length: "
+        lines = [f"POST {parts.path or '/'} HTTP/1.1", f"Host: {parts.netloc}", "Content-Type: application/json", *headers]
+        self._head = "\r\n".join([*lines, "Content-Length: "])
 
     def exchange(self, body: bytes) -> Response:
         """Send one request and return the response. Raise `ConnectionFailed` or `OSError` if none arrives."""
+        self.send(body)
+        return self.receive()
+
+    def send(self, body: bytes) -> None:
+        """Send one request. Call `receive` before sending the next."""
         self._socket.sendall(f"{self._head}{len(body)}\r\n\r\n".encode() + body)
+
+    def receive(self) -> Response:
+        """Return the response to the pending request. Raise `ConnectionFailed` or `OSError` if none arrives."""
         received = b""
         while (end := received.find(b"\r\n\r\n")) < 0:
             if len(received) > HEAD_BYTES_MAX:

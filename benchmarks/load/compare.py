@@ -6,6 +6,7 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from statistics import median
+from typing import TypeVar
 
 from benchmarks.load.outcome import Outcome
 from benchmarks.load.tenths import FIGURES
@@ -16,6 +17,8 @@ BLOCKS_MIN = 10
 BLOCKS_ADVISED = 13
 """Blocks that the advice for a short run aims at. The margin covers a next run that is faster."""
 TRANSACTIONS_STEP = 1_000
+
+Result = TypeVar("Result")
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +117,7 @@ def _length_as_json(fewest_blocks: int) -> dict[str, object]:
 
 def compare(shardnet: Callable[[], Outcome], other: Callable[[], Outcome], pairs: int, other_name: str = "anvil") -> Comparison:
     """Measure pairs of runs on shardnet and on another network, alternating which goes first."""
-    return Comparison(tuple(map(Pair, *_take_turns([shardnet, other], pairs))), other_name)
+    return Comparison(tuple(map(Pair, *take_turns([shardnet, other], pairs))), other_name)
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,10 +156,10 @@ class ShardComparison:
 
 def compare_shards(networks: Mapping[int, Callable[[], Outcome]], rounds: int) -> ShardComparison:
     """Measure each network, given by its number of shards, once per round."""
-    return ShardComparison(dict(zip(networks, _take_turns(list(networks.values()), rounds), strict=True)))
+    return ShardComparison(dict(zip(networks, take_turns(list(networks.values()), rounds), strict=True)))
 
 
-def _take_turns(runs: Sequence[Callable[[], Outcome]], rounds: int) -> list[tuple[Outcome, ...]]:
-    """Return the outcomes of each run, one per round. Every other round runs in reverse order."""
+def take_turns(runs: Sequence[Callable[[], Result]], rounds: int) -> list[tuple[Result, ...]]:
+    """Return the results of each run, one per round. Every other round runs in reverse order."""
     orders = (-1 if number % 2 else 1 for number in range(rounds))
     return list(zip(*([run() for run in runs[::order]][::order] for order in orders), strict=True))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+import time
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass
@@ -70,6 +72,15 @@ class Target:
                 client.close()
                 if found != self.chain_id + shard:
                     raise UserError(f"{url} has chain id {found} instead of {self.chain_id + shard}: check which network runs at that URL")
+
+
+def process_cpu_seconds(process_id: int) -> float:
+    """Return the CPU time of one process with all its threads, precisely enough to time a few requests."""
+    if sys.platform == "linux":
+        # This is the id that clock_getcpuclockid(3) returns. psutil would count in ticks of 10 ms.
+        return time.clock_gettime(~process_id << 3 | 2)
+    times = psutil.Process(process_id).cpu_times()
+    return times.user + times.system
 
 
 def running_network(url: str, chain_id: int, shards: int) -> Target:

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import sys
-import time
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
 import click
-import psutil
 
 from benchmarks.load.anvil import find_anvil
 from benchmarks.load.networks import fresh_anvil
+from benchmarks.load.target import process_cpu_seconds
 from benchmarks.paired.gas_loops import HELPERS, Loop, loops_of
 from benchmarks.statistics import PAIRS, Figure, show
 from primitives.errors import UserError
@@ -46,25 +44,17 @@ class _Server:
         """Run a loop in `eth_call`. Return the server's CPU time in seconds, and the gas used."""
         call = {"to": CONTRACT, "gas": hex(CALL_GAS), "data": f"0x{passes:064x}{loop.data.hex()}"}
         overrides = _HELPERS | {CONTRACT: {"code": f"0x{loop.code.hex()}", "balance": hex(CALL_GAS)}}
-        began = sum(map(_cpu_seconds, self.process_ids))
+        began = sum(map(process_cpu_seconds, self.process_ids))
         try:
             gas = int(self.client.call("eth_call", call, "latest", overrides), 16)
         except CallRefused as error:
             raise UserError(f"the loop {loop.name} fails on {self.name} ({error}): name other loops to leave it out") from error
-        return sum(map(_cpu_seconds, self.process_ids)) - began, gas
+        return sum(map(process_cpu_seconds, self.process_ids)) - began, gas
 
     def cost(self, loop: Loop, passes: int) -> float:
         """Return the loop's CPU time in ms per million gas."""
         seconds, gas = self.run(loop, passes)
         return 1e9 * seconds / gas
-
-
-def _cpu_seconds(process_id: int) -> float:
-    if sys.platform == "linux":
-        # This is the id that clock_getcpuclockid(3) returns. psutil would count in ticks of 10 ms.
-        return time.clock_gettime(~process_id << 3 | 2)
-    times = psutil.Process(process_id).cpu_times()
-    return times.user + times.system
 
 
 def _count_passes(server: _Server, loop: Loop) -> int:
