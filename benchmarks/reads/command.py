@@ -34,8 +34,9 @@ NAME = "reads"
 BLOCK_SIZE = 1_000
 PAIRS_MAX = 20
 """The rounds divide a case's requests among them, and the smallest case has few more than this."""
-SETTINGS = Options(nodes=1, shards=1, block_time_ms=40_000, idle_block_time_ms=40_000, gas_limit=GAS_LIMIT)
-"""Blocks are mined on request. A leader stops filling a block after a quarter of the block time, so that time is long."""
+SETTINGS = Options(nodes=1, shards=1, block_time_ms=40_000, idle_block_time_ms=3_600_000, gas_limit=GAS_LIMIT)
+"""A leader stops filling a block after a quarter of the block time, so that time is long. A node that mines on request still adds an
+empty block after the idle block time, which would change the latest block."""
 TIP_BLOCKS = 20
 """Number of recent blocks from which a node derives the suggested tip."""
 CROWDED_BLOCKS = 5
