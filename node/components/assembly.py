@@ -14,6 +14,7 @@ from node.admission import restart
 from node.backend.feed import Feed
 from node.components.base import Base
 from node.components.chains import Fetchers, Hosting, Intake, create_fetchers, create_hosting, create_intake, create_loop, create_pruning
+from node.components.holders import create_survey
 from node.components.peering import Peering, create_peering
 from node.components.serving import Services, create_peer_server, create_router, create_services, start_http_servers
 from node.controls.snapshots import Snapshots
@@ -24,6 +25,7 @@ from node.faults.bundle_gate import BundleGate
 from node.faults.personas.persona import Persona
 from node.monitoring.health import health_fields
 from node.peers.discovery import Discovery
+from node.peers.holders.survey import Survey
 from node.peers.serving import Server
 from node.rpc.transport.app import RpcRouter
 from node.verification.limits import JobLimits
@@ -45,6 +47,7 @@ class Components:
     peering: Peering
     intake: Intake
     fetchers: Fetchers
+    survey: Survey
     loop: CoreLoop
     services: Services
     hosting: Hosting
@@ -67,7 +70,7 @@ class Components:
                 functools.partial(chaos.serve_commands, config.data_dir, peering.network, self.loop, self.gate, active_chaos)
             )
         more_health = functools.partial(health_fields, base.core, self.gate, active_chaos, self.fetchers.state_sync.progress, config.keep)
-        await start_http_servers(nursery, base, self.router, self.services.backend, more_health, abis, compilers)
+        await start_http_servers(nursery, base, self.router, self.services.backend, self.survey.register, more_health, abis, compilers)
         nursery.start_soon(self.intake.journal.run, restart.take(config.data_dir, base.identity.genesis.root))
         validators = list(base.identity.local)
         _LOG.info(
@@ -78,7 +81,7 @@ class Components:
             nursery.start_soon(pruning.run)
         discovery = Discovery(peering.network, peering.book, base.store, base.metrics.observe, peering.penalties.penalize)
         nursery.start_soon(self.loop.run, self._after_turn)
-        for part in (self.intake.admission, self.fetchers.storage_sync, self.services.snapshot_service, discovery):
+        for part in (self.intake.admission, self.fetchers.storage_sync, self.services.snapshot_service, discovery, self.survey):
             nursery.start_soon(part.run)
 
     def _after_turn(self) -> None:
@@ -104,9 +107,10 @@ def create_components(
     services = create_services(base, peering, intake, feed, fetchers.state_sync, loop, snapshots)
     listeners = (peering.subscriptions, services.operator, intake.admission, intake.journal, services.backend)
     hosting = create_hosting(base, listeners, peering.subscriptions.set, fetchers.state_sync, nursery=nursery, executors=executors)
-    router = create_router(base, services, fetchers.forwarder)
+    survey = create_survey(base, peering.network, fetchers.forwarder)
+    router = create_router(base, services, fetchers.forwarder, survey.register)
     peer_server = create_peer_server(base, peering.book, router, gate)
-    return Components(base, persona, gate, peering, intake, fetchers, loop, services, hosting, router, peer_server)
+    return Components(base, persona, gate, peering, intake, fetchers, survey, loop, services, hosting, router, peer_server)
 
 
 def _freeze_heap() -> None:

@@ -26,13 +26,16 @@ from node.driver.state_sync import StateSync
 from node.explorer.mount import explorer_response
 from node.explorer.site import AbiSource, Site
 from node.faults.bundle_gate import BundleGate
-from node.monitoring.catching_up import catching_up_fields, log_replays, log_skipped_history
+from node.monitoring.catching_up import catching_up_fields, log_replays, log_skipped_history, oldest_blocks
 from node.monitoring.health import log_problems, public_health_fields
 from node.monitoring.http_metrics import serve_metrics
 from node.monitoring.pending_receipts import PendingReceipts
 from node.peers.addresses import AddressBook
 from node.peers.forwarding.forwarder import Forwarder
 from node.peers.forwarding.server import PeerRpc
+from node.peers.holders.guard import HistoryGuard
+from node.peers.holders.only_copies import only_copies
+from node.peers.holders.register import Register
 from node.peers.serving import Server
 from node.rpc.faucet import load_faucet_key
 from node.rpc.operator import OperatorMethods, upgrade_methods
@@ -119,7 +122,7 @@ def create_services(
     return Services(backend, operator, acceptance, snapshot_service, call_gate)
 
 
-def create_router(base: Base, services: Services, forwarder: Forwarder) -> RpcRouter:
+def create_router(base: Base, services: Services, forwarder: Forwarder, register: Register) -> RpcRouter:
     """Create the router of JSON-RPC. `forwarder` takes the calls for shards that the node does not host."""
     config = base.config
     operator = services.operator
@@ -132,20 +135,24 @@ def create_router(base: Base, services: Services, forwarder: Forwarder) -> RpcRo
         origins=OriginGuard(config.allow_origin, config.metrics_port),
         faucet_key=load_faucet_key(config.faucet, config.faucet_key),
         observe=base.metrics,
-        remote=forwarder,
+        remote=HistoryGuard(forwarder, register, base.identity.genesis.parameters.epoch_length),
         shown=forwarder.shown,
         has_short_nonces=config.delivery_nonces == "short",
         call_gate=services.call_gate,
         more_health=lambda: (
-            base.metrics.health_fields(is_public=True) | public_health_fields(base.core, config.keep) | _history(base, services.backend)
+            base.metrics.health_fields(is_public=True)
+            | public_health_fields(base.core, config.keep)
+            | _history(base, services.backend, register)
         ),
         adapt=lambda methods: operator.adapt(methods) | upgrades,
     )
 
 
-def _history(base: Base, backend: NodeBackend) -> dict[str, object]:
+def _history(base: Base, backend: NodeBackend, register: Register) -> dict[str, object]:
     storage = {"storage": "compact" if base.store.is_compact else "full"}
-    return storage | catching_up_fields(base.core, base.metrics.pruned_below, backend.replays())
+    oldest = oldest_blocks(base.core, base.metrics.pruned_below)
+    copies = {"only_copies": only_copies(base.core, register, oldest, prunes=base.config.keep is not None)}
+    return storage | copies | catching_up_fields(base.core, base.metrics.pruned_below, backend.replays())
 
 
 def create_peer_server(base: Base, book: AddressBook, router: RpcRouter, gate: BundleGate | None) -> Server:
@@ -167,6 +174,7 @@ async def start_http_servers(
     base: Base,
     router: RpcRouter,
     backend: NodeBackend,
+    register: Register,
     more_health: Callable[[], dict[str, Any]],
     abis: AbiSource | None,
     compilers: list[str] | None,
@@ -187,7 +195,7 @@ async def start_http_servers(
         serve_metrics,
         host=config.listen_host,
         port=config.metrics_port,
-        more=lambda: more_health() | _history(base, backend),
+        more=lambda: more_health() | _history(base, backend, register),
         unlimited_clients=config.unlimited_clients,
     )
     await nursery.start(serve, backend, base.metrics, site)

@@ -2,7 +2,7 @@
 
 `node.peers.serving.Server` handles all incoming requests: status, blocks, certificates, receipts and state sync.
 `discovery` exchanges the peer addresses that `addresses` keeps. `forwarding` sends JSON-RPC calls for shards hosted
-elsewhere to a peer, and serves such calls for others.
+elsewhere to a peer, and serves such calls for others. `holders` tracks which peers have old blocks.
 
 `greeter` greets each new peer before the core hears of it. `restores` decides whether that peer shares this node's history, from the facts
 in `peer_history`. `key_check` keeps a starting node from voting while another node uses its keys.

@@ -14,7 +14,7 @@ import msgspec
 
 from node.executors.requests.reads import TransactionAt
 from node.rpc.context import Context, Method
-from node.rpc.errors import METHOD_NOT_FOUND, PRUNED, RpcError, Unhosted, history_start
+from node.rpc.errors import METHOD_NOT_FOUND, PRUNED, HolderAway, RpcError, Unhosted, history_start
 from node.rpc.history import one_by_one, outcome_of
 from primitives.errors import InvalidQuery, QueryReason
 
@@ -25,7 +25,10 @@ ATTEMPTS_MAX = 3
 
 
 async def earliest_height(context: Context, chain: int) -> int:
-    """Return the block height that the tag `earliest` resolves to on a chain. Raise `PeerBusy` if peers are too busy to respond."""
+    """Return the block height that the tag `earliest` resolves to on a chain.
+
+    Raise `PeerBusy` if peers are too busy to respond, and `HolderAway` if the result depends on a peer that is expected back.
+    """
     is_beacon = chain == context.backend.genesis.parameters.beacon
     own = context.backend.beacon.begins() if is_beacon else await _shard_begins(context, chain)
     if own is not None and own <= 1:
@@ -41,7 +44,13 @@ async def earliest_height(context: Context, chain: int) -> int:
         return (own or 0) if response == msgspec.Raw(b"null") else 0
     if response.code not in (PRUNED, METHOD_NOT_FOUND):
         raise response
-    return own or history_start(InvalidQuery(QueryReason.HISTORY_BEGINS, response.message)) or 0
+    begins = own or history_start(InvalidQuery(QueryReason.HISTORY_BEGINS, response.message)) or 0
+    if own is None and begins > 1:
+        # The tag now means a peer's oldest block, and an absent peer may have had older ones.
+        (older,) = await context.remote.call(chain, probe, [[hex(begins - 1)]])
+        if isinstance(older, HolderAway):
+            raise older
+    return begins
 
 
 async def _shard_begins(context: Context, chain: int) -> int | None:

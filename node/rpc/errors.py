@@ -116,6 +116,14 @@ class PeerBusy(Unavailable):
         self.error = error
 
 
+class HolderAway(RpcError):
+    """The error for old blocks that only a peer has which is expected back. `instead` is the error that applies without that peer."""
+
+    def __init__(self, instead: RpcError) -> None:
+        super().__init__(BUSY, "busy: the peer that has these old blocks is offline and may be restarting, try again")
+        self.instead = instead
+
+
 class Rejected(RpcError):
     """Raised when a transaction or a call would not be valid in the next block."""
 

@@ -18,7 +18,7 @@ from node.backend.values import PooledTransaction
 from node.executors.requests.base import Request, Result, result_decoder
 from node.executors.requests.calls import Creator, Logs
 from node.executors.requests.reads import Block, BlockLogs, Header, LeavingStorage, Load, OutgoingIn, Receipt
-from node.rpc.errors import BUSY, RESPONSE_TOO_LARGE, PeerBusy, RpcError, is_overload
+from node.rpc.errors import BUSY, RESPONSE_TOO_LARGE, HolderAway, PeerBusy, RpcError, is_overload
 from node.rpc.nesting import is_packed_deeper
 from primitives.errors import InvalidQuery, QueryReason
 from shard.deliveries import short_nonce
@@ -89,10 +89,11 @@ def _shortened(found: re.Match[bytes]) -> bytes:
 
 
 async def request_remote(
-    remote: RemoteShards, shard: int, request: Request[Result], method: str = ASK, *, is_pruned_here: bool = False
+    remote: RemoteShards, shard: int, request: Request[Result], method: str = ASK, *, is_pruned_here: bool = False, is_probe: bool = False
 ) -> Result:
     """Run a request on a peer's executor.
 
+    Set `is_probe` if the caller goes on with later blocks when these are pruned. The history of absent peers then does not count.
     Raise `InvalidQuery` if the shard rejects it, `PeerBusy` if the caller should retry, and `RpcError` if no valid response arrives.
     """
     requests: list[Request[Any]] = [request]
@@ -100,6 +101,8 @@ async def request_remote(
         # These return nothing for a block that the peer does not have yet, so check that it has the header.
         requests.append(Header(request.block_hash))
     responses = await remote.call(shard, method, [(type(one).__name__, _encode(one)) for one in requests], is_pruned_here=is_pruned_here)
+    if is_probe:
+        responses = [response.instead if isinstance(response, HolderAway) else response for response in responses]
     try:
         results = [result_decoder(type(one)).decode(await _bytes(response)) for one, response in zip(requests, responses, strict=True)]
     except RpcError as error:

@@ -76,7 +76,7 @@ async def _request(context: Context, number: int, request: ClientRequest[Result]
         return await shard.request(request)
     if context.remote is None:
         raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, f"shard {number} is not hosted by this node")
-    return await request_remote(context.remote, number, request)
+    return await request_remote(context.remote, number, request, is_probe=True)
 
 
 async def _first_since(context: Context, number: int, time: int, last: int) -> int:

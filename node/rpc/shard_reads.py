@@ -117,14 +117,14 @@ async def _request(context: Context, shard: int, request: ClientRead[Result] | C
     if here is None:
         if context.remote is None:
             raise RpcError(SERVER, f"shard {shard} is not hosted by this node, which has no peers to forward to: use a node that hosts it")
-        return await request_remote(context.remote, shard, request)
+        return await request_remote(context.remote, shard, request, is_probe=True)
     try:
         return await here.request(request)
     except InvalidQuery as error:
         if not asks_peers or context.remote is None or error.reason is not QueryReason.HISTORY_BEGINS:
             raise
         with suppress(RpcError, InvalidQuery):
-            return await request_remote(context.remote, shard, request, is_pruned_here=True)
+            return await request_remote(context.remote, shard, request, is_pruned_here=True, is_probe=True)
         raise
 
 

@@ -84,6 +84,11 @@ class Forwarder:
             raise PeerBusy(results[0])
         return results
 
+    async def call_peer(self, peer: str, chain: int, name: str, arguments: Sequence[object]) -> object:
+        """Send one call to one peer, within that peer's limits. Return its result or error, or None if it gives neither."""
+        outcome = await self._hosts.line_to(peer).send(chain, kind_of(name, [arguments]), [encode_call(name, arguments)])
+        return None if isinstance(outcome, Miss) else outcome.results[0]
+
     async def _first_results(self, shard: int, name: str, calls: Sequence[Sequence[object]], is_pruned_here: bool) -> list[object]:
         """Forward as many of the first calls as fit into one request. Return at least one result."""
         encoded = first_batch(encode_call(name, arguments) for arguments in calls)

@@ -17,7 +17,7 @@ from node.rpc.forwarding.own_answers import in_step
 from node.rpc.methods import peer_requests
 from node.rpc.methods.registry import ALIASES, EVERYWHERE, SHARD
 from node.rpc.remote_shards import SEARCH_PROOF, RemoteShards, ShortNonces
-from primitives.errors import ExecutorLost, InvalidQuery
+from primitives.errors import ExecutorLost, InvalidQuery, QueryReason
 
 _NAMES = {kind: frozenset(name for name in SHARD if DECLARED[ALIASES.get(name, name)].forwarding is kind) for kind in Forwarding}
 LOCAL_ONLY = SHARD.keys() - _NAMES[Forwarding.TO_HOST]
@@ -56,13 +56,22 @@ def _beacon_reader(name: str, method: Method, *, is_for_peers: bool = False) -> 
 
 
 def _forwarded(name: str, method: Method) -> Method:
+    async def local(context: Context, arguments: list[object]) -> object:
+        """Serve a call from a shard that is still catching up, because no peer hosts it. An absent peer may have its older blocks."""
+        try:
+            return await method.handler(context, arguments)
+        except InvalidQuery as error:
+            if error.reason is not QueryReason.HISTORY_BEGINS:
+                raise
+            return history.unwrap(await history.fetch_older(_remote(context), context.chain, name, trimmed(arguments), error))
+
     async def one(context: Context, arguments: list[object]) -> object:
         try:
             outcome = (await _remote(context).call(context.chain, name, [trimmed(arguments)]))[0]
         except Unhosted:
             if context.backend.shard(context.chain) is None:
                 raise
-            return await method.handler(context, arguments)
+            return await local(context, arguments)
         return history.unwrap(history.for_client(outcome))
 
     async def many(context: Context, calls: list[list[object]]) -> list[object]:
@@ -73,7 +82,7 @@ def _forwarded(name: str, method: Method) -> Method:
         except Unhosted:
             if context.backend.shard(context.chain) is None:
                 raise
-            return await history.one_by_one(method.handler, context, calls)
+            return await history.one_by_one(local, context, calls)
         return [history.for_client(outcome) for outcome in outcomes]
 
     return Method(one, method.required, method.optional, many)

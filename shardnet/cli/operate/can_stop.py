@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Mapping
 from pathlib import Path
+from typing import Any
 
 import click
 
@@ -14,6 +15,7 @@ from shardnet.cli.options import as_json, data_dir, print_json, require_network,
 from shardnet.client.endpoints import public_url
 from shardnet.cluster.health import fetch_health_at
 from shardnet.cluster.layout import Layout
+from shardnet.cluster.only_copies import only_copy_warning
 from shardnet.cluster.ownership import require_same_network
 from shardnet.cluster.quorum import CANNOT_VALIDATE, TOO_FEW_VOTES, StopCheck, find_impaired, parse_report
 from shardnet.cluster.status import fetch_status_at
@@ -33,7 +35,7 @@ def can_stop(data_dir: Path, node: int | None, rpc: str | None, timeout: float, 
         raise click.UsageError("--node and --rpc are both given or both missing: name the node with either --node or --rpc")
     if rpc is not None:
         name = public_url(rpc)
-        _wait(name, 0, {0: rpc}, {0: ()}, timeout)
+        health = _wait(name, 0, {0: rpc}, {0: ()}, timeout)
     else:
         layout = Layout(data_dir)
         name = f"node {node}"
@@ -44,22 +46,30 @@ def can_stop(data_dir: Path, node: int | None, rpc: str | None, timeout: float, 
         for url in urls.values():
             if (status := fetch_status_at(url, "--rpc")) is not None:
                 require_same_network(layout, url, status.genesis_root)
-        _wait(name, node, urls, {index: options.validators_of(index) for index in urls}, timeout)
+        health = _wait(name, node, urls, {index: options.validators_of(index) for index in urls}, timeout)
+    warning = only_copy_warning(health)
     if as_json:
-        print_json({"can_stop": True})
+        print_json({"can_stop": True} | ({"warning": warning} if warning else {}))
     else:
+        if warning:
+            click.echo(f"warning: {name}: {warning}", err=True)
         click.echo(f"{name} can be stopped")
 
 
-def _wait(name: str, node: int, urls: dict[int, str], at_genesis: Mapping[int, Collection[int]], timeout_seconds: float) -> None:
-    """Wait until `node` can stop without breaking a quorum, or raise UserError on timeout. `at_genesis` has each node's validators."""
+def _wait(
+    name: str, node: int, urls: dict[int, str], at_genesis: Mapping[int, Collection[int]], timeout_seconds: float
+) -> dict[str, Any] | None:
+    """Wait until `node` can stop without breaking a quorum, and return its last `/health` report. Raise UserError on timeout.
+
+    `at_genesis` has each node's validators.
+    """
     check = StopCheck()
     deadline = time.monotonic() + timeout_seconds
     validators = at_genesis[node]
     while True:
         healths = {node: fetch_health_at(urls[node])}
         if (own := parse_report(healths[node])) is not None and not (validators := own.validators):
-            return
+            return healths[node]
         others = {index: fetch_health_at(url) for index, url in urls.items() if index != node}
         impaired = find_impaired((health, at_genesis[index]) for index, health in (healths | others).items())
         # An unhealthy node may not hear the votes. The others can judge for it, unless it runs validators that joined later.
@@ -73,7 +83,7 @@ def _wait(name: str, node: int, urls: dict[int, str], at_genesis: Mapping[int, C
             )
         obstacle = check.obstacle(validators, reports, impaired) if reports else "no node that reports votes responds"
         if obstacle is None:
-            return
+            return healths[node]
         if time.monotonic() >= deadline:
             remedy = "see status, and start missing nodes first"
             if obstacle.endswith(TOO_FEW_VOTES):

@@ -23,6 +23,7 @@ from shardnet.cluster.faults.bundle_faults import describe
 from shardnet.cluster.generation.default_storage import has_default_storage
 from shardnet.cluster.health import fetch_health, fetch_health_at
 from shardnet.cluster.layout import Layout, Options, how_to_start
+from shardnet.cluster.only_copies import only_copy_warning
 from shardnet.cluster.ownership import require_same_network
 from shardnet.cluster.processes import explain_unresponsive, find_nodes
 from shardnet.cluster.quorum import CANNOT_VALIDATE, Impaired, chain_name, combine, discount_impaired, find_impaired, parse_report
@@ -32,7 +33,7 @@ from shardnet.cluster.upgrading.versions import Version, Versions
 
 PIPE_COLUMNS = 200
 """Room for the table if the output is not a terminal. Every number fits on one line."""
-_HEALTH_LISTS = ("problems", "warnings", "faults", "waiting", "joining", "block_size_limits", "history_begins", "replaying")
+_HEALTH_LISTS = ("problems", "warnings", "faults", "waiting", "joining", "block_size_limits", "history_begins", "only_copies", "replaying")
 _OLD_NODE_HALT = "is final although it is invalid here"
 """Part of the health problem that releases up to 0.3.0 report at the first block of an upgrade."""
 
@@ -232,6 +233,8 @@ def _print_health(name: str, health: dict[str, Any] | None, *, shows_storage: bo
         click.echo(printable(f"{name}  unhealthy: {problem}"))
     for warning in known["warnings"]:
         click.echo(printable(f"{name}  warning: {warning}"))
+    if warning := only_copy_warning(health):
+        click.echo(f"{name}  warning: {warning}")
     if isinstance(known["disk"], dict) and (warning := known["disk"].get("warning")):
         click.echo(printable(f"{name}  warning: {warning}"))
     for one in known["waiting"]:

@@ -113,7 +113,8 @@ def _has_failed_views(chains: Sequence[ChainQuorum]) -> bool:
 
 def _has_warning(node: Checked) -> bool:
     disk = node.field("disk")
-    return bool(node.field("warnings") or node.field("block_size_limits") or (isinstance(disk, dict) and disk.get("warning")))
+    has_listed = any(map(node.field, ("warnings", "block_size_limits", "only_copies")))
+    return has_listed or bool(isinstance(disk, dict) and disk.get("warning"))
 
 
 def _clause(nodes: Sequence[Checked], applies: Callable[[Checked], object], singular: str, plural: str) -> str:

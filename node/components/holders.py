@@ -1,0 +1,32 @@
+"""Creates the parts of a node that track which peers hold old history."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from node.components.base import Base
+from node.monitoring.catching_up import oldest_blocks
+from node.peers.forwarding.forwarder import Forwarder
+from node.peers.holders.register import Register
+from node.peers.holders.survey import Survey
+from node.peers.holders.validators import runs_validator
+from p2p.adapter.host import Network
+
+
+def create_survey(base: Base, network: Network, forwarder: Forwarder) -> Survey:
+    """Create the survey of the peers' histories, with its empty register."""
+    core = base.core
+    beacon = core.beacon.number
+
+    def is_archived(chain: int) -> bool:
+        if base.config.keep is not None or (chain != beacon and chain not in base.identity.shards):
+            return False
+        return oldest_blocks(core, base.metrics.pruned_below).get(chain) in (0, 1)
+
+    return Survey(
+        register=Register(core, network.peers, base.metrics.observe),
+        beacon=beacon,
+        ask=forwarder.call_peer,
+        runs_validator=partial(runs_validator, core, network.greet),
+        is_archived=is_archived,
+    )

@@ -1,0 +1,108 @@
+"""Stores where each peer's history of each chain begins, and remembers that for a while after a trusted peer has disconnected."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from dataclasses import dataclass, field
+
+import trio
+
+from node.core.core import Core
+from p2p.network import Observe
+
+HOLDER_ABSENCE_SECONDS_MAX = 300.0
+"""Time for which a node expects a disconnected peer to return with its history. It covers a restart, an upgrade or a reboot."""
+ABSENT_HOLDERS_MAX = 256
+"""Maximum number of disconnected peers that a node remembers. One validator can connect under many peer ids."""
+LAG_BLOCKS = 1024
+"""A peer that has reported a height this far behind holds no copy of the chain yet. The last status of a peer can be minutes old."""
+
+
+@dataclass(slots=True)
+class _Copy:
+    begins: int
+    """Height of the peer's oldest block, or 1 if it has the whole history."""
+    left_at: float | None = None
+    """When the peer disconnected. It stays set until the peer serves this chain again, because a starting node connects earlier."""
+
+
+@dataclass(slots=True)
+class _Holder:
+    is_trusted: bool = False
+    copies: dict[int, _Copy] = field(default_factory=dict)
+
+
+class Register:
+    """The known histories of a node's peers."""
+
+    def __init__(self, core: Core, connections: Callable[[], Collection[str]], observe: Observe) -> None:
+        self._core = core
+        self._connections = connections
+        self._observe = observe
+        self._holders: dict[str, _Holder] = {}
+
+    def connected(self) -> list[str]:
+        """Return the peers to which calls can be forwarded, oldest connection first."""
+        connections = set(self._connections())
+        return [peer for peer in self._core.context.fetcher.peers if peer in connections]
+
+    def record(self, peer: str, chain: int, begins: int) -> None:
+        """Store the height at which a connected peer's history of a chain begins."""
+        self._holders.setdefault(peer, _Holder()).copies[chain] = _Copy(max(1, begins))
+
+    def begins(self, peer: str, chain: int) -> int | None:
+        """Return the height at which a peer's history of a chain begins, or None if that is unknown."""
+        copy = self._holders.get(peer, _Holder()).copies.get(chain)
+        return None if copy is None else copy.begins
+
+    def trust(self, peer: str) -> None:
+        """Note that a connected peer has proved that it runs a validator."""
+        self._holders.setdefault(peer, _Holder()).is_trusted = True
+
+    def is_trusted(self, peer: str) -> bool:
+        """Return whether a peer is configured, or runs a validator."""
+        return peer in (self._core.context.expected_peers or ()) or self._holders.get(peer, _Holder()).is_trusted
+
+    def followers(self, chain: int) -> list[str]:
+        """Return the peers that have reported a recent height of a chain, oldest connection first."""
+        state = self._core.beacon.final_state
+        head = state.shards[chain].height if chain < len(state.shards) else state.height
+        return [peer for peer, height in self._core.context.fetcher.heights(chain).items() if height + LAG_BLOCKS >= head]
+
+    def is_awaited(self, chain: int, height: int) -> bool:
+        """Return whether a trusted peer has a block, but is away."""
+        connected = set(self.connected())
+        for peer, holder in self._holders.items():
+            copy = holder.copies.get(chain)
+            if copy is None or max(1, height) < copy.begins or not self.is_trusted(peer):
+                continue
+            if peer not in connected or copy.left_at is not None:
+                return True
+        return False
+
+    def review(self) -> None:
+        """Note which peers have disconnected. Forget strangers, peers that have been away for too long, and shards that peers have left."""
+        now = trio.current_time()
+        connected = set(self.connected())
+        absent = 0
+        for peer, holder in list(self._holders.items()):
+            for chain, copy in list(holder.copies.items()):
+                if copy.left_at is None and peer not in connected:
+                    copy.left_at = now
+                if self._is_gone(peer, chain, copy, now):
+                    del holder.copies[chain]
+            if peer in connected:
+                continue
+            if not holder.copies or not self.is_trusted(peer):
+                del self._holders[peer]
+            elif (absent := absent + 1) > ABSENT_HOLDERS_MAX:
+                self._observe("limit_hits", {"limit": "absent_holders_max"}, 1)
+                del self._holders[peer]
+
+    def _is_gone(self, peer: str, chain: int, copy: _Copy, now: float) -> bool:
+        if copy.left_at is None:
+            return peer not in self._core.context.fetcher.followers(chain)
+        is_overdue = now - copy.left_at >= HOLDER_ABSENCE_SECONDS_MAX
+        if is_overdue:
+            self._observe("limit_hits", {"limit": "holder_absence_seconds_max"}, 1)
+        return is_overdue
