@@ -56,7 +56,7 @@ def shards_of_newcomer(beacon: Client) -> list[int]:
 
 @pytest.mark.timeout(3 * STEP_SECONDS_MAX)
 def test_guide_adds_a_validator_and_moves_a_contract_to_an_idle_shard(tmp_path: Path) -> None:
-    start, join, move = re.findall(r"^```sh\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
+    _, start, join, move = re.findall(r"^```sh\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
     (stop,) = re.findall(r"`(shardnet down .*?)`", GUIDE)
     shell = Shell(tmp_path)
     try:

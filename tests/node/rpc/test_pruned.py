@@ -300,7 +300,7 @@ async def test_contract_move_lookup_succeeds_during_continuous_pruning(history, 
 
 
 async def test_contract_move_lookup_omits_old_steps_if_the_peer_is_too_slow(history, monkeypatch, mock_clock):
-    async def never_responds(*_, is_pruned_here):
+    async def never_responds(*_, **options):
         mock_clock.jump(OLD_STEPS_TIMEOUT_SECONDS)
         await trio.sleep_forever()
 

@@ -43,13 +43,13 @@ class Asker(Guest):
         self.network.answers[name] = answer
         self.fetcher.connect(name)
         self.fetcher.set_heights(name, dict.fromkeys(chains, 10))
-        await self.wait(2 * REVIEW_SECONDS)
+        await self.advance(2 * REVIEW_SECONDS)
 
     def disconnect(self, name) -> None:
         del self.network.answers[name]
         self.fetcher.disconnect(name)
 
-    async def wait(self, seconds) -> None:
+    async def advance(self, seconds) -> None:
         """Let time pass in steps of one review."""
         for _ in range(int(seconds / REVIEW_SECONDS)):
             await trio.testing.wait_all_tasks_blocked()

@@ -64,9 +64,9 @@ async def test_blocks_count_as_pruned_again_after_some_minutes(start):
     await node.connect("configured", host())
     node.disconnect("configured")
     assert await node(*OLD_BLOCK) == RETRY
-    await node.wait(HOLDER_ABSENCE_SECONDS_MAX)
+    await node.advance(HOLDER_ABSENCE_SECONDS_MAX)
     assert await node(*OLD_BLOCK) == RETRY
-    await node.wait(2)
+    await node.advance(2)
     assert await node(*OLD_BLOCK) == PRUNED
     assert await node("eth_getLogs", {"fromBlock": "earliest"}) == await node("eth_getLogs", {"fromBlock": "0x8"})
     assert set(node.limits) == {"holder_absence_seconds_max"}
@@ -84,7 +84,7 @@ async def test_unconfigured_peer_counts_only_if_it_proves_a_validators_key(start
     assert (await node(*OLD_BLOCK))["number"] == "0x5"
     node.disconnect("peer")
     assert await node(*OLD_BLOCK) == expected
-    await node.wait(2)
+    await node.advance(2)
     assert await node(*OLD_BLOCK) == expected
 
 
@@ -126,7 +126,7 @@ async def test_restarted_peer_is_awaited_until_it_serves_the_shard_again(start):
     node = start(late_node())
     await node.connect("configured", host())
     node.disconnect("configured")
-    await node.wait(2)
+    await node.advance(2)
     await node.connect("configured", elsewhere)
     assert await node(*OLD_BLOCK) == RETRY
     node.network.answers["configured"] = host()
@@ -137,7 +137,7 @@ async def test_peer_that_returns_without_its_history_is_no_longer_awaited(start)
     node = start(late_node())
     await node.connect("configured", host())
     node.disconnect("configured")
-    await node.wait(2)
+    await node.advance(2)
     await node.connect("configured", host(late_node()))
     assert await node(*OLD_BLOCK) == PRUNED
 
@@ -150,7 +150,7 @@ async def test_history_that_a_connected_peer_has_deleted_is_not_awaited(start, l
     if loss == "seat":
         node.fetcher.set_heights("configured", {2: 10})
     assert await node(*OLD_BLOCK) == PRUNED
-    await node.wait(REFRESH_SECONDS + 1 if loss == "pruning" else 1)
+    await node.advance(REFRESH_SECONDS + 1 if loss == "pruning" else 1)
     node.disconnect("configured")
     assert await node(*OLD_BLOCK) == PRUNED
 
@@ -173,7 +173,7 @@ async def test_number_of_remembered_peers_is_bounded(start, monkeypatch):
         await node.connect(name, host())
     for name in names:
         node.disconnect(name)
-    await node.wait(2)
+    await node.advance(2)
     assert [node.register.begins(name, 0) for name in names] == [1, None]
     assert node.limits == ["absent_holders_max"]
 
@@ -182,5 +182,5 @@ async def test_node_with_all_history_asks_only_one_peer_that_has_it_too(start):
     node = start(FakeNode(), is_archive=True)
     for name in ("a", "b", "c"):
         await node.connect(name, host(), chains=[0])
-    await node.wait(REFRESH_SECONDS)
+    await node.advance(REFRESH_SECONDS)
     assert node.network.asked == ["a", "a"]
