@@ -30,6 +30,9 @@ class Query(Protocol[Result]):
     def spare_peer(self, busy: Container[str]) -> str | None:
         """Return a peer for a duplicate that is not in `busy`, or None to be called again after a tick."""
 
+    def substitute(self) -> str | None:
+        """Return a peer to ask now, if all peers with a running request are known to be silent. This is called after each tick."""
+
     def send(self, peer: str) -> Awaitable[Result]:
         """Ask a peer, and return its response or failure. This is called as soon as the peer is chosen."""
 
@@ -72,11 +75,13 @@ class Failover:
         tick = partial(self._runtime.sleep, TICK_SECONDS)
         if self._runtime.extends_requests:
             tasks.start(tick)
-        while (peer := self._choose(query, running)) is not None or running:
+        substitute = None
+        while (peer := substitute or self._choose(query, running)) is not None or running:
             if peer is not None:
                 running.append(_Attempt(peer, is_duplicate=bool(running)))
                 tasks.start(partial(_labelled, running[-1], query.send(peer)))
             ended = await tasks.next_result()
+            substitute = query.substitute() if ended is None else None
             if ended is None:
                 self._age(running)
                 tasks.start(tick)

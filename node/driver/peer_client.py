@@ -54,6 +54,9 @@ class _Download(Generic[Data]):
         self.is_overdue = True
         return next((peer for peer in self.hosts() if peer not in self.asked and peer not in busy), None)
 
+    def substitute(self) -> str | None:
+        return None  # Downloads do not probe their peers.
+
     def send(self, peer: str) -> Awaitable[Data | None]:
         self.asked.add(peer)
         return self.fetch(peer)

@@ -9,6 +9,7 @@ A call gets the answer of a hosting node, or an error that says to retry.
 - `hosts`: the peers of a shard, best first.
 - `host`: one peer's copy of one shard, which must agree with what clients have been shown (`node.rpc.forwarding.shown`).
 - `line`: the queue, the limits and the shared requests for one peer.
+- `liveness`: tells a silent peer from a busy one.
 - `exchange`: one request, and the reasons why it can fail.
 - `large`: fetches a result that does not fit into one response.
 - `encoding`: the bodies of requests and responses.

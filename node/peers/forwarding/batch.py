@@ -62,7 +62,8 @@ class ForwardedBatch:
     is_rebuilt: bool = False
     is_diverted: bool = False
     """Whether the preferred peer has had no room."""
-    _running: int = 0
+    _running: list[str] = field(default_factory=list)
+    """The peers whose requests are in flight."""
 
     @property
     def is_complete(self) -> bool:
@@ -84,7 +85,26 @@ class ForwardedBatch:
         self.peers.remove(peer)
         return peer
 
-    def _least_busy(self, peers: list[str]) -> str:
+    def substitute(self) -> str | None:
+        if self.kind.is_write or not self._awaits_only_silent_peers() or not self._has_tries_left():
+            return None
+        untried = self._responsive(self.peers)
+        # The forwarder repeats a batch at such peers only once all requests have ended, which a silent peer delays until its timeout.
+        deferred = self._responsive([peer for peer, miss in self.misses.items() if miss in (Miss.BUSY, Miss.BEHIND)])
+        if untried:
+            peer = untried[0] if self.kind.stays else self._least_busy(untried[:PEERS_TRIED_MAX])
+            self.peers.remove(peer)
+            return peer
+        return deferred[0] if deferred else None
+
+    def _responsive(self, peers: list[str]) -> list[str]:
+        return [peer for peer in peers if not self.line_to(peer).is_silent]
+
+    def _awaits_only_silent_peers(self) -> bool:
+        return not self._responsive(self._running)
+
+    def _least_busy(self, candidates: list[str]) -> str:
+        peers = self._responsive(candidates) or candidates
         free = [peer for peer in peers if self.line_to(peer).has_room(self.kind)]
         return free[0] if free else min(peers, key=lambda peer: self.line_to(peer).callers)
 
@@ -96,20 +116,24 @@ class ForwardedBatch:
         return free[0]
 
     def _may_ask(self) -> bool:
-        silent = sum(miss is Miss.SILENT for miss in self.misses.values())
-        return bool(self.peers) and not self.has_timed_out and silent + self._running < PEERS_TRIED_MAX
+        return bool(self.peers) and self._has_tries_left()
+
+    def _has_tries_left(self) -> bool:
+        timeouts = sum(miss is Miss.SILENT for miss in self.misses.values())
+        return not self.has_timed_out and timeouts + len(self._running) < PEERS_TRIED_MAX
 
     def send(self, peer: str) -> Awaitable[Response | Miss]:
-        self._running += 1
+        self._running.append(peer)
         return self.send_to(peer)
 
     def accept(self, peer: str, result: Response | Miss, *, is_last: bool) -> bool:
-        self._running -= 1
+        self._running.remove(peer)
+        has_rival = not is_last and not self._awaits_only_silent_peers()
         if isinstance(result, Response) and (busy_error := _busy_error(result.results)) is not None:
             self.busy_error = busy_error
             self.may_have_run = True
             result = Miss.BUSY
-        if isinstance(result, Response) and not is_last and _is_overloaded(result.results):
+        if isinstance(result, Response) and has_rival and _is_overloaded(result.results):
             result = Miss.BUSY
         if isinstance(result, Miss):
             self.misses[peer] = result

@@ -25,6 +25,8 @@ It is longer than the peer's own time limit for a batch plus the five seconds th
 EXTENDED_MAX = 256
 """Progress extends a request's timeout only if at most this many were running at its start. So dripping peers cannot hold all slots."""
 _HEAD_CALL = encode_call("eth_blockNumber", ())
+PROBE = encode_request(RpcCall(0, encode_batch([_HEAD_CALL])))
+"""An ordinary forwarded call, so every release responds to it. A peer without shard 0 declines it, which is a response too."""
 
 
 class PeerNetwork(Protocol):
@@ -115,6 +117,18 @@ class Exchanges:
             is_refusal=is_refusal,
             is_rebuilt=answer.body.endswith(REBUILT_SUFFIX),
         )
+
+    async def probe(self, peer: PeerId) -> bool:
+        """Send a request that needs no executor. Return False if it times out: any response or refusal shows that the peer is alive."""
+        try:
+            await self._network.request(peer, PROBE, RESPONSE_TIMEOUT_SECONDS)
+        except RequestFailed as error:
+            return error.reason is not RequestFailure.TIMEOUT
+        return True
+
+    def count_silence(self) -> None:
+        """Count a peer that has missed a probe."""
+        self._observe("limit_hits", {"limit": "rpc_probe_timeout_seconds"}, 1)
 
     def reject(self, peer: str, error: InvalidEncoding) -> Miss:
         """Penalize a peer for a malformed response."""

@@ -17,6 +17,7 @@ from node.peers.forwarding.exchange import RESPONSE_TIMEOUT_SECONDS, Exchanges, 
 from node.peers.forwarding.host import Host
 from node.peers.forwarding.large import fetch_large, is_too_large
 from node.peers.forwarding.line import Line
+from node.peers.forwarding.liveness import Liveness
 from node.rpc.forwarding.large_results import LARGE_RESULTS_MAX
 from node.rpc.forwarding.shown import Shown
 from p2p.network import PeerId
@@ -48,16 +49,18 @@ class Hosts:
         return state.shards[chain].height if chain < len(state.shards) else state.height
 
     def ranked(self, shard: int, preferences: Preferences, failover: Failover) -> list[str]:
-        """Return the peers that host a shard, best first. The last one used is preferred, unless it lags or has an overdue request."""
+        """Return the peers that host a shard, best first. The last one used is preferred, unless it lags, is silent or is overdue."""
         connected = set(self._network.peers())
         self._peers = {peer: state for peer, state in self._peers.items() if peer in connected or state.line.callers}
         fetcher = self._core.context.fetcher
         recorded = self.crosslinked(shard)
         overdue = failover.overdue_peers()
 
-        def rank(peer: str) -> tuple[bool, bool, bool, bool]:
+        def rank(peer: str) -> tuple[bool, ...]:
             height = fetcher.height_of(peer, shard)
-            return height is not None and is_far(recorded, height), peer in overdue, peer != preferences.last, height is None
+            is_behind = height is not None and is_far(recorded, height)
+            is_silent = peer in self._peers and self._peers[peer].line.is_silent
+            return is_behind, is_silent, peer in overdue, peer != preferences.last, height is None
 
         return sorted((peer for peer in fetcher.followers(shard) if peer in connected), key=rank)
 
@@ -70,7 +73,8 @@ class Hosts:
 
     def _state_of(self, peer: str) -> _Peer:
         if peer not in self._peers:
-            self._peers[peer] = _Peer(Line(partial(self._exchanges.run, PeerId(peer))))
+            liveness = Liveness(partial(self._exchanges.probe, PeerId(peer)), self._exchanges.count_silence)
+            self._peers[peer] = _Peer(Line(partial(self._exchanges.run, PeerId(peer)), liveness))
         return self._peers[peer]
 
     def line_to(self, peer: str) -> Line:

@@ -6,6 +6,7 @@ from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import AsyncExitStack, contextmanager
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import chain
 
 import trio
@@ -13,6 +14,7 @@ import trio
 from node.peers.forwarding.encoding import first_batch
 from node.peers.forwarding.exchange import RESPONSE_TIMEOUT_SECONDS, Miss, Response
 from node.peers.forwarding.kinds import Kind
+from node.peers.forwarding.liveness import Liveness
 from node.rpc.errors import RESPONSE_TOO_LARGE, TIMEOUT, RpcError
 from p2p.limits import REQUEST_LIMITS, Rate, RateLimiter
 from p2p.messages import RpcCall
@@ -66,8 +68,9 @@ class _Queue:
 class Line:
     """The forwarded requests to one peer, for all shards."""
 
-    def __init__(self, exchange: Callable[[int, list[bytes]], Awaitable[Response | Miss]]) -> None:
+    def __init__(self, exchange: Callable[[int, list[bytes]], Awaitable[Response | Miss]], liveness: Liveness) -> None:
         self._exchange = exchange
+        self._liveness = liveness
         self._slots = trio.Semaphore(FORWARDED_PER_PEER_MAX)
         self._slow_slots = trio.Semaphore(SLOW_PER_PEER_MAX)
         self._pacing = trio.Lock()
@@ -79,6 +82,10 @@ class Line:
     @property
     def callers(self) -> int:
         return self._callers.total()
+
+    @property
+    def is_silent(self) -> bool:
+        return self._liveness.is_silent
 
     def has_room(self, kind: Kind) -> bool:
         """Return whether a call would probably be sent at once."""
@@ -138,7 +145,8 @@ class Line:
                 await trio.sleep(1 / _PACE.messages.per_second)
 
     async def _request(self, shard: int, group: list[_Ticket]) -> None:
-        outcome = await self._exchange(shard, [call for ticket in group for call in ticket.calls])
+        calls = [call for ticket in group for call in ticket.calls]
+        outcome = await self._liveness.watch(partial(self._exchange, shard, calls))
         start = 0
         for ticket in group:
             end = start + len(ticket.calls)

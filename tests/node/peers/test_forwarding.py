@@ -14,7 +14,7 @@ from node.executors.rebuild_time import count_rebuild_since
 from node.executors.requests.calls import Call
 from node.peers.forwarding import encoding, forwarder, line, server
 from node.peers.forwarding.encoding import decode_responses
-from node.peers.forwarding.exchange import RESPONSE_TIMEOUT_SECONDS
+from node.peers.forwarding.exchange import PROBE, RESPONSE_TIMEOUT_SECONDS
 from node.peers.forwarding.forwarder import Forwarder
 from node.peers.forwarding.server import PeerRpc
 from node.rpc.errors import PeerBusy, RpcError
@@ -39,13 +39,21 @@ class Network:
     def __init__(self, **peers: Answer) -> None:
         self.answers = {PeerId(name): answer for name, answer in peers.items()}
         self.asked: list[str] = []
+        self.probed: list[str] = []
+        self.paused: dict[str, trio.Event] = {}
+        """These peers respond to nothing until their event is set. All others respond to a probe immediately."""
 
     def peers(self) -> list[PeerId]:
         return sorted(self.answers)
 
     async def request(self, peer: PeerId, payload: bytes, timeout_s: float) -> bytes:
-        self.asked.append(peer)
-        return await self.answers[peer](payload)
+        (self.probed if payload == PROBE else self.asked).append(peer)
+        if peer in self.paused:
+            with trio.move_on_after(timeout_s) as waiting:
+                await self.paused[peer].wait()
+            if waiting.cancelled_caught:
+                raise RequestFailed(RequestFailure.TIMEOUT)
+        return b"" if payload == PROBE else await self.answers[peer](payload)
 
 
 def host(node: FakeNode | None = None) -> Answer:
