@@ -236,6 +236,16 @@ def transaction_error(error: InvalidTransaction) -> RpcError:
     return Rejected(SERVER, message)
 
 
+def is_rejection(message: str) -> bool:
+    """Return whether a peer's error message says that a transaction or call is invalid, as opposed to failing when it runs."""
+    return any(message.startswith(words) for words in _WORDS.values())
+
+
+def is_for_reason(message: str, reason: TransactionReason) -> bool:
+    """Return whether a peer's error message is the one that `transaction_error` gives for `reason`."""
+    return message == _SENTENCES[reason][1] if reason in _SENTENCES else message.startswith(_WORDS[reason])
+
+
 def simulation_error(error: InvalidTransaction) -> RpcError:
     """Return the eth_simulateV1 error for a call that is not a valid transaction."""
     reason = error.reason

@@ -15,14 +15,18 @@ from eth_utils.address import to_checksum_address
 
 from node.backend.call_gate import CallGate
 from node.backend.controls_interface import Mining
-from node.backend.interface import NetworkBackend, RpcObserver, ShardBackend
+from node.backend.interface import NetworkBackend, RpcObserver
 from node.rpc.errors import BUSY, NOT_MINED, SERVER, RpcError
+from node.rpc.grants.access import Transfer
+from node.rpc.grants.local import LocalShard
 from node.rpc.grants.promises import Promises
 from node.rpc.grants.recipients import RecipientCheck, require_success
+from node.rpc.grants.remote import RemoteShard
 from node.rpc.grants.retries import OpenGrants
-from node.rpc.grants.transfers import Grant, Payer, Transfer, address_of
+from node.rpc.grants.transfers import Grant, Payer, address_of
 from node.rpc.grants.waiting import GrantWaiter
 from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_GRANTS_PER_ADDRESS_MAX, FAUCET_WAIT_SECONDS_MAX, FAUCET_WINDOW_SECONDS
+from node.rpc.remote_shards import RemoteShards
 from primitives.dev_accounts import FAUCET_ACCOUNT
 from primitives.errors import Interrupted, InvalidConfig, InvalidControl, InvalidQuery, Unavailable
 from primitives.genesis import Genesis
@@ -70,6 +74,8 @@ class Faucet:
     genesis: Genesis
     key: PrivateKey | None = field(repr=False)
     """The key of the account that pays. None if the faucet is off."""
+    remote: RemoteShards | None = None
+    """Access to the shards that this node does not run. Peers get only reads and signed transactions."""
     _given: deque[tuple[float, bytes]] = field(default_factory=deque)
     """Time and recipient of each recent faucet transfer, oldest first, for rate limiting. It has at most `FAUCET_GRANTS_MAX` entries."""
     _shards: dict[int, _ShardFaucet] = field(default_factory=dict)
@@ -94,28 +100,31 @@ class Faucet:
         Raise `RpcError` if the faucet is off, rate-limited or empty, the recipient rejects the coins, or the wait times out.
         Raise `InvalidTransaction` for the pool.
         """
-        shard = backend.shard(number)
-        if shard is None:
+        if self.remote is None and backend.shard(number) is None:
             raise RpcError(SERVER, f"shard {number} is not hosted by this node: use a node that hosts it")
         if self.key is None:
             raise RpcError(SERVER, "the faucet of this node is turned off: request coins from the network's operator")
         if number not in self._shards:
             payer = Payer(self.key, self.genesis.parameters.chain_config(number), self._why_empty(address_of(self.key)))
-            self._shards[number] = _ShardFaucet(payer, GrantWaiter(backend, number, payer, next_head, gate), OpenGrants(gate))
-        if backend.runs_all_validators():
-            return await self._give_at_once(self._shards[number].payer, shard, address, is_held=_is_held(backend))
+            remote = None if self.remote is None else RemoteShard(self.remote, backend, number, payer.address, self.observe)
+            self._shards[number] = _ShardFaucet(payer, GrantWaiter(backend, number, payer, next_head, gate, remote), OpenGrants(gate))
+        faucet = self._shards[number]
+        shard = faucet.waiter.shard()
+        if isinstance(shard, LocalShard) and backend.runs_all_validators():
+            return await self._give_at_once(faucet.payer, shard, address, is_held=_is_held(backend))
         with trio.move_on_after(FAUCET_WAIT_SECONDS_MAX):
-            return await self._give_and_wait(self._shards[number], shard, address)
+            return await self._give_and_wait(faucet, address)
         self.observe.limit_hit("faucet_wait_seconds_max")
         raise RpcError(
             NOT_MINED, f"the grant is in no block after {FAUCET_WAIT_SECONDS_MAX:g} s: repeat the request at this node to wait longer"
         )
 
-    async def _give_at_once(self, payer: Payer, shard: ShardBackend, address: bytes, *, is_held: bool) -> Transfer:
+    async def _give_at_once(self, payer: Payer, shard: LocalShard, address: bytes, *, is_held: bool) -> Transfer:
         self._count(address)
         grant = Grant(address)
         try:
-            await self._recipients.require_acceptance(shard, payer, grant, is_held=is_held)
+            grant.is_for_contract = is_held and await shard.will_have_code(address)
+            await self._recipients.require_acceptance(shard, payer, grant)
             transfer = await payer.send(shard, grant, is_salted=False)
         except Exception:
             # A cancelled request stays counted, because its transfer may have been sent.
@@ -123,12 +132,13 @@ class Faucet:
             raise
         # With automine, the transfer is in a block already. A failed read must not hide the hash, or the client would be paid again.
         with suppress(Interrupted, InvalidQuery, Unavailable):
-            await grant.read_outcome(shard)
+            grant.has_failed = await shard.has_failed(transfer)
         require_success(grant)
         return transfer
 
-    async def _give_and_wait(self, faucet: _ShardFaucet, shard: ShardBackend, address: bytes) -> Transfer:
+    async def _give_and_wait(self, faucet: _ShardFaucet, address: bytes) -> Transfer:
         await faucet.open_grants.wait_for_overdue(address)
+        shard = faucet.waiter.shard()
         resumed = await faucet.open_grants.resume(address, shard) or await self.promises.take_over(faucet.waiter, address)
         if resumed is None:
             self._count(address)

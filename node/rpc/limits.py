@@ -201,6 +201,8 @@ FAUCET_PROMISES_MAX = 1024
 """Maximum number of grants that a node follows after their response, over all shards. Further requests wait for their block."""
 FAUCET_REPLACED_SECONDS = 300.0
 """Time in which a repeated request returns a grant that was paid under a new hash. web3.py and viem wait up to 180 s for a receipt."""
+FAUCET_PROOF_BLOCKS_MAX = 128
+"""Number of a peer's newest finalized blocks in which the faucet looks for the transaction that has used a nonce."""
 FAUCET_NONCE_TRIES_MAX = 4
 """Number of attempts to send a faucet transfer. An attempt fails if another transaction takes its nonce first."""
 TEST_SEND_WAIT_SECONDS_MAX = 5.0

@@ -15,8 +15,9 @@ import trio
 from node.backend.interface import RpcObserver
 from node.emulation import Earlier, emulates
 from node.rpc.errors import RpcError
+from node.rpc.grants.access import Transfer
 from node.rpc.grants.retries import IMPATIENCE_SECONDS
-from node.rpc.grants.transfers import Grant, Transfer
+from node.rpc.grants.transfers import Grant
 from node.rpc.grants.waiting import GrantWaiter
 from node.rpc.limits import FAUCET_PROMISES_MAX, FAUCET_REPLACED_SECONDS
 from primitives.support.log_events import LogEvent
@@ -78,7 +79,7 @@ class Promises:
         """
         for promise in [each for each in self._open if each.is_for(waiter, address)]:
             # The client may have seen the block before the promise's task has.
-            if promise.is_overdue or promise.grant.transfer is not promise.named or await waiter.has_lost_nonce(promise.named):
+            if promise.is_overdue or promise.grant.transfer is not promise.named or await waiter.may_have_lost_nonce(promise.named):
                 promise.scope.cancel()
                 with trio.CancelScope(shield=True):  # Otherwise nobody would have the grant.
                     await promise.ended.wait()

@@ -9,10 +9,9 @@ from contextlib import contextmanager
 import trio
 
 from node.backend.call_gate import CallGate
-from node.backend.interface import ShardBackend
+from node.rpc.grants.access import FaucetShard, LostTrackError
 from node.rpc.grants.transfers import Grant
 from node.rpc.grants.turns import idle
-from node.rpc.grants.waiting import LostTrackError
 from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_WINDOW_SECONDS
 
 IMPATIENCE_SECONDS = 9.0
@@ -41,11 +40,11 @@ class OpenGrants:
                     await ended.wait()
                 return
 
-    async def resume(self, address: bytes, shard: ShardBackend) -> Grant | None:
-        """Remove and return an abandoned grant to `address` that is recent, or whose transfer is still in the pool."""
+    async def resume(self, address: bytes, shard: FaucetShard) -> Grant | None:
+        """Remove and return an abandoned grant to `address` that is recent, or whose transfer is still pending."""
         recent = trio.current_time() - FAUCET_WINDOW_SECONDS
         for ended, grant in [each for each in self._abandoned if each[1].address == address]:
-            is_open = grant.transfer is not None and (ended > recent or await shard.pooled_transaction(grant.transfer.hash) is not None)
+            is_open = grant.transfer is not None and (ended > recent or await shard.is_pending(grant.transfer))
             if is_open and (ended, grant) in self._abandoned:  # Another request may have taken it meanwhile.
                 self._abandoned.remove((ended, grant))
                 return grant

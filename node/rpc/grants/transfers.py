@@ -8,20 +8,15 @@ from dataclasses import dataclass
 import trio
 from coincurve import PrivateKey
 
-from node.backend.interface import ShardBackend
-from node.executors.requests.reads import Account, Code, Header
-from node.rpc.errors import SERVER, RpcError, require_block
-from node.rpc.limits import FAUCET_NONCE_TRIES_MAX, ITEMS_PER_TURN
+from node.rpc.errors import SERVER, RpcError
+from node.rpc.grants.access import FaucetShard, Transfer, Waiting
+from node.rpc.limits import FAUCET_NONCE_TRIES_MAX
 from primitives.dev_accounts import GRANT_WEI
 from primitives.errors import InvalidTransaction, TransactionReason
 from primitives.forks import ChainConfig
 from primitives.hashing import keccak256
-from primitives.headers import ShardHeader
-from primitives.prices import Prices
 from shard.pool import PoolLimits
-from shard.transactions import Transaction, read_transaction
 from shard.transactions.encoding import encode_signed
-from shard.views import small
 
 TIP_WEI = 10**9
 """Priority fee of faucet transfers, in wei per gas."""
@@ -32,20 +27,6 @@ _SALT_WEI_MAX = 2**32
 _BASE_FEE_MULTIPLE = 2
 _CONTRACT_GAS = 100_000
 """Gas limit of a faucet transfer to a contract, whose code runs when it receives the coins. This is at Osaka's prices."""
-
-
-@dataclass(frozen=True, slots=True)
-class Transfer:
-    """A signed transaction that pays a grant."""
-
-    raw: bytes
-    nonce: int
-    height: int
-    """The shard's height when the transfer was signed. Only later blocks can include it."""
-
-    @property
-    def hash(self) -> bytes:
-        return keccak256(self.raw)
 
 
 @dataclass(slots=True)
@@ -62,11 +43,6 @@ class Grant:
     has_failed: bool = False
     """True once a block is known to include `transfer` as a failure. The grant is not signed again."""
 
-    async def read_outcome(self, shard: ShardBackend) -> None:
-        """Set `has_failed` from the transfer's receipt, if it has one."""
-        receipt = None if self.transfer is None else await shard.receipt(self.transfer.hash)
-        self.has_failed = receipt is not None and not receipt.status
-
 
 class Payer:
     """The faucet's account on one shard."""
@@ -78,7 +54,7 @@ class Payer:
         self._why_empty = why_empty
         self._lock = trio.Lock()
 
-    async def send(self, shard: ShardBackend, grant: Grant, *, is_salted: bool) -> Transfer:
+    async def send(self, shard: FaucetShard, grant: Grant, *, is_salted: bool) -> Transfer:
         """Pool and return a transfer for `grant`. Raise `RpcError` if the account is empty, or the pool's `InvalidTransaction`.
 
         A salted transfer has a random fee cap. Otherwise two nodes could sign the same transaction for two grants to one address.
@@ -86,8 +62,7 @@ class Payer:
         gas = await self.gas_limit(shard, grant)
         salt = 1 + secrets.randbelow(_SALT_WEI_MAX) if is_salted else 0
         async with self._lock:
-            account = await shard.request(Account("latest", self.address))
-            balance = 0 if account is None else small(account.balance)
+            balance = await shard.balance()
             for left in reversed(range(FAUCET_NONCE_TRIES_MAX)):
                 # Record the transfer first, because a cancelled or failed submission may have reached the pool.
                 grant.transfer = await self._sign(shard, grant.address, gas, balance, salt)
@@ -101,19 +76,22 @@ class Payer:
                         raise
         raise AssertionError("unreachable: the retry loop ended without a result or an error")
 
-    async def gas_limit(self, shard: ShardBackend, grant: Grant) -> int:
+    async def gas_limit(self, shard: FaucetShard, grant: Grant) -> int:
         """Return the gas limit of a transfer for `grant`."""
-        has_code = grant.is_for_contract or bool(await shard.request(Code("latest", grant.address)))
-        prices = await _highest_prices(shard, self._chain)
+        has_code = grant.is_for_contract or await shard.has_code(grant.address)
+        latest = await shard.latest_header()
+        # Use the prices of the last fork that the shard has adopted or scheduled. That fork may begin while the transfer waits.
+        prices = self._chain.fork_at(max([latest.timestamp, *self._chain.schedule.values()]), latest.version).prices
         return prices.enough_for(_CONTRACT_GAS) if has_code else prices.transfer_max
 
-    async def _sign(self, shard: ShardBackend, to: bytes, gas: int, balance: int, salt: int) -> Transfer:
-        pending_nonce = await shard.pending_nonce(self.address)
-        heads = shard.heads()
-        stuck = await _stuck(shard, self.address, heads.next_base_fee)
+    async def _sign(self, shard: FaucetShard, to: bytes, gas: int, balance: int, salt: int) -> Transfer:
+        pending_nonce = await shard.pending_nonce()
+        height = shard.height()
+        base_fee = shard.base_fee()
+        stuck = next((each for each in await shard.waiting() if _is_stuck(each, base_fee)), None)
         nonce = pending_nonce if stuck is None else stuck.nonce
-        tip = TIP_WEI if stuck is None else max(TIP_WEI, PoolLimits().replacement_fee(stuck.max_priority_fee_per_gas))
-        price = _BASE_FEE_MULTIPLE * heads.next_base_fee + tip + salt
+        tip = TIP_WEI if stuck is None else max(TIP_WEI, PoolLimits().replacement_fee(stuck.tip))
+        price = _BASE_FEE_MULTIPLE * base_fee + tip + salt
         if balance < GRANT_WEI + gas * price:
             raise RpcError(SERVER, self._why_empty)
         if balance >= GRANT_WEI + gas * (price + HEADROOM_WEI):
@@ -121,7 +99,7 @@ class Payer:
         raw = encode_signed(
             self._key, chain_id=self._chain.chain_id, nonce=nonce, fee=price, tip=tip, gas=gas, to=to, value=GRANT_WEI, data=b""
         )
-        return Transfer(raw, nonce, heads.latest.number)
+        return Transfer(raw, nonce, height, shard.is_remote)
 
 
 def address_of(key: PrivateKey) -> bytes:
@@ -129,23 +107,10 @@ def address_of(key: PrivateKey) -> bytes:
     return keccak256(key.public_key.format(compressed=False)[1:])[-20:]
 
 
-async def _highest_prices(shard: ShardBackend, chain: ChainConfig) -> Prices:
-    """Return the prices of the last fork that the shard has adopted or scheduled. That fork may begin while a transfer waits."""
-    latest = ShardHeader.decode(require_block(await shard.request(Header(shard.heads().latest.number))))
-    return chain.fork_at(max([latest.timestamp, *chain.schedule.values()]), latest.version).prices
+def _is_stuck(waiting: Waiting, base_fee: int) -> bool:
+    """Return whether a pending transaction's fee cap is below `base_fee`, so that it blocks all later nonces and should be replaced.
 
-
-async def _stuck(shard: ShardBackend, payer: bytes, base_fee: int) -> Transaction | None:
-    """Return the faucet's first pending transaction whose fee cap is below `base_fee`. It blocks all later nonces.
-
-    A grant is never returned, because its client may already have its hash.
+    A grant is never replaced, because its client may already have its hash.
     """
-    waiting = shard.pool_content(payer).pending.get(payer, {})
-    for i, nonce in enumerate(sorted(waiting)):
-        if i % ITEMS_PER_TURN == ITEMS_PER_TURN - 1:
-            await trio.lowlevel.checkpoint()
-        transaction = read_transaction(waiting[nonce].raw)
-        is_grant = transaction.value == GRANT_WEI and transaction.max_fee_per_gas > HEADROOM_WEI
-        if transaction.max_fee_per_gas < base_fee and not is_grant:
-            return transaction
-    return None
+    is_grant = waiting.value == GRANT_WEI and waiting.fee_cap > HEADROOM_WEI
+    return waiting.fee_cap < base_fee and not is_grant

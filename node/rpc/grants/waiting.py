@@ -2,6 +2,7 @@
 
 All nodes pay from one account, so their transfers compete for nonces. A grant is signed again only after a block has given its nonce to
 another transaction. So at most one of its transfers is mined. While blocks come, the response waits for that one.
+Each step uses this node's copy of the shard if it has one, and else its peers. So a grant outlasts a change of seats.
 """
 
 from __future__ import annotations
@@ -9,18 +10,18 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
 
 import trio
 
 from node.backend.call_gate import CallGate
-from node.backend.interface import NetworkBackend, ShardBackend
+from node.backend.interface import NetworkBackend
 from node.emulation import Earlier, emulates
-from node.executors.requests.reads import Account, TransactionAt
-from node.rpc.errors import SERVER, RpcError
-from node.rpc.grants.transfers import NONCE_TAKEN, Grant, Payer, Transfer
+from node.rpc.errors import SERVER, Rejected, RpcError, Unhosted
+from node.rpc.grants.access import Fate, FaucetShard, LostTrackError, Transfer
+from node.rpc.grants.local import LocalShard
+from node.rpc.grants.transfers import NONCE_TAKEN, Grant, Payer
 from node.rpc.grants.turns import idle
-from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, Unavailable
+from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, Unavailable
 from shard.pool import DropReason
 
 SLOW_BLOCK_MS = 4_000
@@ -29,21 +30,25 @@ GOSSIP_SECONDS = 4.0
 """Time within which another node's transaction with the same nonce is expected to arrive here."""
 STALL_SECONDS = 6.0
 """Time for which a transfer waits without a new block before the chain counts as stalled. viem gives up after 10 s."""
-_PASSING_ERRORS = (Interrupted, InvalidQuery, InvalidTransaction, Unavailable)
+POLL_SECONDS = 0.5
+"""Interval at which a waiting request asks a peer about its transfer. This node may hear of the shard's blocks only from crosslinks."""
+_PASSING_ERRORS = (Interrupted, InvalidQuery, InvalidTransaction, Rejected, Unavailable, Unhosted)
 _WITHDRAWN = (DropReason.DROPPED, DropReason.OPERATOR, DropReason.REVERTED)
-
-
-class LostTrackError(RpcError):
-    """Raised if this node can no longer find out whether a transfer was mined."""
-
-    def __init__(self) -> None:
-        super().__init__(SERVER, "this node stopped following the shard's blocks: if the coins do not arrive, request them again")
 
 
 class GrantWaiter:
     """Sends the grants of one shard, and follows their transfers."""
 
-    def __init__(self, backend: NetworkBackend, number: int, payer: Payer, next_head: Callable[[int], trio.Event], gate: CallGate) -> None:
+    def __init__(
+        self,
+        backend: NetworkBackend,
+        number: int,
+        payer: Payer,
+        next_head: Callable[[int], trio.Event],
+        gate: CallGate,
+        remote: FaucetShard | None,
+    ) -> None:
+        self._remote = remote
         self._backend = backend
         self._number = number
         self._payer = payer
@@ -53,17 +58,24 @@ class GrantWaiter:
         self._awaited: tuple[trio.Event, float] | None = None
         """The event of the next block, and the time at which a transfer first waited for it."""
 
+    def shard(self) -> FaucetShard:
+        """Return this node's copy of the shard, or else its peers' copies. Raise `LostTrackError` if it has neither."""
+        if (own := self._backend.shard(self._number)) is not None:
+            return LocalShard(own, self._payer.address)
+        if self._remote is None:
+            raise LostTrackError
+        return self._remote
+
     async def pay(self, grant: Grant, promise: Callable[[Transfer], bool] | None) -> Transfer:
         """Return the mined transfer of `grant`, or raise `LostTrackError`. The caller limits the time, and checks `grant.has_failed`.
 
         If the client should not wait for a block, offer the transfer to `promise`. If that returns True, return the transfer unmined.
         """
-        while (shard := self._backend.shard(self._number)) is not None:
+        while True:
             if grant.transfer is None:
-                await self._send(shard, grant)
-            elif await self._follow(shard, grant, grant.transfer, promise):
+                await self._send(grant)
+            elif await self._follow(grant, grant.transfer, promise):
                 return grant.transfer
-        raise LostTrackError
 
     async def complete(self, grant: Grant) -> None:
         """Wait until a grant whose client has its response is mined. Raise `RpcError` if the grant is given up."""
@@ -74,29 +86,32 @@ class GrantWaiter:
                     return
             await trio.sleep(GOSSIP_SECONDS)
 
-    async def has_lost_nonce(self, transfer: Transfer) -> bool:
-        """Return whether a block is known to have given a transfer's nonce to another transaction."""
+    async def may_have_lost_nonce(self, transfer: Transfer) -> bool:
+        """Return whether a client can have seen that a block gave a transfer's nonce to another transaction, even without a proof."""
         with suppress(LostTrackError):
-            if (shard := self._backend.shard(self._number)) is not None:
-                return await shard.rollbacks.read(partial(self._is_mined, shard, transfer)) is False
+            return await self._fate(self.shard(), transfer) in (Fate.LOST, Fate.DOUBTFUL)
         return False
 
     @property
     def is_stalled(self) -> bool:
         """True if a transfer has waited so long for the next block that requests get their hash at once."""
-        shard = self._backend.shard(self._number)
-        return shard is not None and self._seconds_until_stall(shard, self._next_head(self._number)) <= 0
+        return self._seconds_until_stall(self.shard(), self._next_head(self._number)) <= 0
 
-    async def _send(self, shard: ShardBackend, grant: Grant) -> None:
+    async def _send(self, grant: Grant) -> None:
         if trio.current_time() < self._paused_until:
             async with idle(self._gate):
                 await trio.sleep_until(self._paused_until)
+        shard = self.shard()
         try:
             await self._payer.send(shard, grant, is_salted=True)
         except InvalidTransaction as error:
             if error.reason not in NONCE_TAKEN:
                 raise
             self._back_off()
+        except Unavailable:
+            # If this node has just lost the shard, its peers take over.
+            if shard.is_remote or self._backend.shard(self._number) is not None:
+                raise
 
     def _back_off(self) -> None:
         """Pause all signing for a random time. The nodes that lost a nonce learn it from one block, and would collide again."""
@@ -104,68 +119,70 @@ class GrantWaiter:
         if self._paused_until <= now:
             self._paused_until = now + random.uniform(0, min(self._backend.genesis.parameters.block_time_ms, SLOW_BLOCK_MS) / 1000)
 
-    async def _follow(self, shard: ShardBackend, grant: Grant, transfer: Transfer, promise: Callable[[Transfer], bool] | None) -> bool:
-        """Return True once a transfer is mined or promised. Return False if it has lost its nonce, or the shard's backend is gone."""
+    async def _follow(self, grant: Grant, transfer: Transfer, promise: Callable[[Transfer], bool] | None) -> bool:
+        """Return True once a transfer is mined or promised. Return False if it has lost its nonce."""
         gossiped_at = trio.current_time() + GOSSIP_SECONDS
-        while self._backend.shard(self._number) is shard:
+        while True:
+            shard = self.shard()
             moved = self._next_head(self._number)
+            # A peer may have refused the transfer, or never received it. A client could not look its hash up then.
+            is_known = not shard.is_remote
             with suppress(*_PASSING_ERRORS):  # The transfer may be mined all the same.
-                is_mined = await shard.rollbacks.read(partial(self._is_mined, shard, transfer))
-                if is_mined is False:
+                fate = await self._fate(shard, transfer)
+                if fate is Fate.LOST:
                     grant.transfer = None
                     self._back_off()
-                if is_mined is not None:
-                    await grant.read_outcome(shard)
-                    return is_mined
-                if await shard.pooled_transaction(transfer.hash) is None:
-                    if promise is None and (dropped := shard.dropped_transaction(transfer.hash)) and dropped.reason in _WITHDRAWN:
-                        raise RpcError(SERVER, "an operator or a developer has removed the transfer from the pool")
-                    await shard.submit(transfer.raw)
-                    gossiped_at = trio.current_time() + GOSSIP_SECONDS
-            seconds = GOSSIP_SECONDS
+                    return False
+                if fate in (Fate.PAID, Fate.FAILED):
+                    grant.has_failed = fate is Fate.FAILED
+                    return True
+                if fate is Fate.OPEN:
+                    if not await shard.is_pooled(transfer):
+                        await _send_again(shard, transfer, is_promised=promise is None)
+                        gossiped_at = trio.current_time() + GOSSIP_SECONDS
+                    else:
+                        is_known = True
+            seconds = POLL_SECONDS if shard.is_remote and promise is not None else GOSSIP_SECONDS
             if promise is not None and not moved.is_set():
                 patience = self._seconds_until_stall(shard, moved)
-                is_likely = trio.current_time() >= gossiped_at and self._has_slow_blocks(shard) and shard.is_uncontested(transfer.hash)
-                if (patience <= 0 or is_likely or emulates(Earlier.FAUCET_AT_ONCE)) and promise(transfer):
+                is_likely = trio.current_time() >= gossiped_at and self._has_slow_blocks(shard) and shard.is_uncontested(transfer)
+                if is_known and (patience <= 0 or is_likely or emulates(Earlier.FAUCET_AT_ONCE)) and promise(transfer):
                     return True
                 if patience > 0:
                     seconds = min(seconds, patience)
             async with idle(self._gate):
                 with trio.move_on_after(seconds):
                     await moved.wait()
-        return False
 
-    def _seconds_until_stall(self, shard: ShardBackend, moved: trio.Event) -> float:
+    async def _fate(self, shard: FaucetShard, transfer: Transfer) -> Fate:
+        """Return a transfer's fate. Ask peers if this node has joined the shard after the block that may have the transfer."""
+        fate = await shard.fate(transfer)
+        if fate is not Fate.UNRECORDED:
+            return fate
+        if self._remote is None:
+            raise LostTrackError
+        return await self._remote.fate(transfer)
+
+    def _seconds_until_stall(self, shard: FaucetShard, moved: trio.Event) -> float:
         """Return the time left until the shard counts as stalled. Requests share the time, so only a stall's first one waits."""
         if self._awaited is None or self._awaited[0] is not moved:
             self._awaited = moved, trio.current_time()
         by_design_ms = self._backend.genesis.parameters.block_time_ms if self._is_slow_and_on_time(shard) else 0
         return self._awaited[1] + STALL_SECONDS + by_design_ms / 1000 - trio.current_time()
 
-    async def _is_mined(self, shard: ShardBackend, transfer: Transfer) -> bool | None:
-        """Return whether the transfer or another transaction has used its nonce, or None if the nonce is still unused."""
-        if shard.heads().latest.number < transfer.height:  # The chain was rewound, and may never reach this nonce again.
-            raise LostTrackError
-        # In the other order, a block between the two reads would make a mined transfer look lost.
-        account = await shard.request(Account("latest", self._payer.address))
-        if account is None or account.nonce <= transfer.nonce:
-            return None
-        if await shard.receipt(transfer.hash) is not None:
-            return True
-        try:
-            await shard.request(TransactionAt(transfer.height + 1, 0))
-        except InvalidQuery as error:
-            if error.reason is QueryReason.HISTORY_BEGINS:  # A state sync has skipped blocks that may have the receipt.
-                raise LostTrackError from error
-            raise
-        return False
-
-    def _has_slow_blocks(self, shard: ShardBackend) -> bool:
+    def _has_slow_blocks(self, shard: FaucetShard) -> bool:
         """Return whether blocks take long by design, and not because the chain has stalled or this node is cut off."""
         # With development controls, the first node may hold mining.
         return self._backend.peers() > 0 and (self._backend.genesis.parameters.developer_controls or self._is_slow_and_on_time(shard))
 
-    def _is_slow_and_on_time(self, shard: ShardBackend) -> bool:
+    def _is_slow_and_on_time(self, shard: FaucetShard) -> bool:
         parameters = self._backend.genesis.parameters
         is_slow = parameters.block_time_ms >= SLOW_BLOCK_MS
-        return is_slow and shard.head_age_ms() <= parameters.idle_block_time_ms + 2 * parameters.block_time_ms
+        return is_slow and not shard.is_head_older(parameters.idle_block_time_ms + 2 * parameters.block_time_ms)
+
+
+async def _send_again(shard: FaucetShard, transfer: Transfer, *, is_promised: bool) -> None:
+    """Return a transfer to the pool. Raise `RpcError` if no request waits for it, and a person has removed it."""
+    if is_promised and await shard.drop_reason(transfer) in _WITHDRAWN:
+        raise RpcError(SERVER, "an operator or a developer has removed the transfer from the pool")
+    await shard.submit(transfer.raw)

@@ -120,7 +120,7 @@ class RpcRouter:
         self._shard_count = parameters.shard_count
         self._addresses: dict[str, Dispatcher] = {}
         self._served: dict[int, Dispatcher] = {}
-        self.faucet = Faucet(observe, backend.genesis, faucet_key)
+        self.faucet = Faucet(observe, backend.genesis, faucet_key, remote)
         public_accounts = PublicAccounts(backend.genesis, self.faucet.payer)
         self.hub = SubscriptionHub(backend, observe, call_gate, remote)
         large_results = LargeResults(observe)

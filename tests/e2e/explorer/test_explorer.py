@@ -350,6 +350,12 @@ def test_explorer_shows_an_unhosted_shard_through_peers(page: Page, cluster: Nod
         page.wait_text("Succeeded", receiver)
         page.open(f"http://127.0.0.1:{guest.metrics_port}/#/address/{receiver}")
         page.wait_text("together 1 coin")
+        page.open(f"http://127.0.0.1:{guest.metrics_port}/#/faucet")
+        page.fill("#faucet-address", receiver)
+        page.click(".faucet label", "Shard 1")
+        page.click("button", "Give 100 coins")
+        page.wait_text("100 coins on", "in block")
+        assert balance(cluster.client(0, 1), receiver) == 101 * COIN
         page.open("about:blank")
         page.wait("location.href === 'about:blank'")
 

@@ -1,7 +1,7 @@
 // The form that requests coins from a development network's faucet. It needs no wallet.
 
 import { addressError, withChecksum, withPrefix } from "../lib/checksum.js";
-import { h, slot } from "../lib/dom.js";
+import { h } from "../lib/dom.js";
 import { coins, int, visible } from "../lib/format.js";
 import { guarded } from "../lib/panels.js";
 import { blockLink, chainMark, chainName, panel, transactionLink } from "../lib/parts.js";
@@ -12,32 +12,18 @@ import { sentenceOf } from "./senders.js";
 const GRANTS_SHOWN = 10;
 const NOT_MINED_YET = 4;
 
-/**
- * Return the `element` that selects a shard, and its `update`, which takes the shard to offer until the user picks one.
- * A node's faucet pays only on the shards that the node hosts.
- */
-function shardChoice({ config, network }) {
+/** Return the `element` that selects a shard, and its `update`, which takes the shard to offer until the user picks one. */
+function shardChoice({ config }) {
   const buttons = config.shards.map(({ shard }) => h("input", { type: "radio", name: "shard", value: shard }));
   const labels = buttons.map((button, shard) => h("label", null, button, h("span", null, chainMark(shard), `Shard ${shard}`)));
-  const note = slot(h("p", { class: "hint" }));
   let isChosen = false;
   const choose = () => {
     isChosen = true;
   };
   const update = (offered) => {
-    for (const [shard, button] of buttons.entries()) button.disabled = !network.shard(shard).latest;
-    const hosted = buttons.filter((button) => !button.disabled);
-    if (!isChosen && !buttons[offered].disabled) buttons[offered].checked = true;
-    if (hosted.length && !hosted.some((button) => button.checked)) hosted[0].checked = true;
-    const text = hosted.length
-      ? "This node pays only on the shards that it hosts. Send the coins on from there."
-      : "This node hosts no shard, so use the faucet of another node.";
-    note.set(hosted.length, () => hosted.length < buttons.length && text);
+    if (!isChosen) buttons[offered].checked = true;
   };
-  return {
-    element: [h("fieldset", { class: "choice", on: { click: choose } }, h("legend", null, "On shard"), labels), note.element],
-    update,
-  };
+  return { element: h("fieldset", { class: "choice", on: { click: choose } }, h("legend", null, "On shard"), labels), update };
 }
 
 /** Return the `element` with the receiver's address, and its `update`. The field follows the sender's account until the user edits it. */

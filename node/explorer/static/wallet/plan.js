@@ -76,7 +76,7 @@ async function warningOf(rpc, { shard, toShard, to, token }) {
 
 function lackOfCoins({ network }, shard, balance, field) {
   const held = balance ? `only ${coins(balance, 6)} coins` : "no coins";
-  const source = network.hasFaucet && network.shard(shard).latest ? "get some from the faucet" : "send some there first";
+  const source = network.hasFaucet ? "get some from the faucet" : "send some there first";
   if (field)
     return new Invalid(field, `You have ${held} on shard ${shard}, so ${balance ? "send less" : "choose another shard"}, or ${source}.`);
   return new Invalid(null, `You have ${held} on shard ${shard} to pay the fee, so ${source}.`);
