@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from typing import Literal
 
 import msgspec
 import trio
@@ -128,15 +129,16 @@ async def _request(context: Context, shard: int, request: ClientRead[Result] | C
         raise
 
 
-async def view(context: Context, shard: int, to: bytes, call: bytes) -> bytes | None:
+async def view(context: Context, shard: int, to: bytes, call: bytes, tag: Literal["latest", "pending"] = "latest") -> bytes | None:
     """Call a contract's view function and return its output, or None if it reverts. Raise `RpcError` if no node responds."""
     here = context.backend.shard(shard)
     if here is not None:
-        outcome = await here.request(Call("latest", CallRequest(bytes(20), to, VIEW_GAS, b"", b"", call)))
+        next_block = here.next_block(None, None) if tag == "pending" else None
+        outcome = await here.request(Call("latest", CallRequest(bytes(20), to, VIEW_GAS, b"", b"", call), next_block))
         return outcome.output if outcome.success else None
     if context.remote is None:
         raise RpcError(SERVER, f"shard {shard} is not hosted by this node, which has no peers to forward to: use a node that hosts it")
-    (response,) = await context.remote.call(shard, "eth_call", [({"to": data(to), "data": data(call)}, "latest")])
+    (response,) = await context.remote.call(shard, "eth_call", [({"to": data(to), "data": data(call)}, tag)])
     if isinstance(response, RpcError):
         if response.code == REVERTED:
             return None

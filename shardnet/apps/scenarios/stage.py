@@ -33,10 +33,10 @@ class Contract:
     artefact: Artefact
     stage: Stage
 
-    def ask(self, method: str, *arguments: object, shard: int = 0) -> Any:
+    def ask(self, method: str, *arguments: object, shard: int = 0, block: str = "latest") -> Any:
         """Call a view function of the contract and return the decoded result."""
         data = "0x" + self.artefact.call(method, plain(arguments)).hex()
-        result = self.stage.chain(shard).ask("eth_call", {"to": self.address, "data": data}, "latest")
+        result = self.stage.chain(shard).ask("eth_call", {"to": self.address, "data": data}, block)
         return self.artefact.decode_result(method, len(arguments), bytes.fromhex(result[2:]))
 
 
@@ -241,7 +241,9 @@ class Stage:
             return
         orders = []
         for owner, contract, what in moves:
-            price = contract.ask("quoteTo", self.number(target), shard=source) * QUOTE_PERCENT // 100
+            # An idle shard's latest block may have an old base fee of the destination.
+            quote = max(contract.ask("quoteTo", self.number(target), shard=source, block=tag) for tag in ("latest", "pending"))
+            price = quote * QUOTE_PERCENT // 100
             orders.append(owner.plans(contract, "sendTo", self.number(target), owner, what, value=price, shard=source))
         for (owner, _, _), sent in zip(moves, self.together(orders), strict=True):
             owner.costs += self._message_cost(sent.hash)

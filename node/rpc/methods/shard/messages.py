@@ -10,12 +10,13 @@ from node.backend.interface import ShardBackend
 from node.executors.requests.reads import Storage
 from node.rpc.context import Context
 from node.rpc.declarations import network_method
-from node.rpc.errors import SERVER, RpcError, Unhosted, invalid_params
+from node.rpc.errors import SERVER, PeerBusy, RpcError, Unhosted, invalid_params
 from node.rpc.history import has_pruned_history
 from node.rpc.limits import MESSAGES_PER_TRANSACTION_MAX
 from node.rpc.methods.shard.message_status import complete_status, message_status, time_of
 from node.rpc.params.forms import data, moment, parse_address, parse_data, parse_hash, parse_quantity
 from node.rpc.render import Json
+from node.rpc.shard_reads import view
 from primitives.callbacks import CALLBACK_GAS_BYTES
 from primitives.prices import OSAKA_PRICES
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, CrossShardReceipt
@@ -157,6 +158,25 @@ def _own_base_fee(context: Context, source: int) -> int:
     return context.backend.beacon_head().crosslinks[source].base_fee if shard is None else shard.heads().next_base_fee
 
 
+async def _latest_quote(context: Context, source: int, destination: int, gas: int, callback_gas: int, stored_fee: int) -> int:
+    """Return the fee that Outbox asks in the latest block of `source`, or 0 if neither this node nor a peer can tell.
+
+    `stored_fee` is the result of `_stored_base_fee`.
+    """
+    shard = context.backend.shard(source)
+    if shard is not None:
+        return FEE_FACTOR * (gas * stored_fee + callback_gas * shard.heads().base_fee)
+    try:
+        output = await view(context, source, OUTBOX, OUTBOX_CONTRACT.encode_call("quoteWithCallback", destination, gas, callback_gas))
+    except (RpcError, PeerBusy):
+        return 0
+    return int.from_bytes((output or b"")[:32], "big")
+
+
+def _with_margin(quote: int) -> int:
+    return quote + quote * FEE_MARGIN_PERCENT // 100
+
+
 def _call(context: Context, source: int, payload: bytes, value: int) -> Json:
     if value >= 2**256:
         raise invalid_params("invalid argument 3: amount and fee together exceed 256 bits")
@@ -212,7 +232,9 @@ async def build_call(context: Context, arguments: list[object]) -> object:
             refund_to=refund_to,
             data=payload,
         )
-    # Some clients estimate at `latest`, so the fee covers that block's quote too.
-    covered = quote + FEE_FACTOR * gas * max(0, stored_fee - next_fee)
-    fee = covered + covered * FEE_MARGIN_PERCENT // 100
+    fee = _with_margin(quote + FEE_FACTOR * gas * max(0, stored_fee - next_fee))
+    # A client may simulate at `latest`, so the quote must suffice there too.
+    quote = max(quote, await _latest_quote(context, source, destination, gas, callback_gas or 0, stored_fee))
+    if fee < quote:
+        fee = _with_margin(quote)
     return _call(context, source, sent, amount + fee) | {"fee": hex(fee), "quote": hex(quote)}

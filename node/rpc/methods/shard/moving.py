@@ -210,12 +210,19 @@ async def _next(context: Context, move_id: bytes, source: int, records: dict[int
             continue
         missing = True
         if await _balance(context, left, asset, contract):
-            price = int.from_bytes(await view(context, left, asset, _QUOTE_TO + at.to_bytes(32, "big")) or b"", "big")
+            price = await _quote(context, left, asset, at)
             call = MOVER_CONTRACT.encode_call("follow", contract, asset)
             found.append({"step": "follow"} | _transaction(context, left, call, FEE_MULTIPLE * price))
     if missing:
         return found
     return [{"step": "open"} | _transaction(context, at, MOVER_CONTRACT.encode_call("open", move_id))]
+
+
+async def _quote(context: Context, shard: int, asset: bytes, destination: int) -> int:
+    """Return the higher of a token's fees in the latest block and in the next one, because a client may simulate in either."""
+    call = _QUOTE_TO + destination.to_bytes(32, "big")
+    outputs = await view(context, shard, asset, call), await view(context, shard, asset, call, "pending")
+    return max(int.from_bytes(output or b"", "big") for output in outputs)
 
 
 async def _balance(context: Context, shard: int, asset: bytes, account: bytes) -> int:

@@ -1,13 +1,19 @@
 """Suggested tips beside deliveries, and the fees of messages after the destination's base fee has changed."""
 
 import json
+from contextlib import closing
 from typing import Any
 
 import pytest
 
+from primitives.dev_accounts import TEST_ACCOUNTS
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.apps.placement.apply import ContractMove
+from shardnet.apps.scenarios.stage import Stage
+from tests.shardnet.apps.placement.test_dependencies import OWNED, deploy
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import RECEIVER, SENDER, Dev
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 GWEI = 10**9
 TO = "0x" + RECEIVER.hex()
@@ -103,6 +109,63 @@ def test_built_call_pays_the_risen_base_fee_of_the_destination(dev: Dev, callbac
     set_base_fee(dev, 100 * GWEI)
     sent = dev("eth_sendTransaction", {"from": SENDER} | built_call(dev, *callback_gas))
     assert dev("eth_getTransactionReceipt", sent)["status"] == "0x1"
+
+
+@pytest.mark.parametrize("callback_gas", [(), (hex(GAS),)])
+@pytest.mark.parametrize("own_fee", [GWEI // 100, 1000 * GWEI])
+@pytest.mark.parametrize(("old_fee", "new_fee"), [(100 * GWEI, GWEI), (GWEI, 100 * GWEI)])
+def test_built_quote_is_the_higher_of_the_latest_and_the_next_block(
+    dev: Dev, old_fee: int, new_fee: int, own_fee: int, callback_gas: tuple[str, ...]
+) -> None:
+    set_base_fee(dev, old_fee)
+    dev("beacon_getHead")
+    dev("anvil_setNextBlockBaseFeePerGas", hex(500 * GWEI))
+    dev("evm_mine")
+    set_base_fee(dev, new_fee)
+    dev("anvil_setNextBlockBaseFeePerGas", hex(own_fee))
+    built = dev("shard_buildCall", "0x0", "0x1", TO, "0x0", "0x01", hex(GAS), SENDER, *callback_gas)
+    data = OUTBOX_CONTRACT.encode_call("quoteWithCallback", 1, GAS, GAS if callback_gas else 0)
+    query = {"from": SENDER, "to": built["to"], "data": "0x" + data.hex()}
+    quote, fee = int(built["quote"], 16), int(built["fee"], 16)
+    assert quote == max(int(dev("eth_call", query, tag), 16) for tag in ("latest", "pending"))
+    assert fee >= quote if callback_gas else fee == quote * 5 // 4
+    for tag in ("latest", "pending"):
+        assert dev("eth_estimateGas", {"from": SENDER, "to": built["to"], "data": built["data"], "value": built["quote"]}, tag)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("old_fee", "new_fee"), [(1000 * GWEI, GWEI), (GWEI, 1000 * GWEI)])
+def test_follow_of_a_move_passes_in_the_latest_and_the_next_block(dev: Dev, capsys: Captured, old_fee: int, new_fee: int) -> None:
+    token = command(dev, capsys, "token", "deploy")[-1]["address"]
+    contract = deploy(dev, OWNED)
+    command(dev, capsys, "send", token, "transfer(address,uint256)", contract, 3)
+    steps = ContractMove(dev.client, TEST_ACCOUNTS[0].key, HANG_TIMEOUT_SECONDS).steps([contract], 1, [token])
+    with closing(steps):
+        move_id = next(step.details["id"] for step in steps if step.name == "left")
+    set_base_fee(dev, old_fee)
+    dev("beacon_getHead")
+    dev("evm_mine")
+    set_base_fee(dev, new_fee)
+    dev("beacon_getHead")
+    (follow,) = dev("shard_getMove", move_id)["next"]
+    assert follow["step"] == "follow"
+    for tag in ("latest", "pending"):
+        assert dev("eth_estimateGas", {"from": SENDER} | {name: follow[name] for name in ("to", "data", "value")}, tag)
+
+
+@pytest.mark.long
+def test_scenario_pays_the_risen_base_fee_of_the_destination(dev: Dev, capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
+    cross = Stage.cross
+
+    def cross_after_a_rise(stage: Stage, *arguments: Any) -> None:
+        monkeypatch.setattr(Stage, "cross", cross)
+        set_base_fee(dev, 20 * GWEI)
+        dev("beacon_getHead")
+        cross(stage, *arguments)
+
+    monkeypatch.setattr(Stage, "cross", cross_after_a_rise)
+    command(dev, capsys, "scenario", "run", "art")
+    assert Stage.cross is cross
 
 
 @pytest.mark.parametrize("is_crosslinked", [False, True])

@@ -9,6 +9,8 @@ from eth_abi import decode as abi_decode
 from node.backend.values import PooledTransaction
 from node.executors.requests.reads import Header
 from node.rpc import limits
+from node.rpc.errors import Unhosted
+from node.rpc.transport.app import RpcRouter
 from primitives.callbacks import Outcome
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT, RETURN_CLOSED
@@ -256,6 +258,22 @@ async def test_cross_shard_call_builder_includes_the_callback_gas_in_the_fee(cli
     payload = bytes.fromhex(built["data"][2:])
     assert payload[:4] == selector
     assert abi_decode(kinds, payload[4:]) == (1, TO, 100_000, 50_000, TO, b"\x12\x34")
+
+
+@pytest.mark.parametrize("latest", [1, 5 * 100_000 * BASE_FEE, None], ids=["lower", "higher", "no peer"])
+async def test_node_without_the_source_shard_takes_the_latest_quote_from_a_peer(client, latest):
+    class Peer:
+        async def call(self, shard, name, calls, *, is_pruned_here=False):
+            assert (shard, name, calls[0][1]) == (0, "eth_call", "latest")
+            if latest is None:
+                raise Unhosted("no peer")
+            return [msgspec.Raw(msgspec.json.encode(f"0x{latest:064x}"))]
+
+    client.node.shards[0] = None
+    client.app = RpcRouter(client.node, version="test", allowed_hosts=[], observe=client.observer, remote=Peer())
+    built = await client.result("shard_buildCall", "0x0", "0x1", TO, "0x0", "0x1234", "0x186a0", TO, path="/beacon")
+    quote = max(2 * 100_000 * BASE_FEE, latest or 0)
+    assert (built["quote"], built["fee"]) == (hex(quote), hex(quote * 5 // 4))
 
 
 async def test_build_methods_refuse_a_closed_channel(client):
