@@ -5,6 +5,8 @@ and waits for receipts. `tracker.TransactionTracker` builds on both: it builds a
 to finality, including the delivery of a message on another shard. `fees` explains and outbids stuck transactions, `staking`
 signs validators' staking and governance requests, and `format` and `hints` produce text for users. `scripts` runs forge scripts.
 
+`sent` keeps a command waiting through temporary errors once it has sent a transaction, and words the error if it must end.
+
 Four modules serve long-running applications: `blocks` finds final blocks, `binding` detects resets and reorgs, `logs` queries logs, and
 `submitter` gets transactions mined despite rising fees and restarts.
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from shardnet.client.rpc import CallRefused, ShardClient
 from shardnet.client.sender import TransactionSender, load_account
+from shardnet.client.sent.guard import handling
 
 CALL_TRACER = {"tracer": "callTracer"}
 KEY_CHARACTERS = 66
@@ -72,5 +73,5 @@ def cause_of(error: CallRefused) -> str:
 def explain_delivery(rpc: ShardClient, delivery: dict[str, Any] | None) -> None:
     """If a cross-shard delivery reverted without data, trace it to find the cause, and update its `error` field."""
     if delivery and delivery.get("error") == REVERTED and (delivery.get("revertData") or "0x") == "0x":
-        with suppress(CallRefused):  # The node may not trace.
+        with suppress(CallRefused), handling(CallRefused):  # The node may not trace.
             delivery["error"] = error_of(rpc.call("debug_traceTransaction", delivery["transactionHash"], CALL_TRACER)) or REVERTED

@@ -121,7 +121,7 @@ def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis:
     gas = {shard: _estimate(client, shard, deployment, call, abis) for shard in missing}
     hashes = {shard: submit(shards[shard], sender, call, gas[shard]) for shard in missing}
     for shard, rpc in shards.items():
-        late = partial(NotCompleted, f"{name} is not on shard {shard} after {timeout:g} s: deploy it again; {client.place.growth}")
+        late = partial(NotCompleted, f"{name} is not on shard {shard} after {timeout:g} s: {client.place.growth}")
         details: dict[str, object] = {"shard": shard, "address": address}
         if shard not in hashes:
             poll(partial(_mined, rpc, address), deadline, late)

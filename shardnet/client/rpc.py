@@ -38,7 +38,8 @@ ERROR_HINTS = {
     -32005: "the node is busy, try again in a moment",
 }
 """Advice appended to JSON-RPC errors, by code (docs/reference/json-rpc.md#errors). Most other errors explain themselves."""
-BUSY_CODES = (-32002, -32005)
+TIMEOUT_CODE = -32002
+BUSY_CODES = (TIMEOUT_CODE, -32005)
 """Error codes of a busy node: the same call may succeed a moment later."""
 REVERTED_CODE = 3
 PRUNED_CODE = 4444
@@ -52,6 +53,8 @@ _RATE_LIMIT = re.compile(r"rate.?limit|too many requests|request (rate|limit|cou
 _REVERT = re.compile(
     r"revert|invalid (opcode|jump|instruction)|evm error|vm execution error|out of gas|stack underflow|code size exceeded$", re.IGNORECASE
 )
+_TEMPORARY = re.compile(r"^busy|^batch too slow|^shard \d+ is not hosted by this node.*(retry|try again)|^the peer .* did not respond")
+"""The messages of a node that is overloaded or has lost its peers. Their codes also stand for errors that a retry cannot fix."""
 _NO_SUCH_SHARD = re.compile(rb"no such shard: (this network has shards 0 to \d{1,9})\n")
 """The body of a node's response to `/shard/N` if its network has no shard N."""
 
@@ -77,6 +80,11 @@ Calls = Sequence[tuple[str, Sequence[object]]]
 
 class Unreachable(UserError):
     """Raised when the node does not respond, or its response is not JSON-RPC."""
+
+    def __init__(self, message: str, *, is_temporary: bool = True) -> None:
+        super().__init__(message)
+        self.is_temporary = is_temporary
+        """False if the endpoint has turned the request away, and would do so again."""
 
 
 class RateLimited(Unreachable):
@@ -115,6 +123,11 @@ class CallRefused(UserError):
         return self.code in BUSY_CODES
 
     @property
+    def is_temporary(self) -> bool:
+        """Whether the same call may succeed later. A call that is too slow or too large for the node is busy, but not temporary."""
+        return _TEMPORARY.search(self.message) is not None or (self.code == -32005 and self.method != "eth_getLogs")
+
+    @property
     def is_revert(self) -> bool:
         """Whether the error means that the contract ran and failed, as opposed to a problem with the node or the request."""
         return self.code == REVERTED_CODE or (not self.is_busy and _REVERT.search(self.message) is not None)
@@ -150,6 +163,15 @@ def protocol_tags() -> Iterator[None]:
         _EXTRA_HEADERS.reset(token)
 
 
+class RequestGuard(Protocol):
+    """Performs requests in place of `Client.batch`. See `shardnet.client.sent`."""
+
+    def request(self, client: Client, calls: Calls, path: str | None) -> list[Any]: ...
+
+
+REQUEST_GUARD: ContextVar[RequestGuard | None] = ContextVar("request_guard", default=None)
+
+
 class Client:
     """A thread-safe JSON-RPC client for one URL. If the connection is lost, the next call reconnects."""
 
@@ -170,6 +192,7 @@ class Client:
         self.url = public_url(url)
         """The URL without its credentials, for messages."""
         self.place = place
+        self.option = option
         self._hint = hint
         self._prepare_connection(timeout)
 
@@ -195,6 +218,11 @@ class Client:
         Raise CallRefused if any call returns an error, and Unreachable if the node does not respond.
         Retry rate-limited calls with exponential backoff, and raise RateLimited if they are still rejected at the timeout.
         """
+        guard = REQUEST_GUARD.get()
+        return self.batch_unguarded(calls, path) if guard is None else guard.request(self, calls, path)
+
+    def batch_unguarded(self, calls: Calls, path: str | None) -> list[Any]:
+        """Send a request as `batch` does, but bypass the command's `RequestGuard`. Return the results."""
         answers: dict[int, _Answer] = {}
         deadline = time.monotonic() + self._timeout
         pause = BACKOFF_SECONDS
@@ -249,6 +277,11 @@ class Client:
         """Return a shard's URL with its credentials, for another program."""
         return self._endpoint.origin + self._endpoint.target(f"/shard/{shard}")
 
+    def disconnect(self) -> None:
+        """Make the next request use a new connection, on which a failed request is not repeated."""
+        with self._lock:
+            self._connection.close()
+
     def close(self) -> None:
         self._connection.close()
 
@@ -275,12 +308,14 @@ class Client:
         content = read_body(response, RESPONSE_BYTES_MAX)
         if http.client.MULTIPLE_CHOICES <= response.status < http.client.BAD_REQUEST:
             # Following it would hand the credentials to whichever host it names.
-            raise Unreachable(f"{self.url} redirects elsewhere (HTTP {response.status}): give the final URL, which may begin with https")
+            problem = f"{self.url} redirects elsewhere (HTTP {response.status})"
+            raise Unreachable(f"{problem}: give the final URL, which may begin with https", is_temporary=False)
         if response.status == http.client.TOO_MANY_REQUESTS:
             seconds = response.getheader("Retry-After", "")
             raise _TooManyRequests(float(seconds) if seconds.isdecimal() else 0.0)
         if response.status == http.client.UNAUTHORIZED or (response.status == http.client.FORBIDDEN and b'"jsonrpc"' not in content):
-            raise Unreachable(f"{self.url} denies access (HTTP {response.status}): check the URL's host name, key, user and password")
+            problem = f"{self.url} denies access (HTTP {response.status})"
+            raise Unreachable(f"{problem}: check the URL's host name, key, user and password", is_temporary=False)
         if response.status == http.client.NOT_FOUND and (found := _NO_SUCH_SHARD.fullmatch(content)):
             raise UserError(f"there is no shard {path.partition('?')[0].rstrip('/').rpartition('/')[2]}: {found[1].decode()}")
         if response.status >= http.client.INTERNAL_SERVER_ERROR and b'"jsonrpc"' not in content:

@@ -9,14 +9,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
-from shardnet.client.rpc import BUSY_CODES, BatchClient, CallRefused, Calls, Client, RateLimited, ShardClient, Unreachable
+from shardnet.client.rpc import BatchClient, CallRefused, Calls, Client, RateLimited, ShardClient, Unreachable
+from shardnet.client.sent.guard import NOT_MINED_CODE, waiting_until
 
 if TYPE_CHECKING:
     from eth_account.signers.local import LocalAccount
 
 POLL_SECONDS = 0.1
-NOT_MINED_CODE = 4
-"""Error code of a faucet that has stopped waiting for a block. The same request then resumes the same grant."""
 _FAUCET_SECONDS_MIN = 5.0
 """Time that a request gets however near the deadline is. It suffices for a faucet that responds at once."""
 TIP_WEI = 10**9
@@ -62,12 +61,17 @@ class TransactionDropped(NotCompleted):
         self.record = record
 
 
+class TransactionFailed(NotCompleted):
+    """Raised when a transaction is in a block, but has reverted or run out of gas."""
+
+
 def poll(fetch: Callable[[], Value | None], deadline: float, on_timeout: Callable[[], Exception], interval: float = POLL_SECONDS) -> Value:
     """Call `fetch` until it returns something other than None. Raise `on_timeout()` once `time.monotonic()` passes `deadline`."""
-    while (value := fetch()) is None:
-        if time.monotonic() > deadline:
-            raise on_timeout()
-        time.sleep(interval)
+    with waiting_until(deadline):
+        while (value := fetch()) is None:
+            if time.monotonic() > deadline:
+                raise on_timeout()
+            time.sleep(interval)
     return value
 
 
@@ -221,7 +225,7 @@ class RetryingClient(ShardClient):
                 continue
             except CallRefused as error:
                 was_sent = is_retry and error.message in ALREADY_SENT
-                if not was_sent and error.code not in BUSY_CODES:
+                if not (was_sent or error.is_busy or error.is_temporary):
                     raise
             if len(calls) > 1:
                 halves = calls[: len(calls) // 2], calls[len(calls) // 2 :]

@@ -18,6 +18,7 @@ from shardnet.client.gas import GasRules, rules_of
 from shardnet.client.journal import Call, Journal, Pending
 from shardnet.client.rpc import CallRefused, ShardClient, Unreachable, suppress_pruned
 from shardnet.client.sender import POLL_SECONDS, TIP_WEI, Fees, NotCompleted, TransactionSender, load_account
+from shardnet.client.sent.guard import waiting_until
 
 REPLACE_SECONDS = 12.0
 """Default time that a transaction waits before its tip is raised. One that offers less than the base fee is replaced at once."""
@@ -145,6 +146,10 @@ class Submitter:
         If a hard fork has raised the prices since it was signed, replace it, or send it again if it has failed already.
         """
         deadline = time.monotonic() + timeout
+        with waiting_until(deadline):
+            return self._wait(entry, deadline, timeout, action)
+
+    def _wait(self, entry: Pending, deadline: float, timeout: float, action: str) -> dict[str, Any]:
         pause = POLL_SECONDS / 4
         job = entry.job or ""
         fresh = time.monotonic()

@@ -14,6 +14,7 @@ from typing import Any
 from primitives.hashing import keccak256
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import Fees, NotCompleted, TransactionSender, load_account, poll
+from shardnet.client.sent.guard import end_preparation
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker, run_steps
 
 FUNDS_MULTIPLE = 2
@@ -58,6 +59,8 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
             yield Step("paid", f"the deployer {deployer.address} is paid on shard {shard}", {"shard": shard, "deployer": deployer.address})
             gas, fees = _estimate(rpc, creation)
             deadline = time.monotonic() + timeout
+        if done.issuperset(range(shard + 1, shards)):
+            end_preparation()  # Once the last shard has the contract, the same command deploys another one.
         hash = sender.send(sender.sign(account=deployer, nonce=0, to=b"", value=0, data=data, gas=gas, fees=fees))
         (receipt,) = sender.wait_for_receipts([hash], deadline, partial(_timeout_error, client, f"{hash} is in no block of shard {shard}"))
         if receipt["status"] != "0x1":
@@ -109,4 +112,4 @@ def _estimate(rpc: ShardClient, creation: dict[str, str]) -> tuple[int, Fees]:
 
 
 def _timeout_error(client: Client, problem: str) -> NotCompleted:
-    return NotCompleted(f"{problem} in time: run the command again when the shard makes blocks; {client.place.growth}")
+    return NotCompleted(f"{problem} in time: {client.place.growth}")

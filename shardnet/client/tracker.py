@@ -20,7 +20,17 @@ from shardnet.client.fees import explain_wait, outbid
 from shardnet.client.format import show_coins
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards, protocol_tags
-from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll, request_grant, wait_for_grant
+from shardnet.client.sender import (
+    TIP_WEI,
+    NotCompleted,
+    TransactionFailed,
+    TransactionSender,
+    load_account,
+    poll,
+    request_grant,
+    wait_for_grant,
+)
+from shardnet.client.sent.guard import handling, waiting_until
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import held_advice
@@ -123,6 +133,10 @@ class TransactionTracker:
 
         Raise NotCompleted if it fails or times out, CallRefused if the node rejects it, and Unreachable if the node does not respond.
         """
+        with waiting_until(self._deadline):
+            yield from self._steps()
+
+    def _steps(self) -> Iterator[Step]:
         request = self._request
         self._check_shards()
         if self._calls_nothing():
@@ -142,7 +156,7 @@ class TransactionTracker:
         number = int(receipt["blockNumber"], 16)
         details = {"block": number, "block_hash": receipt["blockHash"], "gas_used": int(receipt["gasUsed"], 16)}
         if receipt["status"] != "0x1":
-            raise NotCompleted(
+            raise TransactionFailed(
                 f"{transaction_hash} is in block {number} of {where}, but failed there: its value was not moved, and its gas was charged"
             )
         yield Step("included", f"included in block {number} of {where}", details)
@@ -185,7 +199,8 @@ class TransactionTracker:
             yield from self._report_jobs(request.shard, receipt)
             return
         try:
-            messages = (self._client.call("shard_getCrossShardTransaction", transaction_hash) or {}).get("receipts", [])
+            with handling(CallRefused):
+                messages = (self._client.call("shard_getCrossShardTransaction", transaction_hash) or {}).get("receipts", [])
         except CallRefused:
             messages = []
         for message in messages:

@@ -19,6 +19,7 @@ from shardnet.apps.scenarios.contracts import COINS
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
 from shardnet.client.sender import POLL_SECONDS, NotCompleted, load_account
+from shardnet.client.sent.guard import end_preparation, waiting_until
 from shardnet.client.tracker import ADVICE, Step
 
 REREAD_BLOCKS = 8
@@ -74,6 +75,7 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
     if token != COINS and not transfer.is_back:
         chain.transact(key, MODEL, token, "approve", source.lockbox, amount)
     start = int(destination.chain.rpc.call("eth_blockNumber"), 16)
+    end_preparation()
     sent = chain.transact(key, LOCKBOX, source.lockbox, "send", token, transfer.to, amount, value=amount if token == COINS else 0)
     topic = "0x" + artefact(LOCKBOX).topics["Sent"].hex()
     name = sent["transactionHash"]
@@ -118,18 +120,19 @@ def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer
     relayer_hint = f"the message waits for a relayer ({own_command('bridge up --to URL')}) to deliver it{finality_delay}"
     began = time.monotonic()
     is_told = False
-    while True:
-        head = int(chain.rpc.call("eth_blockNumber"), 16)
-        found = chain.logs(destination.gateway, topics, start, head)
-        start = max(start, head - REREAD_BLOCKS)
-        if found:
-            break
-        if time.monotonic() >= began + timeout:
-            raise NotCompleted(f"the transfer has not arrived on {chain.name} after {timeout:g} s: {relayer_hint}")
-        if not is_told and time.monotonic() >= began + SILENCE_SECONDS:
-            is_told = True
-            yield Step(ADVICE, f"{relayer_hint}; Ctrl-C does not stop the transfer")
-        time.sleep(POLL_SECONDS)
+    with waiting_until(began + timeout):
+        while True:
+            head = int(chain.rpc.call("eth_blockNumber"), 16)
+            found = chain.logs(destination.gateway, topics, start, head)
+            start = max(start, head - REREAD_BLOCKS)
+            if found:
+                break
+            if time.monotonic() >= began + timeout:
+                raise NotCompleted(f"the transfer has not arrived on {chain.name} after {timeout:g} s: {relayer_hint}")
+            if not is_told and time.monotonic() >= began + SILENCE_SECONDS:
+                is_told = True
+                yield Step(ADVICE, f"{relayer_hint}; Ctrl-C does not stop the transfer")
+            time.sleep(POLL_SECONDS)
     log = found[0]
     number, success = artefact(GATEWAY).decode_event("Received", bytes.fromhex(log["data"][2:]))
     if not success:

@@ -14,6 +14,7 @@ from shardnet.client.idle_chains import end_epoch_if_idle, mine_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, ShardClient, Unreachable
 from shardnet.client.sender import POLL_SECONDS, NotCompleted, load_account
+from shardnet.client.sent.guard import end_preparation, waiting_until
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 ERC_721_INTERFACE = "0x80ac58cd" + "00" * 28
@@ -106,6 +107,7 @@ class ContractMove:
             self._send(invitation["transaction"])
             text = f"{invitation['contract']} is invited to shard {target}"
             yield Step("invited", text, {"contract": invitation["contract"], "shard": target})
+        end_preparation(resume_command)  # The number of an advice may soon stand for another move.
         receipt = self._send(built["request"])
         yield from self.follow(
             next(log["topics"][1] for log in receipt["logs"] if log["address"] == built["request"]["to"]), resume_command
@@ -242,6 +244,10 @@ class ContractMove:
 
     def follow(self, move_id: str, resume_command: str) -> Iterator[Step]:
         """Send the remaining transactions of a contract move, and yield its progress. Raise `NotCompleted` if cancelled or timed out."""
+        with waiting_until(self._deadline):
+            yield from self._follow(move_id, resume_command)
+
+    def _follow(self, move_id: str, resume_command: str) -> Iterator[Step]:
         reported = set[tuple[str, str]]()
         sent = set[str]()
         refusal = ""

@@ -20,6 +20,7 @@ from shardnet.client.logs import HistoryMissing
 from shardnet.client.outbox import transfer
 from shardnet.client.rpc import Client, ShardClient, Unreachable, suppress_pruned
 from shardnet.client.sender import TIP_WEI, NotCompleted
+from shardnet.client.sent.guard import handling
 from shardnet.client.tracker import ADVICE, Step, TransactionRequest, TransactionTracker
 
 POLL_SECONDS = 0.5
@@ -129,7 +130,7 @@ def await_payment(settlement: Settlement, rollup: ShardClient, hash: str) -> Ite
         elif batch is not None and progress.is_due("due"):
             yield Step(ADVICE, "the challenge window is over: waiting for the sequencer or a verifier to pay")
         time.sleep(POLL_SECONDS)
-        with suppress(Unreachable):  # a verifier pays even if the sequencer has stopped
+        with suppress(Unreachable), handling(Unreachable):  # a verifier pays even if the sequencer has stopped
             receipt = rollup.call("eth_getTransactionReceipt", hash)
 
 

@@ -157,7 +157,7 @@ class ScenarioShard:
             raise self._timeout_error(problem)
 
     def _timeout_error(self, problem: str) -> NotPlayed:
-        advice = "see shardnet status, and run the scenario again when its blocks grow"
+        advice = "see shardnet status; the transactions that were sent may still be mined, and a new run does not resume this one"
         return NotPlayed(f"shard {self.shard} {problem} for {self._timeout:g} s: {advice}")
 
     def _reason(self, failed: Transaction, receipt: dict[str, Any]) -> str:

@@ -23,6 +23,7 @@ from shardnet.apps.zk.rules.versions import NONCES_AHEAD_MAX, VOIDED_NONCES
 from shardnet.apps.zk.status import KEEPS_SIGNATURES, describe_deadline
 from shardnet.client.format import show_coins
 from shardnet.client.sender import NotCompleted, load_account, poll
+from shardnet.client.sent.guard import handling, note_sent
 from shardnet.client.tracker import ADVICE, Step
 
 POLL_SECONDS = 0.5
@@ -191,6 +192,8 @@ class Wallet:
             except Refused as error:
                 raise NotCompleted(f"{error} ({_caution(operation, self._replica.ledger.version)})") from error
             self._acknowledged = operation.nonce + 1
+            words = f"zk status {self.contract.address} --of {self._address} --on {self.contract.shard}"
+            note_sent(f"the operation with nonce {operation.nonce}", f"check the account with {self.contract.client.place.command(words)}")
             yield Step("acknowledged", "the operator has stored it, and Ctrl-C does not cancel it", {"nonce": operation.nonce})
             yield from self._await_operation(operator, submission)
 
@@ -231,7 +234,8 @@ class Wallet:
             except Refused as error:
                 refusal = error
             try:
-                state = self._replica.sync()
+                with handling(UserError):
+                    state = self._replica.sync()
             except NoRollup:
                 raise
             except UserError as error:

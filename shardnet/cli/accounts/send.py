@@ -16,6 +16,7 @@ from shardnet.cli.develop.function_calls import CommandWithValues, Target, encod
 from shardnet.cli.develop.trace import TreeFormat, fold_inbox_option, full_option, print_tree
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client, shard_of_url
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis import Abis
@@ -79,6 +80,7 @@ class DataType(click.ParamType[bytes]):
 )
 @timeout_option
 @on_network
+@sends()
 def send(
     arguments: tuple[str, ...],
     key: str,
@@ -206,7 +208,7 @@ def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str 
 
 def follow(client: Client, wanted: TransactionRequest, seconds_max: float, as_json: bool, abis: Callable[[], Abis] = Abis) -> None:
     """Send a transaction and print each stage of its progress. Raise `NotCompleted` if the transaction fails or times out."""
-    print_steps(TransactionTracker(client, wanted, seconds_max, abis).steps(), client.place, as_json)
+    print_steps(TransactionTracker(client, wanted, seconds_max, abis).steps(), as_json)
 
 
 @click.command(epilog="Example: shardnet faucet 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --shard 1")
@@ -215,6 +217,7 @@ def follow(client: Client, wanted: TransactionRequest, seconds_max: float, as_js
 @wait_option()
 @timeout_option
 @on_network
+@sends()
 def faucet(address: str, shard: int, wait: str, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Send 100 test coins to ADDRESS. ADDRESS may be the number of a test account."""
     wanted = TransactionRequest(key=None, to=address, value=GRANT_WEI, shard=shard, to_shard=shard, data=b"", wait=wait)

@@ -17,6 +17,7 @@ from shardnet.client.abis import Abis
 from shardnet.client.advice import error_advice
 from shardnet.client.rpc import Client
 from shardnet.client.sender import NotCompleted
+from shardnet.client.sent.guard import waiting_until
 from shardnet.client.traces import mined
 from shardnet.client.traces.rejected import rejected_tree
 from shardnet.client.traces.tree import Node
@@ -58,16 +59,18 @@ def follow_and_trace(client: Client, request: TransactionRequest, timeout: float
         if (stuck := jobs.count("waiting", "blocked")) and not waiter.held:
             raise NotCompleted(f"the transaction succeeded, but {_count(stuck, 'job')} did not run: the tree shows the remedy")
 
-    failure = None
+    failure: NotCompleted | KeyboardInterrupt | None = None
     try:
-        print_steps(steps(), client.place, form.as_json)
+        with waiting_until(deadline):
+            print_steps(steps(), form.as_json)
     except Rejected as error:
         _print(rejected_tree(client, abis, request.shard, error.call), form)
         raise
-    except NotCompleted as error:
+    except (NotCompleted, KeyboardInterrupt) as error:
         failure = error
     if tracker.receipt is not None:
-        tree = mined.trace(client, abis, tracker.receipt["transactionHash"])
+        with waiting_until(time.monotonic() if isinstance(failure, KeyboardInterrupt) else deadline):
+            tree = mined.trace(client, abis, tracker.receipt["transactionHash"])
         _print(tree, form)
         print_token_advice(tree, client.place)
         if failure is not None:

@@ -26,10 +26,11 @@ from shardnet.cli.options import (
     shard_or_zero,
     url_or_file,
 )
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.clock import ChainClock
 from shardnet.client.format import counted, show_coins
-from shardnet.client.hints import CommandTarget, own_command
+from shardnet.client.hints import own_command
 from shardnet.client.rpc import PRUNED_CODE, CallRefused
 from shardnet.client.sender import load_account
 
@@ -241,6 +242,7 @@ def _trust(road: Route) -> str:
 @click.option("--timeout", type=FloatRange(1), default=120.0, show_default=True, help="Seconds to wait for the arrival.")
 @_KEY
 @on_network
+@sends(is_resumable=True)
 @catch_malformed_responses()
 def send(
     amount: int, to: str, token: str, back: bool, timeout: float, key: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
@@ -250,9 +252,7 @@ def send(
 
     home, away = _open(data_dir, node, rpc)
     source, destination = (away, home) if back else (home, away)
-    print_steps(
-        send_transfer(source, destination, key, Transfer(token, to, amount, back), timeout), CommandTarget(data_dir, node, rpc), as_json
-    )
+    print_steps(send_transfer(source, destination, key, Transfer(token, to, amount, back), timeout), as_json)
 
 
 @bridge.command(epilog="Example: shardnet bridge retry 3")
@@ -260,6 +260,7 @@ def send(
 @click.option("--back", is_flag=True, help="The message came from the other chain.")
 @_KEY
 @on_network
+@sends(is_resumable=True)
 @catch_malformed_responses()
 def retry(number: int, back: bool, key: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Retry the call of a message that failed.

@@ -14,9 +14,11 @@ import click
 
 from shardnet.cli.option_types import Host
 from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json, reporter, shard_or_zero
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins, with_checksum
 from shardnet.client.sender import NotCompleted
+from shardnet.client.sent.guard import end_preparation
 from shardnet.client.tracker import Step, run_steps, wait_for_value
 
 if TYPE_CHECKING:
@@ -209,6 +211,7 @@ def watch(key: str, host: str, port: int, data_dir: Path, node: int, rpc: str | 
 @click.option("--home", type=SHARD, default=0, show_default=True, help="Shard that holds the deposits.")
 @click.option("--period", type=int, help="Dispute period in seconds when the channel closes.  [default: 600 for a new one]")
 @on_network
+@sends(is_resumable=True)
 def open_channel(
     url: str, key: str, deposit: int, shard: int, home: int, period: int | None, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
@@ -226,6 +229,7 @@ def open_channel(
         channel = account.party.open(url, home, period)
         before = place.state(channel.terms.id, "finalized").deposits[channel.me]
         if deposit:
+            end_preparation()
             yield from place.deposit(key, channel.terms, channel.me, deposit, shard)
         is_ready = lambda: place.state(channel.terms.id, "finalized").deposits[channel.me] >= before + deposit or None  # noqa: E731
         wait_for_value(is_ready, "the deposit is not in a final block", TRANSACTION_TIMEOUT_SECONDS)
@@ -233,7 +237,7 @@ def open_channel(
         name = "0x" + channel.terms.id.hex()
         yield Step("open", f"{show_coins(before + deposit)} coins are ready in payment channel {name}", {"channel": name})
 
-    print_steps(steps(), place.client.place, as_json)
+    print_steps(steps(), as_json)
 
 
 @pay.command(epilog="Example: shardnet pay send 0x…id… --from 0 --amount 0.01 --count 1000")
@@ -292,6 +296,7 @@ def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json:
 @_KEY
 @click.option("--silent", is_flag=True, help="Do not notify the other party. Payments that it does not claim in time are refunded.")
 @on_network
+@sends(is_resumable=True)
 def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Close a payment channel and pay out both parties' balances."""
     from shardnet.apps.errors import Refused
@@ -332,7 +337,7 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
         account.party.refresh(channel)
         yield _closed(home, found)
 
-    print_steps(steps(), home.client.place, as_json)
+    print_steps(steps(), as_json)
 
 
 def _closed(home: Home, channel: Channel) -> Step:

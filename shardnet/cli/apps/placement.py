@@ -13,6 +13,7 @@ from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, on_network, open_client, print_json
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted
 from shardnet.client.rpc import Client
@@ -169,6 +170,7 @@ def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, no
 @click.option("--epochs", type=click.IntRange(0, 100), default=3, show_default=True, help="Epochs to wait for the figures after the move.")
 @click.option("--timeout", type=FloatRange(0.1, 864_000), default=1800.0, show_default=True, help="Seconds to wait for the move.")
 @on_network
+@sends(is_resumable=True)
 def apply(
     advice: int | None,
     moves: tuple[tuple[str, int], ...],
@@ -193,7 +195,7 @@ def apply(
     steps = ContractMove(client, key, timeout).steps(group, target, assets, finds_tokens=not only_assets)
     first = list(islice(steps, 1))  # If the move is rejected, fail before printing any figures. All steps may be pruned.
     _print_load(before, "before", as_json)
-    print_steps(chain(first, steps), client.place, as_json)
+    print_steps(chain(first, steps), as_json)
     if epochs and not as_json:
         click.echo(f"the move is complete; waiting {counted(epochs, 'epochs')} for the new figures, which Ctrl-C skips", err=True)
     await_epochs(client, epochs)

@@ -24,6 +24,7 @@ from shardnet.cli.apps.rollup_options import (
     warn_unless_genuine,
 )
 from shardnet.cli.options import ADDRESS, COINS, open_client, print_json, reporter, url_or_file
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Client, ShardClient
@@ -132,7 +133,7 @@ def start(
     shard = options["shard"]
     protect_aliases = options["protect_aliases"]
     terms = _terms(client, options)
-    print_steps(Settlement.deploy(client, shard, key, terms, protect_aliases), client.place, as_json)
+    print_steps(Settlement.deploy(client, shard, key, terms, protect_aliases), as_json)
     if is_new and not protect_aliases and not as_json:
         note_unprotected("rollup")
     settlement = Settlement(client, shard, address_of(terms, protect_aliases))
@@ -177,6 +178,7 @@ def watch(contract: str, key: str, shard: int, data_dir: Path, node: int, rpc: s
 @amount_option()
 @_TO
 @on_shard
+@sends()
 def deposit(
     contract: str, key: str, amount: int, to: str | None, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
@@ -185,7 +187,7 @@ def deposit(
 
     settlement = _settlement(contract, shard, data_dir, node, rpc)
     settlement.require_genuine()
-    print_steps(transfers.deposit(settlement, key, to or load_account(key).address.lower(), amount), settlement.client.place, as_json)
+    print_steps(transfers.deposit(settlement, key, to or load_account(key).address.lower(), amount), as_json)
 
 
 def _last(settlement: Settlement) -> tuple[int, int] | None:
@@ -206,6 +208,7 @@ def _last(settlement: Settlement) -> tuple[int, int] | None:
     help=f"JSON-RPC address of the rollup (or @FILE).  [default: the sequencer that runs from --data-dir, or else port {SEQUENCER_PORT}]",
 )
 @on_shard
+@sends()
 def withdraw(
     contract: str,
     key: str,
@@ -225,9 +228,7 @@ def withdraw(
     url = sequencer or find_service(data_dir, contract)
     chain = _open_sequencer(settlement, url) if url else _open_default_sequencer(settlement, data_dir)
     warn_unless_genuine(settlement.require_genuine)
-    print_steps(
-        transfers.withdraw(settlement, chain, key, to or load_account(key).address.lower(), amount), settlement.client.place, as_json
-    )
+    print_steps(transfers.withdraw(settlement, chain, key, to or load_account(key).address.lower(), amount), as_json)
 
 
 def _open_default_sequencer(settlement: Settlement, folder: Path) -> Client:

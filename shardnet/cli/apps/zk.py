@@ -23,6 +23,7 @@ from shardnet.cli.apps.rollup_options import (
     warn_unless_genuine,
 )
 from shardnet.cli.options import ADDRESS, open_client, print_json, reporter, url_or_file
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.rpc import Client
 
@@ -141,10 +142,11 @@ def start(
 @KEY
 @amount_option()
 @on_shard
+@sends()
 def deposit(contract: str, key: str, amount: int, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Move coins from the shard to the rollup. The first deposit opens the account. Fees come on top."""
     wallet = _wallet(contract, key, shard, data_dir, node, rpc, pays_in=True)
-    print_steps(wallet.deposit(amount), wallet.contract.client.place, as_json)
+    print_steps(wallet.deposit(amount), as_json)
 
 
 @zk.command(epilog="Example: shardnet zk send 0x…address… --from 3 --to 4 --amount 1")
@@ -154,6 +156,7 @@ def deposit(contract: str, key: str, amount: int, shard: int, data_dir: Path, no
 @click.option("--to", type=ADDRESS, required=True, help="Receiver, who needs an account in the rollup.")
 @_OPERATOR
 @on_shard
+@sends()
 def send(
     contract: str,
     key: str,
@@ -168,7 +171,7 @@ def send(
 ) -> None:
     """Send coins within the rollup, and wait until the shard has verified the transfer."""
     wallet = _wallet(contract, key, shard, data_dir, node, rpc)
-    print_steps(wallet.send(operator or find_service(data_dir, contract), to, amount), wallet.contract.client.place, as_json)
+    print_steps(wallet.send(operator or find_service(data_dir, contract), to, amount), as_json)
 
 
 @zk.command(epilog="Example: shardnet zk withdraw 0x…address… --from 3 --amount 2")
@@ -178,6 +181,7 @@ def send(
 @click.option("--force", is_flag=True, help="Request the whole balance through the contract, which the operator cannot ignore.")
 @_OPERATOR
 @on_shard
+@sends()
 def withdraw(
     contract: str,
     key: str,
@@ -197,17 +201,18 @@ def withdraw(
         )
     wallet = _wallet(contract, key, shard, data_dir, node, rpc)
     steps = wallet.force() if amount is None else wallet.withdraw(operator or find_service(data_dir, contract), amount)
-    print_steps(steps, wallet.contract.client.place, as_json)
+    print_steps(steps, as_json)
 
 
 @zk.command("exit", epilog="Example: shardnet zk exit 0x…address… --from 3")
 @ROLLUP_ADDRESS
 @KEY
 @on_shard
+@sends(is_resumable=True)
 def exit_rollup(contract: str, key: str, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Take all your coins out of a rollup whose operator is gone. This freezes the rollup for good, once a request is overdue."""
     wallet = _wallet(contract, key, shard, data_dir, node, rpc)
-    print_steps(wallet.exit(), wallet.contract.client.place, as_json)
+    print_steps(wallet.exit(), as_json)
 
 
 @zk.command(epilog="Example: shardnet zk status 0x…address… --of 3")

@@ -8,6 +8,7 @@ import click
 
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.options import COINS, SENDER, on_network, open_client, print_json
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.adapters.placements import POOL_COINS, STANDARDS, Placement, adapter_text
 
@@ -21,6 +22,7 @@ from shardnet.client.adapters.placements import POOL_COINS, STANDARDS, Placement
 @click.option("--quiet", "-q", is_flag=True, help="Print only the address, for scripts.")
 @timeout_option
 @on_network
+@sends(is_resumable=True)
 def adapter(
     standard: str,
     strict: bool,
@@ -45,7 +47,7 @@ def adapter(
 
     build = build_of(Placement(standard, is_strict=strict, has_relayer_gas=relayer_gas))
     client = open_client(data_dir, node, rpc)
-    print_steps((step for step in deploy_adapter(client, build, key, pool, timeout) if not quiet), client.place, as_json)
+    print_steps((step for step in deploy_adapter(client, build, key, pool, timeout) if not quiet), as_json)
     shards = shards_of(client)
     address = adapter_address(shards, build)
     description = describe_adapter(build, address, ids_of(shards[0], address, len(shards)))

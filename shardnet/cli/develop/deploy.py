@@ -10,6 +10,7 @@ import click
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.develop.function_calls import CommandWithValues
 from shardnet.cli.options import ADDRESS, COINS, SENDER, on_network, open_client, print_json
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.cli.url_shard import warn_of_url_shard
 from shardnet.cli.warnings import warn_if_stale
@@ -36,6 +37,7 @@ def _salt(context: click.Context, parameter: click.Parameter, text: str) -> int:
 @click.option("--sender", type=ADDRESS, help="The script's sender in place of --from. On dev, it needs no key.")
 @timeout_option
 @on_network
+@sends(is_resumable=True)
 def deploy(
     artifact: str,
     arguments: tuple[str, ...],
@@ -96,7 +98,7 @@ def deploy(
     client = open_client(data_dir, node, rpc)
     abis = Abis([contract, *load_abis().contracts])
     steps = with_warnings(deploy_everywhere(client, deployment, key, abis, timeout), client, deployment)
-    print_steps((step for step in steps if not quiet or step.name == ADVICE), client.place, as_json)
+    print_steps((step for step in steps if not quiet or step.name == ADVICE), as_json)
     if as_json:
         print_json({"step": "done", "contract": contract.name, "address": deployment.address})
     elif quiet:

@@ -9,11 +9,13 @@ from shardnet.cli.signals import sigterm_as_interrupt
 from shardnet.client.rpc import Client, ShardClient, check_shards
 from shardnet.client.scripts.forge import ForgeScript
 from shardnet.client.scripts.running import run_script
+from shardnet.client.sent.guard import end_preparation
 
 
 def deploy_script(client: Client, shard: int, script: ForgeScript, sender: str, as_json: bool) -> None:
     """Run a script, and print its contracts."""
     check_shards(client, {"--shard": shard})
+    end_preparation()  # A repeated script sends all of its transactions again.
     with sigterm_as_interrupt():
         outcome = run_script(ShardClient(client, shard), client.secret_url(shard), script, sender)
     if as_json:

@@ -13,6 +13,7 @@ from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.options import SENDER, abi_paths, on_network, open_client, print_json
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.cli.warnings import read_abis
 
@@ -39,6 +40,7 @@ def _ids(context: click.Context, parameter: click.Parameter, texts: tuple[str, .
 @abi_paths
 @timeout_option
 @on_network
+@sends(is_resumable=True)
 def jobs(
     ids: tuple[str, ...],
     retry: bool,
@@ -72,7 +74,7 @@ def jobs(
         raise UserError(f"no pending job has the id {unknown}: {advice}")
     if retry:
         retrier = Retrier(client, abis, key, gas, timeout)
-        print_steps(retrier.retry_all(found), client.place, as_json)
+        print_steps(retrier.retry_all(found), as_json)
         found = retrier.remaining
     if as_json:
         print_json({"jobs": [_to_json(job) for job in found]})

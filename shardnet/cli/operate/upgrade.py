@@ -15,7 +15,6 @@ from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import as_json, data_dir, require_network, running_dev, url_or_file
 from shardnet.cli.steps import print_steps
 from shardnet.client.endpoints import public_url
-from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import Unreachable
 from shardnet.client.tracker import ADVICE, Step
 from shardnet.cluster.layout import Layout
@@ -75,21 +74,20 @@ def upgrade(
     if not urls and not keys and (url := running_dev(data_dir)) is not None:
         urls = [url]
     network = Upgrade(_given_nodes(urls, keys) if urls or keys else _folder_nodes(Layout(data_dir)), timeout)
-    place = CommandTarget(data_dir)
     if withdraw:
-        print_steps(network.withdraw(), place, as_json)
+        print_steps(network.withdraw(), as_json)
         return
     version = None
     try:
         version = network.choose(rules, hardfork)
     finally:
-        print_steps(_warnings(network.pending_warnings(version)), place, as_json)
+        print_steps(_warnings(network.pending_warnings(version)), as_json)
     if version != network.versions.active:
-        print_steps(_check(network, version, force, accept_only), place, as_json)
+        print_steps(_check(network, version, force, accept_only), as_json)
         if not (yes or as_json or network.is_dev) and sys.stdin is not None and sys.stdin.isatty() and not click.confirm("Continue?"):
             raise UserError("the upgrade was not confirmed, so nothing has changed")
     try:
-        print_steps(_run(network, version, force, accept_only), place, as_json)
+        print_steps(_run(network, version, force, accept_only), as_json)
     except KeyboardInterrupt:
         raise UserError(f"stopped watching, but the nodes that have accepted {version} still vote for it: {UNFINISHED}") from None
 

@@ -11,6 +11,7 @@ import click
 from primitives.economy import BP, Policy
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, key_file, on_network, open_client, print_json, shard_or_zero
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
@@ -65,6 +66,7 @@ def _as_text(proposal: dict[str, Any]) -> str:
 @key_file
 @_TIMEOUT
 @on_network
+@sends()
 def propose(
     validator: int,
     parameter: str | None,
@@ -90,7 +92,7 @@ def propose(
     secret = validator_key(data_dir, validator, keys)
     require_shard(staking.client, fields.get("shard", 0))
     steps = staking.instruct(secret, validator, "PROPOSE", **fields)
-    print_steps(_proposed(staking.client, steps, validator, pay), staking.client.place, as_json)
+    print_steps(_proposed(staking.client, steps, validator, pay), as_json)
 
 
 def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | None) -> Iterator[Step]:
@@ -115,6 +117,7 @@ def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | 
 @key_file
 @_TIMEOUT
 @on_network
+@sends()
 def vote(
     validator: int,
     proposal: int,
@@ -134,4 +137,4 @@ def vote(
         found = [_as_text(each) for each in staking.client.call("beacon_getProposals") if int(each["number"], 16) == proposal]
         return "; ".join([done.sentence, *found])
 
-    print_steps(reworded(steps, "done", with_tally), staking.client.place, as_json)
+    print_steps(reworded(steps, "done", with_tally), as_json)

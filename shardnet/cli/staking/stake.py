@@ -14,11 +14,13 @@ from node.emulation import Earlier, emulates
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, key_file, on_network, open_client, print_json, shard_or_zero, stacked
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.files import create_file, replace_file
 from shardnet.client.format import plain_coins
 from shardnet.client.rpc import check_shards
 from shardnet.client.sender import load_account
+from shardnet.client.sent.guard import end_preparation
 from shardnet.client.staking.limits import check_deposit, minimum_stake
 from shardnet.client.staking.requests import StakingClient, approximate_coins, release_epochs, require_shard, shares_text, validator_key
 from shardnet.client.tracker import Step
@@ -29,10 +31,6 @@ _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret ke
 _VALIDATOR = click.option("--validator", type=click.IntRange(0, 2**32 - 1), required=True, help="Number of the validator.")
 _SHARD = shard_or_zero("Shard of the account.")
 _TIMEOUT = click.option("--timeout", type=FloatRange(0.1, 864_000), default=7200.0, show_default=True, help="Seconds to wait.")
-
-
-def _run(staking: StakingClient, steps: Iterable[Step], as_json: bool) -> None:
-    print_steps(steps, staking.client.place, as_json)
 
 
 def _address(key: str) -> str:
@@ -92,6 +90,7 @@ def show(account: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
 @_SHARD
 @_TIMEOUT
 @on_network
+@sends()
 def delegate(
     key: str, validator: int, value: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
@@ -101,8 +100,9 @@ def delegate(
     least = int(staking.client.call("beacon_getParameters")["economy"]["delegationMin"], 16)
     if value < least:
         raise InvalidConfig("--value", f"the amount is below the minimum delegation: delegate at least {plain_coins(least)} coins")
+    end_preparation(staking.settle_command(validator))
     steps = chain(staking.call(key, "delegate", validator, value=value), staking.settle_newest(key, _address(key), validator, "delegated"))
-    _run(staking, steps, as_json)
+    print_steps(steps, as_json)
 
 
 @stake.command(epilog="Example: shardnet stake undelegate --from 0 --validator 1 --percent 50")
@@ -112,6 +112,7 @@ def delegate(
 @_SHARD
 @_TIMEOUT
 @on_network
+@sends()
 def undelegate(
     key: str, validator: int, percent: float, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
@@ -128,8 +129,9 @@ def undelegate(
     if not shares:
         raise UserError(f"{account} has no shares of validator {validator} on shard {shard}: see `shardnet stake show`")
     wanted = shares if percent == 100 else max(int(shares * percent / 100), 1)
+    end_preparation(staking.settle_command(validator))
     steps = chain(staking.call(key, "undelegate", validator, wanted), staking.settle_newest(key, account, validator, "undelegated"))
-    _run(staking, steps, as_json)
+    print_steps(steps, as_json)
 
 
 @stake.command(epilog="Example: shardnet stake settle --from 0 --validator 1")
@@ -138,10 +140,11 @@ def undelegate(
 @_SHARD
 @_TIMEOUT
 @on_network
+@sends(is_resumable=True)
 def settle(key: str, validator: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Finish your delegations and undelegations with a validator. Waits for the beacon chain, then claims the shares or coins."""
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
-    _run(staking, staking.settle_all(key, _address(key), validator), as_json)
+    print_steps(staking.settle_all(key, _address(key), validator), as_json)
 
 
 @stake.command(epilog="Example: shardnet stake deposit --from 0 --value 1000 --keys new-validator.json")
@@ -152,6 +155,7 @@ def settle(key: str, validator: int, shard: int, timeout: float, data_dir: Path,
 @_SHARD
 @_TIMEOUT
 @on_network
+@sends()
 def deposit(
     key: str,
     value: int,
@@ -198,7 +202,7 @@ def deposit(
                 keys.unlink(missing_ok=True)
         replace_file(keys, json.dumps([{"index": done.details["validator"]} | entry], indent=2) + "\n", mode=0o600)
 
-    _run(staking, steps(), as_json)
+    print_steps(steps(), as_json)
 
 
 @stake.command("top-up", epilog="Example: shardnet stake top-up --from KEY --validator 4 --value 100")
@@ -208,13 +212,14 @@ def deposit(
 @_SHARD
 @_TIMEOUT
 @on_network
+@sends()
 def top_up(
     key: str, validator: int, value: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
     """Add the owner's coins to a validator's stake."""
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
     staking.require_active(validator)
-    _run(staking, _owner_call(staking, staking.call(key, "topUp", validator, value=value + staking.call_fee), "added"), as_json)
+    print_steps(_owner_call(staking, staking.call(key, "topUp", validator, value=value + staking.call_fee), "added"), as_json)
 
 
 @stake.command(epilog="Example: shardnet stake leave --validator 3")
@@ -224,6 +229,7 @@ def top_up(
 @key_file
 @_TIMEOUT
 @on_network
+@sends()
 def leave(
     validator: int,
     key: str | None,
@@ -242,7 +248,7 @@ def leave(
         if key is None
         else _owner_call(staking, staking.call(key, "leave", validator, value=staking.call_fee), "leaves")
     )
-    _run(staking, steps, as_json)
+    print_steps(steps, as_json)
 
 
 def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Callable[[Callable[..., Fields]], click.Command]:
@@ -254,10 +260,10 @@ def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Cal
         ) -> None:
             staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
             kind, more = fields(**values)
-            _run(staking, staking.instruct(validator_key(data_dir, validator, keys), validator, kind, **more), as_json)
+            print_steps(staking.instruct(validator_key(data_dir, validator, keys), validator, kind, **more), as_json)
 
         run.__doc__ = fields.__doc__
-        command = stacked(_VALIDATOR, *options, key_file, _TIMEOUT, on_network)(run)
+        command = stacked(_VALIDATOR, *options, key_file, _TIMEOUT, on_network, sends())(run)
         return stake.command(name, epilog=f"Example: shardnet stake {name} {example}")(command)
 
     return wrap

@@ -50,7 +50,7 @@ def deploy_adapter(client: Client, build: AdapterBuild, sender: str, pool_wei: i
     lacking = {shard: pool_wei - read(rpc, address, "pool") for shard, rpc in enumerate(shards)}
     hashes = {shard: _pay(client, shard, sender, address, wei) for shard, wei in lacking.items() if wei > 0}
     for shard, hash in hashes.items():
-        late = partial(NotCompleted, f"the pool on shard {shard} is not filled after {timeout:g} s: try again; {client.place.growth}")
+        late = partial(NotCompleted, f"the pool on shard {shard} is not filled after {timeout:g} s: {client.place.growth}")
         (receipt,) = TransactionSender(shards[shard]).wait_for_receipts([hash], deadline, late)
         if receipt["status"] != "0x1":
             raise NotCompleted(f"the transfer {hash} to the pool on shard {shard} failed: try again")

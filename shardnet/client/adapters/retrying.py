@@ -72,7 +72,7 @@ class Retrier:
                 yield Step("refused", f"shard {shard} refuses to retry {job.id}: {reason}", details | {"reason": reason})
                 continue
             deadline = time.monotonic() + self._timeout
-            late = partial(NotCompleted, f"{hash} is not complete after {self._timeout:g} s: try again; {self._client.place.growth}")
+            late = partial(NotCompleted, f"{hash} is not complete after {self._timeout:g} s: {self._client.place.growth}")
             (receipt,) = TransactionSender(rpc).wait_for_receipts([hash], deadline, late)
             if job.state == "undelivered" and receipt["status"] == "0x1":
                 poll(partial(_delivery_or_hold, rpc, hash), deadline, late)

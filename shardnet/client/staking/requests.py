@@ -16,6 +16,7 @@ from shardnet.client.idle_chains import end_epoch_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import Client
 from shardnet.client.sender import POLL_SECONDS, NotCompleted
+from shardnet.client.sent.guard import waiting_until
 from shardnet.client.staking.limits import advise_deposit, check_reduction
 from shardnet.client.tracker import ADVICE, Step, TransactionRequest, TransactionTracker
 
@@ -101,6 +102,10 @@ class StakingClient:
         for *_, order in sorted(found):
             yield from self._settle(key, account, validator, order, ("delegated", "undelegated"))
 
+    def settle_command(self, validator: int) -> str:
+        """Return the command line that finishes an account's delegations and undelegations with a validator."""
+        return self.client.place.command(f"stake settle --from KEY --validator {validator} --shard {self.shard}")
+
     def tickets(self, account: str) -> Tickets:
         """Return a reader for an account's unsettled delegations and undelegations on this shard."""
         from shardnet.client.staking.tickets import Tickets
@@ -117,7 +122,7 @@ class StakingClient:
         def ready() -> bool:
             return tickets.ready_part(validator, order).is_open or not is_open()
 
-        command = self.client.place.command(f"stake settle --from KEY --validator {validator} --shard {self.shard}")
+        command = self.settle_command(validator)
         why = f"the beacon chain has not answered order {order}: finish it later with {command}"
         # A delegation and an undelegation of one epoch share a ticket, but their results come at different times.
         while True:
@@ -167,12 +172,13 @@ class StakingClient:
         Pass `needs_epochs=True` when waiting for a later epoch. An idle development network is then advanced by one epoch after each poll.
         """
         deadline = time.monotonic() + self._timeout_seconds
-        while not (found := poll()):
-            if time.monotonic() > deadline:
-                raise NotCompleted(why)
-            if needs_epochs:
-                end_epoch_if_idle(self.client.call)
-            time.sleep(POLL_SECONDS)
+        with waiting_until(deadline):
+            while not (found := poll()):
+                if time.monotonic() > deadline:
+                    raise NotCompleted(why)
+                if needs_epochs:
+                    end_epoch_if_idle(self.client.call)
+                time.sleep(POLL_SECONDS)
         return found
 
     def await_outcome(self, operation: str, what: str) -> Step:

@@ -26,7 +26,6 @@ from primitives.errors import UserError
 from shardnet.cli.main import cli, run_and_exit
 from shardnet.cli.staking.economy import show_accounts
 from shardnet.cli.steps import print_steps
-from shardnet.client.hints import CommandTarget
 from shardnet.client.staking.requests import validator_key
 from shardnet.client.tracker import ADVICE, Step
 from shardnet.cluster.environment import explain_ignored
@@ -194,7 +193,7 @@ def test_a_full_disk_leaves_no_empty_node_key(tmp_path: Path, monkeypatch: pytes
 
 def test_terminal_control_characters_are_removed_from_errors_and_progress_lines_and_logs(tmp_path: Path, capsys: Captured) -> None:
     assert failing(UserError(HOSTILE)) == 1
-    print_steps([Step(ADVICE, HOSTILE), Step("failed", HOSTILE)], CommandTarget(), as_json=False)
+    print_steps([Step(ADVICE, HOSTILE), Step("failed", HOSTILE)], as_json=False)
     write_network(tmp_path, Options(nodes=1))
     Layout(tmp_path).log(0).write_text("a\x1b[2Jb\n")
     assert run("logs", "--data-dir", tmp_path) == 0

@@ -13,6 +13,7 @@ from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.accounts.token.shared import nft_contract
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, TOKENS, on_network, open_client, print_json, shard_or_zero
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import check_shards
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
 @shard_or_zero("Home shard, where the tokens are created.")
 @timeout_option
 @on_network
+@sends(is_resumable=True)
 def deploy(
     key: str,
     name: str,
@@ -76,7 +78,7 @@ def deploy(
         released = artefact(f"{kind}_v1").creation(arguments)
         data = released if is_interrupted(client, key, released, shards) else artefact(emulated_artefact(kind)).creation(arguments)
     addresses = []
-    for step in print_steps(deploy_everywhere(client, key, data, shards, timeout), client.place, as_json):
+    for step in print_steps(deploy_everywhere(client, key, data, shards, timeout), as_json):
         addresses += [str(step.details["address"])] if step.name == "deployed" else []
     Token(client, addresses[0]).require_same_code(list(range(shards)))
     if not as_json:
@@ -92,6 +94,7 @@ def deploy(
 @click.option("--uri", default="", help="URI of the NFT's description, at most 256 bytes.")
 @timeout_option
 @on_network
+@sends()
 def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Create an NFT on its home shard and print its id."""
     if len(uri.encode()) > 256:
@@ -104,7 +107,7 @@ def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: P
         raise UserError(f"only the deployer 0x{minter:040x} can create NFTs of {contract}: name its key with --from")
     through = SourceTransaction(bytes.fromhex(contract[2:]), 0, nfts.interface.call("mint", (to, uri)))
     creation = TransactionRequest(key=key, to=contract, value=0, shard=home, to_shard=home, data=b"", wait="safe", through=through)
-    steps = print_steps(TransactionTracker(client, creation, timeout).steps(), client.place, as_json)
+    steps = print_steps(TransactionTracker(client, creation, timeout).steps(), as_json)
     receipt = client.batch([("eth_getTransactionReceipt", (steps[0].details["hash"],))], f"/shard/{home}")[0]
     number = int(next(log for log in receipt["logs"] if log["address"].lower() == contract.lower())["topics"][3], 16)
     if as_json:

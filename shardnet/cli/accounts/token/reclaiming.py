@@ -11,6 +11,7 @@ from primitives.errors import UserError
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.accounts.token.shared import incomplete_notice, token_steps
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, shard_or_zero
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
 from shardnet.client.rpc import Client, check_shards
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
 @click.option("--to-shard", type=SHARD, required=True, help="Shard on which they failed to arrive.")
 @timeout_option
 @on_network
+@sends(is_resumable=True)
 def reclaim(
     contract: str,
     key: str,
@@ -66,7 +68,7 @@ def reclaim(
         wanted = TransactionRequest(
             key=key, to=contract, value=0, shard=shard, to_shard=to_shard, data=b"", wait="finalized", through=through
         )
-        print_steps(token_steps(client, wanted, timeout), client.place, as_json)
+        print_steps(token_steps(client, wanted, timeout), as_json)
     amount = asset.read(shard, [("returnedTo", to_shard, owner)])[0] - before
     amount += sum(each.amount for each in settled if not each.has_arrived)
     pending = sum(each.amount for each in transfers if each.has_arrived is None)
@@ -95,7 +97,7 @@ def _settle(client: Client, key: str, contract: str, shard: int, message_id: str
     wanted = TransactionRequest(key=key, to=contract, value=0, shard=shard, to_shard=shard, data=b"", wait="finalized", through=through)
     advice = "remove that cause and try again; if the sender's notice always reverts, the sender must call settleWithoutNotice"
     try:
-        print_steps(token_steps(client, wanted, timeout, advice), client.place, as_json)
+        print_steps(token_steps(client, wanted, timeout, advice), as_json)
     except Rejected as error:
         click.echo(f"warning: {message_id} is not settled: {error}", err=True)
         return False

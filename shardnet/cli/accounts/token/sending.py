@@ -13,6 +13,7 @@ from shardnet.cli.accounts.send import timeout_option, wait_option
 from shardnet.cli.accounts.token.shared import nft_contract, token_steps
 from shardnet.cli.accounts.token.twins import warn_of_different_copies
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, SHARD, TOKENS, on_network, open_client, shard_of_url
+from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
 from shardnet.client.rpc import check_shards
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
 @wait_option("Only finalized also waits for the tokens to arrive on the other shard.", default="finalized")
 @timeout_option
 @on_network
+@sends()
 def send(
     contract: str,
     key: str,
@@ -87,7 +89,7 @@ def send(
             problem = f"{to} has a hook for tokens, but this command calls none, so the contract may never count or return them"
             click.echo(f"warning: {problem}: to pay it, call the token's sendAndCall with `send`", err=True)
         steps = _with_way_back(steps, reclaim_command(client.place, contract, holder, shard, to_shard))
-    print_steps(steps, client.place, as_json)
+    print_steps(steps, as_json)
 
 
 def _with_way_back(steps: Iterator[Step], command: str) -> Iterator[Step]:

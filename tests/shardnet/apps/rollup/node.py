@@ -10,6 +10,7 @@ from shard.contracts.artefacts import artefact
 from shard.transactions import decode_transaction, recover_sender
 from shard.views import CallRequest, TransactionView
 from shardnet.apps.rollup.contract import NAME, Settlement
+from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from tests.shard.engine.support import address, key
@@ -21,6 +22,8 @@ def number_of(text):
 
 class Node:
     """Each transaction gets a block of its own at once, unless its tip is below `tip_min`."""
+
+    place = CommandTarget()
 
     def __init__(self, world):
         self.world, self.tip_min, self.logs_max = world, 0, 10_000

@@ -109,7 +109,7 @@ def test_scenario_fails_on_a_halted_shard_and_succeeds_on_retry():
         if "other shard" in sentence:
             network.halted.add(1)
 
-    with pytest.raises(NotPlayed, match=r"shard 1 takes no transactions for 0\.3 s: see shardnet status, and run the scenario again"):
+    with pytest.raises(NotPlayed, match=r"shard 1 takes no transactions for 0\.3 s: see shardnet status; the transactions that were sent"):
         play("art", network, halt, seconds_max=0.3)
     network.halted.clear()
     assert play("art", network).adds_up
