@@ -17,6 +17,8 @@ PAUSE_SECONDS_MAX = 1.0
 """The longest pause between two attempts."""
 NOT_MINED_CODE = 4
 """Error code of a faucet that has stopped waiting for a block. The same request then resumes the same grant."""
+_SEEN_BY_PEER = ("a peer may have accepted", "a peer has seen")
+"""The beginnings of a node's advice if it has forwarded a transaction before the error."""
 
 
 class Guard:
@@ -122,7 +124,7 @@ def _may_have_run(method: str, error: Unreachable | CallRefused) -> bool:
     """Return whether a sending request may have taken effect despite its error."""
     if isinstance(error, Unreachable):
         return error.is_temporary and not isinstance(error, RateLimited) and not isinstance(error.__cause__, ConnectionRefusedError)
-    if error.code in (TIMEOUT_CODE, NOT_MINED_CODE) or "may have accepted" in error.advice:
+    if error.code in (TIMEOUT_CODE, NOT_MINED_CODE) or error.advice.startswith(_SEEN_BY_PEER):
         return True
     # A node also responds "busy" if it has no room for the response of a call that has run. The faucet's "busy" reports its limits.
     return error.is_temporary and method != FAUCET

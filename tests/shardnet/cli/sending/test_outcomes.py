@@ -5,6 +5,7 @@ from itertools import chain, repeat
 
 import pytest
 
+from node.rpc.grants.remote import _MAY_BE_MINED
 from primitives.dev_accounts import COIN, GRANT_WEI
 from primitives.errors import InvalidConfig
 from shardnet.cli.sending import sends
@@ -57,11 +58,14 @@ def test_outage_is_awaited_until_the_timeout(world):
     assert world.proxy.skipped_seconds in (1000, 1200)  # A failure on an old connection is repeated once more.
 
 
-def test_lost_response_of_the_faucet_is_not_requested_again(world):
+@pytest.mark.parametrize("failure", [None, FAILURES["slow peer"], {"code": -32000, "message": "txpool is full", "advice": _MAY_BE_MINED}])
+def test_lost_response_of_the_faucet_is_not_requested_again(world, failure):
+    world.proxy.failures = repeat(failure)
     world.proxy.loses_response = True
     code, error = world.run(f"faucet {RECEIVER}")
     assert (code, received(world)) == (1, GRANT_WEI)
     assert "the faucet's transfer may have been sent, so do not repeat the command: check the balance with" in error
+    assert "repeat the request" not in error
 
 
 def test_failure_before_the_transaction_still_advises_a_retry(world):
