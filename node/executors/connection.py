@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import logging
+import os
+import select
 import signal
 from collections.abc import Callable
 from contextlib import suppress
@@ -20,7 +22,8 @@ from primitives.errors import ExecutorLost, InvalidEncoding, ShardnetError
 from primitives.support.log_events import LogEvent
 
 _LOG = logging.getLogger(__name__)
-CHUNK_BYTES = 256 * 1024
+CHUNK_BYTES = 64 * 1024
+"""Size of one read from the executor's pipe, which is the capacity of a pipe on Linux."""
 OUTBOX_FRAMES_MAX = 16
 """Maximum number of frames queued for the executor's pipe. Further requests wait."""
 KILL_TIMEOUT_SECONDS = 5.0
@@ -110,7 +113,9 @@ class Connection:
         pending = _Pending(wire.request_frame(number, request))
         self._pending[number] = pending
         try:
-            await self._outbox.send(pending)
+            await trio.lowlevel.checkpoint_if_cancelled()
+            if not self._write_directly(pending):
+                await self._enqueue(pending)
             await pending.done.wait()
         except trio.Cancelled:
             if request.lane not in (Lane.BLOCK, Lane.CONTROL):
@@ -133,6 +138,25 @@ class Connection:
             self.process.kill()
             raise ExecutorLost(f"{self._name} sent an invalid response to {type(request).__name__}: {error}") from error
         raise refusal
+
+    def _write_directly(self, pending: _Pending) -> bool:
+        """Write a lone request into the pipe, and return whether that worked. Concurrent requests are cheaper to write together."""
+        is_writer_idle = len(self._pending) == 1 and self._to_send.statistics().tasks_waiting_receive > 0
+        if not is_writer_idle or len(pending.frame) > select.PIPE_BUF:
+            return False
+        try:
+            os.write(self._output.fileno(), pending.frame)  # A frame of this size is written in full or not at all.
+        except OSError:
+            return False
+        pending.is_sent = True
+        return True
+
+    async def _enqueue(self, pending: _Pending) -> None:
+        """Queue a request for the writer. Yield only if the queue is full."""
+        try:
+            self._outbox.send_nowait(pending)
+        except trio.WouldBlock:
+            await self._outbox.send(pending)
 
     def end_input(self) -> None:
         """Close the child's input once the queued frames are sent, so that it exits cleanly."""
@@ -167,18 +191,28 @@ class Connection:
 
     async def _send_frames(self) -> None:
         try:
-            async for pending in self._to_send:
-                frames = bytes(self._urgent)
-                self._urgent.clear()
-                if pending is not None and not pending.is_withdrawn:
-                    pending.is_sent = True
-                    frames = frames + pending.frame
-                    pending.frame = b""
-                if frames:
+            async for first in self._to_send:
+                if frames := self._take_frames(first):
                     await self._output.send_all(frames)
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             return
         await self._output.aclose()
+
+    def _take_frames(self, first: _Pending | None) -> bytes:
+        """Return what to write next: the urgent frames, `first`, and as many further queued requests as fill the pipe."""
+        frames = self._urgent
+        self._urgent = bytearray()
+        pending = first
+        with suppress(trio.WouldBlock, trio.EndOfChannel):
+            while True:
+                if pending is not None and not pending.is_withdrawn:
+                    pending.is_sent = True
+                    frames += pending.frame
+                    pending.frame = b""
+                if len(frames) >= CHUNK_BYTES:
+                    break
+                pending = self._to_send.receive_nowait()
+        return bytes(frames)
 
     async def _frame(self) -> bytes | None:
         prefix = await self._exactly(wire.LENGTH_BYTES)
@@ -187,8 +221,12 @@ class Connection:
     async def _exactly(self, size: int) -> bytes | None:
         while len(self._buffer) < size:
             try:
-                data = await self._input.receive_some(CHUNK_BYTES)
-            except (trio.BrokenResourceError, trio.ClosedResourceError):
+                # The stream would try to read first, which nearly always fails.
+                await trio.lowlevel.wait_readable(self._input.fileno())
+                data = os.read(self._input.fileno(), CHUNK_BYTES)
+            except BlockingIOError:
+                continue
+            except (OSError, trio.ClosedResourceError):
                 return None
             if not data:
                 return None

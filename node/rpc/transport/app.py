@@ -46,6 +46,7 @@ from node.rpc.remote_shards import RemoteShards
 from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.transport.etherscan import API_PATH, NO_SNIFFING, ContractApi, link_redirect
 from node.rpc.transport.exchange import EXPLORER_PATH, Connection, DisconnectedError, Header, HttpError, Request, Response
+from node.rpc.transport.heads import PostHeads
 from node.rpc.transport.hosts import HostGuard
 from node.rpc.transport.origins import OriginGuard
 from p2p.messages import RPC_RESPONSE_BYTES_MAX
@@ -110,6 +111,7 @@ class RpcRouter:
         self._observe = observe
         self._more_health = more_health
         self._hosts = HostGuard(allowed_hosts)
+        self.post_heads = PostHeads(observe)
         self._origins = origins or OriginGuard("*")
         self._is_dev = is_dev
         self.explorer: Callable[[Request], Awaitable[Response]] | None = None

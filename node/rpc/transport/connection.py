@@ -1,14 +1,15 @@
 """An HTTP connection: reads requests, passes them to the router one at a time, and enforces timeouts.
 
-Each request gets a new h11 parser. Responses are formatted by hand, because h11 takes as long to write one as to parse a request.
+The head of an ordinary POST comes from a cache (`node.rpc.transport.heads`), and any other request gets a new h11 parser.
+Responses are formatted by hand, because h11 takes as long to write one as to parse a request.
 """
 
 from __future__ import annotations
 
 import logging
 import math
+import os
 import re
-from urllib.parse import unquote
 
 import h11
 import trio
@@ -28,14 +29,13 @@ from node.rpc.limits import (
 )
 from node.rpc.rate_limits import ConnectionQuota
 from node.rpc.transport.app import RpcRouter, charge_quota
-from node.rpc.transport.exchange import DisconnectedError, Header, Request
+from node.rpc.transport.exchange import DisconnectedError, Header
+from node.rpc.transport.heads import HEAD_END, VERSIONS, Head, head_of
 from node.rpc.transport.websocket import WebSockets
 from primitives.support.log_events import LogEvent
 
 _LOG = logging.getLogger("node.rpc.connection")  # JSON logs show this name, so it stays as released
-_HEAD_END = b"\r\n\r\n"
 _HANDSHAKE = re.compile(rb"\r\nupgrade:[ \t]*websocket[ \t]*\r\n", re.IGNORECASE)
-_VERSIONS = (b"1.0", b"1.1")
 
 
 class ClientConnection:
@@ -62,6 +62,10 @@ class ClientConnection:
         """True while the connection waits for a request, or for the rest of its headers."""
         self._requests = 0
         self._parser = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
+        self._body_bytes_left: int | None = None
+        """Size of the part of the body that the router has not read yet. None if `_parser` reads the current request."""
+        self._unread = b""
+        """Bytes that have arrived and that the router has not read yet, unless `_parser` has them."""
         self._body_deadline = math.inf
         self._is_head = False
         """True if the current request is a HEAD request, whose response has no body."""
@@ -106,12 +110,14 @@ class ClientConnection:
             self._is_waiting = True
             if not received:
                 received = await self._first_part()
-                if received.startswith(b"GET ") and _HANDSHAKE.search(received, 0, received.find(_HEAD_END) + 2):
+                if received.startswith(b"GET ") and _HANDSHAKE.search(received, 0, received.find(HEAD_END) + 2):
                     self._start_work()
                     await websockets.serve(self, received)
                     return
             await self._exchange(received)
-            received = self._parser.trailing_data[0]
+            received = self._parser.trailing_data[0] if self._body_bytes_left is None else self._unread
+            if received:
+                await trio.lowlevel.checkpoint()  # Otherwise pipelined requests could hold the event loop.
 
     async def _first_part(self) -> bytes:
         """Return the first bytes of a request. For a GET, which may be a WebSocket handshake, read all headers."""
@@ -119,7 +125,7 @@ class ClientConnection:
         received = await self.receive_some(HTTP_READ_BYTES)
         if received.startswith(b"GET "):
             self._end_at(trio.current_time() + HEAD_TIMEOUT_SECONDS, "head_seconds_max")
-            while _HEAD_END not in received and len(received) <= HEAD_BYTES_MAX and (more := await self._receive_more()):
+            while HEAD_END not in received and len(received) <= HEAD_BYTES_MAX and (more := await self._receive_more()):
                 received += more
         return received
 
@@ -127,12 +133,12 @@ class ClientConnection:
         """Read and handle one HTTP request. `received` is the part of the request that has already arrived."""
         try:
             head = await self._head(received)
-            if head is None or head.http_version not in _VERSIONS:
+            if head is None:
                 self._is_last = True
                 return
-            self._start_work()
-            request = self._request(head)
-            if self._parser.they_are_waiting_for_100_continue:
+            self._begin(head)
+            request = head.request
+            if self._body_bytes_left is None and self._parser.they_are_waiting_for_100_continue:
                 await self.send_all(b"HTTP/1.1 100 \r\n\r\n")
             if request.method == "GET" and request.headers.get(b"upgrade", b"").lower() == b"websocket":
                 await self._refuse(403)  # a handshake that was pipelined with other requests
@@ -146,8 +152,16 @@ class ClientConnection:
             _LOG.exception(LogEvent("rpc_request_fault"))
             await self._refuse(500)
 
-    async def _head(self, received: bytes) -> h11.Request | None:
-        """Parse the request line and headers, or return None at EOF. Raise `h11.RemoteProtocolError` if they are malformed or time out."""
+    async def _head(self, received: bytes) -> Head | None:
+        """Parse the request line and headers. Raise `h11.RemoteProtocolError` if they are malformed or time out.
+
+        Return None at EOF, and for an unsupported version of HTTP.
+        """
+        if (post := self._app.post_heads.find(received)) is not None:
+            self._body_bytes_left = post.body_bytes
+            self._unread = received[post.head_bytes :]
+            return post.head
+        self._body_bytes_left = None
         self._parser = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
         self._parser.receive_data(received)
         event: object = self._parser.next_event()
@@ -158,20 +172,16 @@ class ClientConnection:
             if scope.cancelled_caught:
                 self._observe.limit_hit("head_seconds_max")
                 raise h11.RemoteProtocolError("the request headers timed out")
-        return event if isinstance(event, h11.Request) else None
+        return head_of(event) if isinstance(event, h11.Request) and event.http_version in VERSIONS else None
 
-    def _request(self, head: h11.Request) -> Request:
-        headers = dict(head.headers)
-        options = [option.strip() for option in headers.get(b"connection", b"").lower().split(b",")]
-        self._is_last = head.http_version == b"1.0" or b"close" in options
+    def _begin(self, head: Head) -> None:
+        self._start_work()
+        self._is_last = head.is_last
         self._requests += 1
         if self._requests == CONNECTION_REQUESTS_MAX:
             self._observe.limit_hit("connection_requests_max")
             self._is_last = True
-        method = head.method.decode().upper()
-        self._is_head = method == "HEAD"
-        path, _, query = head.target.partition(b"?")
-        return Request(method, unquote(path.decode()), headers, query)
+        self._is_head = head.request.method == "HEAD"
 
     def _start_work(self) -> None:
         self._is_waiting = False
@@ -181,12 +191,27 @@ class ClientConnection:
 
     async def receive_body(self) -> bytes:
         """Return the next chunk of the body, or empty bytes at its end. Raise `h11.RemoteProtocolError` if it is malformed or truncated."""
+        if self._body_bytes_left is not None:
+            return await self._receive_counted(self._body_bytes_left)
         event: object = self._parser.next_event()
         if event is h11.NEED_DATA:
             self._end_at(self._body_deadline, "body_seconds_max")
             event = await self._next_event()
             self._end_at(math.inf)
         return event.data if isinstance(event, h11.Data) else b""
+
+    async def _receive_counted(self, bytes_left: int) -> bytes:
+        """Return the next chunk of a body of which `bytes_left` remain."""
+        if bytes_left and not self._unread:
+            self._end_at(self._body_deadline, "body_seconds_max")
+            self._unread = await self._receive_more()
+            self._end_at(math.inf)
+            if not self._unread:
+                raise h11.RemoteProtocolError("the connection closed before the body was complete")
+        chunk = self._unread[:bytes_left]
+        self._unread = self._unread[bytes_left:]
+        self._body_bytes_left = bytes_left - len(chunk)
+        return chunk
 
     async def _next_event(self) -> object:
         event: object = h11.NEED_DATA
@@ -203,7 +228,21 @@ class ClientConnection:
 
     async def receive_some(self, max_bytes: int) -> bytes:
         """Return bytes from the client, or empty bytes at EOF."""
-        return bytes(await self._stream.receive_some(max_bytes))
+        # The next request has hardly ever arrived yet. The stream would try to read first, and pay for the failure.
+        while True:
+            await trio.lowlevel.wait_readable(self._descriptor())
+            try:
+                return os.read(self._descriptor(), max_bytes)
+            except BlockingIOError:
+                pass
+            except OSError as error:
+                raise trio.BrokenResourceError from error
+
+    def _descriptor(self) -> int:
+        descriptor: int = self.socket.fileno()
+        if descriptor < 0:
+            raise trio.ClosedResourceError
+        return descriptor
 
     async def send_response(self, status: int, headers: list[Header], body: bytes, *, is_last: bool) -> None:
         """Send the response. If `is_last`, close the connection afterwards."""
@@ -212,9 +251,19 @@ class ClientConnection:
         if self._is_last:
             headers = [*headers, (b"connection", b"close")]
         head = b"HTTP/1.1 %d \r\n%b\r\n" % (status, b"".join([b"%b: %b\r\n" % header for header in headers]))
-        await self.send_all(head if self._is_head else head + body)
+        if rest := self._send_without_waiting(head if self._is_head else head + body):
+            await self.send_all(rest)
         if self._is_last:
             await self._stream.send_eof()
+
+    def _send_without_waiting(self, data: bytes) -> memoryview:
+        """Send as much as fits in the socket's buffer, and return the rest. Most responses then need no deadline and no task switch."""
+        try:
+            return memoryview(data)[os.write(self._descriptor(), data) :]
+        except BlockingIOError:
+            return memoryview(data)
+        except OSError as error:
+            raise trio.BrokenResourceError from error
 
     async def _refuse(self, status: int) -> None:
         """Mark the connection for closing, and send `status` unless a response has already started."""
@@ -222,7 +271,7 @@ class ClientConnection:
         if self._is_waiting or self.is_working:
             await self.send_response(status, [(b"content-length", b"0")], b"", is_last=True)
 
-    async def send_all(self, data: bytes) -> None:
+    async def send_all(self, data: bytes | memoryview) -> None:
         """Send all data. The connection is closed if the client reads too slowly."""
         view = memoryview(data)
         for start in range(0, len(view), WRITE_CHUNK_BYTES):

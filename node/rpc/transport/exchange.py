@@ -15,7 +15,7 @@ EXPLORER_PATH = "/explorer"
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """An HTTP request without its body."""
+    """An HTTP request without its body. Equal requests may share one instance, so nothing may change its headers."""
 
     method: str
     path: str

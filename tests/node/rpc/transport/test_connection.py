@@ -2,8 +2,9 @@
 
 import pytest
 import trio
+import trio.testing
 
-from node.rpc.transport import connection
+from node.rpc.transport import connection, heads
 from tests.node.clocks import clock_running
 from tests.node.rpc.subscriptions.support import handshake
 from tests.node.rpc.transport.test_server import CALL, request, result, running
@@ -44,6 +45,14 @@ EXCHANGES = {
     "head cut short": (request(CALL)[:20], refusal(400)),
     "body cut short": (request(CALL)[:-1], refusal(400)),
     "large head": (HEAD + b"X: " + b"y" * connection.HEAD_BYTES_MAX, refusal(431)),
+    "both lengths": (
+        request(b"%x\r\n%b\r\n0\r\n\r\n" % (len(CALL), CALL), extra="Transfer-Encoding: chunked\r\n") + request(CALL),
+        answer() * 2,
+    ),
+    "conflicting lengths": (request(CALL, extra="Content-Length: 3\r\n"), refusal(400)),
+    "bare line feeds": (request(CALL).replace(b"\r\n", b"\n") + request(CALL), answer() * 2),
+    "head too long to cache": (request(CALL, extra=f"X: {'y' * heads.CACHED_HEAD_BYTES_MAX}\r\n") + request(CALL), answer() * 2),
+    "garbage behind a request": (request(CALL) + b"nonsense\r\n\r\n", answer() + refusal(400)),
     "handshake behind a request": (request(CALL) + handshake(), answer() + refusal(403)),
 }
 
@@ -51,13 +60,47 @@ EXCHANGES = {
 @pytest.mark.parametrize(("sent", "expected"), EXCHANGES.values(), ids=EXCHANGES.keys())
 async def test_http_responses_match_the_expected_bytes(sent, expected):
     async with running() as it:
+        for _ in ("parsed", "cached"):
+            peer = await it.peer()
+            await peer.send(sent)
+            await peer.stream.send_eof()
+            got = b""
+            while part := await peer.stream.receive_some():
+                got += part
+            assert got == expected
+
+
+async def test_body_may_arrive_in_parts_together_with_the_next_request():
+    async with running() as it:
         peer = await it.peer()
-        await peer.send(sent)
-        await peer.stream.send_eof()
-        got = b""
-        while part := await peer.stream.receive_some():
-            got += part
-        assert got == expected
+        sent = request(CALL) * 2
+        cut = len(request(CALL)) - 5
+        for part in (sent[: cut - 5], sent[cut - 5 : cut], sent[cut : cut + 30], sent[cut + 30 :]):
+            await peer.send(part)
+            await trio.testing.wait_all_tasks_blocked()
+        assert [result(await peer.answer()) for _ in range(2)] == [hex(735_700)] * 2
+
+
+async def test_cache_of_heads_is_bounded(monkeypatch):
+    monkeypatch.setattr(heads, "CACHED_HEADS_MAX", 2)
+    async with running() as it:
+        for name in "ababc":
+            assert it.observer.limits == []
+            assert result(await it.ask(request(CALL, extra=f"X: {name}\r\n"))) == hex(735_700)
+        assert it.observer.limits == ["cached_heads_max"]
+
+
+async def test_pipelined_requests_let_other_tasks_run(monkeypatch):
+    turns, served = [0], []
+    begin = connection.ClientConnection._begin
+    monkeypatch.setattr(connection.ClientConnection, "_begin", lambda self, head: (served.append(turns[0]), begin(self, head)))
+    async with running() as it:
+        peer = await it.peer()
+        await peer.send(request(CALL) * 20)
+        while len(served) < 20:
+            turns[0] += 1
+            await trio.lowlevel.checkpoint()
+    assert max(map(served.count, served)) <= 2
 
 
 async def test_handler_exception_returns_500_and_closes_only_that_connection(caplog):
