@@ -285,6 +285,8 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     """Number of messages that were too large for the native interpreter, since the previous `FinalizedBlock`."""
     state_rebuilds: int = 0
     """Number of old states whose ring buffers were rebuilt from a compact database, since the previous `FinalizedBlock`."""
+    summary_evictions: int = 0
+    """Number of evictions from the cache of block summaries, since the previous `FinalizedBlock`."""
 
 
 class HeadInfo(msgspec.Struct, frozen=True):

@@ -10,11 +10,12 @@ from functools import partial
 
 import trio
 
+from node.admission.head_cache import HeadCache
 from node.admission.impersonated import Impersonated
 from node.admission.precedence import Precedence
 from node.admission.queue import AdmissionQueue, Outcome, SubmittedBatch
 from node.admission.rollback_gate import RollbackGate
-from node.admission.senders import SenderAccounts
+from node.admission.senders import read_senders
 from node.admission.stateless import StatelessValidator, ValidationJob, ValidationResult
 from node.core.chains.shard.chain import ShardChain
 from node.core.core import Core
@@ -82,8 +83,8 @@ class Admission:
         self._precedence = Precedence(core, now, observe)
         self._links = links
         self.gates = {shard: RollbackGate(observe) for shard in range(core.context.parameters.shard_count)}
+        self.caches = {shard: HeadCache(observe) for shard in self.gates}
         self._waiting: dict[int, AdmissionQueue] = {}
-        self._accounts: dict[int, SenderAccounts] = {}
         self._clients: dict[int, set[SubmittedBatch]] = {}
         """The batches of submitted transactions that a caller is still waiting on, by shard."""
         self._running: dict[int, tuple[trio.CancelScope, trio.Event]] = {}
@@ -93,10 +94,8 @@ class Admission:
 
     def host(self, shard: int) -> None:
         """Start admitting transactions for a shard. Its executor must already exist."""
-        link = self._links[shard]
         self._waiting[shard] = AdmissionQueue()
         self._clients[shard] = set()
-        self._accounts[shard] = SenderAccounts(partial(self._chain, shard), link)
         if self._nursery is not None:
             self._nursery.start_soon(self._run_shard, shard, self._nursery)
 
@@ -109,7 +108,8 @@ class Admission:
             del self._running[shard]
         for submitted in self._clients.pop(shard):
             submitted.fail_remaining(_not_hosted(shard))
-        del self._waiting[shard], self._accounts[shard]
+        del self._waiting[shard]
+        self.caches[shard].clear()
         self.gates[shard].undone = None
         self.gates[shard].update(False)
 
@@ -279,7 +279,8 @@ class Admission:
             validated = await self._within_gas_limit(shard, validated)
         while True:
             senders = {found[1] for found in validated.values() if not isinstance(found, Exception)}
-            accounts, failure = await self.gates[shard].read(partial(self._accounts[shard].at_head, senders), needs_pool=False)
+            read = partial(read_senders, partial(self._chain, shard), self._links[shard], self.caches[shard], senders)
+            accounts, failure = await self.gates[shard].read(read, needs_pool=False)
             known = {raw for submitted, index in places if (raw := submitted.raws[index]) not in validated}
             gone = [raw for raw in known if self._chain(shard).pool.get(keccak256(raw)) is None]
             if not gone:

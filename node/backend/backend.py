@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 
 from consensus.beacon.committees import committee_of
 from consensus.beacon.state import BeaconState
+from node.admission.head_cache import HeadCache
 from node.admission.rollback_gate import RollbackGate
 from node.backend.beacon_interface import ChannelView, VersionsView
 from node.backend.beacon_reads import BeaconReads, find_crosslink
@@ -87,6 +88,7 @@ class NodeBackend:
         state_sync: StateSync | None = None,
         perform: Callable[[list[Effect]], None] = lambda effects: None,
         gates: Mapping[int, RollbackGate] | None = None,
+        caches: Mapping[int, HeadCache] | None = None,
         more_problems: Callable[[], list[str]] = list,
     ) -> None:
         """Create the backend. `kept` lists the shards that the node hosts permanently. It defaults to the currently hosted shards.
@@ -100,6 +102,7 @@ class NodeBackend:
         self._state_sync = state_sync
         self._perform = perform
         self._gates = gates or {}
+        self._caches = caches or {}
         self._more_problems = more_problems
         self._now = now
         self._health_monitor = HealthMonitor(core, now())
@@ -120,7 +123,9 @@ class NodeBackend:
         """Start serving JSON-RPC for a shard that the node has begun to host."""
         chain = self._core.shards[shard]
         link = self._links[shard]
-        self._shards[shard] = ShardReads(chain, link, self._submit, lambda: self._now().wall_ms, self._gates.get(shard))
+        self._shards[shard] = ShardReads(
+            chain, link, self._submit, lambda: self._now().wall_ms, self._gates.get(shard), self._caches.get(shard)
+        )
         self._joined.update()
 
     async def release(self, shard: int) -> None:

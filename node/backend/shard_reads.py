@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
 from msgspec.structs import replace
 
 from consensus.beacon.state import BeaconState
+from node.admission.head_cache import HeadCache, deciding_block
 from node.admission.head_reads import read_at_head
 from node.admission.rollback_gate import RollbackGate
 from node.backend.pool_preview import PoolPreview, candidates_before, own_transactions
@@ -39,7 +40,13 @@ class ShardReads:
     """
 
     def __init__(
-        self, chain: ShardChain, link: Executor, submit: Submit, wall_ms: Callable[[], int], gate: RollbackGate | None = None
+        self,
+        chain: ShardChain,
+        link: Executor,
+        submit: Submit,
+        wall_ms: Callable[[], int],
+        gate: RollbackGate | None = None,
+        cache: HeadCache | None = None,
     ) -> None:
         """Create the reader for one shard. `wall_ms` returns the node's Unix time in milliseconds, including any developer offset."""
         self._chain = chain
@@ -47,12 +54,14 @@ class ShardReads:
         self._submit = submit
         self._wall_ms = wall_ms
         self._preview = PoolPreview()
+        self._cache = cache or HeadCache()
         self.rollbacks = gate or RollbackGate()
 
     def follow(self, chain: ShardChain) -> None:
         """Switch to a new chain object, after a snapshot revert has replaced the old one."""
         self._chain = chain
         self._preview = PoolPreview()
+        self._cache.clear()
 
     def heads(self) -> Heads:
         head = self._chain.tree.head
@@ -97,7 +106,21 @@ class ShardReads:
         return self._chain.beacon.final_state
 
     async def request(self, request: ClientRequest[Result]) -> Result:
-        return await self.rollbacks.read(lambda: self._link.request(self._without_tags(self._with_time_limit(request))))
+        return await self.rollbacks.read(lambda: self._send(self._without_tags(self._with_time_limit(request))))
+
+    def _send(self, request: Request[Result]) -> Awaitable[Result]:
+        """Send a request without block tags to the executor, unless it is about the head and its response is cached."""
+        is_about_head = deciding_block(request) == self._head_height() and not self.rollbacks.is_rolling_back
+        if not is_about_head or (isinstance(request, Call) and self._link.prints_calls):
+            return self._link.request(request)
+        return self._cache.read(self._head_identity, request, self._link.request)
+
+    def _head_height(self) -> int:
+        return self._chain.tree.head.info.height
+
+    def _head_identity(self) -> object:
+        """Return an object that is replaced whenever the state at `latest` changes."""
+        return self._chain.tree.head.outcome
 
     def _with_time_limit(self, request: RequestT) -> RequestT:
         """Give a call or gas estimate the same CPU time limit as a mined transaction. Return other requests unchanged."""
@@ -136,16 +159,24 @@ class ShardReads:
 
     def _is_public(self, number: int) -> bool:
         """Return whether clients may see the block with this number, which means that it is at or below `latest`."""
-        height: int = self._chain.tree.head.info.height
-        return number <= height
+        return number <= self._head_height()
 
     async def transaction(self, hash: bytes) -> TransactionView | None:
         found = await self.rollbacks.read(lambda: self._link.request(Transaction(hash)))
         return found if found is not None and self._is_public(found.block_number) else None
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
+        if self._is_waiting(hash):  # Wallets poll for the receipt of a transaction until it is mined.
+            return None
         found = await self._link.request(Receipt(hash))
         return found if found is not None and self._is_public(found.transaction.block_number) else None
+
+    def _is_waiting(self, hash: bytes) -> bool:
+        """Return True if a transaction is certainly not mined, because it is in the pool.
+
+        A developer can lower a nonce, and so bring a mined transaction into the pool again.
+        """
+        return self._chain.pool.get(hash) is not None and not self._chain.context.parameters.developer_controls
 
     async def outgoing_receipt(self, id: bytes) -> OutgoingReceipt | None:
         found = await self._link.request(OutgoingById(id))

@@ -116,6 +116,7 @@ def create_services(
         state_sync=state_sync,
         perform=base.inbox.perform_soon,
         gates=intake.admission.gates,
+        caches=intake.admission.caches,
         more_problems=peering.greeter.problems,
     )
     operator = OperatorMethods(operator_secret(config.node_key), core, journal.flush_drops, config.pool_limits().transactions_max)

@@ -23,6 +23,8 @@ class Executor(ABC):
     _cache_problem: str | None = None
     on_limit: Callable[[str], None] = staticmethod(lambda _: None)
     """Receives the name of the limit for which a hung executor is replaced."""
+    prints_calls = False
+    """True if running a call has an effect, because its console logs and its revert are printed. Calls are then never cached."""
 
     @property
     def hang(self) -> str | None:

@@ -173,6 +173,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     on(reads.Block)(reader.block)
     on(reads.Outline)(reader.outline)
     on(reads.BlockReceipts)(reader.block_receipts)
+    on(reads.ReceiptsAt)(reader.receipts_at)
     on(reads.BlockLogs)(reader.block_logs)
     on(reads.Transaction)(reader.transaction)
     on(reads.TransactionAt)(reader.transaction_at)

@@ -59,8 +59,6 @@ class ShardCache:
 
     executions: int = 0
     """Number of expensive calls, such as eth_call and traces, that are running or queued on this shard."""
-    tip: tuple[bytes, int] | None = None
-    """Cache for the suggested priority fee: the hash of the head block when it was computed, and the fee in wei per gas."""
     starting_block: int | None = None
     """The shard's block height when eth_syncing was first called. That method reports it as `startingBlock`."""
     shown: Shown | None = None

@@ -185,9 +185,12 @@ async def render_logs(logs: Sequence[LogView]) -> msgspec.Raw:
     for i, log in enumerate(logs, 1):
         parts.append(_encode(render_log(log)))
         size += len(parts[-1])
-        if i % ITEMS_PER_TURN == 0 or size >= RENDERED_BYTES_PER_TURN or i == len(logs):
+        if i % ITEMS_PER_TURN == 0 or size >= RENDERED_BYTES_PER_TURN:
             size = 0
             await trio.lowlevel.checkpoint()
+    # A block's receipts yield only after `ITEMS_PER_TURN` of them, so each may add just its share of a turn's bytes.
+    if size >= RENDERED_BYTES_PER_TURN // ITEMS_PER_TURN:
+        await trio.lowlevel.checkpoint()
     return msgspec.Raw(b"[" + b",".join(parts) + b"]")
 
 

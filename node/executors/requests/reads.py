@@ -66,6 +66,14 @@ class BlockReceipts(ClientRead[tuple[ReceiptView, ...] | None], frozen=True):
     selector: BlockSelector
 
 
+class ReceiptsAt(ClientRead[tuple[ReceiptView, ...] | None], frozen=True):
+    """Request for the receipts of a block's transactions at the indices [first, end)."""
+
+    selector: BlockSelector
+    first: int
+    end: int
+
+
 class BlockLogs(ClientRead[tuple[LogView, ...]], frozen=True):
     """Request for all logs of a locally executed block, canonical or not. The result is empty for an unknown block."""
 

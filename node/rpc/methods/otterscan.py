@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import msgspec
 
 from node.executors.requests.calls import Creator, Search, SentBy, TraceTransaction
-from node.executors.requests.reads import Block, BlockReceipts, Header
+from node.executors.requests.reads import BlockReceipts, Header, Outline, ReceiptsAt
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
 from node.rpc.errors import invalid_params
@@ -16,7 +16,7 @@ from node.rpc.params.forms import data, parse_address, parse_block, parse_hash, 
 from node.rpc.pending import read_code
 from node.rpc.render import Json, render_header, render_outline, render_receipt, render_transaction
 from primitives.headers import ShardHeader
-from shard.views import BlockSelector, BlockView, ReceiptView, TraceConfig, TransactionView, small
+from shard.views import BlockOutline, BlockSelector, ReceiptView, TraceConfig, TransactionView, small
 
 API_LEVEL = 8
 SELECTOR_CHARACTERS = 2 + 8
@@ -82,17 +82,19 @@ async def internal_operations(context: Context, arguments: list[object]) -> obje
     return await _traced(context, arguments[0], "internal")
 
 
-def _summary(view: BlockView) -> Json:
-    return render_outline(view.outline()) | {"transactionCount": len(view.transactions), "logsBloom": None}
+def _summary(outline: BlockOutline) -> Json:
+    """Render a block with the number of its transactions, and an empty list of them."""
+    block = render_outline(msgspec.structs.replace(outline, transaction_hashes=()))
+    return block | {"transactionCount": len(outline.transaction_hashes), "logsBloom": None}
 
 
 async def _details(context: Context, selector: BlockSelector) -> object:
     shard = context.shard()
-    view = await shard.request(Block(selector))
-    receipts = None if view is None else await shard.request(BlockReceipts(view.hash))
-    if view is None or receipts is None:
+    outline = await shard.request(Outline(selector))
+    receipts = None if outline is None else await shard.request(BlockReceipts(outline.hash))
+    if outline is None or receipts is None:
         return None
-    block = _summary(view)
+    block = _summary(outline)
     del block["transactions"]
     fees = sum(receipt.gas_used * small(receipt.effective_gas_price) for receipt in receipts)
     issuance = {"blockReward": "0x0", "uncleReward": "0x0", "issuance": "0x0"}
@@ -123,15 +125,16 @@ async def block_transactions(context: Context, arguments: list[object]) -> objec
     page = _number(arguments[1], "argument 1")
     size = _page_size(arguments[2], "argument 2")
     shard = context.shard()
-    view = await shard.request(Block(selector))
-    receipts = None if view is None else await shard.request(BlockReceipts(view.hash))
-    if view is None or receipts is None:
+    outline = await shard.request(Outline(selector))
+    if outline is None:
         return None
-    end = max(0, len(view.transactions) - page * size)
-    part = slice(max(0, end - size), end)
-    block = _summary(view)
-    block["transactions"] = [_listed(context, transaction) for transaction in view.transactions[part]]
-    rendered = [await render_receipt(receipt) | {"logs": None, "logsBloom": None} for receipt in receipts[part]]
+    end = max(0, len(outline.transaction_hashes) - page * size)
+    receipts = await shard.request(ReceiptsAt(outline.hash, max(0, end - size), end))
+    if receipts is None:
+        return None
+    block = _summary(outline)
+    block["transactions"] = [_listed(context, receipt.transaction) for receipt in receipts]
+    rendered = [await render_receipt(receipt) | {"logs": None, "logsBloom": None} for receipt in receipts]
     return {"fullblock": block, "receipts": rendered}
 
 

@@ -8,7 +8,6 @@ from dataclasses import replace
 import msgspec
 
 from primitives.blocks import ChannelTerms, ShardReference
-from primitives.dev_accounts import JOB_RUNNER
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
 from primitives.forks import Fork
 from primitives.headers import ShardHeader
@@ -21,6 +20,7 @@ from shard.executor.queries.pending import CallEnvironment, PendingStates
 from shard.executor.queries.reads import ShardReader, require_block
 from shard.executor.store.schema import StoredBlock
 from shard.executor.store.store import ancestor_hashes
+from shard.executor.store.summaries import Tips
 from shard.time_limits import CPU_LIMIT_MS, over_limit
 from shard.views import (
     AccessOutcome,
@@ -224,16 +224,15 @@ class CallSimulator:
     def _fees(self, block: StoredBlock, percentiles: tuple[float, ...]) -> FeeHistoryBlock:
         result = block.result
         header = ShardHeader.decode(result.header)
-        sent = list(self._executor.store.transactions(result.hash))[block.received :] if percentiles else []
-        paid = [(small(t.effective_gas_price) - header.base_fee_per_gas, t.gas_used) for t in sent]
+        paid = self._executor.store.summaries.tips(block) if percentiles else Tips()
         return FeeHistoryBlock(
             number=header.number,
             base_fee=result.base_fee,
             next_base_fee=result.next_base_fee,
             gas_used=header.gas_used,
             gas_limit=header.gas_limit,
-            rewards=tuple(big(reward) for reward in _weighted(sorted(paid), percentiles)),
-            has_tips=any(t.sender != JOB_RUNNER for t in sent),
+            rewards=tuple([big(paid.at(percentile)) for percentile in percentiles]),
+            has_tips=paid.has_tips,
         )
 
 
@@ -264,22 +263,6 @@ def _affordable(environment: CallEnvironment, request: CallRequest) -> int:
     if value > balance:
         raise InvalidTransaction(TransactionReason.INSUFFICIENT_FUNDS, "insufficient funds for transfer", balance=balance, cost=value)
     return (balance - value) // small(request.gas_price)
-
-
-def _weighted(paid: list[tuple[int, int]], percentiles: tuple[float, ...]) -> list[int]:
-    """Return the priority fee at each gas-weighted percentile, given (priority fee, gas) pairs in ascending order."""
-    if not paid:
-        return [0] * len(percentiles)
-    total = sum(gas for _, gas in paid)
-    rewards = []
-    at = 0
-    seen = paid[0][1]
-    for percentile in percentiles:
-        while seen < total * percentile / 100 and at < len(paid) - 1:
-            at += 1
-            seen += paid[at][1]
-        rewards.append(paid[at][0])
-    return rewards
 
 
 def _overridden(context: BlockContext, override: BlockOverride) -> BlockContext:

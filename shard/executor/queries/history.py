@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from primitives.headers import ShardHeader
 from primitives.rules import RECEIPT_TYPES
@@ -60,7 +60,7 @@ class AccountHistory:
         block = self._first(address, lambda account: account.nonce > nonce, meter)
         if block is None:
             return None
-        for transaction in self._executor.store.transactions(block.result.hash):
+        for transaction in self._involving(address, block):
             meter()
             is_sent = transaction.sender == address and transaction.raw[0] not in RECEIPT_TYPES
             if is_sent and read_transaction(transaction.raw).nonce == nonce:
@@ -76,7 +76,18 @@ class AccountHistory:
             Interrupted: raised by `meter`.
         """
         block = self._first(address, lambda account: account.has_contract_code, meter)
-        return None if block is None else self._tracing.creation(block, address, meter)
+        if block is None:
+            return None
+        for transaction in self._involving(address, block):
+            if transaction.status and transaction.contract_address == address:
+                return transaction.hash, transaction.sender
+        return self._tracing.inner_creation(block, address, meter)
+
+    def _involving(self, address: bytes, block: StoredBlock) -> Iterator[StoredTransaction]:
+        """Yield the transactions of a block that the address index lists for `address`."""
+        store = self._executor.store
+        for _, at in occurrences(store.database, PARTY, address, block.result.number, block.result.number):
+            yield from (transaction for _, transaction in store.transactions_at(block.result.hash, at))
 
     def _first(self, address: bytes, holds: Callable[[AccountState], bool], meter: Meter) -> StoredBlock | None:
         """Return a block in which a condition on an account changed from false to true, found by binary search.
@@ -103,7 +114,7 @@ class AccountHistory:
 
     def _block(self, number: int) -> StoredBlock | None:
         block_hash = self._executor.store.canonical(number)
-        return None if block_hash is None else self._executor.store.block(block_hash)
+        return None if block_hash is None else self._executor.store.summaries.brief(block_hash)
 
 
 def _is_party(transaction: StoredTransaction, address: bytes) -> bool:

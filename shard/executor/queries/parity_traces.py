@@ -87,7 +87,8 @@ class ParityTraces:
         if not block.result.number:
             return
         self._reader.check_history(block.result.number)
-        hashes = [transaction.hash for transaction in self._executor.store.transactions(block.result.hash)]
+        needed = islice(self._executor.store.transactions(block.result.hash), None if only is None else only + 1)
+        hashes = [transaction.hash for transaction in needed]
         if hashes:
             indices = range(len(hashes)) if only is None else range(only, only + 1)
             for index, trace in zip(indices, self._tracer.traces(block, indices, indices.stop, config, meter), strict=True):

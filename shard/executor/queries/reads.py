@@ -11,7 +11,8 @@ from primitives.headers import EMPTY_CODE_HASH, ShardHeader
 from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.interface import AccountState, Meter
 from shard.executor.executor import ShardExecutor
-from shard.executor.store.index import LogMatcher, places
+from shard.executor.store.index import LogMatcher
+from shard.executor.store.log_search import places, places_in
 from shard.executor.store.schema import BlockLocation, StoredBlock, StoredOutgoing, StoredTransaction
 from shard.views import (
     OLDEST,
@@ -34,7 +35,7 @@ LOG_BLOCKS_MAX = 10_000
 INDEXED_BLOCKS_MAX = 100_000
 """Limit on the block range of a log query that filters by address or topic."""
 UNINDEXED_BLOCKS_MAX = 16
-"""A log query over at most this many blocks scans their bloom filters, which is faster for short ranges than using the log index."""
+"""A log query over at most this many blocks finds them by their bloom filters, which is faster for short ranges than the log index."""
 LOG_RESULTS_MAX = 10_000
 """Maximum number of logs that a multi-block query may return. Single-block queries are exempt, as they cannot be split further."""
 LOG_BYTES_MAX = 8 * 1024 * 1024
@@ -59,10 +60,10 @@ class ShardReader:
         self._engine = executor.engine
 
     def resolve(self, selector: BlockSelector) -> StoredBlock | None:
-        """Return the canonical block for a height, hash or tag, or None if there is none."""
+        """Return the canonical block for a height, hash or tag, or None. Its record may lack `transaction_hashes` and `senders`."""
         latest = self._executor.latest
         if isinstance(selector, bytes):
-            block = self._store.block(selector)
+            block = self._store.summaries.brief(selector)
             if block is None or self._store.canonical(block.result.number) != selector:
                 return None
             if block.result.number:
@@ -85,7 +86,7 @@ class ShardReader:
         block_hash = self._store.canonical(selector)
         if block_hash is None and selector:
             self.check_history(selector)  # but not on a forked shard
-        return None if block_hash is None else self._store.block(block_hash)
+        return None if block_hash is None else self._store.summaries.brief(block_hash)
 
     def _whole(self, selector: BlockSelector) -> StoredBlock | None:
         """Return the canonical block for a height, hash or tag. Raise `InvalidQuery` if this node lacks the block's transactions."""
@@ -124,7 +125,8 @@ class ShardReader:
 
     def outline(self, selector: BlockSelector) -> BlockOutline | None:
         """Return a canonical block with the hashes of its transactions, or None if it is unknown."""
-        block = self._whole(selector)
+        brief = self._whole(selector)
+        block = None if brief is None else self._store.block(brief.result.hash)
         if block is None:
             return None
         result = block.result
@@ -154,6 +156,13 @@ class ShardReader:
         if block is None:
             return None
         return tuple(receipt_view(block, i, t) for i, t in enumerate(self._store.transactions(block.result.hash)))
+
+    def receipts_at(self, selector: BlockSelector, first: int, end: int) -> tuple[ReceiptView, ...] | None:
+        """Return the receipts at the indices [first, end) of a canonical block, or None if the block is unknown."""
+        block = self._whole(selector)
+        if block is None:
+            return None
+        return tuple(receipt_view(block, *found) for found in self._store.transactions_at(block.result.hash, range(first, end)))
 
     def logs(self, query: LogFilter, meter: Meter) -> tuple[LogView, ...]:
         """Return the logs that match a filter, in chain order.
@@ -241,7 +250,7 @@ class ShardReader:
         place = self._store.locate(transaction_hash)
         if place is None:
             return ()
-        found = (sent for sent in self._store.block_outgoing(place[0]) if sent.transaction_hash == transaction_hash)
+        found = self._store.summaries.outgoing(place[0]).by_transaction.get(transaction_hash, ())
         return tuple(_outgoing_view(sent) for sent in found if sent.block_number >= self._store.begins)
 
     def outgoing_in(self, block_hash: bytes) -> tuple[OutgoingReceipt, ...]:
@@ -292,7 +301,7 @@ class ShardReader:
         place = self._store.locate(transaction_hash)
         if place is None:
             return None
-        block = self._store.block(place[0])
+        block = self._store.summaries.brief(place[0])
         transaction = self._store.transaction(*place)
         if block is None or transaction is None or block.result.number < self._store.begins:
             return None
@@ -304,7 +313,7 @@ class ShardReader:
         """Yield (block, index, transaction) for each transaction that may have a matching log, in chain order."""
         if query.block_hash is not None:
             block = require_block(self._whole(query.block_hash), "unknown block")
-            yield from self._all_of(_place(block))
+            yield from self._candidates_in(_place(block), matcher)
             return
         first = self._height(query.first)
         last = self._height(query.last)
@@ -321,19 +330,18 @@ class ShardReader:
             for at, bloom in self._store.canonical_blooms(first, last):
                 meter()
                 if bloom and matcher.may_match(bloom):
-                    yield from self._all_of(at)
+                    yield from self._candidates_in(at, matcher)
             return
         for number, indexes in places(self._store.database, constraints, first, last, meter):
             indexed = self._store.place(number)
-            if indexed is None:
-                continue
-            for index in indexes:
-                transaction = self._store.transaction(indexed.hash, index)
-                if transaction is not None:
-                    yield indexed, index, transaction
+            if indexed is not None:
+                yield from ((indexed, *found) for found in self._store.transactions_at(indexed.hash, indexes))
 
-    def _all_of(self, at: BlockLocation) -> Iterator[tuple[BlockLocation, int, StoredTransaction]]:
-        return ((at, index, transaction) for index, transaction in enumerate(self._store.transactions(at.hash)))
+    def _candidates_in(self, at: BlockLocation, matcher: LogMatcher) -> Iterator[tuple[BlockLocation, int, StoredTransaction]]:
+        """Yield the transactions of one canonical block that may have a matching log."""
+        indexes = places_in(self._store.database, matcher.constraints(), at.number)
+        found = enumerate(self._store.transactions(at.hash)) if indexes is None else self._store.transactions_at(at.hash, indexes)
+        return ((at, index, transaction) for index, transaction in found)
 
     def _height(self, selector: BlockSelector) -> int:
         if isinstance(selector, int):

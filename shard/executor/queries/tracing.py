@@ -55,7 +55,7 @@ class BlockTracer:
     def locate(self, transaction_hash: bytes) -> tuple[StoredBlock, int] | None:
         """Return the block and the index of a canonical transaction, or None if this node cannot trace it."""
         place = self._executor.store.locate(transaction_hash)
-        block = None if place is None else self._executor.store.block(place[0])
+        block = None if place is None else self._executor.store.summaries.brief(place[0])
         if place is None or block is None or block.result.number < self._executor.store.begins:
             return None
         return block, place[1]
@@ -77,15 +77,12 @@ class BlockTracer:
         parts = (b'{"txHash":"0x%b","result":%b}' % (name.hex().encode(), trace) for name, trace in zip(hashes, traces, strict=True))
         return b"[" + b",".join(parts) + b"]"
 
-    def creation(self, block: StoredBlock, address: bytes, meter: Meter) -> tuple[bytes, bytes] | None:
-        """Return the (transaction hash, creator) of a contract created in `block`, or None.
+    def inner_creation(self, block: StoredBlock, address: bytes, meter: Meter) -> tuple[bytes, bytes] | None:
+        """Return the (transaction hash, creator) of a contract that another contract created in `block`, or None.
 
         Raises `InvalidQuery` if the trace is too large.
         """
         transactions = list(self._executor.store.transactions(block.result.hash))
-        for transaction in transactions:
-            if transaction.status and transaction.contract_address == address:
-                return transaction.hash, transaction.sender
         traces = self.traces(block, range(len(transactions)), len(transactions), TraceConfig(tracer="internal"), meter)
         for transaction, trace in zip(transactions, traces, strict=True):
             if not transaction.status:
@@ -99,7 +96,7 @@ class BlockTracer:
         """Re-execute a block's first `count` transactions and return the traces of those at `indices`."""
         store = self._executor.store
         header = ShardHeader.decode(block.result.header)
-        parent = store.block(block.result.parent)
+        parent = store.summaries.brief(block.result.parent)
         assert parent is not None, "the parent of a stored block is stored"
         items: list[CrossShardReceipt | tuple[Transaction, bytes]] = []
         if block.received:

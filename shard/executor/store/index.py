@@ -6,14 +6,12 @@ Keys hold a short digest of the address or topic. A digest collision costs only 
 from __future__ import annotations
 
 import hashlib
-import itertools
 import struct
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 
 from shard.database import Database, Item
 from shard.engine.encoding import bloom_bits
-from shard.engine.interface import Meter
 from shard.executor.store.schema import StoredTransaction
 from shard.views import LogFilter, LogView
 
@@ -23,12 +21,12 @@ PARTY = 0x70
 EMITTER = 0x65
 """Key prefix byte of the index from a contract to the transactions in which it emitted a log. The topic indexes use prefixes 0 to 3."""
 _HEIGHT_BYTES = 8
-_PLACE_BYTES = 4
+PLACE_BYTES = 4
 _TOPICS_MAX = 4
 _TABLES = [b"X" + bytes((kind,)) for kind in range(256)]
 _digest = hashlib.blake2b
-_KEYS_PER_METER_CALL = 256
-"""Number of index keys read between two checks for an interrupt."""
+Constraint = tuple[int, frozenset[bytes]]
+"""One condition of a log filter: a log field, which is `EMITTER` or the position of a topic, and the values that are allowed in it."""
 
 
 def entry_key(kind: int, value: bytes, height: int = 0) -> bytes:
@@ -65,64 +63,24 @@ def _pack(places: Iterable[int]) -> bytes:
     return struct.pack(f">{len(distinct)}I", *distinct)
 
 
-def _unpack(value: bytes) -> tuple[int, ...]:
-    return tuple(int.from_bytes(value[i : i + _PLACE_BYTES], "big") for i in range(0, len(value), _PLACE_BYTES))
+def unpack(entry: bytes) -> tuple[int, ...]:
+    """Return the ascending transaction indices that an index entry lists."""
+    return struct.unpack(f">{len(entry) // PLACE_BYTES}I", entry)
 
 
 def occurrences(
     database: Database, kind: int, value: bytes, first: int, last: int, *, reverse: bool = False
 ) -> Iterator[tuple[int, tuple[int, ...]]]:
     """Yield (height, transaction indices) for each canonical block from `first` to `last` in which an address or topic occurs."""
+    return ((height, unpack(packed)) for height, packed in packed_occurrences(database, kind, value, first, last, reverse=reverse))
+
+
+def packed_occurrences(
+    database: Database, kind: int, value: bytes, first: int, last: int, *, reverse: bool = False
+) -> Iterator[tuple[int, bytes]]:
+    """Yield what `occurrences` does, but leave each block's transaction indices packed."""
     for key, packed in database.iterate(entry_key(kind, value, first), entry_key(kind, value, last + 1), reverse):
-        yield int.from_bytes(key[-_HEIGHT_BYTES:], "big"), _unpack(packed)
-
-
-def places(
-    database: Database, constraints: Sequence[tuple[int, frozenset[bytes]]], first: int, last: int, meter: Meter
-) -> list[tuple[int, tuple[int, ...]]]:
-    """Use the log index to find transactions that may match a log filter. Return (block height, transaction indices) pairs.
-
-    `constraints` lists the filter's conditions, and must not be empty. Each names a log field (the address or a topic)
-    and the values allowed in it. The search is fast if at least one condition has few matches.
-    """
-    readers = [_Reader(database, kind, values, first, last, meter) for kind, values in constraints]
-    rarest = next(reader for reader in itertools.cycle(readers) if reader.read_part())
-    others = [(kind, value) for kind, values in constraints if len(values) == 1 and kind != rarest.kind for value in values]
-    found = []
-    for read, (height, at) in enumerate(sorted(rarest.found.items())):
-        if read % _KEYS_PER_METER_CALL == 0:
-            meter()
-        for kind, value in others:
-            # The values may be in different logs of the transaction, so callers still match each log.
-            at = at.intersection(_unpack(database.get(entry_key(kind, value, height)) or b"")) if at else at
-        if at:
-            found.append((height, tuple(sorted(at))))
-    return found
-
-
-class _Reader:
-    """Looks up addresses or topics in the block index, one chunk at a time."""
-
-    def __init__(self, database: Database, kind: int, values: Iterable[bytes], first: int, last: int, meter: Meter) -> None:
-        self.kind = kind
-        self.found: dict[int, frozenset[int]] = {}
-        self._meter = meter
-        self._entries = self._all(database, values, first, last)
-
-    def _all(self, database: Database, values: Iterable[bytes], first: int, last: int) -> Iterator[tuple[int, tuple[int, ...]]]:
-        for value in sorted(values):
-            self._meter()
-            yield from occurrences(database, self.kind, value, first, last)
-
-    def read_part(self) -> bool:
-        """Read the next chunk of index entries into `found`. Return True when no entries are left."""
-        self._meter()
-        read = 0
-        for height, at in itertools.islice(self._entries, _KEYS_PER_METER_CALL):
-            read += 1
-            known = self.found.get(height)
-            self.found[height] = frozenset(at) if known is None else known.union(at)
-        return read < _KEYS_PER_METER_CALL
+        yield int.from_bytes(key[-_HEIGHT_BYTES:], "big"), packed
 
 
 class LogMatcher:
@@ -133,8 +91,8 @@ class LogMatcher:
         self._topics = tuple(frozenset(choices or ()) for choices in log_filter.topics)
         self._masks = [self._masks_of(choices) for choices in (self._addresses, *self._topics) if choices]
 
-    def constraints(self) -> list[tuple[int, frozenset[bytes]]]:
-        """Return the filter's conditions for the log index, as (log field, allowed values) pairs with the fewest values first."""
+    def constraints(self) -> list[Constraint]:
+        """Return the filter's conditions for the log index, those with the fewest values first."""
         found = [(EMITTER, self._addresses), *enumerate(self._topics)]
         return sorted((constraint for constraint in found if constraint[1]), key=lambda constraint: len(constraint[1]))
 

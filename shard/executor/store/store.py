@@ -26,6 +26,7 @@ from shard.executor.store.rings.writer import RingWriter
 from shard.executor.store.schema import BlockLocation, StoredBlock, StoredGenesis, StoredOutgoing, StoredTransaction
 from shard.executor.store.skipped import SkippedRange, SkippedRanges, empty_body
 from shard.executor.store.stamps import Stamps
+from shard.executor.store.summaries import BlockSummaries
 from shard.placement.record import BlockLoad
 from shard.results import BlockResult, FinalizedBlock
 
@@ -64,6 +65,7 @@ class BlockStore:
         """Height of the oldest block stored with its transactions. It is 0 unless the node has pruned, or started by state sync."""
         self.stamps = Stamps(database)
         self.skipped = SkippedRanges(database)
+        self.summaries = BlockSummaries(self)
         self.rings: RingWriter | None = None
         """The log of the ring buffers, if the database is compact."""
 
@@ -214,6 +216,7 @@ class BlockStore:
         """Overwrite the record of a stored block."""
         self.database.write_batch([(b"R" + block.result.hash, _encode(block))], sync=False)
         self._recent.pop(block.result.hash, None)
+        self.summaries.on_replaced(block.result.hash)
 
     def header_only(self, height: int) -> Item:
         """Return a database write that strips the transaction hashes and senders from a stored canonical block."""
@@ -238,6 +241,15 @@ class BlockStore:
     def transactions(self, block_hash: bytes) -> Iterator[StoredTransaction]:
         """Yield a block's transactions in order, inbound receipts first."""
         return (_transaction(value) for _, value in self.database.iterate(*schema.transactions_range(block_hash)))
+
+    def transactions_at(self, block_hash: bytes, indices: Sequence[int]) -> Iterator[tuple[int, StoredTransaction]]:
+        """Yield (index, transaction) for those of the ascending `indices` that a block has."""
+        if len(indices) > 1 and indices[-1] - indices[0] < 2 * len(indices):  # A scan is quicker than that many lookups.
+            wanted = set(indices)
+            first, end = (schema.transaction_key(block_hash, index) for index in (indices[0], indices[-1] + 1))
+            stored = enumerate(self.database.iterate(first, end), indices[0])
+            return ((index, _transaction(value)) for index, (_, value) in stored if index in wanted)
+        return ((index, found) for index in indices if (found := self.transaction(block_hash, index)) is not None)
 
     def block_outgoing(self, block_hash: bytes) -> tuple[StoredOutgoing, ...]:
         """Return the cross-shard receipts that a block sent, in order."""
@@ -272,7 +284,7 @@ class BlockStore:
         if value is None:
             return None
         block_hash, position = schema.parse_location(value)
-        outgoing = self.block_outgoing(block_hash)
+        outgoing = self.summaries.outgoing(block_hash).receipts
         return outgoing[position] if position < len(outgoing) else None
 
     def channel(self, destination: int, first: int, end: int) -> list[StoredOutgoing]:

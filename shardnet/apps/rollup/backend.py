@@ -87,8 +87,15 @@ class RollupReads(ShardReads):
     def _cpu_limit_ms(self) -> int:
         return CPU_LIMIT_MS
 
-    def _is_public(self, number: int) -> bool:
-        return number <= self.heads().latest.number
+    def _head_height(self) -> int:
+        return self._rollup.latest.number
+
+    def _head_identity(self) -> object:
+        return self._rollup.latest
+
+    def _is_waiting(self, hash: bytes) -> bool:
+        """Return False, because a rollup's pool and its head do not change in one step."""
+        return False
 
     def dropped_transaction(self, hash: bytes) -> Dropped | None:
         return self._rollup.pool.why_dropped(hash)

@@ -15,7 +15,7 @@ from node.backend.shard_reads import ShardReads
 from node.core import effects as fx
 from node.core.effects import Submission
 from node.core.production.developer.events import Mine, SetMining
-from node.executors.requests.reads import Accounts, Storage
+from node.executors.requests.reads import Account, Accounts, Storage
 from primitives.errors import Busy, ExecutorLost, InvalidTransaction, TransactionReason
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
@@ -42,7 +42,7 @@ class Site:
         self.admission = Admission(
             self.node.core, {0: self}, self.node.clock.now, self.perform, self.observe, lambda peer, reason: None, lambda *pooled: None
         )
-        self.rpc = ShardReads(self.chain, self, self.admission.submit, lambda: 0, self.admission.gates[0])
+        self.rpc = ShardReads(self.chain, self, self.admission.submit, lambda: 0, self.admission.gates[0], self.admission.caches[0])
 
     # Executor stubs
 
@@ -89,7 +89,7 @@ class Site:
         return sign(user or self.user, PARAMETERS, 0, TO, 1, b"", nonce)
 
     def forget_accounts(self):
-        self.admission._accounts[0]._known.clear()
+        self.admission.caches[0].clear()
 
     async def send(self, nonce, user=None):
         """Send a transaction with an empty account cache, as for the first transaction after a block."""
@@ -256,3 +256,17 @@ async def test_read_at_the_head_is_retried_when_a_revert_replaces_the_chain():
 
     assert await read_at_head(lambda: now, read) == (b"new", 7)
     assert asked == [b"old", b"new"]
+
+
+async def test_validation_and_clients_share_the_cached_accounts(site):
+    await site.send(0)
+    reads = site.reads
+    assert (await site.rpc.request(Account("latest", site.user.address))).nonce == 0
+    await site.rpc.submit(site.raw(1))
+    assert site.reads == reads
+
+
+async def test_receipt_of_a_pooled_transaction_is_null_without_a_read(site):
+    sent = await site.send(0)
+    without_controls = SimpleNamespace(pool=site.pool, context=SimpleNamespace(parameters=Parameters(shard_count=1)))
+    assert await ShardReads(without_controls, None, None, None).receipt(sent) is None

@@ -25,6 +25,7 @@ def read_requests(root, logged, outgoing):
         reads.TransactionAt(1, 1),
         reads.Receipt(logged),
         reads.BlockReceipts(1),
+        reads.ReceiptsAt(1, 1, 9),
         reads.BlockLogs(root),
         reads.Account("earliest", address(0)),
         reads.Code(1, LOGGER),

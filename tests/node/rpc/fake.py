@@ -34,6 +34,7 @@ from node.executors.requests.reads import (
     Header,
     OutgoingIn,
     Outline,
+    ReceiptsAt,
     Storage,
     TransactionAt,
 )
@@ -188,6 +189,9 @@ class FakeShard(Explored):
             case BlockReceipts(selector):
                 found = self._find(selector)
                 return None if found is None else tuple(self.receipts[t.hash] for t in found.transactions)
+            case ReceiptsAt(selector, first, end):
+                found = self._find(selector)
+                return None if found is None else tuple(self.receipts[t.hash] for t in found.transactions[first:end])
             case BlockLogs(block_hash):
                 return tuple(log for receipt in self.receipts.values() for log in receipt.logs if log.block_hash == block_hash)
             case Account(selector, address):

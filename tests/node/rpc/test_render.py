@@ -52,7 +52,14 @@ async def test_rendering_many_logs_yields_to_the_event_loop(monkeypatch, count):
         await render.render_logs([log(i) for i in range(count)])
     assert sum(turns.stretches) == count
     assert max(turns.stretches) <= ITEMS_PER_TURN
-    assert turns.stretches[-1] == 0, "the last part is followed by a turn too"
+
+
+async def test_logs_of_many_receipts_together_stay_within_the_bytes_of_a_turn(monkeypatch):
+    view = next(iter(FakeShard().receipts.values()))
+    size = render.RENDERED_BYTES_PER_TURN // 16
+    with Turns(monkeypatch) as turns:
+        await render.render_receipts([msgspec.structs.replace(view, logs=(log(0, size),))] * ITEMS_PER_TURN)
+    assert max(turns.stretches) * 2 * size <= render.RENDERED_BYTES_PER_TURN
 
 
 async def test_rendering_large_logs_yields_to_the_event_loop_more_often(monkeypatch):

@@ -47,6 +47,7 @@ def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:
     of_execution = (
         ("pending_ms_max", block.pending_cuts),
         ("read_cache_entries_max", block.read_evictions),
+        ("summaries_bytes_max", block.summary_evictions),
         ("native_arena_bytes_max", block.native_reruns),
         ("recent_states_max", block.state_rebuilds),
     )

@@ -70,15 +70,10 @@ async def _suggested_tip(context: Context) -> int:
     the samples. Deliveries pay no tip, so counting them would suggest 0, which senders would then follow and confirm.
     """
     shard = context.shard()
-    cache = context.cache
     latest = shard.heads().latest
-    if cache.tip is not None and cache.tip[0] == latest.hash:
-        return cache.tip[1]
     history = await shard.request(FeeHistory(min(TIP_BLOCKS, latest.number + 1), latest.number, (TIP_PERCENTILE,)))
     tips = sorted(small(block.rewards[0]) for block in history if block.has_tips)
-    tip = min(tips[len(tips) // 2], TIP_SUGGESTED_MAX_WEI) if tips else TIP_DEFAULT_WEI
-    cache.tip = (latest.hash, tip)
-    return tip
+    return min(tips[len(tips) // 2], TIP_SUGGESTED_MAX_WEI) if tips else TIP_DEFAULT_WEI
 
 
 @shard_method("eth_gasPrice() -> string")

@@ -1,5 +1,7 @@
 """The address and topic index finds the same entries as a full scan, and follows the canonical chain through reverts."""
 
+from unittest.mock import patch
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -8,8 +10,9 @@ from primitives.errors import Interrupted, InvalidQuery
 from shard.database import MemoryDatabase
 from shard.executor.queries import reads
 from shard.executor.queries.reads import ShardReader
-from shard.executor.store import index
-from shard.executor.store.index import EMITTER, PARTY, LogMatcher, entries_of, occurrences, places
+from shard.executor.store import log_search
+from shard.executor.store.index import EMITTER, PARTY, LogMatcher, entries_of, occurrences
+from shard.executor.store.log_search import places, places_in
 from shard.executor.store.schema import StoredLog, StoredTransaction
 from shard.views import LogFilter, LogView
 from tests.shard.executor.support import LOGGER, address, build, make_executor, make_genesis, transfer
@@ -40,8 +43,8 @@ FILTERS = st.tuples(st.lists(st.sampled_from(ADDRESSES), max_size=2, unique=True
 
 
 @settings(max_examples=300, deadline=None)
-@given(BLOCKS, FILTERS, st.integers(0, 11), st.integers(0, 11), st.integers(1, 3))
-def test_log_index_returns_every_matching_entry_in_order(blocks, wanted, first, last, part):
+@given(BLOCKS, FILTERS, st.integers(0, 11), st.integers(0, 11), st.integers(0, 2), st.sampled_from([1, 256]))
+def test_log_index_returns_every_matching_entry_in_order(blocks, wanted, first, last, few, read_cost):
     database = MemoryDatabase()
     views = []
     for height, block in enumerate(blocks):
@@ -53,14 +56,14 @@ def test_log_index_returns_every_matching_entry_in_order(blocks, wanted, first, 
     constraints = matcher.constraints()
     if not constraints:
         return
-    before, index._KEYS_PER_METER_CALL = index._KEYS_PER_METER_CALL, part
-    try:
+    with patch.multiple(log_search, FEW_TRANSACTIONS=few, _READ_COST_BYTES=read_cost):
         found = dict(places(database, constraints, first, last, no_meter))
-    finally:
-        index._KEYS_PER_METER_CALL = before
+        by_block = {(height, i) for height in range(first, last + 1) for i in places_in(database, constraints, height)}
     expected = {(height, i) for height, i, view in views if first <= height <= last and matcher.matches(view)}
     have = {(height, i) for height, at in found.items() for i in at}
     assert expected <= have
+    assert expected <= by_block
+    assert few or have == by_block, "both searches apply every condition"
     assert list(found) == sorted(found)
     if len(constraints) == 1 and len(wanted[1]) == (not wanted[0]):
         assert have == expected, "one constraint is the whole truth"

@@ -42,6 +42,8 @@ def session(tmp_path_factory):
             for to, data in ((logger, logging_call(f"failing {method}", fails=True)), (shop, b"\xab" * 4)):
                 with pytest.raises(CallRefused):
                     dev.shards[1].call(method, {"to": to, "data": "0x" + data.hex()})
+        for _ in range(3):
+            dev.shards[1].call("eth_call", {"to": logger, "data": "0x" + logging_call("repeated call").hex()})
         dev.process.terminate()
         assert (dev.process.wait(), dev.process.stdout.read()) == (0, b"")
     text = (folder / "stderr").read_text()
@@ -82,6 +84,10 @@ def test_console_lines_appear_once_whether_or_not_the_code_fails(session):
     assert record_with(session, "failing eth_estimateGas")[0] == "shard 1  eth_estimateGas"
     assert record_with(session, "console.log: delivered")[-1] == "failed: execution reverted: delivered"
     assert " refund " in session["text"]
+
+
+def test_repeated_call_prints_its_console_lines_each_time(session):
+    assert session["text"].count("  console.log: repeated call\n") == 3
 
 
 def test_contract_output_cannot_inject_terminal_escapes_or_forge_a_heading(session):
