@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from node.peers.forwarding.lagging import is_incomplete
 from node.peers.holders.register import Register
-from node.rpc.errors import PRUNED, HolderAway, RpcError, Unhosted
+from node.rpc.errors import METHOD_NOT_FOUND, HolderAway, RpcError, Unhosted
 from node.rpc.forwarding.heights import oldest_height
 from node.rpc.remote_shards import RemoteShards
 
@@ -31,7 +32,8 @@ class HistoryGuard:
                 return [HolderAway(error) for _ in calls]
             raise
         for place, outcome in enumerate(outcomes):
-            if not isinstance(outcome, RpcError) or outcome.code != PRUNED:
+            # This includes a search whose end the holder has not reached yet, because it is catching up after its restart.
+            if not isinstance(outcome, RpcError) or not is_incomplete(outcome) or outcome.code == METHOD_NOT_FOUND:
                 continue
             # A peer's error has data if that peer cannot tell a pruned item from one that never existed.
             if self._is_awaited(shard, name, calls[place], exists=is_pruned_here or outcome.data is None):

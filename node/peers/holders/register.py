@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 import trio
 
 from node.core.core import Core
+from node.core.sync.ranges import is_far
 from p2p.network import Observe
 
 HOLDER_ABSENCE_SECONDS_MAX = 300.0
@@ -23,7 +24,7 @@ class _Copy:
     begins: int
     """Height of the peer's oldest block, or 1 if it has the whole history."""
     left_at: float | None = None
-    """When the peer disconnected. It stays set until the peer serves this chain again, because a starting node connects earlier."""
+    """When the peer disconnected. It stays set until the peer serves this chain again and has caught up with it."""
 
 
 @dataclass(slots=True)
@@ -46,9 +47,18 @@ class Register:
         connections = set(self._connections())
         return [peer for peer in self._core.context.fetcher.peers if peer in connections]
 
-    def record(self, peer: str, chain: int, begins: int) -> None:
-        """Store the height at which a connected peer's history of a chain begins."""
-        self._holders.setdefault(peer, _Holder()).copies[chain] = _Copy(max(1, begins))
+    def record(self, peer: str, chain: int, begins: int) -> bool:
+        """Store the height at which a connected peer's history of a chain begins. Return False if the peer still counts as away."""
+        copy = self._holders.setdefault(peer, _Holder()).copies.setdefault(chain, _Copy(begins))
+        copy.begins = max(1, begins)
+        if not is_far(self._head(chain), self._core.context.fetcher.height_of(peer, chain) or 0):
+            copy.left_at = None
+        return copy.left_at is None
+
+    def _head(self, chain: int) -> int:
+        """Return a chain's height according to the final beacon state."""
+        state = self._core.beacon.final_state
+        return state.shards[chain].height if chain < len(state.shards) else state.height
 
     def begins(self, peer: str, chain: int) -> int | None:
         """Return the height at which a peer's history of a chain begins, or None if that is unknown."""
@@ -65,8 +75,7 @@ class Register:
 
     def followers(self, chain: int) -> list[str]:
         """Return the peers that have reported a recent height of a chain, oldest connection first."""
-        state = self._core.beacon.final_state
-        head = state.shards[chain].height if chain < len(state.shards) else state.height
+        head = self._head(chain)
         return [peer for peer, height in self._core.context.fetcher.heights(chain).items() if height + LAG_BLOCKS >= head]
 
     def is_awaited(self, chain: int, height: int) -> bool:

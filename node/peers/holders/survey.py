@@ -76,9 +76,8 @@ class Survey:
                 for chain, schedule in schedules.items():
                     if schedule.is_due and self._is_wanted(peer, chain):
                         begins = await self._begins(peer, chain)
-                        if begins is not None:
-                            self.register.record(peer, chain, begins)
-                        schedule.postpone(has_failed=begins is None)
+                        is_settled = begins is not None and self.register.record(peer, chain, begins)
+                        schedule.postpone(has_failed=not is_settled)
                 await trio.sleep(REVIEW_SECONDS)
 
     def _is_wanted(self, peer: str, chain: int) -> bool:

@@ -33,6 +33,7 @@ class Guest:
         self.p2p_port = reserve_port()
         self.metrics_port = reserve_port()
         self.program = ["-m", "shardnet"]
+        self.peer = cluster.layout.peer_address(cluster.options, 0)
         self.process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
@@ -44,7 +45,7 @@ class Guest:
             "--genesis",
             str(self._cluster.layout.genesis),
             "--peer",
-            self._cluster.layout.peer_address(self._cluster.options, 0),
+            self.peer,
             "--data-dir",
             str(self.folder),
             "--rpc-port",

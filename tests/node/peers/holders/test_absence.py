@@ -133,6 +133,20 @@ async def test_restarted_peer_is_awaited_until_it_serves_the_shard_again(start):
     assert (await node(*OLD_BLOCK))["number"] == "0x5"
 
 
+async def test_search_is_told_to_retry_while_the_restarted_peer_catches_up(start):
+    node = start(late_node())
+    await node.connect("configured", host())
+    node.disconnect("configured")
+    await node.advance(2)
+    node.core.beacon = SimpleNamespace(final_state=SimpleNamespace(shards=[SimpleNamespace(height=100)] * 2, height=100))
+    await node.connect("configured", host(), chains=[0])
+    assert (await node(*OLD_BLOCK))["number"] == "0x5"
+    assert await node("eth_getLogs", {"fromBlock": "0x1"}) == RETRY
+    node.fetcher.set_heights("configured", {0: 100})
+    await node.advance(REFRESH_SECONDS)
+    assert not node.register.is_awaited(0, 5)
+
+
 async def test_peer_that_returns_without_its_history_is_no_longer_awaited(start):
     node = start(late_node())
     await node.connect("configured", host())
