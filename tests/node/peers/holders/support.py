@@ -33,8 +33,10 @@ class Asker(Guest):
             is_archived=lambda chain: is_archive,
         )
         self.forwarder.serves = backend.serves
-        guard = HistoryGuard(self.forwarder, self.register, backend.genesis.parameters.epoch_length)
-        self.client.app = RpcRouter(backend, version="test", allowed_hosts=["node.example"], observe=self.client.observer, remote=guard)
+        self.guard = HistoryGuard(self.forwarder, self.register, backend.genesis.parameters.epoch_length)
+        self.client.app = RpcRouter(
+            backend, version="test", allowed_hosts=["node.example"], observe=self.client.observer, remote=self.guard
+        )
 
     async def _greet(self, peer, payload, timeout_seconds):
         return [await self.greetings[peer](payload) if peer in self.greetings else RequestFailure.UNSUPPORTED]

@@ -9,6 +9,7 @@ from node.peers.holders import register
 from node.peers.holders.register import HOLDER_ABSENCE_SECONDS_MAX
 from node.peers.holders.survey import REFRESH_SECONDS
 from node.peers.key_check import KeyCheck
+from node.rpc import revenue
 from p2p.greetings import Proof, Proofs, decode_greeting
 from primitives.errors import InvalidQuery, QueryReason
 from tests.node.peers.holders.support import RETRY
@@ -177,6 +178,15 @@ async def test_shard_that_is_catching_up_waits_for_its_only_peer_too(start):
     node.disconnect("configured")
     assert await node(*OLD_BLOCK) == RETRY
     assert (await node("eth_getBlockByNumber", "0x9", False))["number"] == "0x9"
+
+
+async def test_search_for_the_first_block_of_an_epoch_passes_over_blocks_of_an_absent_peer(start):
+    node = start(late_node())
+    await node.connect("configured", host())
+    await node.connect("configured too", host(late_node()))
+    node.disconnect("configured")
+    context = SimpleNamespace(backend=SimpleNamespace(shard=lambda shard: None), remote=node.guard)
+    assert await revenue._first_since(context, 0, 2**40, 10) == 11
 
 
 async def test_number_of_remembered_peers_is_bounded(start, monkeypatch):
