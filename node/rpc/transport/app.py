@@ -6,6 +6,7 @@ import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import replace
+from functools import cached_property
 
 import msgspec
 import trio
@@ -111,7 +112,6 @@ class RpcRouter:
         self._observe = observe
         self._more_health = more_health
         self._hosts = HostGuard(allowed_hosts)
-        self.post_heads = PostHeads(observe)
         self._origins = origins or OriginGuard("*")
         self._is_dev = is_dev
         self.explorer: Callable[[Request], Awaitable[Response]] | None = None
@@ -152,6 +152,11 @@ class RpcRouter:
             self._served[chain] = _for_peers(context, BEACON_PEER_METHODS if is_beacon else PEER_METHODS, large_results)
             path = "/beacon" if is_beacon else f"/shard/{chain}"
             self._addresses |= dict.fromkeys((path, path + "/"), dispatcher)
+
+    @cached_property
+    def post_heads(self) -> PostHeads:
+        """The cache of parsed request heads, which all connections share."""
+        return PostHeads(self._observe)
 
     async def serve(self, request: Request, connection: Connection) -> None:
         """Handle an HTTP request and send its response. Raise `DisconnectedError` if the connection is lost or unusable."""

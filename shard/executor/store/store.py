@@ -201,6 +201,7 @@ class BlockStore:
             self._new_loads[block.result.hash] = load
             if len(self._new_loads) > NEW_BLOCKS_MAX:
                 del self._new_loads[next(iter(self._new_loads))]
+        self.summaries.on_replaced(result.hash)  # A block that is executed again overwrites its record.
         self._recent[block.result.hash] = block
         if len(self._recent) > RECENT_BLOCKS_MAX:
             del self._recent[next(iter(self._recent))]
