@@ -17,7 +17,7 @@ from node.backend.call_gate import CallGate
 from node.backend.controls_interface import Mining
 from node.backend.interface import NetworkBackend, RpcObserver
 from node.rpc.errors import BUSY, NOT_MINED, SERVER, RpcError
-from node.rpc.grants.access import Transfer
+from node.rpc.grants.access import LostTrackError, Transfer
 from node.rpc.grants.local import LocalShard
 from node.rpc.grants.promises import Promises
 from node.rpc.grants.recipients import RecipientCheck, require_success
@@ -107,7 +107,8 @@ class Faucet:
         if number not in self._shards:
             payer = Payer(self.key, self.genesis.parameters.chain_config(number), self._why_empty(address_of(self.key)))
             remote = None if self.remote is None else RemoteShard(self.remote, backend, number, payer.address, self.observe)
-            self._shards[number] = _ShardFaucet(payer, GrantWaiter(backend, number, payer, next_head, gate, remote), OpenGrants(gate))
+            waiter = GrantWaiter(backend, number, payer, next_head, gate, remote, self.observe)
+            self._shards[number] = _ShardFaucet(payer, waiter, OpenGrants(gate))
         faucet = self._shards[number]
         shard = faucet.waiter.shard()
         if isinstance(shard, LocalShard) and backend.runs_all_validators():
@@ -149,7 +150,7 @@ class Faucet:
                     await self._recipients.require_acceptance(shard, faucet.payer, grant)
                 transfer = await faucet.waiter.pay(grant, partial(self.promises.add, faucet.waiter, address))
         except BaseException as error:
-            if grant.promised is not None:
+            if grant.promised is not None and not isinstance(error, LostTrackError):
                 self.promises.follow(faucet.waiter, grant)
             elif resumed is None and grant.transfer is None and isinstance(error, Exception):
                 self._forget(address)

@@ -202,7 +202,8 @@ FAUCET_PROMISES_MAX = 1024
 FAUCET_REPLACED_SECONDS = 300.0
 """Time in which a repeated request returns a grant that was paid under a new hash. web3.py and viem wait up to 180 s for a receipt."""
 FAUCET_PROOF_BLOCKS_MAX = 128
-"""Number of a peer's newest finalized blocks in which the faucet looks for the transaction that has used a nonce."""
+"""Number of a peer's newest finalized blocks in which the faucet looks for the transaction that has used a nonce.
+A forwarded transfer waits behind a nonce gap for the same number of blocks."""
 FAUCET_NONCE_TRIES_MAX = 4
 """Number of attempts to send a faucet transfer. An attempt fails if another transaction takes its nonce first."""
 TEST_SEND_WAIT_SECONDS_MAX = 5.0

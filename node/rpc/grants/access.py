@@ -12,12 +12,15 @@ from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from shard.pool import DropReason
 
+CHECK_BALANCE = "a peer has seen the transfer, so check the balance first"
+"""The advice for a forwarded transfer that is given up. Commands and the explorer recognize its first four words."""
+
 
 class LostTrackError(RpcError):
-    """Raised if this node can no longer find out whether a transfer was mined."""
+    """Raised if this node gives a grant up without knowing whether its transfer was mined, or will be."""
 
-    def __init__(self) -> None:
-        super().__init__(SERVER, "this node stopped following the shard's blocks: if the coins do not arrive, request them again")
+    def __init__(self, cause: str = "this node stopped following the shard's blocks", advice: str | None = None) -> None:
+        super().__init__(SERVER, f"{cause}: if the coins do not arrive, request them again", advice=advice)
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,10 +102,13 @@ class FaucetShard(Protocol):
     async def is_pooled(self, transfer: Transfer) -> bool: ...
 
     async def is_pending(self, transfer: Transfer) -> bool:
-        """Return whether a block may still include a transfer that nobody sends again."""
+        """Return whether a block may still include a transfer that nobody sends again. Raise `LostTrackError` like `fate`."""
 
     async def drop_reason(self, transfer: Transfer) -> DropReason | None:
         """Return why a transfer has left the pool, if that is on record."""
 
-    async def fate(self, transfer: Transfer) -> Fate:
-        """Return a transfer's state. Raise `LostTrackError` if it can no longer be found out."""
+    async def fate(self, transfer: Transfer, *, is_polling: bool = False) -> Fate:
+        """Return a transfer's state. Raise `LostTrackError` if it can no longer be found out.
+
+        With `is_polling`, the state may be outdated by one poll interval.
+        """

@@ -74,13 +74,12 @@ class FinalBlocks:
         if list_root([each.raw for each in block.transactions]) != header.transactions_root:
             return None
         transfers: dict[int, bytes] = {}
-        # The peer's `sender` only selects the signatures to check. A cross-shard transfer has that sender too, but no signature.
+        # The root does not cover the peer's `sender`, so recover every signer. The result then serves the grants of all nonces.
         for each in block.transactions:
-            if each.sender == self._payer:
-                with suppress(InvalidTransaction):
-                    transaction = read_transaction(each.raw)
-                    if recover_sender(transaction) == self._payer:
-                        transfers[transaction.nonce] = keccak256(each.raw)
+            with suppress(InvalidTransaction):  # A cross-shard transfer has no signature.
+                transaction = read_transaction(each.raw)
+                if recover_sender(transaction) == self._payer:
+                    transfers[transaction.nonce] = keccak256(each.raw)
         return _Verified(header.parent_hash, transfers)
 
 

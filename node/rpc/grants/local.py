@@ -100,7 +100,7 @@ class LocalShard:
         receipt = await self._shard.receipt(transfer.hash)
         return receipt is not None and not receipt.status
 
-    async def fate(self, transfer: Transfer) -> Fate:
+    async def fate(self, transfer: Transfer, *, is_polling: bool = False) -> Fate:
         return await self._shard.rollbacks.read(partial(self._fate, transfer))
 
     async def _is_used(self, nonce: int) -> bool:

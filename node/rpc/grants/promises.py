@@ -15,7 +15,7 @@ import trio
 from node.backend.interface import RpcObserver
 from node.emulation import Earlier, emulates
 from node.rpc.errors import RpcError
-from node.rpc.grants.access import Transfer
+from node.rpc.grants.access import LostTrackError, Transfer
 from node.rpc.grants.retries import IMPATIENCE_SECONDS
 from node.rpc.grants.transfers import Grant
 from node.rpc.grants.waiting import GrantWaiter
@@ -54,7 +54,7 @@ class Promises:
         self._observe = observe
         self._open: list[_Promise] = []
         self._replaced: deque[tuple[float, _Promise]] = deque(maxlen=FAUCET_PROMISES_MAX)
-        """The expiry time and the promise of each grant whose named transfer has lost its nonce, and whose task has ended."""
+        """The expiry time and the promise of each grant whose task has ended, although its named transfer is not known to be mined."""
         self._new, self._to_follow = trio.open_memory_channel[_Promise](FAUCET_PROMISES_MAX)
 
     def add(self, waiter: GrantWaiter, address: bytes, transfer: Transfer) -> bool:
@@ -73,13 +73,13 @@ class Promises:
         return True
 
     async def take_over(self, waiter: GrantWaiter, address: bytes) -> Grant | None:
-        """Remove and return a grant to `address` whose client has a hash that can no longer be mined, or is overdue in a stall.
+        """Remove and return a grant to `address` whose client has a hash that may never be mined, or is overdue in a stall.
 
         If the caller ends without a result, it must give the grant back with `follow`.
         """
         for promise in [each for each in self._open if each.is_for(waiter, address)]:
             # The client may have seen the block before the promise's task has.
-            if promise.is_overdue or promise.grant.transfer is not promise.named or await waiter.may_have_lost_nonce(promise.named):
+            if promise.is_overdue or promise.grant.transfer is not promise.named or await waiter.may_seem_lost(promise.named):
                 promise.scope.cancel()
                 with trio.CancelScope(shield=True):  # Otherwise nobody would have the grant.
                     await promise.ended.wait()
@@ -103,6 +103,8 @@ class Promises:
             if promise.scope.cancel_called or promise.grant.transfer is not promise.named:
                 self._replaced.append((trio.current_time() + FAUCET_REPLACED_SECONDS, promise))
         except RpcError as error:
+            if isinstance(error, LostTrackError) and promise.grant.is_forwarded:  # A repeated request must not be a second grant.
+                self._replaced.append((trio.current_time() + FAUCET_REPLACED_SECONDS, promise))
             _LOG.info(LogEvent("grant_unfollowed", transaction="0x" + promise.named.hash.hex(), reason=error))
         except Exception:
             # A bug in the faucet must not stop a validator.

@@ -16,10 +16,11 @@ from node.backend.values import CrosslinkView
 from node.executors.requests.reads import Header
 from node.rpc.errors import PRUNED, SERVER, PeerBusy, Rejected, RpcError, Unhosted, is_for_reason, is_rejection
 from node.rpc.forwarding.shown import SEND
-from node.rpc.grants.access import Fate, LostTrackError, Transfer, Waiting
+from node.rpc.grants.access import CHECK_BALANCE, Fate, LostTrackError, Transfer, Waiting
 from node.rpc.grants.final_blocks import FinalBlocks, invalid_response, read_from_peer
+from node.rpc.grants.polling import PolledNonces
 from node.rpc.grants.transfers import NONCE_TAKEN
-from node.rpc.limits import FAUCET_PROOF_BLOCKS_MAX
+from node.rpc.limits import FAUCET_PROOF_BLOCKS_MAX, FAUCET_WINDOW_SECONDS
 from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data
 from node.rpc.remote_shards import UNDECODABLE, RemoteShards
@@ -30,7 +31,10 @@ from shard.pool import DropReason
 
 _Quantity = Annotated[str, msgspec.Meta(pattern=r"\A0x[0-9a-f]{1,64}\Z")]
 _Nonce = Annotated[str, msgspec.Meta(pattern=r"\A0x[0-9a-f]{1,16}\Z")]
-_MAY_BE_MINED = "a peer has seen the transfer: repeat the request at this node, which resumes the same grant"
+_MAY_BE_MINED = (
+    f"a peer has seen the transfer: a repeated request resumes the same grant only at this node and within {FAUCET_WINDOW_SECONDS:g} s, "
+    "so otherwise check the balance first"
+)
 _DROP_REASONS = {reason.value: reason for reason in DropReason}
 
 
@@ -71,6 +75,7 @@ class RemoteShard:
         self._payer = data(payer)
         self._observe = observe
         self._final_blocks = FinalBlocks(peers, number, payer)
+        self._polled_nonces = PolledNonces(self._nonce)
 
     def _crosslink(self) -> CrosslinkView:
         return self._backend.beacon_head().crosslinks[self._number]
@@ -85,7 +90,7 @@ class RemoteShard:
         return False
 
     def is_uncontested(self, transfer: Transfer) -> bool:
-        return True
+        return True  # No call reports the rivals that a peer's pool has rejected.
 
     async def latest_header(self) -> ShardHeader:
         try:
@@ -123,29 +128,28 @@ class RemoteShard:
         return await self._read(str | None, "debug_getRawTransaction", data(transfer.hash)) is not None
 
     async def is_pending(self, transfer: Transfer) -> bool:
-        with suppress(LostTrackError):
-            return await self.fate(transfer) in (Fate.OPEN, Fate.DOUBTFUL)
-        return False
+        return await self.fate(transfer) in (Fate.OPEN, Fate.DOUBTFUL)
 
     async def drop_reason(self, transfer: Transfer) -> DropReason | None:
         dropped: _Dropped | None = await self._read(_Dropped | None, "shard_getDroppedTransaction", data(transfer.hash))
         return None if dropped is None else _DROP_REASONS.get(dropped.reason)
 
-    async def fate(self, transfer: Transfer) -> Fate:
-        if await self._nonce("latest") <= transfer.nonce:
+    async def fate(self, transfer: Transfer, *, is_polling: bool = False) -> Fate:
+        nonce_at = self._polled_nonces.read if is_polling else self._nonce
+        if await nonce_at("latest") <= transfer.nonce:
             return Fate.OPEN
         with suppress(PeerBusy):  # The search for an unknown hash fails if any peer is busy.
             receipt: _Receipt | None = await self._read(_Receipt | None, "eth_getTransactionReceipt", data(transfer.hash))
             if receipt is not None:
                 return Fate.PAID if int(receipt.status, 16) else Fate.FAILED
         finalized = self._crosslink().block
-        if await self._nonce(hex(finalized.number)) <= transfer.nonce:
+        if await nonce_at(hex(finalized.number)) <= transfer.nonce:
             return Fate.DOUBTFUL
         if (mined := await self._final_blocks.find(transfer.nonce, finalized)) is not None:
             return Fate.PAID if mined == transfer.hash else Fate.LOST
         if finalized.number > transfer.height + FAUCET_PROOF_BLOCKS_MAX:
             self._observe.limit_hit("faucet_proof_blocks_max")
-            raise LostTrackError
+            raise LostTrackError("the faucet cannot find out whether its transfer was mined", CHECK_BALANCE)
         return Fate.DOUBTFUL
 
     async def _nonce(self, block: str) -> int:

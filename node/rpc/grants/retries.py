@@ -41,10 +41,18 @@ class OpenGrants:
                 return
 
     async def resume(self, address: bytes, shard: FaucetShard) -> Grant | None:
-        """Remove and return an abandoned grant to `address` that is recent, or whose transfer is still pending."""
+        """Remove and return an abandoned grant to `address` that is recent, or whose transfer is still pending.
+
+        If the grant's outcome can no longer be found out, remove it and raise `LostTrackError`. The next request is then a new grant.
+        """
         recent = trio.current_time() - FAUCET_WINDOW_SECONDS
         for ended, grant in [each for each in self._abandoned if each[1].address == address]:
-            is_open = grant.transfer is not None and (ended > recent or await shard.is_pending(grant.transfer))
+            try:
+                is_open = grant.transfer is not None and (ended > recent or await shard.is_pending(grant.transfer))
+            except LostTrackError:
+                if (ended, grant) in self._abandoned:
+                    self._abandoned.remove((ended, grant))
+                raise
             if is_open and (ended, grant) in self._abandoned:  # Another request may have taken it meanwhile.
                 self._abandoned.remove((ended, grant))
                 return grant

@@ -43,6 +43,11 @@ class Grant:
     has_failed: bool = False
     """True once a block is known to include `transfer` as a failure. The grant is not signed again."""
 
+    @property
+    def is_forwarded(self) -> bool:
+        """True if the grant has a transfer that was signed while only peers ran the shard."""
+        return self.transfer is not None and self.transfer.is_forwarded
+
 
 class Payer:
     """The faucet's account on one shard."""

@@ -14,13 +14,15 @@ from contextlib import suppress
 import trio
 
 from node.backend.call_gate import CallGate
-from node.backend.interface import NetworkBackend
+from node.backend.interface import NetworkBackend, RpcObserver
 from node.emulation import Earlier, emulates
 from node.rpc.errors import SERVER, Rejected, RpcError, Unhosted
-from node.rpc.grants.access import Fate, FaucetShard, LostTrackError, Transfer
+from node.rpc.grants.access import CHECK_BALANCE, Fate, FaucetShard, LostTrackError, Transfer
 from node.rpc.grants.local import LocalShard
+from node.rpc.grants.polling import POLL_SECONDS
 from node.rpc.grants.transfers import NONCE_TAKEN, Grant, Payer
 from node.rpc.grants.turns import idle
+from node.rpc.limits import FAUCET_PROOF_BLOCKS_MAX
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, Unavailable
 from shard.pool import DropReason
 
@@ -30,8 +32,6 @@ GOSSIP_SECONDS = 4.0
 """Time within which another node's transaction with the same nonce is expected to arrive here."""
 STALL_SECONDS = 6.0
 """Time for which a transfer waits without a new block before the chain counts as stalled. viem gives up after 10 s."""
-POLL_SECONDS = 0.5
-"""Interval at which a waiting request asks a peer about its transfer. This node may hear of the shard's blocks only from crosslinks."""
 _PASSING_ERRORS = (Interrupted, InvalidQuery, InvalidTransaction, Rejected, Unavailable, Unhosted)
 _WITHDRAWN = (DropReason.DROPPED, DropReason.OPERATOR, DropReason.REVERTED)
 
@@ -47,7 +47,9 @@ class GrantWaiter:
         next_head: Callable[[int], trio.Event],
         gate: CallGate,
         remote: FaucetShard | None,
+        observe: RpcObserver,
     ) -> None:
+        self._observe = observe
         self._remote = remote
         self._backend = backend
         self._number = number
@@ -86,11 +88,14 @@ class GrantWaiter:
                     return
             await trio.sleep(GOSSIP_SECONDS)
 
-    async def may_have_lost_nonce(self, transfer: Transfer) -> bool:
-        """Return whether a client can have seen that a block gave a transfer's nonce to another transaction, even without a proof."""
-        with suppress(LostTrackError):
-            return await self._fate(self.shard(), transfer) in (Fate.LOST, Fate.DOUBTFUL)
-        return False
+    async def may_seem_lost(self, transfer: Transfer) -> bool:
+        """Return whether a client can have seen that a transfer has lost its nonce, even without a proof, or is stuck behind a gap."""
+        try:
+            shard = self.shard()
+            fate = await self._fate(shard, transfer, is_polling=False)
+        except LostTrackError:
+            return transfer.is_forwarded
+        return fate in (Fate.LOST, Fate.DOUBTFUL) or (fate is Fate.OPEN and await _is_behind_gap(shard, transfer))
 
     @property
     def is_stalled(self) -> bool:
@@ -122,13 +127,14 @@ class GrantWaiter:
     async def _follow(self, grant: Grant, transfer: Transfer, promise: Callable[[Transfer], bool] | None) -> bool:
         """Return True once a transfer is mined or promised. Return False if it has lost its nonce."""
         gossiped_at = trio.current_time() + GOSSIP_SECONDS
+        next_pool_check = trio.current_time()
         while True:
             shard = self.shard()
             moved = self._next_head(self._number)
             # A peer may have refused the transfer, or never received it. A client could not look its hash up then.
             is_known = not shard.is_remote
             with suppress(*_PASSING_ERRORS):  # The transfer may be mined all the same.
-                fate = await self._fate(shard, transfer)
+                fate = await self._fate(shard, transfer, is_polling=True)
                 if fate is Fate.LOST:
                     grant.transfer = None
                     self._back_off()
@@ -136,32 +142,44 @@ class GrantWaiter:
                 if fate in (Fate.PAID, Fate.FAILED):
                     grant.has_failed = fate is Fate.FAILED
                     return True
-                if fate is Fate.OPEN:
+                if fate is Fate.OPEN and (not shard.is_remote or trio.current_time() >= next_pool_check):
+                    await self._limit_wait_behind_gap(shard, transfer)
                     if not await shard.is_pooled(transfer):
                         await _send_again(shard, transfer, is_promised=promise is None)
                         gossiped_at = trio.current_time() + GOSSIP_SECONDS
                     else:
                         is_known = True
+                        next_pool_check = trio.current_time() + GOSSIP_SECONDS
             seconds = POLL_SECONDS if shard.is_remote and promise is not None else GOSSIP_SECONDS
             if promise is not None and not moved.is_set():
                 patience = self._seconds_until_stall(shard, moved)
                 is_likely = trio.current_time() >= gossiped_at and self._has_slow_blocks(shard) and shard.is_uncontested(transfer)
-                if is_known and (patience <= 0 or is_likely or emulates(Earlier.FAUCET_AT_ONCE)) and promise(transfer):
-                    return True
+                if patience <= 0 or is_likely or emulates(Earlier.FAUCET_AT_ONCE):
+                    if is_known and promise(transfer):
+                        return True
+                    if not is_known and next_pool_check > trio.current_time():  # An early hash needs a fresh check.
+                        next_pool_check = trio.current_time()
+                        continue
                 if patience > 0:
                     seconds = min(seconds, patience)
             async with idle(self._gate):
                 with trio.move_on_after(seconds):
                     await moved.wait()
 
-    async def _fate(self, shard: FaucetShard, transfer: Transfer) -> Fate:
+    async def _limit_wait_behind_gap(self, shard: FaucetShard, transfer: Transfer) -> None:
+        """Raise `LostTrackError` if a gap has held a transfer up for too long. Signing again could pay twice, once the gap is filled."""
+        if shard.height() > transfer.height + FAUCET_PROOF_BLOCKS_MAX and await _is_behind_gap(shard, transfer):
+            self._observe.limit_hit("faucet_proof_blocks_max")
+            raise LostTrackError("the faucet's transfer cannot be mined until other transactions fill a nonce gap", CHECK_BALANCE)
+
+    async def _fate(self, shard: FaucetShard, transfer: Transfer, *, is_polling: bool) -> Fate:
         """Return a transfer's fate. Ask peers if this node has joined the shard after the block that may have the transfer."""
-        fate = await shard.fate(transfer)
+        fate = await shard.fate(transfer, is_polling=is_polling)
         if fate is not Fate.UNRECORDED:
             return fate
         if self._remote is None:
             raise LostTrackError
-        return await self._remote.fate(transfer)
+        return await self._remote.fate(transfer, is_polling=is_polling)
 
     def _seconds_until_stall(self, shard: FaucetShard, moved: trio.Event) -> float:
         """Return the time left until the shard counts as stalled. Requests share the time, so only a stall's first one waits."""
@@ -179,6 +197,11 @@ class GrantWaiter:
         parameters = self._backend.genesis.parameters
         is_slow = parameters.block_time_ms >= SLOW_BLOCK_MS
         return is_slow and not shard.is_head_older(parameters.idle_block_time_ms + 2 * parameters.block_time_ms)
+
+
+async def _is_behind_gap(shard: FaucetShard, transfer: Transfer) -> bool:
+    """Return whether a transfer got its nonce from a peer, and no mined or pooled transaction has one of the nonces before it."""
+    return transfer.is_forwarded and transfer.nonce > await shard.pending_nonce()
 
 
 async def _send_again(shard: FaucetShard, transfer: Transfer, *, is_promised: bool) -> None:

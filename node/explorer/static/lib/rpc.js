@@ -15,6 +15,7 @@ export class CallRefused extends Error {
     this.method = method;
     this.code = error.code;
     this.data = error.data;
+    this.advice = String(error.advice ?? "");
   }
 }
 

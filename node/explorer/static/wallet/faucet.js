@@ -11,6 +11,7 @@ import { sentenceOf } from "./senders.js";
 
 const GRANTS_SHOWN = 10;
 const NOT_MINED_YET = 4;
+const SEEN_BY_PEER = "a peer has seen";
 
 /** Return the `element` that selects a shard, and its `update`, which takes the shard to offer until the user picks one. */
 function shardChoice({ config }) {
@@ -112,6 +113,7 @@ export function faucetPanel(app) {
 function refusalOf(error) {
   if (error instanceof Unreachable) return "The node did not respond, so check the balance once it does, and press the button again.";
   if (error.code === NOT_MINED_YET) return "The coins have not arrived yet. Press the button again to keep waiting for them.";
+  if (error.advice?.startsWith(SEEN_BY_PEER)) return `The coins may still arrive, so check the balance first: ${visible(error.message)}`;
   return `The faucet sent nothing: ${visible(error.message)}`;
 }
 

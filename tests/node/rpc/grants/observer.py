@@ -6,7 +6,7 @@ from dataclasses import replace
 import msgspec
 import trio
 
-from node.backend.values import BlockRef, CrosslinkView, HeadMoved
+from node.backend.values import BlockRef, CrosslinkView, HeadMoved, PooledTransaction
 from p2p.messages import RpcAnswer, decode_request, decode_response
 from primitives.hashing import keccak256
 from shard.engine.list_root import list_root
@@ -40,7 +40,7 @@ class ChainShard(PoolShard):
 
     async def pooled_transaction(self, hash):
         found = self.held.get(hash)
-        return found and self.pool_content(FAUCET).pending[FAUCET][found.transaction.nonce]
+        return found and PooledTransaction(found.transaction.raw, FAUCET)
 
 
 class ObservedNetwork(Network):

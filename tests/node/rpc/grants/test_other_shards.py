@@ -2,7 +2,6 @@
 
 import base64
 from dataclasses import replace
-from functools import partial
 
 import msgspec
 import pytest
@@ -22,18 +21,8 @@ from shard.transactions.encoding import encode_signed
 from shard.views import CallOutcome
 from tests.node.rpc.fake import CHAIN_ID, CONTRACT
 from tests.node.rpc.grants.network import ANN, BEN, FAUCET, SLOW
-from tests.node.rpc.grants.observer import ObservedNetwork
 
 SEND = "eth_sendRawTransaction"
-
-
-@pytest.fixture
-async def observed(start, nursery, monkeypatch):
-    async def without_thread(function, *arguments):  # The mock clock would jump while a thread runs.
-        return function(*arguments)
-
-    monkeypatch.setattr(final_blocks.trio.to_thread, "run_sync", without_thread)
-    return partial(ObservedNetwork, nursery)
 
 
 def foreign(fee: int) -> bytes:
@@ -118,7 +107,8 @@ async def test_transfer_that_a_peer_rejects_and_mines_all_the_same_is_paid_once(
     await network.ask_observer(ANN)
     if message == "txpool is full":
         error = network.responses[0]["error"]
-        assert (error["message"], "resumes the same grant" in error["advice"]) == (message, True)
+        assert (error["message"], "same grant only at this node and within 60 s" in error["advice"]) == (message, True)
+        assert error["advice"].startswith("a peer has seen")
         await network.ask_observer(ANN)
     await network.mine(1, 1)
     network.assert_paid(ANN)
