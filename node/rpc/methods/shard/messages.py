@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any
 
 import msgspec
+import trio
 
 from node.backend.interface import ShardBackend
 from node.executors.requests.reads import Storage
@@ -30,6 +32,8 @@ from shard.views import big
 
 FEE_MARGIN_PERCENT = 25
 """Safety margin added to a cross-shard message's fee, in case the base fee rises before the message is sent. Any excess is refunded."""
+PEER_QUOTE_TIMEOUT_SECONDS = 1.0
+"""Time for which `shard_buildCall` waits for a peer's quote. The call works without it."""
 _DATA_BYTE_GAS = OSAKA_PRICES.floor_nonzero_byte
 
 
@@ -158,18 +162,14 @@ def _own_base_fee(context: Context, source: int) -> int:
     return context.backend.beacon_head().crosslinks[source].base_fee if shard is None else shard.heads().next_base_fee
 
 
-async def _latest_quote(context: Context, source: int, destination: int, gas: int, callback_gas: int, stored_fee: int) -> int:
-    """Return the fee that Outbox asks in the latest block of `source`, or 0 if neither this node nor a peer can tell.
-
-    `stored_fee` is the result of `_stored_base_fee`.
-    """
-    shard = context.backend.shard(source)
-    if shard is not None:
-        return FEE_FACTOR * (gas * stored_fee + callback_gas * shard.heads().base_fee)
-    try:
-        output = await view(context, source, OUTBOX, OUTBOX_CONTRACT.encode_call("quoteWithCallback", destination, gas, callback_gas))
-    except (RpcError, PeerBusy):
-        return 0
+async def _peer_quote(context: Context, source: int, destination: int, gas: int, callback_gas: int) -> int:
+    """Return the fee that Outbox asks in the latest block of `source` according to a peer, or 0 without a valid response in time."""
+    call = OUTBOX_CONTRACT.encode_call("quoteWithCallback", destination, gas, callback_gas)
+    output = None
+    with trio.move_on_after(PEER_QUOTE_TIMEOUT_SECONDS) as waiting, suppress(RpcError, PeerBusy, msgspec.DecodeError, ValueError):
+        output = await view(context, source, OUTBOX, call)
+    if waiting.cancelled_caught:
+        context.observe.limit_hit("peer_quote_timeout_seconds")
     return int.from_bytes((output or b"")[:32], "big")
 
 
@@ -234,7 +234,11 @@ async def build_call(context: Context, arguments: list[object]) -> object:
         )
     fee = _with_margin(quote + FEE_FACTOR * gas * max(0, stored_fee - next_fee))
     # A client may simulate at `latest`, so the quote must suffice there too.
-    quote = max(quote, await _latest_quote(context, source, destination, gas, callback_gas or 0, stored_fee))
+    if (shard := context.backend.shard(source)) is None:
+        # Any peer may respond, so it must not decide what the user pays.
+        quote = max(quote, min(fee, await _peer_quote(context, source, destination, gas, callback_gas or 0)))
+    else:
+        quote = max(quote, FEE_FACTOR * (gas * stored_fee + (callback_gas or 0) * shard.heads().base_fee))
     if fee < quote:
         fee = _with_margin(quote)
     return _call(context, source, sent, amount + fee) | {"fee": hex(fee), "quote": hex(quote)}

@@ -4,12 +4,15 @@ from dataclasses import replace
 
 import msgspec
 import pytest
+import trio
 from eth_abi import decode as abi_decode
 
 from node.backend.values import PooledTransaction
 from node.executors.requests.reads import Header
 from node.rpc import limits
 from node.rpc.errors import Unhosted
+from node.rpc.history import unwrap
+from node.rpc.methods.shard.messages import PEER_QUOTE_TIMEOUT_SECONDS
 from node.rpc.transport.app import RpcRouter
 from primitives.callbacks import Outcome
 from primitives.receipts import CrossShardReceipt, ReceiptKind
@@ -260,20 +263,48 @@ async def test_cross_shard_call_builder_includes_the_callback_gas_in_the_fee(cli
     assert abi_decode(kinds, payload[4:]) == (1, TO, 100_000, 50_000, TO, b"\x12\x34")
 
 
-@pytest.mark.parametrize("latest", [1, 5 * 100_000 * BASE_FEE, None], ids=["lower", "higher", "no peer"])
-async def test_node_without_the_source_shard_takes_the_latest_quote_from_a_peer(client, latest):
+QUOTE = 2 * 100_000 * BASE_FEE
+FEE = QUOTE * 5 // 4
+
+
+async def build_call_beside(client, respond) -> tuple[int, ...]:
+    """Return `quote`, `fee` and `value` from a node whose peer runs the source shard."""
+
     class Peer:
         async def call(self, shard, name, calls, *, is_pruned_here=False):
             assert (shard, name, calls[0][1]) == (0, "eth_call", "latest")
-            if latest is None:
-                raise Unhosted("no peer")
-            return [msgspec.Raw(msgspec.json.encode(f"0x{latest:064x}"))]
+            return [msgspec.Raw(msgspec.json.encode(await respond()))]
 
     client.node.shards[0] = None
     client.app = RpcRouter(client.node, version="test", allowed_hosts=[], observe=client.observer, remote=Peer())
     built = await client.result("shard_buildCall", "0x0", "0x1", TO, "0x0", "0x1234", "0x186a0", TO, path="/beacon")
-    quote = max(2 * 100_000 * BASE_FEE, latest or 0)
-    assert (built["quote"], built["fee"]) == (hex(quote), hex(quote * 5 // 4))
+    return tuple(int(built[name], 16) for name in ("quote", "fee", "value"))
+
+
+@pytest.mark.parametrize(("latest", "quote"), [(1, QUOTE), (QUOTE + 1, QUOTE + 1), (10**21, FEE), (2**256 - 1, FEE)])
+async def test_peer_raises_the_quote_at_most_to_the_fee(client, latest, quote):
+    async def respond():
+        return f"0x{latest:064x}"
+
+    assert await build_call_beside(client, respond) == (quote, FEE, FEE)
+
+
+@pytest.mark.parametrize("response", [Unhosted("no peer"), "0xzz", 7])
+async def test_build_call_needs_no_valid_response_from_a_peer(client, response):
+    async def respond():
+        return unwrap(response)
+
+    assert await build_call_beside(client, respond) == (QUOTE, FEE, FEE)
+
+
+async def test_build_call_does_not_wait_for_a_silent_peer(client, mock_clock):
+    async def respond():
+        mock_clock.jump(PEER_QUOTE_TIMEOUT_SECONDS)
+        await trio.lowlevel.checkpoint()
+        return f"0x{FEE:064x}"
+
+    assert await build_call_beside(client, respond) == (QUOTE, FEE, FEE)
+    assert client.observer.limits == ["peer_quote_timeout_seconds"]
 
 
 async def test_build_methods_refuse_a_closed_channel(client):
