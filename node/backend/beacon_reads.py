@@ -38,7 +38,7 @@ class BeaconReads:
         self._chain = chain
         self._read = read
         self._cached: dict[int, BeaconBlockView] = {}
-        """Decoded blocks by height, evicted in insertion order. Final blocks never change, so entries stay valid."""
+        """Decoded blocks by height, evicted in insertion order. Final blocks never change, but they can be pruned."""
 
     def _state(self) -> BeaconState:
         return self._chain.final_state
@@ -54,7 +54,7 @@ class BeaconReads:
             selector = int.from_bytes(height, "big")
         elif isinstance(selector, str):
             selector = 0 if selector == "earliest" else self._chain.tree.head.info.height
-        view = self._cached.get(selector)
+        view = self._cached.get(selector) if selector >= self.begins() else None
         if view is None:
             stored = self._read(beacon_block_key(self._chain.number, selector))
             if stored is None:

@@ -170,6 +170,16 @@ async def test_pruned_node_returns_the_correct_result_or_refuses_the_read(histor
             assert found == expected or (height < begins and found in ((4444, None, -32000) if is_by_hash else (4444,))), read
 
 
+async def test_cached_beacon_block_is_not_served_after_pruning(history):
+    peer = history.node()
+    for number in ("0x0", "0x1"):
+        assert (await peer("beacon_getBlock", number))["number"] == number
+    peer.prune_beacon(history.beacon_begins)
+    assert await peer("beacon_getBlock", "0x1") == 4444
+    node = await history.pruned(peer)
+    assert (await node("beacon_getBlock", "earliest"))["number"] == hex(history.beacon_begins)
+
+
 async def test_peers_serve_history_that_was_pruned_locally(history):
     whole, alone = history.node(), await history.pruned()
     helped = await history.pruned(await history.pruned(), whole)
