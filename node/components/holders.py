@@ -9,7 +9,7 @@ from node.monitoring.catching_up import oldest_blocks
 from node.peers.forwarding.forwarder import Forwarder
 from node.peers.holders.register import Register
 from node.peers.holders.survey import Survey
-from node.peers.holders.validators import runs_validator
+from node.peers.holders.validators import validator_of
 from p2p.adapter.host import Network
 
 
@@ -27,6 +27,6 @@ def create_survey(base: Base, network: Network, forwarder: Forwarder) -> Survey:
         register=Register(core, network.peers, base.metrics.observe),
         beacon=beacon,
         ask=forwarder.call_peer,
-        runs_validator=partial(runs_validator, core, network.greet),
+        validator_of=partial(validator_of, core, network.greet),
         is_archived=is_archived,
     )

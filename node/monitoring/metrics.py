@@ -228,7 +228,7 @@ class NodeMetrics:
         self._transactions = Counter("shardnet_transactions", "User transactions in confirmed blocks.", ("shard",), registry=self.registry)
         self._calls = Counter(
             "shardnet_rpc_requests",
-            "JSON-RPC calls, by method and outcome (ok, error code or peer_error).",
+            "JSON-RPC calls of clients and peers, by method and outcome (ok, error code or peer_error). Omits error 4444 sent to peers.",
             ("method", "outcome"),
             registry=self.registry,
         )

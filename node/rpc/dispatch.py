@@ -21,6 +21,7 @@ from node.rpc.errors import (
     INVALID_REQUEST,
     METHOD_NOT_FOUND,
     PARSE_ERROR,
+    PRUNED,
     RESPONSE_TOO_LARGE,
     TIMEOUT,
     NotFound,
@@ -368,7 +369,9 @@ class Dispatcher:
         name = call.method
         known = name if isinstance(name, str) and name in self._methods else "unknown"
         if isinstance(result, RpcError):
-            self._observe.request(known, _outcome(result))
+            # "Pruned" only tells a peer where to look. If a client gets that error, the client's node counts it.
+            if not (self._is_for_peers and result.code == PRUNED):
+                self._observe.request(known, _outcome(result))
             # An invalid request gets a response even without an id (JSON-RPC 2.0, section 5).
             if not identity and result.code != INVALID_REQUEST:
                 return b""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Container, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -51,7 +51,7 @@ class Hosts:
     def ranked(self, shard: int, preferences: Preferences, failover: Failover) -> list[str]:
         """Return the peers that host a shard, best first. The last one used is preferred, unless it lags, is silent or is overdue."""
         connected = set(self._network.peers())
-        self._peers = {peer: state for peer, state in self._peers.items() if peer in connected or state.line.callers}
+        self._drop_disconnected(connected)
         fetcher = self._core.context.fetcher
         recorded = self.crosslinked(shard)
         overdue = failover.overdue_peers()
@@ -71,8 +71,12 @@ class Hosts:
         # A peer that has not announced the shard may not speak the protocol at all.
         return miss in (Miss.BUSY, Miss.BEHIND) or self._core.context.fetcher.height_of(peer, shard) is not None
 
+    def _drop_disconnected(self, connected: Container[str]) -> None:
+        self._peers = {peer: state for peer, state in self._peers.items() if peer in connected or state.line.callers}
+
     def _state_of(self, peer: str) -> _Peer:
         if peer not in self._peers:
+            self._drop_disconnected(set(self._network.peers()))
             liveness = Liveness(partial(self._exchanges.probe, PeerId(peer)), self._exchanges.count_silence)
             self._peers[peer] = _Peer(Line(partial(self._exchanges.run, PeerId(peer)), liveness))
         return self._peers[peer]

@@ -5,5 +5,5 @@ A peer cannot be asked about its history once it has gone, so `survey` asks all 
 that only this node has, for `/health`.
 
 Any peer can claim a long history. So only the absence of a configured peer or of a validator causes errors, and `validators` checks
-that a peer has a validator's key.
+that a peer has a validator's key. `periods` limits the time for which each of them is awaited.
 """

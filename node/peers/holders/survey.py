@@ -46,7 +46,8 @@ class Survey:
     register: Register
     beacon: int
     ask: Ask
-    runs_validator: Callable[[str], Awaitable[bool]]
+    validator_of: Callable[[str], Awaitable[int | None]]
+    """Returns the index of a validator that a peer runs, or None."""
     is_archived: Callable[[int], bool]
     """Returns whether this node has a chain's whole history and keeps it, so that it never needs a peer's."""
 
@@ -70,8 +71,8 @@ class Survey:
         with scope:
             while True:
                 if challenge.is_due and not self.register.is_trusted(peer) and not all(map(self.is_archived, schedules)):
-                    if await self.runs_validator(peer):
-                        self.register.trust(peer)
+                    if (validator := await self.validator_of(peer)) is not None:
+                        self.register.trust(peer, validator)
                     challenge.postpone(has_failed=True)
                 for chain, schedule in schedules.items():
                     if schedule.is_due and self._is_wanted(peer, chain):
@@ -90,19 +91,26 @@ class Survey:
 
     async def _begins(self, peer: str, chain: int) -> int | None:
         """Return the height at which a peer's history of a chain begins, or None if the peer does not tell."""
-        if chain != self.beacon:
-            result = await self.ask(peer, chain, "eth_getBlockTransactionCountByNumber", ["0x1"])
-        else:
-            # Only a peer with the whole history denies an unknown root. If it were asked for block 1, it would cache that block,
-            # and would still seem to have the whole history after it has pruned.
-            result = await self.ask(peer, chain, "beacon_getBlock", [_UNKNOWN_ROOT])
-            if result == _NULL:
-                return 1
-            if _is_pruned(result):
-                result = await self.ask(peer, chain, "beacon_getBlock", ["0x1"])
-        if _is_pruned(result):
-            return history_start(InvalidQuery(QueryReason.HISTORY_BEGINS, str(result)))
-        return 1 if isinstance(result, msgspec.Raw) and result != _NULL else None
+        if chain == self.beacon:
+            return await self._beacon_begins(peer)
+        result = await self.ask(peer, chain, "eth_getBlockTransactionCountByNumber", ["0x1"])
+        return 1 if isinstance(result, msgspec.Raw) and result != _NULL else _pruned_below(result)
+
+    async def _beacon_begins(self, peer: str) -> int | None:
+        # Only a peer with the whole history denies an unknown root. Block 1 proves nothing: 0.9.0 serves it from a cache after pruning,
+        # and a node that has jumped to a checkpoint lacks later blocks.
+        result = await self.ask(peer, self.beacon, "beacon_getBlock", [_UNKNOWN_ROOT])
+        if not _is_pruned(result):
+            return 1 if result == _NULL else None
+        begins = _pruned_below(await self.ask(peer, self.beacon, "beacon_getBlock", ["0x1"]))
+        if begins is None and self.register.begins(peer, self.beacon) == 1:
+            self.register.forget(peer, self.beacon)
+        return begins
+
+
+def _pruned_below(result: object) -> int | None:
+    """Return the height of the oldest block according to a "pruned" error, or None for any other result."""
+    return history_start(InvalidQuery(QueryReason.HISTORY_BEGINS, str(result))) if _is_pruned(result) else None
 
 
 def _is_pruned(result: object) -> bool:

@@ -15,8 +15,8 @@ Greet = Callable[[PeerId, bytes, float], Awaitable[list[bytes | RequestFailure]]
 """Sends a greeting to a peer with a timeout in seconds, and returns the result of each connection."""
 
 
-async def runs_validator(core: Core, greet: Greet, peer: str) -> bool:
-    """Return whether a peer signs a fresh challenge with the key of a validator that has stake and is not slashed."""
+async def validator_of(core: Core, greet: Greet, peer: str) -> int | None:
+    """Return the index of the staked, unslashed validator with whose key a peer signs a fresh challenge, or None if there is none."""
     validators = core.beacon.final_state.validators
     staked = tuple(index for index, each in enumerate(validators) if each.stake and not each.slashed_at)[:VALIDATORS_MAX]
     # The challenge is marked as relayed, so that the peer does not pass it on.
@@ -25,9 +25,10 @@ async def runs_validator(core: Core, greet: Greet, peer: str) -> bool:
     try:
         proofs = [proof for result in results if isinstance(result, bytes) for proof in Proofs.decode(result).proofs]
     except InvalidEncoding:
-        return False
+        return None
     if not proofs or proofs[0].validator not in staked:
-        return False
+        return None
     # A validator signs its own peer id, so no other peer can present its proof.
     root = challenge_root(core.context.genesis.root, challenge.nonce, peer.encode())
-    return core.context.scheme.verify(validators[proofs[0].validator].public_key, root, proofs[0].signature)
+    index = proofs[0].validator
+    return index if core.context.scheme.verify(validators[index].public_key, root, proofs[0].signature) else None

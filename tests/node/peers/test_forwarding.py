@@ -56,10 +56,9 @@ class Network:
         return b"" if payload == PROBE else await self.answers[peer](payload)
 
 
-def host(node: FakeNode | None = None) -> Answer:
+def host(node: FakeNode | None = None, observer: Observer | None = None) -> Answer:
     """A node that hosts everything."""
-    observer = Observer()
-    app = RpcRouter(node or FakeNode(), version="peer", allowed_hosts=[], observe=observer)
+    app = RpcRouter(node or FakeNode(), version="peer", allowed_hosts=[], observe=observer or Observer())
     serving = PeerRpc(app, lambda name, labels, value: None)
 
     async def answer(payload: bytes) -> bytes:

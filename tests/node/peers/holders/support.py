@@ -8,7 +8,7 @@ import trio.testing
 from node.peers.holders.guard import HistoryGuard
 from node.peers.holders.register import Register
 from node.peers.holders.survey import REVIEW_SECONDS, Survey
-from node.peers.holders.validators import runs_validator
+from node.peers.holders.validators import validator_of
 from node.rpc.transport.app import RpcRouter
 from p2p.network import RequestFailure
 from tests.node.peers.test_forwarding import Guest, call
@@ -29,7 +29,7 @@ class Asker(Guest):
             register=self.register,
             beacon=self.core.beacon.number,
             ask=self.forwarder.call_peer,
-            runs_validator=partial(runs_validator, self.core, self._greet),
+            validator_of=partial(validator_of, self.core, self._greet),
             is_archived=lambda chain: is_archive,
         )
         self.forwarder.serves = backend.serves

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from node.peers.holders import register
-from node.peers.holders.register import HOLDER_ABSENCE_SECONDS_MAX
+from node.peers.holders.periods import HOLDER_ABSENCE_SECONDS_MAX, RENEWAL_SECONDS
 from node.peers.holders.survey import REFRESH_SECONDS
 from node.peers.key_check import KeyCheck
 from node.rpc import revenue
@@ -208,3 +208,36 @@ async def test_node_with_all_history_asks_only_one_peer_that_has_it_too(start):
         await node.connect(name, host(), chains=[0])
     await node.advance(REFRESH_SECONDS)
     assert node.network.asked == ["a", "a"]
+
+
+@pytest.mark.parametrize("names", [["configured"] * 3, ["a"] * 3, ["a", "b", "c"]], ids=["configured", "validator", "new peer ids"])
+async def test_short_visits_share_one_period(start, names):
+    node = start(late_node())
+    results = []
+    for name in names:
+        node.greetings[name] = validator(name)
+        await node.connect(name, host())
+        node.disconnect(name)
+        results.append(await node(*OLD_BLOCK))
+        await node.advance(HOLDER_ABSENCE_SECONDS_MAX * 2 / 3)
+        results.append(await node(*OLD_BLOCK))
+    assert results == [RETRY, RETRY, RETRY, PRUNED, PRUNED, PRUNED]
+
+
+@pytest.mark.parametrize(("back_seconds", "expected"), [(RENEWAL_SECONDS - 5, PRUNED), (RENEWAL_SECONDS, RETRY)])
+async def test_holder_gets_a_new_period_after_it_has_been_back_for_a_while(start, back_seconds, expected):
+    node = start(late_node())
+    for _ in range(2):
+        await node.connect("configured", host())
+        await node.advance(back_seconds)
+        node.disconnect("configured")
+        await node.advance(HOLDER_ABSENCE_SECONDS_MAX - 10)
+    assert await node(*OLD_BLOCK) == expected
+
+
+async def test_forwarder_keeps_no_state_for_surveyed_peers_that_have_left(start):
+    node = start(late_node())
+    for name in ("a", "b", "c"):
+        await node.connect(name, host())
+        node.disconnect(name)
+    assert list(node.forwarder._hosts._peers) == ["c"]

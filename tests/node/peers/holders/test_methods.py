@@ -2,10 +2,12 @@
 
 import pytest
 
+from node.peers.holders.survey import REFRESH_SECONDS
 from node.rpc.declarations import DECLARED, Forwarding
 from node.rpc.forwarding.heights import BLOCK_ARGUMENTS
 from tests.node.peers.holders.support import RETRY
 from tests.node.peers.test_forwarding import host
+from tests.node.rpc.fake import Observer
 from tests.node.rpc.test_pruned import RECEIVER, SENDER, history  # noqa: F401
 
 VALUES = {
@@ -125,3 +127,30 @@ async def test_unknown_hashes_and_recent_blocks_get_their_usual_responses(node, 
     assert before[:5] == [None] * 5
     await visit(node, history)
     assert [await node(*asked) for asked in calls] == before
+
+
+async def test_only_errors_that_clients_get_are_counted(history, start):  # noqa: F811
+    node = start((await history.pruned()).network.backend)
+    peer = Observer()
+    await node.connect("configured", host((await history.pruned()).network.backend, peer))
+    assert all(node.register.begins("configured", chain) > 1 for chain in range(3))
+    assert await node("eth_getBlockReceipts", "0x1") == 4444
+    assert {outcome for _, outcome in peer.requests} == {"ok"}
+    assert node.client.observer.requests == [("eth_getBlockReceipts", "4444")]
+
+
+async def test_peer_that_serves_a_pruned_block_1_from_its_cache_has_no_whole_history(history, start):  # noqa: F811
+    """This is how 0.9.0 behaves."""
+    node = start((await history.pruned()).network.backend)
+    peer = history.node()
+    await node.connect("configured", host(peer.network.backend))
+    assert node.register.begins("configured", 2) == 1
+    reads = peer.network.backend.beacon
+    cached = reads.block(1)
+    peer.prune_beacon(history.beacon_begins)
+    reads.block = {1: cached}.get
+    await node.advance(REFRESH_SECONDS + 1)
+    assert node.register.begins("configured", 2) is None
+    del reads.block
+    await node.advance(REFRESH_SECONDS)
+    assert node.register.begins("configured", 2) == history.beacon_begins
