@@ -2,13 +2,16 @@
 
 import random
 from dataclasses import replace
+from itertools import pairwise
 
 import pytest
+import trio
 from msgspec import structs
 
 from node.controls.controls import Controls
 from node.core.effects import Now
 from node.driver import clock
+from node.rpc.limits import HEADS_BEHIND_MAX
 from primitives.dev_accounts import TEST_ACCOUNTS
 from shard.contracts import BEACON_ROOTS, BLOCK_HASHES
 from shardnet.dev import controls, driver, empty_runs
@@ -115,3 +118,23 @@ async def test_block_that_changes_the_totals_goes_through_the_core(monkeypatch, 
         await node("anvil_mine", hex(5))
         assert [type(event).__name__ for event in events] == ["BlockBuilt", "BlocksMined"]
         assert await node("eth_blockNumber") == hex(6)
+
+
+async def test_subscribers_never_lag_too_far_however_many_blocks_fit_in_a_slice(monkeypatch):
+    for module in (driver, empty_runs):
+        monkeypatch.setattr(module, "SLICE_SECONDS", 3600)
+    async with running(GENESIS) as node:
+        heights = [1]
+
+        async def follow():
+            while True:
+                heights.append(node.network.core.shards[0].tree.head.info.height)
+                await trio.lowlevel.checkpoint()
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(follow)
+            await node("anvil_mine", hex(300))
+            nursery.cancel_scope.cancel()
+        heights.append(node.network.core.shards[0].tree.head.info.height)
+    assert heights[-1] == 301
+    assert max(later - earlier for earlier, later in pairwise(heights)) <= HEADS_BEHIND_MAX
