@@ -1,6 +1,7 @@
 """`--slots-in-an-epoch`: the tags `safe` and `finalized` lag as in anvil, and shardnet's own commands do not wait for them."""
 
 import json
+import time
 from collections.abc import Iterator
 from contextlib import closing
 
@@ -93,7 +94,11 @@ def observe(url: str) -> list[object]:
         call = client.call
 
         def mine() -> None:
-            call("eth_sendTransactionSync", {"from": SENDER, "data": "0x5f5fa0"})
+            # anvil's eth_sendTransactionSync sometimes misses the block, and then times out.
+            sent = call("eth_sendTransaction", {"from": SENDER, "data": "0x5f5fa0"})
+            deadline = time.monotonic() + HANG_TIMEOUT_SECONDS
+            while call("eth_getTransactionReceipt", sent) is None:
+                assert time.monotonic() < deadline, "the transaction was not mined"
             seen.extend(call("eth_getBlockByNumber", tag, False)["number"] for tag in LAGS)
             seen.extend(call("eth_getTransactionCount", SENDER, tag) for tag in LAGS)
 
