@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from functools import partial
@@ -46,14 +47,25 @@ Round = Callable[[], float]
 """A function that measures a server's next round, and returns its CPU time per request in µs."""
 
 
+def _is_shardnet(path: str) -> bool:
+    try:
+        version = subprocess.run(
+            [os.path.abspath(path), "--version"], capture_output=True, stdin=subprocess.DEVNULL, timeout=TIMEOUT_SECONDS
+        )
+    except (OSError, subprocess.TimeoutExpired):
+        return False
+    return version.stdout.startswith(b"shardnet")
+
+
 def _networks(against: Sequence[str]) -> dict[str, StartNetwork]:
     """Return a function that starts each side, by its name. Raise `UserError` if --against lists a program that is missing."""
     networks: dict[str, StartNetwork] = {OURS: partial(fresh_shardnet, SETTINGS)}
     for other in dict.fromkeys(against):
         if other == ANVIL:
             networks[ANVIL] = partial(fresh_anvil, SETTINGS, find_anvil(Path.cwd()))
-        elif not (os.path.isfile(other) and os.access(other, os.X_OK)):
-            raise InvalidConfig("--against", f"{other} is not a program: pass anvil, or the path of a shardnet command")
+        elif not _is_shardnet(other):
+            advice = "pass the path of one, or the word anvil to use the anvil in node_modules or on the PATH"
+            raise InvalidConfig("--against", f"{other} is not a shardnet command: {advice}")
         elif OTHER in networks:
             raise InvalidConfig("--against", "a run compares with only one other installation: pass one path")
         else:
@@ -137,4 +149,7 @@ def reads(against: tuple[str, ...], pairs: int, scale: float, as_json: bool) -> 
 
     Fails if a result is wrong, or if a block does not have the planned size.
     """
-    show(measure_reads(_networks(against), round(BLOCK_SIZE * scale), pairs), as_json)
+    figures = measure_reads(_networks(against), round(BLOCK_SIZE * scale), pairs)
+    if not as_json:
+        click.echo(f"CPU time per request, as the median of {pairs} rounds and their range. A ratio divides two sides' times.")
+    show(figures, as_json)

@@ -1,6 +1,7 @@
 """The benchmark of reads: its options, its checks of results and block sizes, its ratios, and a whole run on a small chain."""
 
 import json
+import os
 import sys
 import threading
 from collections.abc import Iterator
@@ -20,6 +21,7 @@ from shardnet.client.rpc import Client
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import run_command
 
+SHARDNET = str(Path(sys.executable).with_name("shardnet"))
 RESULTS = {"eth_blockNumber": "0x7", "eth_getBlockTransactionCountByNumber": "0x2"}
 
 
@@ -88,7 +90,14 @@ def test_ratios_are_those_within_each_round() -> None:
     }
 
 
-@pytest.mark.parametrize(("against", "message"), [(["geth"], "geth is not a program"), ([sys.executable, "/bin/sh"], "pass one path")])
+@pytest.mark.parametrize(
+    ("against", "message"),
+    [
+        (["geth"], "geth is not a shardnet command"),
+        ([sys.executable], "is not a shardnet command"),
+        ([SHARDNET, os.path.relpath(SHARDNET)], "pass one path"),
+    ],
+)
 def test_invalid_comparison_exits_with_code_2(against: list[str], message: str, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit) as caught:
         run_and_exit(reads, "shardnet bench reads", [f"--against={other}" for other in against])
