@@ -10,6 +10,7 @@ import msgspec
 
 from node.monitoring.quorum_report import ChainQuorum, QuorumReport
 
+WOULD_STALL = "would stall without it"
 TOO_FEW_VOTES = "has had too few new votes to tell"
 CANNOT_VALIDATE = "cannot validate its blocks"
 _CANNOT_VALIDATE_PROBLEM = re.compile(r"the (?:executor|state download) of shard (\d{1,9}) |chain (\d{1,9}) (?:has halted here|is behind)")
@@ -117,7 +118,7 @@ class StopCheck:
                 obstacles.append((1, f"{name} {TOO_FEW_VOTES}"))
             else:
                 missing = f", because no vote comes from validator {', '.join(map(str, best.missing))}" if best.missing else ""
-                obstacles.append((0, f"{name} would stall without it{missing}"))
+                obstacles.append((0, f"{name} {WOULD_STALL}{missing}"))
         return min(obstacles, key=lambda obstacle: obstacle[0])[1] if obstacles else None
 
     def _is_fresh(self, node: int, view: ChainQuorum) -> bool:

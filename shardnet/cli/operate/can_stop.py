@@ -17,7 +17,7 @@ from shardnet.cluster.health import fetch_health_at
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.only_copies import only_copy_warning
 from shardnet.cluster.ownership import require_same_network
-from shardnet.cluster.quorum import CANNOT_VALIDATE, TOO_FEW_VOTES, StopCheck, find_impaired, parse_report
+from shardnet.cluster.quorum import CANNOT_VALIDATE, TOO_FEW_VOTES, WOULD_STALL, StopCheck, find_impaired, parse_report
 from shardnet.cluster.status import fetch_status_at
 
 POLL_SECONDS = 0.5
@@ -88,6 +88,8 @@ def _wait(
             remedy = "see status, and start missing nodes first"
             if obstacle.endswith(TOO_FEW_VOTES):
                 remedy = "raise --timeout, or check with status that the chain grows"
+            elif obstacle.endswith(WOULD_STALL):
+                remedy = "no vote is missing, so the committee is too small to spare this node: add validators, or accept the pause"
             elif obstacle.endswith(CANNOT_VALIDATE):
                 remedy = "see status for that node's problem, and solve it first"
             raise UserError(f"{name} still cannot be stopped safely after {timeout_seconds:g} s: {obstacle}; {remedy}")

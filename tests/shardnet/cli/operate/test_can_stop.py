@@ -27,6 +27,7 @@ def reporting(chain: dict[str, object]) -> dict[str, object]:
         ("--node 1", {"quorum": {"chains": 7}}, 1, "cannot check the votes of nodes older than 0.3.0"),
         ("--node 1 --timeout 0", reporting({}), 1, "too few new votes to tell; raise --timeout"),
         ("--node 1 --timeout 0", reporting({"missing": [3], "needed": [1]}), 1, "validator 3; see status, and start missing nodes first"),
+        ("--node 1 --timeout 0", reporting({"needed": [1]}), 1, "without it; no vote is missing, so the committee is too small"),
     ],
 )
 def test_can_stop_command_explains_why_it_fails(
