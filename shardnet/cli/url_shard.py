@@ -15,7 +15,7 @@ from click.core import ParameterSource
 from primitives.errors import UserError
 from shardnet.client.endpoints import chain_path
 from shardnet.client.rpc import CallRefused, Client, Unreachable
-from shardnet.client.sender import UNSUPPORTED_CODES
+from shardnet.client.sent.failures import UNSUPPORTED_CODES
 
 _FAILURE_KEY = "shardnet.url_shard_failure"
 _SHARD_DIGITS_MAX = 9

@@ -11,6 +11,7 @@ from primitives.settings.message_limit import LIMIT_HINT
 from primitives.settings.public_phrases import is_public
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client, ShardClient
+from shardnet.client.sent.guard import handling
 
 WEI_LIKE_COINS_MIN = 10**9
 """Smallest amount of coins that is assumed to be a value in wei."""
@@ -69,7 +70,7 @@ def funding_advice(client: Client, address: str, shard: int) -> str:
     payer = None
     is_open = False
     can_pay = False
-    with suppress(UserError):
+    with suppress(UserError), handling(UserError):
         # A node without this field cannot turn its faucet off.
         payer = client.call("shard_getNetwork").get("faucet", FAUCET_ACCOUNT.address)
         balance = ShardClient(client, shard).call("eth_getBalance", payer or FAUCET_ACCOUNT.address, "latest")

@@ -8,6 +8,7 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from shardnet.client.format import show_gas_price
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import BASE_FEE_MULTIPLE, TIP_WEI, Fees
+from shardnet.client.sent.guard import handling
 
 FEE_CAP_WEI = 10_000 * 10**9
 """Default limit on what an application offers per gas. While the base fee is higher, its transactions wait."""
@@ -56,7 +57,8 @@ def explain_wait(client: Client, shard: int, sender: str, nonce: int) -> str | N
         ("eth_getBlockByNumber", ("latest", False)),
     ]
     try:
-        pool, count, block = ShardClient(client, shard).batch(calls)
+        with handling(CallRefused):
+            pool, count, block = ShardClient(client, shard).batch(calls)
     except CallRefused:
         return None
     next_nonce = int(count, 16)

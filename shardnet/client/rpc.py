@@ -238,6 +238,7 @@ class Client:
                 raise RateLimited(f"{self.url} limits the rate of requests: try again later, or use another endpoint")
             time.sleep(max(pause, wanted))
             pause = min(2 * pause, BACKOFF_SECONDS_MAX)
+            self.disconnect()  # On the old connection, a transaction whose response is lost would be sent again unnoticed.
         for i, (method, _) in enumerate(calls):
             if (failure := answers[i][1]) is not None:
                 raise CallRefused(method, failure[0], self._endpoint.hide(failure[1]), *failure[2:4], self._endpoint.hide(failure[4]))

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.client.rpc import BatchClient, CallRefused, Calls, Client, RateLimited, ShardClient, Unreachable
-from shardnet.client.sent.guard import NOT_MINED_CODE, waiting_until
+from shardnet.client.sent.failures import NOT_MINED_CODE, UNSUPPORTED_CODES
+from shardnet.client.sent.guard import handling, waiting_until
 
 if TYPE_CHECKING:
     from eth_account.signers.local import LocalAccount
@@ -26,8 +27,6 @@ BATCH_MAX = 100
 """Maximum number of calls that `RetryingClient` puts in one JSON-RPC batch."""
 ALREADY_SENT = ("already known", "nonce too low")
 """Errors that a node returns for a transaction that it already has. On a retry, they mean that the first attempt succeeded."""
-UNSUPPORTED_CODES = (-32600, -32601, -32602)
-"""Error codes with which a node says that it does not know a method or its arguments."""
 DROP_CHECKS_MAX = 16
 """While waiting for receipts, each poll asks the node whether pending transactions were dropped. It asks about at most this many."""
 
@@ -145,7 +144,8 @@ class TransactionSender:
         if not self._reports_drops:
             return
         try:
-            results = self._rpc.batch([("shard_getDroppedTransaction", (hash,)) for hash in hashes])
+            with handling(CallRefused):
+                results = self._rpc.batch([("shard_getDroppedTransaction", (hash,)) for hash in hashes])
         except CallRefused as error:
             self._reports_drops = error.code not in UNSUPPORTED_CODES
             return

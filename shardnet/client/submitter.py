@@ -18,6 +18,7 @@ from shardnet.client.gas import GasRules, rules_of
 from shardnet.client.journal import Call, Journal, Pending
 from shardnet.client.rpc import CallRefused, ShardClient, Unreachable, suppress_pruned
 from shardnet.client.sender import POLL_SECONDS, TIP_WEI, Fees, NotCompleted, TransactionSender, load_account
+from shardnet.client.sent.failures import DUPLICATE
 from shardnet.client.sent.guard import waiting_until
 
 REPLACE_SECONDS = 12.0
@@ -30,7 +31,6 @@ EMPTY_GAS = 21_000
 """Gas limit of a transaction to its own sender. It creates no account, so this is enough under every fork."""
 PENDING_MAX = 64
 """Maximum number of pending transactions of one account. Further jobs are refused."""
-_KNOWN = ("already known", "already imported", "known transaction")
 _NONCE_TAKEN = ("nonce too low", "replacement")
 _TOO_CHEAP = ("underpriced", "base fee", "txpool is full")
 
@@ -333,7 +333,7 @@ class Submitter:
             if is_first and any(words in text for words in _NONCE_TAKEN) and not self._is_known(entry):
                 self._forget(entry)
                 raise Superseded(f"another transaction from {self._account.address} took the nonce of {action}: try again") from error
-            if error.is_busy or any(words in text for words in _KNOWN + _NONCE_TAKEN + _TOO_CHEAP):
+            if error.is_busy or any(words in text for words in DUPLICATE + _NONCE_TAKEN + _TOO_CHEAP):
                 return
             if self._rpc.call("eth_getTransactionByHash", name) is not None:
                 return  # a provider's gateway may report an error although its node took the transaction

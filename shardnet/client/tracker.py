@@ -350,7 +350,8 @@ class TransactionTracker:
         if is_precompile(address):
             return False
         try:
-            return bool(ShardClient(self._client, shard).call("eth_getCode", address, block) == "0x")
+            with handling(CallRefused):
+                return bool(ShardClient(self._client, shard).call("eth_getCode", address, block) == "0x")
         except CallRefused:
             return False
 

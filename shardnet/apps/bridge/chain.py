@@ -17,7 +17,8 @@ from shardnet.client.format import show_coins
 from shardnet.client.gas import latest_rules
 from shardnet.client.logs import read_logs
 from shardnet.client.rpc import CallRefused, Client, ShardClient
-from shardnet.client.sender import UNSUPPORTED_CODES, NotCompleted, load_account
+from shardnet.client.sender import NotCompleted, load_account
+from shardnet.client.sent.failures import UNSUPPORTED_CODES
 from shardnet.client.submitter import GAS_PERCENT, StillPending, Submitter
 from shardnet.client.tracker import TransactionRequest, TransactionTracker
 

@@ -10,6 +10,7 @@ from typing import Any, Protocol
 from eth_account.signers.local import LocalAccount
 
 from primitives.errors import UserError
+from primitives.hashing import keccak256
 from shardnet.apps.scenarios.contracts import Payment, payments
 from shardnet.client.gas import rules_of
 from shardnet.client.logs import Emitters, Topics, read_logs
@@ -91,6 +92,7 @@ class ScenarioShard:
         """Connect to `shard`. Each wait for a response, a receipt or a cross-shard message times out after `seconds_max`."""
         self.shard = shard
         self._timeout = seconds_max
+        self._last_hash: str | None = None
         self._rpc = RetryingClient(client, shard, seconds_max, self.pause)
         self.chain_id = int(self.ask("eth_chainId"), 16)
         self._sender = TransactionSender(self._rpc, self.chain_id, BASE_FEE_MULTIPLE)
@@ -133,6 +135,8 @@ class ScenarioShard:
             )
             for each in transactions
         ]
+        if raws:
+            self._last_hash = "0x" + keccak256(bytes.fromhex(raws[-1][2:])).hex()
         return self._sender.send_all(raws)
 
     def receipts(self, transactions: Sequence[Transaction], hashes: Sequence[str]) -> list[Receipt]:
@@ -158,6 +162,8 @@ class ScenarioShard:
 
     def _timeout_error(self, problem: str) -> NotPlayed:
         advice = "see shardnet status; the transactions that were sent may still be mined, and a new run does not resume this one"
+        if self._last_hash is not None:
+            advice += f"; check this shard's last transaction with shardnet trace {self._last_hash}"
         return NotPlayed(f"shard {self.shard} {problem} for {self._timeout:g} s: {advice}")
 
     def _reason(self, failed: Transaction, receipt: dict[str, Any]) -> str:

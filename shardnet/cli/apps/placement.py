@@ -17,6 +17,7 @@ from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted
 from shardnet.client.rpc import Client
+from shardnet.client.sent.guard import end_preparation, note_sent
 from shardnet.cluster.layout import SHARDS_MAX
 
 LIMITS = {"gas": "gas", "inbound": "inbound receipts", "calls": "inbound calls"}
@@ -196,6 +197,8 @@ def apply(
     first = list(islice(steps, 1))  # If the move is rejected, fail before printing any figures. All steps may be pruned.
     _print_load(before, "before", as_json)
     print_steps(chain(first, steps), as_json)
+    end_preparation()  # Nothing is left to finish, but a repeated NUMBER could start another move.
+    note_sent("the move", f"it is complete, and {client.place.command('placement show')} shows the new load")
     if epochs and not as_json:
         click.echo(f"the move is complete; waiting {counted(epochs, 'epochs')} for the new figures, which Ctrl-C skips", err=True)
     await_epochs(client, epochs)

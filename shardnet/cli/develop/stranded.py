@@ -18,6 +18,7 @@ from shard.contracts.artefacts import DEPLOYER
 from shardnet.client.deployment import Deployment
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import Client, ShardClient
+from shardnet.client.sent.guard import handling
 from shardnet.client.tracker import ADVICE, Step
 
 MAPPING_SLOTS_MAX = 512
@@ -47,7 +48,7 @@ def with_warnings(steps: Iterable[Step], client: Client, deployment: Deployment)
         if step.name != "deployed" or step.details["address"] != deployment.address:
             continue
         problem = None
-        with suppress(UserError):  # The deployment has succeeded, even if the node refuses to trace it.
+        with suppress(UserError), handling(UserError):  # The deployment has succeeded, even if the node refuses to trace it.
             problem = _problem(ShardClient(client, int(str(step.details["shard"]))), str(step.details["hash"]), deployment)
         if problem and problem not in warned:
             warned.add(problem)

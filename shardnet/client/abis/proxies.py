@@ -11,6 +11,7 @@ from shardnet.client.abis.catalog import Abis, Owners
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.system import STANDARD
 from shardnet.client.rpc import CallRefused, ShardClient
+from shardnet.client.sent.guard import handling
 
 PRECOMPILED_MAX = 0x1FF
 """Addresses up to this one are assumed to be precompiles. Calling one is valid although it has no code."""
@@ -94,7 +95,7 @@ class ContractFinder:
         if address not in self._codes:
             self._codes[address] = None
             if not is_precompile(address):
-                with suppress(CallRefused):
+                with suppress(CallRefused), handling(CallRefused):
                     self._codes[address] = bytes.fromhex(self._rpc.call("eth_getCode", address, self._block)[2:])
         return self._codes[address]
 
@@ -102,7 +103,7 @@ class ContractFinder:
         """Return the results of the resolver's reads. If the node refuses one, all are None."""
         if reads[0].method == "eth_getCode":
             return ["0x" + (self.code(str(read.arguments[0])) or b"").hex() for read in reads]
-        with suppress(CallRefused):
+        with suppress(CallRefused), handling(CallRefused):
             results = self._rpc.batch([(read.method, (*read.arguments, self._block)) for read in reads])
             return [result if isinstance(result, str) else None for result in results]
         return [None] * len(reads)
@@ -111,6 +112,6 @@ class ContractFinder:
 def error_owners(rpc: ShardClient, abis: Abis, address: str | None, block: str, output: bytes) -> Owners:
     """Return the contracts whose ABIs decode the revert data of a call to `address`. A failed request must not hide that revert."""
     if len(output) >= 4 and ("error", output[:4]) not in STANDARD.entries:
-        with suppress(UserError):
+        with suppress(UserError), handling(UserError):
             return ContractFinder(rpc, abis, block).owners(address)
     return ()

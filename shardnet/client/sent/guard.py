@@ -8,17 +8,14 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.client.rpc import BACKOFF_SECONDS, REQUEST_GUARD, TIMEOUT_CODE, CallRefused, Calls, Client, RateLimited, Unreachable
-from shardnet.client.sent.requests import FAUCET, LOOKUPS, SENDING, Sent, describe, signed_hash
+from shardnet.client.rpc import BACKOFF_SECONDS, REQUEST_GUARD, CallRefused, Calls, Client, Unreachable
+from shardnet.client.sent.failures import is_duplicate, is_turned_away, may_have_run
+from shardnet.client.sent.requests import LOOKUPS, SENDING, Sent, describe, reported_hash, signed_hash
 
 OUTAGE_SECONDS_MAX = 120.0
 """Time for which a failing request is repeated if the command has no time limit at that point."""
 PAUSE_SECONDS_MAX = 1.0
 """The longest pause between two attempts."""
-NOT_MINED_CODE = 4
-"""Error code of a faucet that has stopped waiting for a block. The same request then resumes the same grant."""
-_SEEN_BY_PEER = ("a peer may have accepted", "a peer has seen")
-"""The beginnings of a node's advice if it has forwarded a transaction before the error."""
 
 
 class Guard:
@@ -44,7 +41,7 @@ class Guard:
         self.deadline: float | None = None
         """The end of the current `waiting_until` block."""
         self.handled: tuple[type[UserError], ...] = ()
-        """The errors of the current `handling` block."""
+        """The errors of the enclosing `handling` blocks."""
 
     def request(self, client: Client, calls: Calls, path: str | None) -> list[Any]:
         """Perform a request of `Client.batch`, and return its results."""
@@ -65,41 +62,46 @@ class Guard:
         self.has_given_up = False
 
     def _send(self, client: Client, method: str, arguments: Sequence[object], path: str | None) -> Any:
-        """Send a transaction, and return the node's result. It counts as unconfirmed from the start, because Ctrl-C may come any time."""
+        """Send a transaction, and return the result. It counts as unconfirmed from the start, because Ctrl-C may come any time."""
         hash = signed_hash(method, arguments)
         earlier = self.unconfirmed
         self.unconfirmed = describe(client, method, arguments, hash)
         may_have_arrived = False
+        was_always_turned_away = True
 
         def attempt() -> list[Any]:
-            nonlocal may_have_arrived
+            nonlocal may_have_arrived, was_always_turned_away
             client.disconnect()  # On an old connection, the client would repeat a failed request without telling us.
             try:
                 return client.batch_unguarded([(method, arguments)], path)
             except (Unreachable, CallRefused) as error:
-                may_have_arrived |= _may_have_run(method, error)
+                if may_have_run(method, error):
+                    may_have_arrived = True
+                    was_always_turned_away &= is_turned_away(error)
                 raise
 
+        result = None
         try:
             (result,) = attempt() if hash is None else self._repeat(attempt)
         except (Unreachable, CallRefused) as error:
-            if not may_have_arrived:
+            is_known = None
+            if may_have_arrived and hash is not None and not error.is_temporary:
+                is_known = is_duplicate(error) or self._look_up(client, LOOKUPS[method], hash, path)
+            if not may_have_arrived or (was_always_turned_away and is_known is False):
                 self.unconfirmed = earlier
                 raise
-            if hash is None or error.is_temporary or not self._has_arrived(client, LOOKUPS[method], hash, path, error):
+            # If our attempts were turned away, a known transaction is probably that of another command, which signed the same bytes.
+            if was_always_turned_away or not is_known:
                 self.has_given_up = True
                 raise
-            result = hash
-        self.note(describe(client, method, arguments, str(result["transactionHash"] if method == FAUCET else result)))
-        return result
+        self.note(describe(client, method, arguments, hash or reported_hash(client, method, result)))
+        return hash or result
 
-    def _has_arrived(self, client: Client, lookup: str, hash: str, path: str | None, refusal: UserError) -> bool:
-        """Return whether the node has rejected a repeated transaction only because an earlier attempt has succeeded."""
-        if isinstance(refusal, CallRefused) and "already" in refusal.message:
-            return True
+    def _look_up(self, client: Client, lookup: str, hash: str, path: str | None) -> bool | None:
+        """Return whether the node knows a transaction or operation, or None if it does not say."""
         with suppress(Unreachable, CallRefused):
             return self.request(client, [(lookup, (hash,))], path)[0] is not None
-        return False
+        return None
 
     def _repeat(self, attempt: Callable[[], list[Any]]) -> list[Any]:
         """Call `attempt` until it has no temporary error, and return its result. Raise the last error at the time limit."""
@@ -118,16 +120,6 @@ class Guard:
                     self._warn(error)
             pause = min(2 * pause or BACKOFF_SECONDS, PAUSE_SECONDS_MAX)
             time.sleep(pause)
-
-
-def _may_have_run(method: str, error: Unreachable | CallRefused) -> bool:
-    """Return whether a sending request may have taken effect despite its error."""
-    if isinstance(error, Unreachable):
-        return error.is_temporary and not isinstance(error, RateLimited) and not isinstance(error.__cause__, ConnectionRefusedError)
-    if error.code in (TIMEOUT_CODE, NOT_MINED_CODE) or error.advice.startswith(_SEEN_BY_PEER):
-        return True
-    # A node also responds "busy" if it has no room for the response of a call that has run. The faucet's "busy" reports its limits.
-    return error.is_temporary and method != FAUCET
 
 
 def _current() -> Guard:
@@ -166,7 +158,7 @@ def handling(*kinds: type[UserError]) -> Iterator[None]:
     """Raise errors of these kinds immediately in the `with` block, because the caller can continue without the response."""
     guard = _current()
     outer = guard.handled
-    guard.handled = kinds
+    guard.handled = outer + kinds
     try:
         yield
     finally:

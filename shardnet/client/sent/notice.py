@@ -13,9 +13,12 @@ from shardnet.client.sent.guard import Guard
 _RETRY_ADVICE = re.compile(
     r"[:,;] (?:or |so |and )?"
     r"(?:try again|retry (?:later|once|in)|run the command again|repeat the request|send the same signed transaction|nothing was sent)"
-    r"[^:;()]*?(?= \(|[:;)]|$)"
+    r"[^:;()]{0,200}?(?= \(|[:;)]|$)"
 )
-"""A clause that invites the user to repeat a request. Nodes and the client write it without knowing that a transaction was sent."""
+"""A clause that invites the user to repeat a request. Nodes and the client write it without knowing that a transaction was sent.
+
+Its length is bounded, so that the search takes linear time on any message of a server.
+"""
 
 
 def without_retry_advice(message: str) -> str:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import hashlib
+import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from shardnet.client.rpc import Client
+from shardnet.client.rpc import Client, Unreachable
 
 RAW = "eth_sendRawTransaction"
 OPERATION = "beacon_sendOperation"
@@ -34,6 +35,14 @@ def signed_hash(method: str, arguments: Sequence[object]) -> str | None:
     signed = bytes.fromhex(str(arguments[0])[2:])
     # An operation's id does not cover its first byte, which gives its kind.
     return "0x" + (keccak256(signed) if method == RAW else hashlib.sha256(signed[1:]).digest()).hex()
+
+
+def reported_hash(client: Client, method: str, result: object) -> str:
+    """Return the hash of a transaction that the node has signed. Raise Unreachable if it is malformed: users paste it into a shell."""
+    hash = result.get("transactionHash") if method == FAUCET and isinstance(result, dict) else result
+    if not isinstance(hash, str) or not re.fullmatch(r"0x[0-9a-fA-F]{64}", hash):
+        raise Unreachable(f"{client.url} responded to {method} without a valid transaction hash", is_temporary=False)
+    return hash
 
 
 def describe(client: Client, method: str, arguments: Sequence[object], hash: str | None) -> Sent:

@@ -15,6 +15,7 @@ from shardnet.client.format import counted
 from shardnet.client.hints import CommandTarget
 from shardnet.client.logs import read_logs
 from shardnet.client.rpc import CallRefused
+from shardnet.client.sent.guard import handling
 from shardnet.client.traces.job_reader import Carrier, JobKey, JobReader, is_lost
 from shardnet.client.traces.tree import Json, Node, abbreviated, remark
 
@@ -67,7 +68,8 @@ class JobNodes:
                 parent.children.append(remark(f"further jobs are not shown: {self._place.command('jobs')} lists the pending ones"))
                 return
             try:
-                node = build()
+                with handling(CallRefused):
+                    node = build()
             except (CallRefused, NotAnAdapter) as error:
                 node = remark(f"job {key.id} cannot be read: {error}")
             parent.children += [node] if node else []

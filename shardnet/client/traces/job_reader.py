@@ -17,6 +17,7 @@ from shardnet.client.adapters.jobs import job_ids_in, read_job
 from shardnet.client.adapters.lost import LostPart, part_if_lost
 from shardnet.client.logs import read_logs
 from shardnet.client.rpc import BatchClient, CallRefused, ShardClient
+from shardnet.client.sent.guard import handling
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.tree import Json
 
@@ -50,7 +51,7 @@ def is_lost(message: Json) -> bool:
 def queued_by(shards: Sequence[ShardClient], id: str) -> str | None:
     """Return the hash of the delivery or transaction that queued the job `id`, or None if there is none or the node lacks its block."""
     for rpc in shards:
-        with suppress(CallRefused, NotAnAdapter):
+        with suppress(CallRefused, NotAnAdapter), handling(CallRefused):
             for adapter in find_adapters(rpc):
                 job = read_job(rpc, adapter.address, id)
                 logs = read_logs(rpc, adapter.address, [JOB_QUEUED, id], job.queued_in, job.queued_in, skips_missing=True) if job else ()
@@ -102,7 +103,7 @@ class JobReader:
         topics = ["0x" + interface.topics["Resent"].hex(), carrier.job.id]
         blocks = int(message["sent"]["block"]["number"], 16), int(rpc.call("eth_blockNumber"), 16)
         hashes = []
-        with suppress(CallRefused):
+        with suppress(CallRefused), handling(CallRefused):
             for log in islice(read_logs(rpc, carrier.job.adapter, topics, *blocks, skips_missing=True), RESENDS_MAX):
                 if interface.decode_event("Resent", from_hex(log["data"])) == (carrier.job.shard, carrier.part):
                     hashes.append(log["transactionHash"])

@@ -12,6 +12,7 @@ from shardnet.client.abis import Abis
 from shardnet.client.format import with_checksum
 from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.sent.guard import handling
 from shardnet.client.traces.calls import CallDecoder, Delivered
 from shardnet.client.traces.tree import OUTBOX, Json, Node, held_advice, message_node, remark
 
@@ -79,7 +80,7 @@ class _Collector:
             if transaction is not None:
                 return self._transaction(shard, transaction, 0)
         for shard in range(self._shard_count):
-            with suppress(CallRefused):  # Older nodes lack the method.
+            with suppress(CallRefused), handling(CallRefused):  # Older nodes lack the method.
                 if dropped := ShardClient(self._client, shard).call("shard_getDroppedTransaction", name):
                     raise UserError(f"shard {shard} dropped {name} because {printable(str(dropped['message']))}")
         from shardnet.client.traces.job_reader import queued_by
@@ -125,7 +126,7 @@ class _Collector:
         """Return whether the root transaction belongs to the chain that `dev` has forked. A fork does not know that chain's messages."""
         if self._start is not None:
             shard, block = self._start
-            with suppress(CallRefused):  # Only development chains have the method.
+            with suppress(CallRefused), handling(CallRefused):  # Only development chains have the method.
                 forked = ShardClient(self._client, shard).call("hardhat_metadata").get("forkedNetwork")
                 return forked is not None and block <= int(forked["forkBlockNumber"])
         return False
@@ -171,7 +172,8 @@ class _Collector:
         self.jobs.note_receipt(parent, shard, receipt, depth)
         decoder = CallDecoder(self._client, self._abis, shard, receipt["blockNumber"], self._delivered)
         try:
-            frame = rpc.call("debug_traceTransaction", name, TRACER)
+            with handling(CallRefused):
+                frame = rpc.call("debug_traceTransaction", name, TRACER)
             remarks = []
         except CallRefused as error:
             frame = _untraced(rpc.call("eth_getTransactionByHash", name), receipt, delivery)

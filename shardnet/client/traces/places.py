@@ -10,6 +10,7 @@ from primitives.errors import UserError
 from shardnet.client.abis import Contract
 from shardnet.client.abis.sources import source_map
 from shardnet.client.calls import REVERTED
+from shardnet.client.sent.guard import handling
 from shardnet.client.traces.tree import Json
 
 STEPS_MAX = 100_000
@@ -36,7 +37,8 @@ def revert_line(frame: Json, contract_at: Callable[[str | None], Contract | None
     if lines is None:
         return None
     try:
-        steps = trace(STEP_TRACER)["structLogs"]
+        with handling(UserError):
+            steps = trace(STEP_TRACER)["structLogs"]
     except UserError:  # The node may refuse long traces.
         return None
     if len(steps) >= STEPS_MAX:

@@ -9,6 +9,7 @@ from shardnet.client.abis import Abis
 from shardnet.client.calls import CALL_TRACER
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.sent.guard import handling
 from shardnet.client.traces.calls import CallDecoder
 from shardnet.client.traces.mined import DEPTH_MAX, LINES_MAX
 from shardnet.client.traces.tree import Json, Node, remark
@@ -20,7 +21,8 @@ def rejected_tree(client: Client, abis: Abis, shard: int, call: Json) -> Node:
     root = Node(f"transaction of {with_checksum(call['from'])} on shard {shard}, not sent", fields)
     trace = partial(ShardClient(client, shard).call, "debug_traceCall", call, "pending")
     try:
-        top = trace(CALL_TRACER)
+        with handling(CallRefused):
+            top = trace(CALL_TRACER)
     except CallRefused as error:
         root.children.append(remark(f"no calls: {error.message}"))
         return root

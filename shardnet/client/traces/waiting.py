@@ -12,6 +12,7 @@ from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_FAILED
 from shardnet.client.rpc import CallRefused, Client, ShardClient, protocol_tags
 from shardnet.client.sender import POLL_SECONDS
+from shardnet.client.sent.guard import handling
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import Json
 
@@ -116,7 +117,7 @@ def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: 
     from shardnet.client.traces.job_watch import JobWatch
 
     jobs = JobWatch(client, abis())
-    with suppress(CallRefused):
+    with suppress(CallRefused), handling(CallRefused):
         jobs.note_receipt(shard, receipt)
         waiter = MessageWaiter(client, receipt, needs_finality=False, jobs=jobs)
         waiter.wait(0)

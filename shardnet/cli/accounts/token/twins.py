@@ -14,6 +14,7 @@ from primitives.errors import UserError
 from primitives.hashing import keccak256
 from primitives.support.texts import printable
 from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.sent.guard import handling
 
 _GETTERS = ("name", "symbol", "decimals")
 _GETTER_GAS = 150_000
@@ -25,7 +26,8 @@ _WORD_BYTES = 32
 def warn_of_different_copies(client: Client, address: str, shards: Sequence[int]) -> None:
     """Warn on stderr of each of `shards` whose copy differs from that of the first. A failed request is only a warning too."""
     try:
-        first, *others = (_read_getters(ShardClient(client, shard), address) for shard in shards)
+        with handling(UserError):
+            first, *others = (_read_getters(ShardClient(client, shard), address) for shard in shards)
     except UserError as error:
         click.echo(f"warning: the copies of {address} could not be compared, so compare them in the explorer: {error}", err=True)
         return

@@ -15,11 +15,12 @@ UNHOSTED = "shard 0 is not hosted by this node"
 FAILURES = {
     "out of service": 503,
     "hangs up": None,
-    "busy": {"code": -32005, "message": "busy: 512 forwarded requests are in flight, try again"},
+    "busy": {"code": -32005, "message": "busy: too many large responses are being sent, try again"},
     "no peer": {"code": -32000, "message": f"{UNHOSTED} or its peers: use a node that hosts it, or retry once one connects"},
     "lost peer": {"code": -32000, "message": f"{UNHOSTED}, and no peer that hosts it has responded: try again", "advice": MAY_BE_ACCEPTED},
     "slow peer": {"code": -32002, "message": "the peer for shard 0 did not respond within 10 s"},
 }
+FULL_QUEUE = {"code": -32005, "message": "busy: 512 forwarded requests are in flight, try again"}
 SECONDS_PER_FAILURE = 200
 
 
