@@ -12,7 +12,8 @@ from shardnet.client.sent.guard import Guard
 
 _RETRY_ADVICE = re.compile(
     r"[:,;] (?:or |so |and )?"
-    r"(?:try again|retry (?:later|once|in)|run the command again|repeat the request|send the same signed transaction|nothing was sent)"
+    r"(?:try again|retry (?:later|once|in)|run the command again|repeat the request|send the same signed transaction|nothing was sent"
+    r"|choose another node)"
     r"[^:;()]{0,200}?(?= \(|[:;)]|$)"
 )
 """A clause that invites the user to repeat a request. Nodes and the client write it without knowing that a transaction was sent.

@@ -88,6 +88,7 @@ class _Collector:
         if queuing := queued_by([ShardClient(self._client, shard) for shard in range(self._shard_count)], name):
             return self.root(queuing)
         advice = "check the hash and the network, or use a node that has not pruned its block"
+        advice += "; if you sent it to a node that is down, do not send it again, because that node may still have it"
         raise UserError(f"no shard has a transaction or message with the hash {name}: {advice}")
 
     def _status(self, name: str) -> Json | None:

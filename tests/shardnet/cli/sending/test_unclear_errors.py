@@ -120,6 +120,10 @@ def test_malformed_hash_of_the_faucet_is_not_printed(world, result):
     assert "echo" not in error
 
 
+def test_advice_to_choose_another_node_counts_as_advice_to_repeat_the_command():
+    assert without_retry_advice("node 0 is not running, restart it; choose another node with --node") == "node 0 is not running, restart it"
+
+
 def test_search_for_retry_advice_is_bounded():
     hostile = ", try again" * 1000 + "("
     assert without_retry_advice(f"busy: try again later; {hostile}") == f"busy; {hostile}"

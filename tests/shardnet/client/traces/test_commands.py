@@ -163,7 +163,9 @@ def test_trace_explains_a_dropped_transaction(network: Network, command) -> None
 
 
 def test_trace_rejects_an_unknown_or_malformed_hash(command) -> None:
-    assert "no shard has a transaction or message" in command("trace", "0x" + "00" * 32, code=1)
+    unknown = command("trace", "0x" + "00" * 32, code=1)
+    assert "no shard has a transaction or message" in unknown
+    assert "a node that is down, do not send it again" in unknown
     assert "write 0x and 64 hex digits" in command("trace", "0x12", code=2)
 
 
