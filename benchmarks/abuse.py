@@ -42,7 +42,8 @@ def _network() -> Iterator[tuple[BenchmarkNetwork, AccountSigner, str, str]]:
 
 def _time_call(signer: AccountSigner, hashing: str, count: int) -> float:
     began = time.monotonic()
-    signer.rpc.call("eth_call", {"to": hashing, "data": f"0x{count:064x}"}, "latest")
+    # The contract reads only the first word. The second keeps the node from using its cache.
+    signer.rpc.call("eth_call", {"to": hashing, "data": f"0x{count:064x}{time.monotonic_ns():064x}"}, "latest")
     return time.monotonic() - began
 
 

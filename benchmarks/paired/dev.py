@@ -89,6 +89,11 @@ def _deploy_pool(client: Client, pool: Pool) -> tuple[Account, bytes, dict[str, 
     return account, trader, {"from": "0x" + account.address.hex(), "to": "0x" + trader.hex(), "data": "0x" + swap_call(0, 1).hex()}
 
 
+def _call_uncached(client: Client, swap: dict[str, str]) -> None:
+    """Run a swap in `eth_call`. The contract ignores the bytes at the end of the input, which keep the node from using its cache."""
+    client.call("eth_call", swap | {"data": f"{swap['data']}{time.monotonic_ns():016x}"}, "latest")
+
+
 def _swap_steps(client: Client, pool: Pool) -> dict[str, Step]:
     """Deploy a pool and mine one swap. Return a step that traces it with `callTracer`, and steps that query the next swap."""
     account, trader, swap = _deploy_pool(client, pool)
@@ -96,7 +101,7 @@ def _swap_steps(client: Client, pool: Pool) -> dict[str, Step]:
     return {
         "eth_estimateGas": lambda: client.call("eth_estimateGas", swap),
         "callTracer": lambda: client.call("debug_traceTransaction", mined, {"tracer": "callTracer"}),
-        "eth_call": lambda: client.call("eth_call", swap, "latest"),
+        "eth_call": partial(_call_uncached, client, swap),
         "eth_simulateV1": lambda: client.call("eth_simulateV1", {"blockStateCalls": [{"calls": [swap]}]}, "latest"),
         "eth_createAccessList": lambda: client.call("eth_createAccessList", swap, "latest"),
         "prestateTracer": lambda: client.call("debug_traceCall", swap, "latest", {"tracer": "prestateTracer"}),
@@ -123,7 +128,7 @@ def _suite_steps(client: Client, pool: Pool) -> dict[str, Step]:
         TRANSFER: lambda: mine(21_000, RECEIVER, 1, b""),
         SWAP: lambda: mine(SMALL_GAS, trader, 0, swap_call(0, account.nonce)),
         SNAPSHOT: roll_back,
-        CALL: lambda: client.call("eth_call", swap, "latest"),
+        CALL: partial(_call_uncached, client, swap),
         SET_BALANCE: lambda: client.call("anvil_setBalance", "0x" + RECEIVER.hex(), hex(time.time_ns())),
         MINE: lambda: client.call("anvil_mine", hex(100)),
     }
