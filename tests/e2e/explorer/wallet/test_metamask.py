@@ -41,7 +41,7 @@ def tokens_of(cluster: NodeCluster, shard: int, token: str, account: LocalAccoun
     return int(cluster.client(0, shard).call("eth_call", {"to": token, "data": data}, "latest"), 16)
 
 
-def make_journey(page: Page, cluster: NodeCluster, project: Path, url: str, faucet_shard: int) -> None:
+def make_journey(page: Page, cluster: NodeCluster, project: Path, url: str) -> None:
     """Start with an empty wallet and the explorer's URL. Get coins, and send coins and both kinds of token to the other shard."""
     account = new_account()
     tokens = give_tokens(cluster, project, account)
@@ -56,9 +56,9 @@ def make_journey(page: Page, cluster: NodeCluster, project: Path, url: str, fauc
         sent = send_form(page)
         wait_in(page, NEWEST, "25 coins", "Arrived")
         assert wallet.prompt_kinds() == ["connect", "add", "transaction"]
-        assert wallet.chain_id() == CHAIN_IDS[faucet_shard]
+        assert wallet.chain_id() == CHAIN_IDS[0]
         wallet.wait_status(sent, "confirmed")
-        wait_for("coins", lambda: balance(cluster.client(0, 1 - faucet_shard), account.address) == 25 * COIN)
+        wait_for("coins", lambda: balance(cluster.client(0, 1), account.address) == 25 * COIN)
 
         for symbol, unit in (("PBL", COIN), ("USD", 10**6)):
             select(page, "asset", symbol)
@@ -91,7 +91,7 @@ def make_journey(page: Page, cluster: NodeCluster, project: Path, url: str, fauc
 
 
 def test_journey(page: Page, cluster: NodeCluster, project: Path) -> None:
-    make_journey(page, cluster, project, f"{cluster.options.url(0, 0)}/explorer/", 0)
+    make_journey(page, cluster, project, f"{cluster.options.url(0, 0)}/explorer/")
 
 
 def has_caught_up(guest: Guest) -> bool:
@@ -100,9 +100,10 @@ def has_caught_up(guest: Guest) -> bool:
 
 
 def test_journey_through_a_node_without_the_tokens_shard(page: Page, cluster: NodeCluster, project: Path, tmp_path: Path) -> None:
+    """The faucet pays on shard 0 too, although only the node's peers run it."""
     with joining(cluster, tmp_path / "node", shards="1") as guest:
         wait_for("shard 1 at the guest", lambda: not is_free(guest.rpc_port) and has_caught_up(guest))
-        make_journey(page, cluster, project, f"http://127.0.0.1:{guest.rpc_port}/explorer/", 1)
+        make_journey(page, cluster, project, f"http://127.0.0.1:{guest.rpc_port}/explorer/")
 
 
 @pytest.mark.parametrize("is_cancelled", [False, True], ids=["speed-up", "cancel"])
