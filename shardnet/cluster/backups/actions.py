@@ -91,7 +91,7 @@ def restore(backup: Path, folder: Path, given_id: str | None, warn: copying.Warn
                 f"add --id {NEW} on the first machine, and the id that it prints on the others"
             )
     is_joining = given_id not in (None, NEW)
-    restore_id = given_id if given_id is not None and is_joining else make_restore_id(int(time.time()), secrets.token_bytes(2))
+    restore_id = given_id if given_id is not None and is_joining else _new_restore_id()
     if is_joining:
         replacing.require_unused(folder, restore_id)
     settings = replacing.changed_settings(folder, backup)
@@ -118,6 +118,16 @@ def restore(backup: Path, folder: Path, given_id: str | None, warn: copying.Warn
                 folder.rename(replaced)
             copying.publish(draft.path, folder)
     return Restored(restore_id, nodes, is_whole, replaced, settings)
+
+
+def _new_restore_id() -> str:
+    """Wait until the next second begins, and return an id with that time.
+
+    Nodes recognize an undone block by a timestamp that is earlier than the id's, and the last block may be from the current second.
+    """
+    timestamp = int(time.time()) + 1
+    time.sleep(max(0, timestamp - time.time()))
+    return make_restore_id(timestamp, secrets.token_bytes(2))
 
 
 @contextmanager
