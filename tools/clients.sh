@@ -46,7 +46,8 @@ install_part() {
         [ "$1/node_modules/.package-lock.json" -nt "$1/package-lock.json" ] || npm ci --prefix "$1" --ignore-scripts
         ;;
     # Hardhat's plugin finds its peer viem in the root folder.
-    tests/e2e/teams/packages) npm install --prefix "$1" --no-package-lock --legacy-peer-deps ;;
+    # npm 10 crashes while it resolves Vitest's optional peers, none of which the tests use.
+    tests/e2e/teams/packages | tests/shardnet/dev/projects/vitest) npm install --prefix "$1" --no-package-lock --legacy-peer-deps ;;
     *) npm install --prefix "$1" --no-package-lock ;;
     esac
 }
