@@ -88,4 +88,5 @@ def running_anvil(*options: str, program: Path = ANVIL) -> Iterator[str]:
         finally:
             process.terminate()
         errors = process.communicate()[1]
-    assert (process.returncode, errors) == (0, "")
+    # How Foundry's anvil reacts to the signal is not under test.
+    assert program != ANVIL or (process.returncode, errors) == (0, "")
