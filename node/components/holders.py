@@ -11,6 +11,7 @@ from node.peers.holders.register import Register
 from node.peers.holders.survey import Survey
 from node.peers.holders.validators import validator_of
 from p2p.adapter.host import Network
+from primitives.errors import Busy
 
 
 def create_survey(base: Base, network: Network, forwarder: Forwarder) -> Survey:
@@ -21,7 +22,10 @@ def create_survey(base: Base, network: Network, forwarder: Forwarder) -> Survey:
     def is_archived(chain: int) -> bool:
         if base.config.keep is not None or (chain != beacon and chain not in base.identity.shards):
             return False
-        return oldest_blocks(core, base.metrics.pruned_below).get(chain) in (0, 1)
+        try:
+            return oldest_blocks(core, base.metrics.pruned_below).get(chain) in (0, 1)
+        except Busy:  # The store is closed for a snapshot. At worst, the survey asks a peer once more.
+            return False
 
     return Survey(
         register=Register(core, network.peers, base.metrics.observe),
