@@ -33,9 +33,10 @@ comment may change. After changing the others, also run `python -m tools.build_t
 LIBRARY = HERE / "kit"
 SUPERSEDED = ("dao", "deal", "fund", "lockbox", "market", "meter", "pool", "rollup", "split", "zk_rollup")
 """Names of the contracts that let a stranger pay coins to an alias. Each has a corrected version, whose name ends with `_v2`."""
-_OTHERS = ("beacon_light", "bridged", "gateway", "gateway_v1", "holders", "lock", "nft", "payments", "vault")
-LIBRARY_CONTRACTS = (*_OTHERS, *SUPERSEDED, *(f"{name}_v2" for name in SUPERSEDED))
-"""Names of the deployable contracts in shard/contracts/kit. The other sources there are modules that these import.
+LIBRARY_MODULES = ("aliases", "purse", "shares", "trie")
+"""Names of the sources in shard/contracts/kit that contracts import, without their version suffix. They cannot be deployed."""
+LIBRARY_CONTRACTS = tuple(sorted(file.stem for file in LIBRARY.glob("*.vy") if file.stem.partition("_v")[0] not in LIBRARY_MODULES))
+"""Names of the deployable contracts in shard/contracts/kit, in all their versions.
 
 The address of a released contract depends on its text and on that of its modules, so not even a comment may change.
 """
