@@ -16,6 +16,11 @@ def show_coins(wei: int) -> str:
     return show_units(wei, 18)
 
 
+def coins_text(wei: int, unit: str = "coins") -> str:
+    """Format wei with its unit for a sentence, such as "1 coin" or "2.5 coins". `unit` is the plural, and has 18 decimals."""
+    return f"{show_coins(wei)} {unit.removesuffix('s') if wei == COIN else unit}"
+
+
 def show_units(units: int, decimals: int) -> str:
     """Format a token's smallest units as whole tokens, with all significant digits."""
     whole, rest = divmod(abs(units), 10**decimals)

@@ -67,6 +67,9 @@ class Books:
             else:
                 payer.moved -= payment.amount
                 payee.moved += payment.amount
+        for gain in (each for each in self.stage.realized if each.token == money):
+            accounts[gain.payer] += Account(spent=gain.amount, moved=gain.amount)
+            accounts[gain.payee] += Account(earned=gain.amount, moved=-gain.amount)
         found: dict[str, Account] = {}
         for party in parties:
             # Parties with the same name share one account.

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from random import Random
 
 from eth_account import Account as Keys
@@ -17,8 +17,10 @@ from shardnet.apps.scenarios.books import Books, is_sound, summary, with_network
 from shardnet.apps.scenarios.chain import GAS, NotPlayed, ScenarioShard, WrongNetwork
 from shardnet.apps.scenarios.contracts import COINS
 from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK, load
-from shardnet.apps.scenarios.report import COIN, Story
+from shardnet.apps.scenarios.parameters import Value, configured, declared
+from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
 from shardnet.apps.scenarios.stage import Actor, Contract, Order, Party, Stage, fund, no_key
+from shardnet.client.format import with_checksum
 from shardnet.client.gas import rules_of
 from shardnet.client.rpc import BatchClient
 
@@ -48,6 +50,8 @@ class PlayOptions:
     """Callback that maps a validator's index to its secret key. Scenarios use it to sign as a validator, for example to vote."""
     agrees: Callable[[str], bool] = lambda question: False
     """Callback that asks the user to confirm an irreversible action, such as slashing a validator."""
+    parameters: Mapping[str, Value] = field(default_factory=dict)
+    """Values that replace the defaults of the scenario's parameters, by name. `parameters.Setting.parse` validates a user's text."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,20 +67,35 @@ class Outcome:
     transactions: int
     """The number of transactions that the actors sent."""
     adds_up: bool
+    actors: Sequence[str] = ()
+    """The names in `accounts` that belong to actors, rather than to contracts or the network."""
+    contracts: Sequence[Contract] = ()
+    """The deployed contracts. If several copies ran in parallel, they are those of the first copy."""
+    parameters: Mapping[str, str] = field(default_factory=dict)
+    """The value of every parameter in this run, as a user would write it."""
 
     def lines(self) -> list[str]:
         """Return the outcome as lines of text. The last line says whether the accounts add up."""
-        found = [line for table in self.story.tables for line in (*table.lines(), "")]
-        found += [*self.story.notes, self.story.lesson, ""]
+        found = self.story_lines()
         for money, accounts in self.accounts.items():
             found += [*summary(accounts, money).lines(), ""]
-        wrong = [
+        return [*found, *self.mismatches(), f"adds up: {'yes' if self.adds_up else 'no'}"]
+
+    def story_lines(self) -> list[str]:
+        """Return the scenario's own tables and conclusions, and its contracts, as lines of text."""
+        found = [line for table in self.story.tables for line in (*table.lines(), "")]
+        found += [*self.story.notes, self.story.lesson, ""]
+        rows: list[tuple[Cell, ...]] = [(each.source, with_checksum(each.address), each.purpose) for each in self.contracts]
+        return [*found, *Table(("contract", "address", "purpose"), rows).lines(), ""] if rows else found
+
+    def mismatches(self) -> list[str]:
+        """Return a sentence for each balance that differs from the recorded payments."""
+        return [
             _describe_mismatch(name, account.error, money)
             for money, accounts in self.accounts.items()
             for name, account in accounts.items()
             if account.error
         ]
-        return [*found, *wrong, f"adds up: {'yes' if self.adds_up else 'no'}"]
 
     def as_json(self) -> dict[str, object]:
         return {
@@ -88,6 +107,10 @@ class Outcome:
             "notes": list(self.story.notes),
             "tables": [table.as_json() for table in self.story.tables],
             "accounts": {money: summary(accounts, money).as_json() for money, accounts in self.accounts.items()},
+            "parameters": dict(self.parameters),
+            "contracts": [
+                {"name": each.name, "source": each.source, "address": each.address, "purpose": each.purpose} for each in self.contracts
+            ],
         }
 
 
@@ -98,8 +121,8 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     """
     if options.load and options.name in OF_NETWORK:
         raise WrongNetwork(f"scenario {options.name} measures the whole network, so parallel copies would distort it: leave out --load")
+    pack = configured(load(options.name), options.parameters)
     first_client = client()
-    pack = load(options.name)
     network = first_client.batch([("shard_getNetwork", ())])[0]
     count = int(network["shardCount"], 16)
     payer = Keys.from_key(options.key)
@@ -137,7 +160,8 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     else:
         with ThreadPoolExecutor(THREADS_MAX) as threads:
             plays = list(threads.map(play, range(len(stages))))
-    return _outcome(options.name, plays, sum(sum(actor.nonces.values()) for stage in stages for actor in stage.actors))
+    values = {name: setting.show(setting.default) for name, setting in declared(pack).items()}
+    return _outcome(options.name, plays, stages, values)
 
 
 def _play(play: Callable[[Stage, dict[str, Actor]], Story], stage: Stage, cast: dict[str, Actor]) -> tuple[Story, dict[str, Accounts]]:
@@ -149,7 +173,7 @@ def _play(play: Callable[[Stage, dict[str, Actor]], Story], stage: Stage, cast: 
     return story, accounts | {"coins": with_network(accounts["coins"], story.others)} if story.others else accounts
 
 
-def _outcome(name: str, plays: Sequence[tuple[Story, dict[str, Accounts]]], transactions: int) -> Outcome:
+def _outcome(name: str, plays: Sequence[tuple[Story, dict[str, Accounts]]], stages: Sequence[Stage], values: dict[str, str]) -> Outcome:
     together: dict[str, dict[str, Account]] = {}
     for _, by_money in plays:
         for money, accounts in by_money.items():
@@ -160,7 +184,17 @@ def _outcome(name: str, plays: Sequence[tuple[Story, dict[str, Accounts]]], tran
     if plays[0][0].others:
         # Every existing coin belongs to somebody in this table, so the changes must sum to zero.
         is_right = is_right and not sum(account.change for account in together["coins"].values())
-    return Outcome(name, plays[0][0], dict(together), len(plays), transactions, is_right)
+    return Outcome(
+        name=name,
+        story=plays[0][0],
+        accounts=dict(together),
+        plays=len(plays),
+        transactions=sum(sum(actor.nonces.values()) for stage in stages for actor in stage.actors),
+        adds_up=is_right,
+        actors=tuple(dict.fromkeys(actor.name for actor in stages[0].actors)),
+        contracts=tuple(stages[0].contracts),
+        parameters=values,
+    )
 
 
 def _describe_mismatch(name: str, error: int, money: str) -> str:

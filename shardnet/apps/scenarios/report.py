@@ -48,6 +48,11 @@ class Story:
     """Income and spending, in wei, of the treasury, stakers and others outside the scenario. Empty unless it studies the network itself."""
 
 
+def show_bp(basis_points: int) -> str:
+    """Format basis points as a percentage, such as "2.5 %"."""
+    return f"{basis_points / 100:,.2f}".rstrip("0").removesuffix(".") + " %"
+
+
 def show(cell: Cell) -> str:
     """Format a table cell. Amounts appear in coins with four decimals."""
     if cell is None:

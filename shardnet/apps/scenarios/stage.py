@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
@@ -17,6 +18,7 @@ from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import DEPLOYER, Artefact, artefact, created_address
 from shardnet.apps.scenarios.chain import GAS, TRANSFER_GAS, NotPlayed, Receipt, ScenarioShard, Transaction
+from shardnet.apps.scenarios.contracts import COINS, Payment
 from shardnet.client.idle_chains import mine_if_idle
 from shardnet.client.rpc import BatchClient
 
@@ -32,6 +34,10 @@ class Contract:
     address: str
     artefact: Artefact
     stage: Stage
+    source: str = ""
+    """The name of the contract's source file, such as "market_v2.vy"."""
+    purpose: str = ""
+    """What the scenario uses the contract for. The report shows it beside the address."""
 
     def ask(self, method: str, *arguments: object, shard: int = 0, block: str = "latest") -> Any:
         """Call a view function of the contract and return the decoded result."""
@@ -136,6 +142,8 @@ class Stage:
         self._chains = {chain: ScenarioShard(client, chain, seconds_max) for chain in sorted({self.number(s) for s in range(shards_used)})}
         self.actors: list[Actor] = []
         self.contracts: list[Contract] = []
+        self.realized: list[Payment] = []
+        """The parts of deposits, withdrawals and trades that count as income. See `realize`."""
         self.lot = lot
         """The run's random number generator. It is seeded, so that runs are reproducible."""
         self.tell = tell
@@ -180,12 +188,14 @@ class Stage:
         self.actors.append(found)
         return found
 
-    def deploy(self, payer: Actor, name: str, *arguments: object) -> Contract:
-        """Deploy a bundled contract, such as "kit/market_v2", at the same address on every shard that the scenario uses."""
-        found = artefact(emulated_artefact(name))
+    def deploy(self, payer: Actor, name: str, *arguments: object, purpose: str = "") -> Contract:
+        """Deploy a bundled contract, such as "kit/market_v3", at the same address on every shard that the scenario uses."""
+        source = emulated_artefact(name)
+        found = artefact(source)
         salt = keccak256(self._salt + b"contract %d" % len(self.contracts))
         creation = found.creation(plain(arguments))
-        contract = Contract(name.rpartition("/")[2].removesuffix("_v2"), created_address(salt, creation), found, self)
+        kind = re.sub(r"_v[2-9]$", "", name.rpartition("/")[2])
+        contract = Contract(kind, created_address(salt, creation), found, self, source.rpartition("/")[2] + ".vy", purpose)
         missing = [chain for chain in self.chains if chain.ask("eth_getCode", contract.address, "latest") == "0x"]
         shards = {chain: next(s for s in range(self._count) if self.number(s) == chain.shard) for chain in missing}
         self.together(Order(payer, shards[chain], DEPLOYER, 0, salt + creation, f"deployment of {name}") for chain in missing)
@@ -210,9 +220,29 @@ class Stage:
                 found[place] = receipt
         return [found[place] for place in range(len(wanted))]
 
+    def revert_reason(self, order: Order) -> str | None:
+        """Simulate a planned transaction, and return its revert reason, or None if it would succeed."""
+        return self.chain(order.shard).refusal(order.actor.address, order.to, order.value, order.data)
+
+    def attempt(self, order: Order) -> str | None:
+        """Send a planned transaction unless it would revert. Return the revert reason, or None once the transaction has succeeded."""
+        reason = self.revert_reason(order)
+        if reason is None:
+            self.together([order])
+        return reason
+
+    def realize(self, payer: Party, payee: Party, amount: int, money: str | Contract = COINS) -> None:
+        """Book `amount` of what moved from `payer` to `payee` as the payee's income. A negative amount is the payee's loss.
+
+        Contracts log deposits and withdrawals as moves, so a gain between the two, such as a staker's, is otherwise nobody's income.
+        """
+        if amount < 0:
+            payer, payee = payee, payer
+        self.realized.append(Payment(True, "gain", payer.address, payee.address, plain(money), abs(amount)))
+
     def refusal(self, order: Order) -> str:
         """Simulate a planned transaction that should revert, and return the revert reason. Raise NotPlayed if it would succeed."""
-        reason = self.chain(order.shard).refusal(order.actor.address, order.to, order.value, order.data)
+        reason = self.revert_reason(order)
         if reason is None:
             raise NotPlayed(f"the transaction '{order.words}' would succeed, but the scenario expects a revert: check its script")
         return reason
@@ -262,7 +292,7 @@ class Stage:
 
     def create_token(self, maker: Actor, name: str, symbol: str, supply: int, shard: int = 0) -> Contract:
         """Deploy an ERC-20 token on all of the scenario's shards. `maker` receives the whole supply on `shard`."""
-        return self.deploy(maker, "token", name, symbol, supply, maker, self.number(shard), self.first_chain)
+        return self.deploy(maker, "token", name, symbol, supply, maker, self.number(shard), self.first_chain, purpose=f"{name} ({symbol})")
 
     def send_coins(self, actor: Actor, value: int, source: int, target: int) -> None:
         """Move an actor's coins to its account on another shard, and wait until they arrive."""

@@ -3,15 +3,24 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
+from primitives.errors import InvalidConfig
 from primitives.support.texts import printable
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.options import SENDER, as_json, on_network, open_client, print_json
 
+if TYPE_CHECKING:
+    from shardnet.apps.scenarios.playing import Outcome, PlayOptions
+    from shardnet.client.rpc import BatchClient
+
+FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
 ALL = "all"
 LOAD_MAX = 16
 """Largest value of the --load option."""
@@ -22,21 +31,42 @@ def scenario() -> None:
     """Run example business models (scenarios) on a live network, and check that the money adds up."""
 
 
-@scenario.command("list", epilog="Example: shardnet scenario list")
+@scenario.command("list", epilog="Example: shardnet scenario list art")
+@click.argument("name", required=False)
 @as_json
-def list_scenarios(as_json: bool) -> None:
-    """List the scenarios."""
+def list_scenarios(name: str | None, as_json: bool) -> None:
+    """List the scenarios, or the parameters of the scenario NAME."""
     from shardnet.apps.scenarios.packs import NAMES
+    from shardnet.cli.apps.scenario_parameters import list_parameters
 
-    if as_json:
+    if name is not None:
+        _require_scenario(name, or_all=False)
+        list_parameters(name, as_json)
+    elif as_json:
         print_json([{"name": name, "shows": shows} for name, shows in NAMES.items()])
-        return
-    for name, shows in NAMES.items():
-        click.echo(f"{name:10} {shows}")
+    else:
+        for each, shows in NAMES.items():
+            click.echo(f"{each:10} {shows}")
 
 
-@scenario.command(epilog="Example: shardnet scenario run art")
+@scenario.command(epilog="Example: shardnet scenario run art --compare royalty_bp=0,500,2500 --chart royalties.svg")
 @click.argument("name")
+@click.option(
+    "--set",
+    "changes",
+    multiple=True,
+    metavar="NAME=VALUE",
+    help="Change a parameter; can be repeated. shardnet scenario list art shows the parameters of art.",
+)
+@click.option(
+    "--compare",
+    "compared",
+    multiple=True,
+    metavar="NAME=A,B,...",
+    help="Run once for each value of a parameter, and show the actors' results side by side.",
+)
+@click.option("--csv", "table", type=FILE, metavar="FILE", help="With --compare, also write a CSV file with the actors' accounts.")
+@click.option("--chart", type=FILE, metavar="FILE", help="With --compare, also draw the results as SVG.")
 @click.option("--load", type=click.IntRange(1, LOAD_MAX), help="Number of concurrent plays on each shard.  [default: once]")
 @click.option("--seed", type=click.IntRange(0, 2**32 - 1), default=1, show_default=True, help="Seed of all random choices.")
 @click.option(
@@ -51,62 +81,113 @@ def list_scenarios(as_json: bool) -> None:
 @timeout_option
 @on_network
 def run(
-    name: str, load: int | None, seed: int, key: str, yes: bool, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
+    *,
+    name: str,
+    changes: tuple[str, ...],
+    compared: tuple[str, ...],
+    table: Path | None,
+    chart: Path | None,
+    load: int | None,
+    seed: int,
+    key: str,
+    yes: bool,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
 ) -> int:
     """Play the scenario NAME, or all of them.
 
     The last line says whether all balances match the payments. If not, the exit code is 1.
     """
-    from shardnet.apps.scenarios.chain import WrongNetwork
-    from shardnet.apps.scenarios.packs import NAMES
-    from shardnet.apps.scenarios.playing import PlayOptions, perform
+    from shardnet.apps.scenarios.playing import PlayOptions
+    from shardnet.cli.apps.scenario_comparison import compare
+    from shardnet.cli.apps.scenario_parameters import parse_changes
     from shardnet.client.staking.requests import validator_key
 
-    if name not in (*NAMES, ALL):
-        raise click.BadParameter(f"there is no scenario {name!r}: choose one of {', '.join(NAMES)}, or all", param_hint="'NAME'")
+    _require_scenario(name, or_all=True)
+    if name == ALL and (changes or compared):
+        raise InvalidConfig("--set" if changes else "--compare", "parameters belong to one scenario: give its name instead of all")
+    if (table or chart) and not compared:
+        raise InvalidConfig("--csv" if table else "--chart", "this option saves a comparison: add --compare NAME=VALUE,VALUE")
+    options = PlayOptions(
+        name=name,
+        key=key,
+        seed=seed,
+        load=load or 0,
+        seconds_max=timeout,
+        validator_key=partial(validator_key, data_dir),
+        parameters=parse_changes(name, changes),
+    )
+    player = _Player(partial(open_client, data_dir, node, rpc), yes, as_json)
+    if compared:
+        adds_up = compare(player.play, options, compared, table=table, chart=chart, as_json=as_json).adds_up
+    elif name == ALL:
+        adds_up = player.report_all(options)
+    else:
+        adds_up = player.report(options)
+    return 0 if adds_up else 1
 
-    headings: list[str] = []  # Printed with the scenario's first output, because the scenario may be skipped.
 
-    def announce() -> None:
-        if headings:
-            click.echo(headings.pop(), err=as_json)
+def _require_scenario(name: str, *, or_all: bool) -> None:
+    from shardnet.apps.scenarios.packs import NAMES
 
-    def agrees(prompt: str) -> bool:
-        announce()
-        return yes or click.confirm(prompt, err=as_json)
+    if name not in NAMES and not (or_all and name == ALL):
+        choices = ", ".join(NAMES) + (", or all" if or_all else "")
+        raise click.BadParameter(f"there is no scenario {name!r}: choose one of {choices}", param_hint="'NAME'")
 
-    results: list[bool] = []
-    left_out: dict[str, list[str]] = {}
-    for each in NAMES if name == ALL else [name]:
+
+@dataclass(frozen=True, slots=True)
+class _Player:
+    """Runs scenarios and prints their narration, which goes to standard error if the results are JSON."""
+
+    client: Callable[[], BatchClient]
+    always_agrees: bool
+    as_json: bool
+
+    def play(self, options: PlayOptions, heading: str = "") -> Outcome:
+        """Run a scenario and return its outcome. The heading is printed with its first output, because it may turn out unable to run."""
+        from shardnet.apps.scenarios.playing import perform
+
         started = time.monotonic()
-        if name == ALL:
-            headings[:] = [("\n" if results else "") + f"== {each}: {NAMES[each]}"]
+        headings = [heading] if heading else []
 
-        def report(sentence: str, started: float = started) -> None:
+        def announce() -> None:
+            if headings:
+                click.echo(headings.pop(), err=self.as_json)
+
+        def agrees(prompt: str) -> bool:
             announce()
-            click.echo(f"{time.monotonic() - started:6.1f} s  {printable(sentence)}", err=as_json)
+            return self.always_agrees or click.confirm(prompt, err=self.as_json)
 
-        wanted = PlayOptions(
-            name=each,
-            key=key,
-            seed=seed,
-            load=load or 0,
-            seconds_max=timeout,
-            validator_key=partial(validator_key, data_dir),
-            agrees=agrees,
-        )
-        try:
-            outcome = perform(partial(open_client, data_dir, node, rpc), wanted, report)
-        except WrongNetwork as error:
-            if name != ALL:
-                raise
-            left_out.setdefault(str(error), []).append(each)
-            continue
-        results.append(outcome.adds_up)
-        if as_json:
+        def tell(sentence: str) -> None:
+            announce()
+            click.echo(f"{time.monotonic() - started:6.1f} s  {printable(sentence)}", err=self.as_json)
+
+        return perform(self.client, replace(options, agrees=agrees), tell)
+
+    def report(self, options: PlayOptions, heading: str = "") -> bool:
+        """Run a scenario and print its report. Return whether its accounts add up."""
+        outcome = self.play(options, heading)
+        if self.as_json:
             print_json(outcome.as_json())
         else:
             click.echo("\n" + "\n".join(outcome.lines()))
-    for reason, names in left_out.items():
-        click.echo(f"left out ({', '.join(names)}): {reason}", err=True)
-    return 0 if results and all(results) else 1
+        return outcome.adds_up
+
+    def report_all(self, options: PlayOptions) -> bool:
+        """Run every scenario that suits the network. Return whether at least one ran, and all accounts add up."""
+        from shardnet.apps.scenarios.chain import WrongNetwork
+        from shardnet.apps.scenarios.packs import NAMES
+
+        results: list[bool] = []
+        left_out: dict[str, list[str]] = {}
+        for name, shows in NAMES.items():
+            try:
+                results.append(self.report(replace(options, name=name), ("\n" if results else "") + f"== {name}: {shows}"))
+            except WrongNetwork as error:
+                left_out.setdefault(str(error), []).append(name)
+        for reason, names in left_out.items():
+            click.echo(f"left out ({', '.join(names)}): {reason}", err=True)
+        return bool(results) and all(results)

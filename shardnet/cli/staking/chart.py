@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import itertools
 import math
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from html import escape
+from pathlib import Path
 
+from primitives.errors import InvalidConfig
 from primitives.support.texts import printable
 
 WIDTH = 960
@@ -18,6 +22,8 @@ TOP = 40
 """Margin above the plot area of a panel, in pixels."""
 BOTTOM = 32
 """Margin below the plot area of a panel, in pixels."""
+LABEL_HEIGHT = 20
+"""Height of the label below a horizontal axis, in pixels."""
 HEAD = 44
 """Height of the chart's title, in pixels."""
 NAMES_HEIGHT = 20
@@ -31,23 +37,55 @@ text { font: 13px system-ui, sans-serif; fill: #333 } .title { font-size: 17px; 
 """
 
 Lines = Mapping[str, Sequence[float]]
-"""The lines of one chart panel: each line's values, keyed by its name. The values are evenly spaced in time."""
+"""The lines of one chart panel: each line's values, keyed by its name."""
 
 
-def draw_chart(title: str, panels: Mapping[str, Lines], years: int) -> str:
-    """Return an SVG line chart with two panels per row. `panels` maps each panel's title to its lines, which span `years` years."""
+@dataclass(frozen=True, slots=True)
+class Axis:
+    """The horizontal axis of every panel. Positions run from 0 at its left end to 1 at its right end."""
+
+    ticks: Mapping[float, str]
+    """The text at each labelled position."""
+    points: Sequence[float] = ()
+    """The position of each value of a line, which gets a dot there. Without positions, the values are evenly spaced and have no dots."""
+    label: str = ""
+
+
+def year_axis(years: int) -> Axis:
+    """Return an axis for lines whose values are evenly spaced over `years` years."""
+    step = max(math.ceil(years / 10), 1)
+    return Axis({year / years: str(year) for year in range(0, years + 1, step)})
+
+
+def number_axis(numbers: Sequence[float], label: str) -> Axis:
+    """Return an axis with round ticks for lines that have one value at each of `numbers`."""
+    ticks = _ticks(min(numbers), max(numbers))
+    low = ticks[0]
+    span = ticks[-1] - low or 1
+    return Axis({(tick - low) / span: f"{tick:g}" for tick in ticks}, [(number - low) / span for number in numbers], label)
+
+
+def require_svg_name(chart: Path | None) -> None:
+    """Raise InvalidConfig if the file name given to --chart promises another image format."""
+    if chart is not None and chart.suffix.lower() in (".png", ".jpg", ".jpeg", ".pdf"):
+        raise InvalidConfig("--chart", f"the chart's file name does not end in .svg: name a file like {chart.with_suffix('.svg')}")
+
+
+def draw_chart(title: str, panels: Mapping[str, Lines], axis: Axis) -> str:
+    """Return an SVG line chart with two panels per row. `panels` maps each panel's title to its lines."""
     names = list(dict.fromkeys(name for lines in panels.values() for name in lines))
-    colours = dict(zip(names, COLOURS, strict=False))
-    width = WIDTH // 2
+    colours = dict(zip(names, itertools.cycle(COLOURS)))
+    width = WIDTH // 2 if len(panels) > 1 else WIDTH - RIGHT
+    row_height = PANEL_HEIGHT + (LABEL_HEIGHT if axis.label else 0)
     legend, rows = _legend(colours)
     top = HEAD + rows * NAMES_HEIGHT
-    height = top + PANEL_HEIGHT * math.ceil(len(panels) / 2)
+    height = top + row_height * math.ceil(len(panels) / 2)
     heading = f'<text class="title" x="16" y="26">{_as_xml(title)}</text>'
     parts = [f'<rect class="paper" width="{WIDTH}" height="{height}"/>', heading, legend]
     for place, (label, lines) in enumerate(panels.items()):
         x = place % 2 * width
-        y = top + place // 2 * PANEL_HEIGHT
-        parts.append(f'<g transform="translate({x} {y})">{_panel(label, lines, colours, width, years)}</g>')
+        y = top + place // 2 * row_height
+        parts.append(f'<g transform="translate({x} {y})">{_panel(label, lines, colours, width, axis)}</g>')
     head = f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" role="img" aria-label="{_as_xml(title)}">'
     return "\n".join((head, f"<style>{STYLE}</style>", *parts, "</svg>")) + "\n"
 
@@ -74,7 +112,7 @@ def _legend(colours: Mapping[str, str]) -> tuple[str, int]:
     return "".join(parts), row + 1
 
 
-def _panel(label: str, lines: Lines, colours: Mapping[str, str], width: int, years: int) -> str:
+def _panel(label: str, lines: Lines, colours: Mapping[str, str], width: int, axis: Axis) -> str:
     values = [value for line in lines.values() for value in line]
     ticks = _ticks(min(*values, 0.0), max(*values, 0.0))
     low = ticks[0]
@@ -93,13 +131,17 @@ def _panel(label: str, lines: Lines, colours: Mapping[str, str], width: int, yea
         kind = "grid" if tick else "zero"
         parts.append(f'<line class="{kind}" x1="{LEFT}" x2="{right}" y1="{up(tick):.1f}" y2="{up(tick):.1f}"/>')
         parts.append(f'<text x="{LEFT - 8}" y="{up(tick) + 4:.1f}" text-anchor="end">{tick:g}</text>')
-    step = max(math.ceil(years / 10), 1)
-    for year in range(0, years + 1, step):
-        parts.append(f'<text x="{across(year / years):.1f}" y="{bottom + 20}" text-anchor="middle">{year}</text>')
+    for position, text in axis.ticks.items():
+        parts.append(f'<text x="{across(position):.1f}" y="{bottom + 20}" text-anchor="middle">{_as_xml(text)}</text>')
+    if axis.label:
+        parts.append(f'<text x="{across(0.5):.1f}" y="{bottom + 20 + LABEL_HEIGHT}" text-anchor="middle">{_as_xml(axis.label)}</text>')
     for name, line in lines.items():
-        last = max(len(line) - 1, 1)
-        points = " ".join(f"{across(place / last):.1f},{up(value):.1f}" for place, value in enumerate(line))
+        positions = axis.points or [place / max(len(line) - 1, 1) for place in range(len(line))]
+        spots = [(across(position), up(value)) for position, value in zip(positions, line, strict=True)]
+        points = " ".join(f"{x:.1f},{y:.1f}" for x, y in spots)
         parts.append(f'<polyline class="line" stroke="{colours[name]}" points="{points}"><title>{_as_xml(name)}</title></polyline>')
+        if axis.points:
+            parts += [f'<circle cx="{x:.1f}" cy="{y:.1f}" r="3" fill="{colours[name]}"/>' for x, y in spots]
     return "".join(parts)
 
 

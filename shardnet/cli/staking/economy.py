@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from primitives.economy import COIN
-from primitives.errors import InvalidConfig, UserError
+from primitives.errors import UserError
 from primitives.support.texts import printable, spreadsheet_text
 from shardnet.cli.options import as_json, on_network, open_client, print_json
+from shardnet.cli.staking.chart import draw_chart, require_svg_name, year_axis
 from shardnet.client.format import counted, round_coins, show_coins
 from shardnet.client.idle_chains import is_idle
 from shardnet.client.rpc import Client
@@ -60,8 +61,7 @@ def simulate(policy: Path | None, years: int, table: Path | None, chart: Path | 
     from consensus.economy.years import simulate
     from shardnet.cli.staking.policies import read_policies
 
-    if chart is not None and chart.suffix.lower() in (".png", ".jpg", ".jpeg", ".pdf"):
-        raise InvalidConfig("--chart", f"the chart's file name does not end in .svg: name a file like {chart.with_suffix('.svg')}")
+    require_svg_name(chart)
     cases = {name: list(simulate(scenario, years)) for name, scenario in read_policies(policy).items()}
     if table is not None:
         table.write_text(_as_csv(cases), encoding="utf-8")
@@ -105,11 +105,9 @@ def _as_csv(cases: Mapping[str, Sequence[Row]]) -> str:
 
 
 def _as_chart(cases: Mapping[str, Sequence[Row]], years: int) -> str:
-    from shardnet.cli.staking.chart import draw_chart
-
     panels = {label: {name: [measure(rows[0], row) for row in rows] for name, rows in cases.items()} for label, measure in MEASURES.items()}
     what = "one policy" if len(cases) == 1 else f"{len(cases)} policies"
-    return draw_chart(f"{what[0].upper()}{what[1:]} over {counted(years, 'years')}", panels, years)
+    return draw_chart(f"{what[0].upper()}{what[1:]} over {counted(years, 'years')}", panels, year_axis(years))
 
 
 def _as_text(cases: Mapping[str, Sequence[Row]], years: int) -> str:

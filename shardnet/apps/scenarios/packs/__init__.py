@@ -36,7 +36,11 @@ NAMES = OF_NETWORK | OF_CONTRACTS
 
 
 class Pack(Protocol):
-    """The interface of a scenario's module."""
+    """The interface of a scenario's module.
+
+    A module that declares parameters (see `parameters`) may also define `check()`, which raises InvalidParameter if their values do not
+    fit together. It runs before anything is sent.
+    """
 
     SHARDS: int
     """The number of shards that the scenario is written for. On a smaller network it uses all the shards there are."""

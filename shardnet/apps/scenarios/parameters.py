@@ -1,0 +1,131 @@
+"""Scenario parameters: the constants of a scenario that users can change with `--set`, without editing its file.
+
+A scenario declares a parameter by annotating one of its constants. The constant's value is the default:
+
+    BURN_PERCENT: Annotated[int, Parameter("percent", 0, 100, "Share of its income that the arcade burns")] = 10
+
+Only the annotated constant is replaced, so compute anything that depends on it inside a function.
+"""
+
+from __future__ import annotations
+
+import difflib
+import importlib.util
+import inspect
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from fractions import Fraction
+from types import ModuleType, SimpleNamespace
+from typing import Any, get_args, get_type_hints
+
+from primitives.errors import UserError
+from shardnet.apps.scenarios.report import COIN
+from shardnet.client.format import plain_coins
+
+AMOUNT_UNITS = ("coins", "tokens", "dollars")
+"""Units with 18 decimals. A scenario's constant holds wei, while users read and write whole units, such as 2.5."""
+LIST_ITEMS_MAX = 8
+_NUMBER = re.compile(r"[0-9]{1,30}(\.[0-9]{1,18})?")
+
+Value = int | float | tuple[int, ...]
+"""The value of a parameter. Users write a tuple with slashes, such as 50/30/20."""
+
+
+class InvalidParameter(UserError):
+    """Raised for an unknown parameter, a value out of range, or values that do not fit together."""
+
+    exit_code = 2
+
+
+@dataclass(frozen=True, slots=True)
+class Parameter:
+    """The unit, range and meaning of a scenario's constant. For a tuple, the range applies to each item."""
+
+    unit: str
+    lowest: int | float
+    highest: int | float
+    meaning: str
+
+
+@dataclass(frozen=True, slots=True)
+class Setting:
+    """A declared parameter with its name, which is the constant's name in lower case, and its default value."""
+
+    name: str
+    parameter: Parameter
+    default: Value
+
+    def show(self, value: Value) -> str:
+        """Format a value in the way that `parse` accepts it."""
+        if isinstance(value, tuple):
+            return "/".join(self.show(item) for item in value)
+        if self.parameter.unit in AMOUNT_UNITS:
+            return plain_coins(int(value))
+        return str(value).removesuffix(".0")
+
+    @property
+    def range(self) -> str:
+        """The range as text, such as "0 to 100"."""
+        return f"{self.show(self.parameter.lowest)} to {self.show(self.parameter.highest)}"
+
+    def parse(self, text: str) -> Value:
+        """Convert a user's text to a value. Raise InvalidParameter if it is malformed or out of range."""
+        if not isinstance(self.default, tuple):
+            return self._parse_number(text, text)
+        items = text.split("/")
+        if len(items) > LIST_ITEMS_MAX:
+            raise self._invalid(text)
+        return tuple(int(self._parse_number(item, text)) for item in items)
+
+    def _parse_number(self, item: str, text: str) -> int | float:
+        if not _NUMBER.fullmatch(item.strip()):
+            raise self._invalid(text)
+        exact = Fraction(item) * (COIN if self.parameter.unit in AMOUNT_UNITS else 1)
+        is_float = isinstance(self.default, float)
+        number = float(exact) if is_float else int(exact)
+        if (exact.denominator != 1 and not is_float) or not self.parameter.lowest <= number <= self.parameter.highest:
+            raise self._invalid(text)
+        return number
+
+    def _invalid(self, text: str) -> InvalidParameter:
+        kind = "number" if self.parameter.unit in AMOUNT_UNITS or isinstance(self.default, float) else "whole number"
+        wanted = f"up to {LIST_ITEMS_MAX} {kind}s separated by slashes, each" if isinstance(self.default, tuple) else f"a {kind}"
+        example = f"{self.name}={self.show(self.default)}"
+        return InvalidParameter(f"{self.name} cannot be {text!r}: give {wanted} from {self.range} ({self.parameter.unit}), as in {example}")
+
+
+def declared(pack: object) -> dict[str, Setting]:
+    """Return the parameters that a scenario's module declares, by name, in the order of their declaration."""
+    assert isinstance(pack, ModuleType)
+    # Other annotations are not evaluated, because they may refer to names that exist only for a type checker.
+    marked = {name: hint for name, hint in inspect.get_annotations(pack).items() if "Parameter(" in str(hint)}
+    hints = get_type_hints(SimpleNamespace(__annotations__=marked), vars(pack), include_extras=True)
+    return {name.lower(): Setting(name.lower(), get_args(hint)[1], getattr(pack, name)) for name, hint in hints.items()}
+
+
+def find_setting(pack: object, scenario: str, name: str) -> Setting:
+    """Return the parameter that a user means by `name`, in any case. Raise InvalidParameter if the scenario has none of that name."""
+    settings = declared(pack)
+    wanted = name.strip().lower().replace("-", "_")
+    if wanted in settings:
+        return settings[wanted]
+    similar = "".join(f"try {each}, or " for each in difflib.get_close_matches(wanted, settings, n=1))
+    raise InvalidParameter(f"scenario {scenario} has no parameter {name!r}: {similar}list them with shardnet scenario list {scenario}")
+
+
+def configured(pack: Any, values: Mapping[str, Value]) -> Any:
+    """Return a scenario's module with `values` in place of its defaults. Raise InvalidParameter if its `check` function rejects them.
+
+    The values go into a separate copy of the module, so they never affect another run.
+    """
+    if values:
+        constants = {name.lower(): name for name in inspect.get_annotations(pack)}
+        spec = pack.__spec__
+        pack = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(pack)
+        for name, value in values.items():
+            setattr(pack, constants[name], value)
+    if declared(pack) and hasattr(pack, "check"):
+        pack.check()
+    return pack

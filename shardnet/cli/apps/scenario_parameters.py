@@ -1,0 +1,76 @@
+"""Lists a scenario's parameters, and parses the --set and --compare options of `shardnet scenario run`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import click
+
+from primitives.errors import InvalidConfig
+from shardnet.apps.scenarios.packs import OF_NETWORK, load
+from shardnet.apps.scenarios.parameters import Setting, Value, configured, declared, find_setting
+from shardnet.apps.scenarios.report import Cell, Table
+from shardnet.cli.options import print_json
+
+COMPARED_VALUES_MAX = 8
+
+
+def list_parameters(scenario: str, as_json: bool) -> None:
+    """Print the name, default, range, unit and meaning of each parameter of a scenario."""
+    settings = declared(load(scenario)).values()
+    if as_json:
+        print_json([_as_data(setting) for setting in settings])
+    elif not settings:
+        click.echo(f"Scenario {scenario} declares no parameters.")
+    else:
+        rows: list[tuple[Cell, ...]] = [
+            (each.name, each.show(each.default), each.range, each.parameter.unit, each.parameter.meaning) for each in settings
+        ]
+        click.echo("\n".join(Table(("parameter", "default", "range", "unit", "meaning"), rows).lines()))
+
+
+def _as_data(setting: Setting) -> dict[str, str]:
+    parameter = setting.parameter
+    return {
+        "name": setting.name,
+        "default": setting.show(setting.default),
+        "lowest": setting.show(parameter.lowest),
+        "highest": setting.show(parameter.highest),
+        "unit": parameter.unit,
+        "meaning": parameter.meaning,
+    }
+
+
+def parse_changes(scenario: str, assignments: Sequence[str]) -> dict[str, Value]:
+    """Return the values of the --set options by parameter name. Raise a UserError if any of them is invalid."""
+    changes: dict[str, Value] = {}
+    for assignment in assignments:
+        setting, text = _split(scenario, "--set", assignment, "NAME=VALUE")
+        if setting.name in changes:
+            raise InvalidConfig("--set", f"{setting.name} is set twice: keep one value, or use --compare to try several")
+        changes[setting.name] = setting.parse(text)
+    return changes
+
+
+def parse_comparison(scenario: str, assignments: Sequence[str], changes: dict[str, Value]) -> tuple[Setting, list[Value]]:
+    """Return the parameter and the values of --compare. Raise a UserError unless the scenario can run with every value."""
+    if scenario in OF_NETWORK:
+        raise InvalidConfig("--compare", f"each run of {scenario} changes the network for the next: use --set on a new network instead")
+    if len(assignments) > 1:
+        raise InvalidConfig("--compare", "only one parameter can be compared at a time: fix the others with --set")
+    setting, text = _split(scenario, "--compare", assignments[0], "NAME=VALUE,VALUE")
+    if setting.name in changes:
+        raise InvalidConfig("--compare", f"{setting.name} is also given to --set: remove it there")
+    values = list(dict.fromkeys(setting.parse(item) for item in text.split(",")))
+    if not 2 <= len(values) <= COMPARED_VALUES_MAX:
+        raise InvalidConfig("--compare", f"give 2 to {COMPARED_VALUES_MAX} different values of {setting.name}, separated by commas")
+    for value in values:
+        configured(load(scenario), changes | {setting.name: value})
+    return setting, values
+
+
+def _split(scenario: str, option: str, assignment: str, form: str) -> tuple[Setting, str]:
+    name, equals, text = assignment.partition("=")
+    if not equals:
+        raise InvalidConfig(option, f"{assignment!r} has no value: write {form}, with a name from shardnet scenario list {scenario}")
+    return find_setting(load(scenario), scenario, name), text

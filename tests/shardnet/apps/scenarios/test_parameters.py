@@ -1,0 +1,120 @@
+"""Listing, changing and comparing the parameters of a scenario with `shardnet scenario`."""
+
+import csv
+import json
+from xml.etree import ElementTree
+
+import pytest
+
+from shardnet.apps.scenarios.packs import art
+from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter, Setting
+from shardnet.apps.scenarios.report import COIN
+from shardnet.cli.apps import scenario
+from shardnet.client.format import with_checksum
+from tests.shardnet.apps.scenarios.network import PAYER, Network
+from tests.shardnet.cli.test_commands import run
+
+
+@pytest.fixture
+def network(monkeypatch):
+    found = Network(2)
+    monkeypatch.setattr(scenario, "open_client", lambda *place: found)
+    return found
+
+
+def test_list_shows_the_default_range_unit_and_meaning_of_each_parameter(capsys):
+    assert run("scenario", "list", "art") == 0
+    lines = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]
+    assert "first_price 10 0.01 to 90 coins Price that the collector pays the artists" in lines
+    assert run("scenario", "list", "art", "--json") == 0
+    shares = {"name": "shares", "default": "70/30", "lowest": "1", "highest": "99", "unit": "percent"}
+    assert shares.items() <= json.loads(capsys.readouterr().out)[0].items()
+
+
+def test_set_changes_one_run_and_the_report_lists_parameters_and_contracts(network, capsys):
+    assert run("scenario", "run", "art", "--from", PAYER, "--set", "Second-Price=20.5", "--json") == 0
+    report = json.loads(capsys.readouterr().out)
+    assert report["tables"][0]["rows"][1][2] == str(205 * COIN // 10)
+    assert (report["parameters"]["second_price"], report["parameters"]["royalty_bp"]) == ("20.5", "500")
+    assert art.SECOND_PRICE == 40 * COIN
+    assert [contract["source"] for contract in report["contracts"]] == ["split.vy", "nft.vy", "market.vy"]
+    assert {contract["address"] for contract in report["contracts"]} <= {log["address"] for _, log in network.chains[0].logs}
+
+
+def test_text_report_shows_the_contracts_addresses(network, capsys):
+    assert run("scenario", "run", "art", "--from", PAYER) == 0
+    assert f"market.vy  {with_checksum('0xceb82b8888de434ae2c971ae9e1aefead96f1b93')}  sales" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("arguments", "advice"),
+    [
+        ("art --set royalty=5", "try royalty_bp, or list them with shardnet scenario list art"),
+        ("art --set home=1", "has no parameter 'home'"),
+        ("art --set royalty_bp", "write NAME=VALUE"),
+        ("art --set royalty_bp=10001", "give a whole number from 0 to 10000 (basis points), as in royalty_bp=500"),
+        ("art --set royalty_bp=1 --set ROYALTY_BP=2", "set twice"),
+        ("art --set shares=50/40", "add up to 100"),
+        ("art --compare shares=50/50,50/40", "add up to 100"),
+        ("art --compare royalty_bp=1,x", "royalty_bp cannot be 'x'"),
+        ("art --compare royalty_bp=1,1", "2 to 8 different values"),
+        ("art --compare royalty_bp=1,2,3,4,5,6,7,8,9", "2 to 8 different values"),
+        ("art --compare royalty_bp=1,2 --compare first_price=1,2", "one parameter"),
+        ("art --compare royalty_bp=1,2 --set royalty_bp=3", "remove it there"),
+        ("art --compare royalty_bp=1,2 --chart out.png", "a file like out.svg"),
+        ("art --compare royalty_bp=1,2 --csv no/such/out.csv", "does not exist"),
+        ("art --compare royalty_bp=1,2 --csv out --chart out", "different names"),
+        ("art --csv out.csv", "add --compare"),
+        ("all --set royalty_bp=1", "instead of all"),
+        ("fees --compare any=1,2", "use --set on a new network"),
+    ],
+)
+def test_bad_parameters_get_one_sentence_before_anything_is_sent(network, capsys, arguments, advice):
+    assert run("scenario", "run", *arguments.split(), "--from", PAYER) == 2
+    said = capsys.readouterr()
+    assert (said.out, len(said.err.splitlines())) == ("", 1)
+    assert advice in said.err
+    assert not any(chain.receipts for chain in network.chains)
+
+
+@pytest.mark.parametrize("text", ["", "-1", "1.5", "1e1", "nan", "0x1", "1/2", "\N{ARABIC-INDIC DIGIT ONE}", "9" * 5_000])
+def test_whole_number_accepts_only_decimal_digits(text):
+    with pytest.raises(InvalidParameter):
+        Setting("rounds", Parameter("rounds", 0, 100, ""), 3).parse(text)
+
+
+def test_amounts_are_parsed_exactly_and_fractions_keep_their_bounds():
+    assert Setting("price", Parameter("coins", 0, 10 * COIN, ""), COIN).parse("9.000000000000000001") == 9 * COIN + 1
+    assert Setting("share", Parameter("blocks", 0.1, 0.9, ""), 0.5).parse("0.1") == 0.1
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("network")
+def test_comparison_shows_each_actors_result_as_text_csv_and_chart(capsys, tmp_path):
+    table, chart = tmp_path / "out.csv", tmp_path / "out.svg"
+    compared = ("--compare", "royalty_bp=2500,0,500", "--set", "shares=50/50")
+    assert run("scenario", "run", "art", "--from", PAYER, *compared, "--csv", table, "--chart", chart) == 0
+    lines = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]
+    start = lines.index("Net income in coins (earned minus spent)")
+    assert lines[start + 1 : start + 3] == ["royalty_bp 2500 0 500", "artist Ida 9.8750 4.8750 5.8750"]
+    assert lines[-1] == "adds up: yes"
+    rows = [row for row in csv.DictReader(table.read_text().splitlines()) if row["actor"] == "collector"]
+    assert [(row["royalty_bp"], row["net_income"]) for row in rows] == [("2500", "19"), ("0", "29"), ("500", "27")]
+    line = next(each for each in ElementTree.parse(chart).iterfind(".//{*}polyline") if each[0].text == "artist Ida")
+    (x0, y0), (x1, y1), (x2, y2) = (map(float, point.split(",")) for point in line.get("points").split())
+    assert (x1 - x0) / (x2 - x0) == pytest.approx(0.2, abs=0.01)
+    assert (y1 - y0) / (y2 - y0) == pytest.approx(0.2, abs=0.01)
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("network")
+def test_comparison_of_lists_is_one_json_document(capsys, tmp_path):
+    chart = tmp_path / "out.svg"
+    assert run("scenario", "run", "art", "--from", PAYER, "--compare", "shares=50/50,90/10", "--chart", chart, "--json") == 0
+    report = json.loads(capsys.readouterr().out)
+    assert (report["ok"], report["compared"], [each["parameters"]["shares"] for each in report["runs"]]) == (
+        True,
+        "shares",
+        ["50/50", "90/10"],
+    )
+    assert "90/10" in ElementTree.parse(chart).getroot().itertext()
