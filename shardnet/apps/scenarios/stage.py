@@ -37,7 +37,7 @@ class Contract:
     source: str = ""
     """The name of the contract's source file, such as "market_v2.vy"."""
     purpose: str = ""
-    """What the scenario uses the contract for. The report shows it beside the address."""
+    """The role of the contract in the scenario. The report shows it beside the address."""
 
     def ask(self, method: str, *arguments: object, shard: int = 0, block: str = "latest") -> Any:
         """Call a view function of the contract and return the decoded result."""
