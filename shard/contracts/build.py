@@ -31,8 +31,6 @@ token_v1.vy and nft_v1.vy are the tokens of earlier releases. Their addresses de
 comment may change. After changing the others, also run `python -m tools.build_tokens`.
 """
 LIBRARY = HERE / "kit"
-SUPERSEDED = ("dao", "deal", "fund", "lockbox", "market", "meter", "pool", "rollup", "split", "zk_rollup")
-"""Names of the contracts that let a stranger pay coins to an alias. Each has a corrected version, whose name ends with `_v2`."""
 LIBRARY_MODULES = ("aliases", "purse", "shares", "trie")
 """Names of the sources in shard/contracts/kit that contracts import, without their version suffix. They cannot be deployed."""
 LIBRARY_CONTRACTS = tuple(sorted(file.stem for file in LIBRARY.glob("*.vy") if file.stem.partition("_v")[0] not in LIBRARY_MODULES))

@@ -3,7 +3,7 @@ import pytest
 from tests.shard.contracts.kit.world import World
 
 
-@pytest.fixture(params=["", "_v2"], ids=["first", "v2"])
+@pytest.fixture(params=[False, True], ids=["first", "current"])
 def both_versions(request, monkeypatch):
-    """Run a test with the superseded contracts, and again with their successors."""
-    monkeypatch.setattr(World, "suffix", request.param)
+    """Run a test with the first version of each contract, which the released scenarios deploy, and again with the current version."""
+    monkeypatch.setattr(World, "is_current", request.param)

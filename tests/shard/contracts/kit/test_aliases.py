@@ -5,7 +5,7 @@ from itertools import product
 import pytest
 
 from primitives.receipts import ReceiptKind
-from shard.contracts.build import LIBRARY, LIBRARY_CONTRACTS, SUPERSEDED
+from shard.contracts.build import LIBRARY, LIBRARY_CONTRACTS
 from shardnet.apps.rollup.contract import read_deposit
 from tests.shard.contracts.kit import remote
 from tests.shard.contracts.kit.remote import ALIAS, AMOUNT, CLAIMS, FEE, USER, App
@@ -18,11 +18,12 @@ THIEF = b"\x66" * 20
 TREASURY = b"\x77" * 20
 CONTRACT = b"\xc7" * 20
 VALUES = {"address": (ALIAS, COINS, THIEF), "uint256": (0, 1)}
+UNSAFE = ("dao", "deal", "fund", "lockbox", "market", "meter", "pool", "rollup", "split", "zk_rollup")
+"""The contracts whose first version lets a stranger pay coins to an alias."""
 WITHOUT_CLAIMS = {
     "beacon_light": "holds no coins",
     "bridged": "holds no coins",
     "gateway": "holds no coins",
-    "gateway_v1": "holds no coins",
     "holders": "holds no coins",
     "lock": "pays only tokens, which stay on an alias until it transfers them",
     "nft": "keeps no coins for anybody",
@@ -31,6 +32,12 @@ WITHOUT_CLAIMS = {
     "vault": "pays only a receiver that the owner of the claim names",
 }
 CASES = [pytest.param(name, claim, id=claim.__name__) for name, claims in CLAIMS.items() for claim in claims]
+SAFE_CASES = [
+    pytest.param(version, claim, id=f"{claim.__name__}-{version}")
+    for version in LIBRARY_CONTRACTS
+    if version not in UNSAFE
+    for claim in CLAIMS.get(version.partition("_v")[0], ())
+]
 
 
 def steal(app, contract):
@@ -53,26 +60,26 @@ def withdraw(app, contract):
 
 def test_every_bundled_contract_is_checked():
     """A new contract needs a case in `CLAIMS`, or a reason to have none."""
-    names = {name.removesuffix("_v2") for name in LIBRARY_CONTRACTS}
+    names = {name.partition("_v")[0] for name in LIBRARY_CONTRACTS}
     assert names == CLAIMS.keys() | WITHOUT_CLAIMS.keys()
     with_released_withdraw = {path.stem for path in LIBRARY.glob("*.vy") if {"import purse", "initializes: purse"} <= lines_of(path)}
-    assert with_released_withdraw <= set(SUPERSEDED)
+    assert with_released_withdraw <= set(UNSAFE)
 
 
 def lines_of(path):
     return set(path.read_text().splitlines())
 
 
-@pytest.mark.parametrize(("name", "claim"), CASES)
+@pytest.mark.parametrize(("name", "claim"), SAFE_CASES)
 def test_coins_wait_until_the_alias_names_a_receiver(name, claim):
-    app, contract = claim(f"kit/{name}_v2" if name in SUPERSEDED else f"kit/{name}", 3)
+    app, contract = claim(f"kit/{name}", 3)
     assert steal(app, contract) == 0
     withdraw(app, contract)
     assert app.world.balance(TREASURY) >= AMOUNT
 
 
-@pytest.mark.parametrize(("name", "claim"), [case for case in CASES if case.values[0] in SUPERSEDED])
-def test_the_stranger_succeeds_with_each_superseded_contract(name, claim):
+@pytest.mark.parametrize(("name", "claim"), [case for case in CASES if case.values[0] in UNSAFE])
+def test_the_stranger_succeeds_with_each_first_version(name, claim):
     assert steal(*claim(f"kit/{name}", 3)) > AMOUNT - FEE
 
 
@@ -106,12 +113,12 @@ def test_stranger_cannot_strand_the_fees_of_a_pool_on_an_alias():
     assert token.ask("balanceOf", TREASURY) == 10
 
 
-@pytest.mark.parametrize("name", ["split_v2", "deal_v2"])
+@pytest.mark.parametrize("name", ["split_v2", "split_v3", "deal_v2"])
 def test_anybody_pays_out_to_a_contract_but_an_ordinary_account_withdraws_by_itself(name):
     # The contract forwards a call to the address in its first 20 bytes, and accepts a plain payment.
     world = World({CONTRACT: bytes.fromhex("36600557005b601436038060145f375f5f825f345f3560601c5af100")})
-    if name == "split_v2":
-        place = world.deploy("kit/split_v2", [CONTRACT, address(USER)], [1, 1], 0, FIRST_CHAIN)
+    if name.startswith("split"):
+        place = world.deploy(f"kit/{name}", [CONTRACT, address(USER)], [1, 1], 0, FIRST_CHAIN)
         world.pay(USER, place, 200)
     else:
         place = world.deploy("kit/deal_v2")

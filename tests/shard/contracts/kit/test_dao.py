@@ -4,7 +4,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, World, paid
+from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, World, paid, since_v3
 from tests.shard.engine.support import address
 
 pytestmark = pytest.mark.usefixtures("both_versions")
@@ -20,7 +20,7 @@ class Place:
     def __init__(self, quorum_bp=5000, votes=(60, 40)):
         self.world = World(payees=[GRANTEE])
         self.token = self.world.deploy("token", "Vote", "VOTE", 10**6, address(ANN), 0, FIRST_CHAIN)
-        self.dao = self.world.deploy("kit/dao", self.token, FEE, VOTING, DELAY, quorum_bp)
+        self.dao = self.world.deploy("kit/dao", self.token, FEE, VOTING, DELAY, quorum_bp, *since_v3(1))
         for i in range(3):
             self.world.must(ANN, self.token, "transfer", address(i), 1000)
             self.world.must(i, self.token, "approve", self.dao.at, 10**6)
@@ -136,7 +136,7 @@ def test_tokens_vote_at_most_once_and_can_all_be_unlocked(steps):
         else:
             ticket = 1 + amount % place.dao.ask("ticketCount")
             place.world.act(i, place.dao, name, *((number, ticket, True) if name == "vote" else (ticket, address(i))))
-        _, _, _, _, locked, in_favour, against, _ = place.dao.ask("proposals", number)
+        locked, in_favour, against = place.dao.ask("proposals", number)[4:7]
         assert in_favour + against <= locked == 100
         assert place.token.ask("balanceOf", place.dao.at) == place.dao.ask("lockedTotal")
     place.world.wait(VOTING)

@@ -58,8 +58,8 @@ def test_only_the_seller_can_cancel_an_offer():
     fair = Fair()
     fair.offer()
     assert fair.world.reason(BUYER, fair.market, "takeBack", fair.art, 1, address(BUYER)) == "not the seller"
-    fair.world.must(SELLER, fair.market, "takeBack", fair.art, 1, PAYEE)
-    assert fair.art.ask("ownerOf", 1) == "0x" + PAYEE.hex()
+    fair.world.must(SELLER, fair.market, "takeBack", fair.art, 1, address(ARTIST))
+    assert fair.art.ask("ownerOf", 1) == "0x" + address(ARTIST).hex()
     assert fair.buy().status == 0
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.shard.contracts.kit import hostile
-from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, HOSTILE, World
+from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, HOSTILE, World, since_v3
 from tests.shard.engine.support import address
 
 pytestmark = pytest.mark.usefixtures("both_versions")
@@ -23,6 +23,8 @@ DEPOSITS = {
 def test_reentrant_token_cannot_count_one_deposit_twice(name):
     """While it transfers one deposit, the token makes a second deposit and pays only for that one."""
     made, method, arguments = DEPOSITS[name]
+    if name in ("dao", "fund"):
+        made += since_v3(1)
     plan = World().deploy(f"kit/{name}", *made)
     world = World({HOSTILE: hostile.token(plan.at, plan.data(method, *arguments))})
     contract = world.deploy(f"kit/{name}", *made)
@@ -70,7 +72,7 @@ def test_reentrant_withdrawal_pays_the_payee_only_once(name):
         world.must(A, art, "setApprovalForAll", place.at, True)
         world.must(A, art, "mint", address(A), "")
         world.must(A, place, "offer", art, 1, COINS, 200, B)
-        world.must(1, place, "buy", art, 1, COINS, 200, B, value=200)
+        world.must(1, place, "buy", art, 1, COINS, 200, address(1), value=200)
         return world, place
 
     _, plan = owing()

@@ -8,9 +8,9 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from shard.contracts import OUTBOX
+from shard.system import receipt_of_log
 from shardnet.apps.scenarios.stage import Stage, fund
 from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, HOSTILE, World, calls_back, paid
-from tests.shard.contracts.peers import ADDRESS, Peers
 from tests.shard.engine.support import address
 from tests.shardnet.apps.scenarios.network import PAYER, Network
 
@@ -100,18 +100,18 @@ def test_split_distributes_all_income_regardless_of_withdrawal_order(shares, ste
 
 
 def test_coins_received_on_another_shard_are_forwarded_to_the_home_shard():
-    peers = Peers(f"kit/split{World.suffix}", ([PAYEES[0], address(0)], [70, 30], 0, FIRST_CHAIN))
-    away = peers.shards[1]
-    block = away.begin()
-    away.send(block, 0, ADDRESS, 1000)
-    away.finish(block)
-    assert peers.act(1, 0, "withdraw", address(0), COINS, PAYEES[1]).status == 0
-    assert peers.act(0, 0, "sendHome", COINS).status == 0
-    assert peers.act(1, 0, "sendHome", COINS).status == 1
-    peers.drain()
-    assert (peers.shards[0].balance(ADDRESS), away.balance(ADDRESS), away.balance(OUTBOX)) == (1000, 0, 0)
-    assert peers.act(0, 0, "withdraw", address(0), COINS, PAYEES[1]).status == 1
-    assert peers.shards[0].balance(PAYEES[1]) == 300
+    home, away = World(), World(shard=1)
+    split, twin = (each.deploy("kit/split", [PAYEES[0], address(0)], [70, 30], 0, FIRST_CHAIN, is_twin=True) for each in (home, away))
+    away.pay(0, twin, 1000)
+    assert away.act(0, twin, "withdraw", address(0), COINS, PAYEES[1]).status == 0
+    assert home.act(0, split, "sendHome", COINS).status == 0
+    [sent] = away.must(1, twin, "sendHome", COINS).logs
+    block = home.shard.begin()
+    block.deliver(receipt_of_log(sent, 1))
+    home.shard.finish(block)
+    assert (home.balance(split), away.balance(twin), away.balance(OUTBOX)) == (1000, 0, 0)
+    home.must(0, split, "withdraw", address(0), COINS, PAYEES[1])
+    assert home.balance(PAYEES[1]) == 300
 
 
 def test_tokens_received_on_another_shard_are_split_on_the_home_shard():
@@ -120,7 +120,7 @@ def test_tokens_received_on_another_shard_are_split_on_the_home_shard():
     ida, jon = stage.actor("Ida", 0), stage.actor("Jon", 1)
     fund([stage], Account.from_key(PAYER), 10**20)
     token = stage.create_token(ida, "Pebble", "PBL", 1000)
-    split = stage.deploy(ida, f"kit/split{World.suffix}", [ida, jon], [70, 30], 0, stage.first_chain)
+    split = stage.deploy(ida, World.version_of("kit/split"), [ida, jon], [70, 30], 0, stage.first_chain)
     stage.cross([(ida, token, 1000)], 0, 1)
     ida.calls(token, "transfer", split, 1000, shard=1)
     sent = jon.calls(split, "sendHome", token, value=2 * token.ask("quoteTo", 0, shard=1))

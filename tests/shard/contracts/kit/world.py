@@ -7,7 +7,9 @@ from pathlib import Path
 from eth_abi import decode, encode
 
 from primitives.hashing import keccak256
-from shard.contracts import build
+from shard.contracts import DEPLOYER_ADDRESS, DEPLOYER_CODE, build
+from shard.contracts.artefacts import created_address
+from shard.contracts.versions import current_version
 from shard.engine.fast.engine import FastEngine
 from shard.views import CallRequest
 from tests.node.rpc.fake import header
@@ -91,13 +93,13 @@ class LaterShard(Shard):
 class World:
     """A shard on which accounts 0, 1 and 2 are funded."""
 
-    suffix = ""
-    """Selects the version of each superseded contract that `deploy` uses. The fixture `both_versions` sets it."""
+    is_current = False
+    """Whether `deploy` replaces each contract with its current version. The fixture `both_versions` sets it."""
 
     def __init__(self, codes=None, shard=0, engine=FastEngine, payees=(), **parameters):
-        """Create the shard. Under `_v2`, `payees` get code, because a stranger can withdraw only for a contract."""
-        accepting = dict.fromkeys(payees if self.suffix else (), b"\0")
-        self.shard = LaterShard(accepting | (codes or {}), shard, engine, **parameters)
+        """Create the shard. With current versions, `payees` get code, because a stranger can withdraw only for a contract."""
+        accepting = dict.fromkeys(payees if self.is_current else (), b"\0")
+        self.shard = LaterShard({DEPLOYER_ADDRESS: DEPLOYER_CODE} | accepting | (codes or {}), shard, engine, **parameters)
 
     def wait(self, seconds):
         self.shard.later += seconds
@@ -107,15 +109,22 @@ class World:
         """The timestamp of the next block."""
         return self.shard.context().timestamp
 
-    def deploy(self, name, *arguments, i=0):
-        if name.removeprefix("kit/") in build.SUPERSEDED:
-            name += self.suffix
+    @classmethod
+    def version_of(cls, name):
+        """Return the name of the artefact that `deploy` uses for `name`."""
+        return current_version(name) if cls.is_current else name
+
+    def deploy(self, name, *arguments, i=0, is_twin=False):
+        """Deploy a contract with CREATE, or with `is_twin` through the deterministic deployer, as `shardnet deploy` does."""
+        name = self.version_of(name)
         artefact = json.loads((Path(build.__file__).parent / f"{name}.json").read_text())
         constructor = next((entry for entry in artefact["abi"] if entry["type"] == "constructor"), {"inputs": []})
         kinds = [_kind(each) for each in constructor["inputs"]]
-        made = self._run(i, None, 0, bytes.fromhex(artefact["bytecode"][2:]) + encode(kinds, plain(arguments)), gas=6_000_000)
+        creation = bytes.fromhex(artefact["bytecode"][2:]) + encode(kinds, plain(arguments))
+        to, salt = (DEPLOYER_ADDRESS, bytes(32)) if is_twin else (None, b"")
+        made = self._run(i, to, 0, salt + creation, gas=6_000_000)
         assert made.status == 1, f"{name} is not deployed"
-        return Contract(self, name, made.contract_address)
+        return Contract(self, name, bytes.fromhex(created_address(salt, creation)[2:]) if is_twin else made.contract_address)
 
     def act(self, i, contract, method, *arguments, value=0, gas=3_000_000):
         """Send a transaction from an account, and return its outcome."""
@@ -149,6 +158,11 @@ class World:
         outcome = self.shard.send(block, i, to, value, data, gas=gas)
         self.shard.finish(block)
         return outcome
+
+
+def since_v3(*arguments):
+    """Return the constructor arguments that version 3 has added, or none if the test runs with the first version."""
+    return arguments if World.is_current else ()
 
 
 def paid(outcome):
