@@ -31,7 +31,7 @@ token_v1.vy and nft_v1.vy are the tokens of earlier releases. Their addresses de
 comment may change. After changing the others, also run `python -m tools.build_tokens`.
 """
 LIBRARY = HERE / "kit"
-LIBRARY_MODULES = ("aliases", "purse", "shares", "trie")
+LIBRARY_MODULES = ("aliases", "cash", "interest", "loan_buckets", "loans", "owner_fee", "purse", "rounding", "shares", "trie")
 """Names of the sources in shard/contracts/kit that contracts import, without their version suffix. They cannot be deployed."""
 LIBRARY_CONTRACTS = tuple(sorted(file.stem for file in LIBRARY.glob("*.vy") if file.stem.partition("_v")[0] not in LIBRARY_MODULES))
 """Names of the deployable contracts in shard/contracts/kit, in all their versions.

@@ -25,7 +25,7 @@ def test_reentrant_token_cannot_count_one_deposit_twice(name):
     made, method, arguments = DEPOSITS[name]
     if name in ("dao", "fund"):
         made += since_v3(1)
-    plan = World().deploy(f"kit/{name}", *made)
+    plan = World({HOSTILE: b"\0"}).deploy(f"kit/{name}", *made)
     world = World({HOSTILE: hostile.token(plan.at, plan.data(method, *arguments))})
     contract = world.deploy(f"kit/{name}", *made)
     assert contract.at == plan.at

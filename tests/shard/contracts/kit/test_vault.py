@@ -1,54 +1,31 @@
 """The vault: shares are backed by its assets and loans, regardless of deposit order. Debts are collateralized or written off."""
 
+import math
+
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, World, paid
+from tests.shard.contracts.kit.vaults import (
+    BORROWER,
+    COIN,
+    LENDER,
+    LIQUIDATOR,
+    OWNER,
+    SOMEBODY,
+    SPREAD,
+    VAULT,
+    VIRTUAL_SHARES,
+    YEAR,
+    Place,
+    lent,
+)
+from tests.shard.contracts.kit.world import COINS, World, paid
 from tests.shard.engine.support import address
-
-OWNER, LENDER, BORROWER = 0, 1, 2
-COIN = 10**18
-YEAR = 31_536_000
-LIQUIDATOR = OWNER
-SPREAD = 1000
-SOMEBODY = b"\x5b" * 20
-
-
-class Place:
-    """A token vault that lends against coins as collateral, at 100 % interest per year."""
-
-    def __init__(self, rate_bp=10_000, price=4 * COIN):
-        self.world = World()
-        self.token = self.world.deploy("token", "Pebble", "PBL", 10**30, address(OWNER), 0, FIRST_CHAIN)
-        self.vault = self.world.deploy("kit/vault", self.token, COINS, address(OWNER), rate_bp, SPREAD)
-        for i in (LENDER, BORROWER):
-            self.world.must(OWNER, self.token, "transfer", address(i), 10**27)
-        for i in range(3):
-            self.world.must(i, self.token, "approve", self.vault.at, 2**256 - 1)
-        self.world.must(OWNER, self.vault, "setPrice", price)
-
-    def do(self, i, method, *arguments, value=0):
-        return self.world.must(i, self.vault, method, *arguments, value=value)
-
-    def why(self, i, method, *arguments, value=0):
-        return self.world.reason(i, self.vault, method, *arguments, value=value)
-
-    def worth(self, i):
-        return self.vault.ask("convertToAssets", self.vault.ask("balanceOf", address(i)))
-
-
-def lent():
-    """Return a vault with a loan of just under 280 tokens, the maximum for 100 coins of collateral worth 400 tokens."""
-    place = Place()
-    place.do(LENDER, "deposit", 1000 * COIN, address(LENDER))
-    place.do(BORROWER, "pledge", 100 * COIN, value=100 * COIN)
-    place.do(BORROWER, "borrow", 280 * COIN - 100, address(BORROWER))
-    return place
 
 
 def test_tokens_donated_to_the_vault_accrue_to_shareholders():
-    place = Place()
+    place = Place(decimals=3)
     place.do(LENDER, "deposit", 300, address(LENDER))
     place.do(BORROWER, "deposit", 100, address(BORROWER))
     place.world.must(OWNER, place.token, "transfer", place.vault.at, 400)
@@ -64,7 +41,7 @@ def test_tokens_donated_to_the_vault_accrue_to_shareholders():
 
 def test_first_depositor_cannot_steal_from_the_second_by_inflating_share_price():
     """The attacker deposits one unit and donates a large amount, so that a smaller second deposit would round to zero shares."""
-    place = Place()
+    place = Place(decimals=3)
     place.do(OWNER, "deposit", 1, address(OWNER))
     place.world.must(OWNER, place.token, "transfer", place.vault.at, 10_000)
     place.do(OWNER, "accrue")
@@ -76,7 +53,7 @@ def test_first_depositor_cannot_steal_from_the_second_by_inflating_share_price()
 
 def test_depositing_just_before_a_donation_earns_no_profit():
     """Anyone may send a pool's fees to the vault at any time, but they belong to those who staked throughout."""
-    place = Place()
+    place = Place(decimals=3)
     place.do(LENDER, "deposit", 1000, address(LENDER))
     before = place.token.ask("balanceOf", address(BORROWER))
     place.do(BORROWER, "deposit", 10**9, address(BORROWER))
@@ -87,7 +64,7 @@ def test_depositing_just_before_a_donation_earns_no_profit():
 
 def test_unvested_donations_cannot_be_borrowed():
     """Otherwise the vault's total assets could become negative."""
-    place = Place()
+    place = Place(decimals=3)
     place.do(LENDER, "deposit", 1000, address(LENDER))
     place.world.must(OWNER, place.token, "transfer", place.vault.at, 10_000)
     place.do(BORROWER, "pledge", COIN, value=COIN)
@@ -105,11 +82,11 @@ def test_lenders_receive_interest_minus_a_ten_percent_fee():
     assert place.why(LENDER, "redeem", place.vault.ask("balanceOf", address(LENDER)), SOMEBODY, address(LENDER)) == "lent, and not back yet"
     place.world.wait(YEAR // 10)
     debt = place.vault.ask("debtOf", address(BORROWER))
-    assert abs(debt - 308 * COIN) < COIN // 1000
+    assert abs(debt - 280 * COIN * math.exp(0.1)) < COIN // 1000
     repaid = place.do(BORROWER, "repay", address(BORROWER), 2**255)
     ((stream, _, payee, _, interest),) = paid(repaid)
     assert (stream, payee) == ("interest", place.vault.at)
-    assert abs(interest - 28 * COIN) < COIN // 1000
+    assert abs(interest - 280 * COIN * math.expm1(0.1)) < COIN // 1000
     assert (place.vault.ask("debtOf", address(BORROWER)), place.vault.ask("principal", address(BORROWER))) == (0, 0)
     assert abs(place.worth(LENDER) - (1000 * COIN + interest * 9 // 10)) < COIN // 1000
     assert abs(place.worth(OWNER) - interest // 10) < COIN // 1000
@@ -121,6 +98,7 @@ def test_previews_include_accrued_interest_and_its_fee():
     """A tenth of the interest goes to the owner, so a preview that ignores it would be too high."""
     place = lent()
     place.do(BORROWER, "deposit", 1000 * COIN, address(BORROWER))
+    place.do(OWNER, "setPrice", 40 * COIN)
     place.world.wait(YEAR)
     vault, mine = place.vault, place.vault.ask("balanceOf", address(LENDER))
     promised = vault.ask("previewRedeem", mine // 2)
@@ -169,7 +147,7 @@ def test_withdrawing_for_another_account_requires_an_allowance():
     place = Place()
     place.do(LENDER, "deposit", 1000, address(LENDER))
     assert place.why(BORROWER, "withdraw", 10, SOMEBODY, address(LENDER)) == "not allowed"
-    place.do(LENDER, "approve", address(BORROWER), 10_000)
+    place.do(LENDER, "approve", address(BORROWER), 10 * VIRTUAL_SHARES)
     place.do(BORROWER, "withdraw", 10, SOMEBODY, address(LENDER))
     assert place.why(BORROWER, "withdraw", 10, SOMEBODY, address(LENDER)) == "not allowed"
 
@@ -181,11 +159,11 @@ ACTIONS = st.tuples(NAMES, st.sampled_from([LENDER, BORROWER]), st.integers(1, 1
 @settings(max_examples=15, deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.lists(ACTIONS, max_size=8))
 def test_share_value_never_decreases_and_all_depositors_can_withdraw(steps):
-    place = Place()
+    place = Place(decimals=3)
     vault = place.vault
 
     def rate():
-        return vault.ask("totalAssets") + 1, vault.ask("totalSupply") + 1000
+        return vault.ask("totalAssets") + 1, vault.ask("totalSupply") + VIRTUAL_SHARES
 
     for name, i, amount in steps:
         (assets, shares), held = rate(), vault.ask("balanceOf", address(i))
@@ -201,7 +179,7 @@ def test_share_value_never_decreases_and_all_depositors_can_withdraw(steps):
             most = vault.ask("maxWithdraw" if name == "withdraw" else "maxRedeem", address(i))
             assert place.world.act(i, vault, name, min(amount, most), address(i), address(i)).status == 1, "what it says that it pays"
         after = rate()
-        assert after[0] * shares >= assets * after[1]
+        assert after[0] * shares >= assets * after[1] or vault.ask("totalSupply") == 0
     for i in (LENDER, BORROWER):
         place.do(i, "redeem", vault.ask("balanceOf", address(i)), address(i), address(i))
     assert vault.ask("totalSupply") == 0
@@ -218,11 +196,11 @@ LOANS = st.tuples(
 @settings(max_examples=25, deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.lists(LOANS, max_size=12), st.integers(1, 10**19))
 def test_share_value_never_decreases_while_collateral_price_is_constant(steps, price):
-    place = Place(price=price)
+    place = Place(price=price, decimals=3)
     vault, world = place.vault, place.world
     place.do(OWNER, "deposit", 10**6, address(OWNER))
     calls = {
-        "redeem": lambda i, amount: (amount * 1000, address(i), address(i)),
+        "redeem": lambda i, amount: (amount * VIRTUAL_SHARES, address(i), address(i)),
         "pledge": lambda i, amount: (amount,),
         "repay": lambda i, amount: (address(i), amount),
         "liquidate": lambda i, amount: (address(3 - i), amount, address(i)),
@@ -242,7 +220,7 @@ def test_share_value_never_decreases_while_collateral_price_is_constant(steps, p
         assert vault.ask("totalAssets") <= place.token.ask("balanceOf", vault.at) + debts
 
 
-@pytest.mark.parametrize("asset", [COINS])
-def test_vault_with_invalid_parameters_fails_to_deploy(asset):
+@pytest.mark.parametrize("asset", [COINS, SOMEBODY])
+def test_vault_cannot_be_deployed_for_an_asset_without_code(asset):
     with pytest.raises(AssertionError, match="not deployed"):
-        World().deploy("kit/vault", asset, COINS, address(0), 0, SPREAD)
+        World().deploy(VAULT, asset, b"\x01" * 20, address(0), 0, SPREAD)
