@@ -78,6 +78,14 @@ def deal_refund(name, rules):
     return app, deal
 
 
+def farm_reward(name, rules):
+    world, app = _start(rules)
+    farm = world.deploy(name, COINS, COINS, address(USER), address(USER), 0)
+    app.call(farm, "stake", 1, value=1)
+    world.must(USER, farm, "start", AMOUNT, 1, value=AMOUNT)
+    return app, farm
+
+
 def fund_refund(name, rules):
     world, app = _start(rules)
     fund = world.deploy(name, address(USER), COINS, 2 * AMOUNT, 100, 0, [1], *_added_arguments(name))
@@ -111,6 +119,21 @@ def split_share(name, rules):
     split = world.deploy(name, [ALIAS], [1], 0, FIRST_CHAIN)
     world.pay(USER, split, AMOUNT)
     return app, split
+
+
+def subscription_income(name, rules):
+    world, app = _start(rules)
+    plan = world.deploy(name, ALIAS, COINS, AMOUNT, 100)
+    world.must(USER, plan, "subscribe", 1, value=AMOUNT)
+    return app, plan
+
+
+def subscription_refund(name, rules):
+    world, app = _start(rules)
+    plan = world.deploy(name, address(USER), COINS, AMOUNT, 100)
+    app.call(plan, "subscribe", 2, value=2 * AMOUNT)
+    app.call(plan, "cancel")
+    return app, plan
 
 
 def lockbox_return(name, rules):
@@ -179,11 +202,13 @@ def zk_exit(name, rules):
 CLAIMS = {
     "dao": [dao_grant],
     "deal": [deal_refund],
+    "farm": [farm_reward],
     "fund": [fund_refund],
     "lockbox": [lockbox_return],
     "market": [market_sale],
     "meter": [meter_voucher],
     "rollup": [rollup_refund, rollup_bond],
     "split": [split_share],
+    "subscription": [subscription_income, subscription_refund],
     "zk_rollup": [zk_withdrawal, zk_refund, zk_exit],
 }

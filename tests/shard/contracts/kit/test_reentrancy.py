@@ -11,9 +11,11 @@ pytestmark = pytest.mark.usefixtures("both_versions")
 A, B = 0, b"\xbb" * 20
 DEPOSITS = {
     "dao": ((HOSTILE, 0, 100, 0, 0), "lock", (100,)),
+    "farm": ((HOSTILE, COINS, B, B, 0), "stake", (100,)),
     "fund": ((B, HOSTILE, 1, 100, 0, [1]), "pledge", (100,)),
     "lock": ((HOSTILE, B, 0, 100), "fill", (100,)),
     "meter": ((1,), "deposit", (B, B, HOSTILE, 100)),
+    "subscription": ((B, HOSTILE, 100, 60), "subscribe", (1,)),
     "vault": ((HOSTILE, COINS, B, 0, 1), "deposit", (100, B)),
 }
 """Arguments of the constructor, and a call that takes 100 tokens."""
