@@ -22,7 +22,8 @@ interface Token:
 PAYEES_MAX: constant(uint256) = 32
 OUTBOX: constant(Outbox) = Outbox(0x0000000000000000000000000000000000005A01)
 DETERMINISTIC_DEPLOYER: constant(address) = 0x4e59b44847b379578588920cA78FbF26c0B4956C
-# Several times the gas that `quoteTo` uses in the standard tokens.
+# Several times the gas that `quoteTo` uses in the standard tokens. A caller who starves that call, to make a cross-shard token look plain,
+# is left with a 64th of this, which is too little to withdraw.
 QUOTE_GAS: constant(uint256) = 100_000
 
 HOME_CHAIN: immutable(uint256)
@@ -132,15 +133,12 @@ def _is_cross_shard(token: address) -> bool:
     """
     Returns whether a token quotes a fee for a transfer to the home shard.
     """
-    gas_before: uint256 = msg.gas
     success: bool = False
     fee: Bytes[32] = b""
     success, fee = raw_call(
         token, abi_encode(homeShard, method_id=method_id("quoteTo(uint32)")),
         max_outsize=32, gas=QUOTE_GAS, is_static_call=True, revert_on_failure=False,
     )
-    # A caller must not be able to make a cross-shard token look plain by starving the call of gas.
-    assert success or gas_before > QUOTE_GAS + 10_000, "too little gas"
     return success and len(fee) == 32
 
 

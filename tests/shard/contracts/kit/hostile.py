@@ -37,6 +37,29 @@ def payee(target, data):
     return _assemble(*_call(target, data), b"\0", "data:", data)
 
 
+def nft_receiver():
+    """Return the code of a contract that accepts NFTs."""
+    return bytes.fromhex("63150b7a0260e01b") + RETURN_WORD
+
+
+def one_holder_token(target=bytes(20), data=b""):
+    """Return the code of a token with a single balance. `transferFrom` raises it and then calls `target`, and `transfer` lowers it."""
+    selector = bytes.fromhex("5f3560e01c")
+    return _assemble(
+        *(selector + bytes([PUSH_4]) + BALANCE_OF + b"\x14", "balance", b"\x57"),
+        *(selector + bytes([PUSH_4]) + TRANSFER_FROM + b"\x14", "from", b"\x57"),
+        bytes.fromhex("6024355f54035f556001") + RETURN_WORD,
+        *("from:", bytes.fromhex("6044355f54015f55"), *_call(target, data), bytes.fromhex("6001") + RETURN_WORD),
+        *("balance:", bytes.fromhex("5f54") + RETURN_WORD),
+        *("data:", data),
+    )
+
+
+def second_address(target):
+    """Return the code of a contract that forwards every call to `target`, and returns one word of its result."""
+    return bytes.fromhex("365f5f3760205f365f5f") + bytes([PUSH_20]) + target + bytes.fromhex("5af160205ff3")
+
+
 def token(target, data):
     """Return the code of a token that replaces its first transfer of 100 units with a call to `target`.
 
