@@ -85,6 +85,7 @@ AREAS = {
             "tests/e2e/test_rollup.py",
             "tests/e2e/test_scenarios.py",
             "tests/e2e/test_zk.py",
+            "tests/shard/contracts/kit/walks/",
             "tests/shardnet/apps/",
         ),
         sources=(

@@ -1,0 +1,70 @@
+"""The library's current contracts pass their walks, and the versions that lose funds do not."""
+
+import re
+import subprocess
+import sys
+
+import pytest
+
+from shard.contracts.build import ROOT
+from tests.shard.contracts.kit.walks.catalog import WALKS
+from tests.shard.contracts.kit.walks.driver import WalkFailed, run_walks
+from tests.shard.contracts.kit.walks.network import newest
+
+SHORT = range(12), 40
+LONG = range(12, 156), 150
+"""The seeds and the length of the walks. Any 24 consecutive seeds pair every kind of payee with every asset that it accepts."""
+STOLEN_FROM_AN_ALIAS = r"(remote|payee) gained \S+ of coins, and not"
+FAULTS = [
+    ("vault", "token stay behind"),
+    ("vault", "push a loss onto the others"),
+    ("dao_v2", "coins stay behind"),
+    ("dao_v2", "token stay behind"),
+    ("dao_v2", "a tiny stake has spent the treasury"),
+    ("split_v2", "(plain|six-decimal) token stay behind"),
+    ("market_v2", "NFT .* is stuck"),
+    ("deal", STOLEN_FROM_AN_ALIAS),
+    ("fund", STOLEN_FROM_AN_ALIAS),
+    ("meter", STOLEN_FROM_AN_ALIAS),
+]
+
+
+def test_every_contract_in_the_manual_has_a_walk():
+    manual = (ROOT / "docs/apps/contracts.md").read_text()
+    table = manual.partition("| contract | purpose |")[2].partition("\n\n")[0]
+    rows = table.splitlines()[2:]
+    assert rows
+    assert {re.search(r"`(\w+?)(_v\d+)?\.vy`", row)[1] for row in rows} <= WALKS.keys()
+
+
+@pytest.mark.parametrize("name", WALKS)
+@pytest.mark.parametrize(
+    "size", [pytest.param(SHORT, id="short", marks=pytest.mark.long), pytest.param(LONG, id="long", marks=pytest.mark.release)]
+)
+def test_no_funds_are_lost(name, size):
+    missed = run_walks(WALKS[name], newest(name), *size)
+    assert not missed, "no walk covered these, so change the weights of the steps or add seeds"
+
+
+def failures(version):
+    """Yield the report of each short walk that fails."""
+    for seed in range(48):
+        try:
+            WALKS[version.partition("_v")[0]](version, seed).run(SHORT[1])
+        except WalkFailed as failure:
+            yield str(failure)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("version", "fault"), FAULTS)
+def test_walks_find_the_fault_of_a_superseded_version(version, fault):
+    assert any(re.search(fault, report.splitlines()[0]) for report in failures(version))
+
+
+@pytest.mark.release
+def test_failure_lists_its_calls_and_a_command_that_replays_it():
+    report = next(failures("vault"))
+    assert "alice calls vault." in report
+    arguments = report.splitlines()[1].removeprefix("Replay it with: python ").split()
+    replay = subprocess.run([sys.executable, *arguments], cwd=ROOT, capture_output=True, text=True, check=False)
+    assert (replay.returncode, replay.stderr.strip()) == (1, report)
