@@ -108,10 +108,15 @@ class Wallet:
         """Withdraw our funds without the operator's help, freezing the rollup first if needed. Safe to rerun if interrupted."""
         contract = self.contract
         index = self._index(self._address)
-        total = 0
-        if not self._replica.state.is_frozen:
-            yield from self._freeze()
         state = self._replica.sync()
+        if not state.is_frozen:
+            # A paid withdrawal leaves nothing to exit with. An empty account may still freeze an overdue rollup.
+            if not self._has_coins(index, state) and contract.revert_reason(self._address, "freeze") is not None:
+                yield from self._finish_exit(0)
+                return
+            yield from self._freeze()
+            state = self._replica.sync()
+        total = 0
         for place, request in enumerate(contract.requests(state.taken, state.queued), state.taken):
             if request.account == index and request.charge:
                 yield from contract.call(self._key, "refund", place)
@@ -121,10 +126,19 @@ class Wallet:
         if account.balance and not contract.view("hasExited", index):
             yield from contract.call(self._key, "exit", index, *account, path)
             total += account.balance
-        if not total and not contract.owed(self._address):
+        yield from self._finish_exit(total)
+
+    def _has_coins(self, index: int, state: State) -> bool:
+        """Return whether the account has a balance, or a waiting request that would be refunded."""
+        is_waiting = any(each.account == index and each.charge for each in self.contract.requests(state.taken, state.queued))
+        return is_waiting or self._replica.ledger.account(index).balance > 0
+
+    def _finish_exit(self, total: int) -> Iterator[Step]:
+        """Report the `total` wei that the exit has paid, and collect any payout that the account rejected earlier."""
+        if amount := total or self.contract.owed(self._address):
+            yield from self._confirm_payout(amount)
+        else:
             yield Step("empty", f"{self._address} has no coins left in the rollup")
-            return
-        yield from self._confirm_payout(total or contract.owed(self._address))
 
     def _freeze(self) -> Iterator[Step]:
         contract = self.contract

@@ -106,6 +106,13 @@ class Node:
         request = CallRequest(address(0), bytes.fromhex(call["to"][2:]), None, b"", b"", data)
         return "0x" + shard.engine.call(self.roots[self._number(tag)], shard.context(), request).output.hex()
 
+    def estimate_gas(self, call):
+        """Reject a call that would revert. The estimate itself is only a generous limit."""
+        to, data, sender = (bytes.fromhex(call[field][2:]) for field in ("to", "data", "from"))
+        if not self.world.call(to, data, sender).success:
+            raise CallRefused("eth_estimateGas", 3, "execution reverted")
+        return hex(8_000_000)
+
     def get_logs(self, wanted):
         first, last = number_of(wanted["fromBlock"]), number_of(wanted["toBlock"])
         if first < self.history_begins:
