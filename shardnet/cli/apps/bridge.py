@@ -27,6 +27,7 @@ from shardnet.cli.options import (
     url_or_file,
 )
 from shardnet.cli.sending import sends
+from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.steps import print_steps
 from shardnet.client.clock import ChainClock
 from shardnet.client.format import counted, show_coins
@@ -138,6 +139,7 @@ def bridge() -> None:
 @_KEY
 @on_network
 @catch_malformed_responses()
+@until_ctrl_c()
 def up(
     url: str,
     shard: int,

@@ -15,6 +15,7 @@ import click
 from shardnet.cli.option_types import Host
 from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json, reporter, shard_or_zero
 from shardnet.cli.sending import sends
+from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins, with_checksum
 from shardnet.client.sender import NotCompleted
@@ -157,6 +158,7 @@ def pay() -> None:
 @_PORT
 @_TOWER
 @on_network
+@until_ctrl_c()
 def serve(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Accept payments for an account until Ctrl-C, and claim them on chain if a payer cheats."""
     account = _Account(key, shard, data_dir, node, rpc, tower=tower)
@@ -178,6 +180,7 @@ def serve(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path
 @_PORT
 @_TOWER
 @on_network
+@until_ctrl_c()
 def hub(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Accept payments and forward them to parties that have payment channels with this account."""
     account = _Account(key, shard, data_dir, node, rpc, tower=tower, forwards=True)
@@ -197,6 +200,7 @@ def hub(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, 
 @_HOST
 @_PORT
 @on_network
+@until_ctrl_c()
 def watch(key: str, host: str, port: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Run a watchtower, which claims channel payments for payees that are offline. The coins go to the payee, never to the watchtower."""
     account = _Account(key, 0, data_dir, node, rpc)

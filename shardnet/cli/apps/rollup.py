@@ -25,6 +25,7 @@ from shardnet.cli.apps.rollup_options import (
 )
 from shardnet.cli.options import ADDRESS, COINS, open_client, print_json, reporter, url_or_file
 from shardnet.cli.sending import sends
+from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Client, ShardClient
@@ -97,6 +98,7 @@ def rollup() -> None:
 @click.option("--protect-aliases", is_flag=True, help="Use the contract that holds payouts to callers from other shards.")
 @click.option("--lie-at", type=click.IntRange(1), help="Post a false output for the block with this number.")
 @on_shard
+@until_ctrl_c()
 def start(
     key: str,
     host: str,
@@ -165,6 +167,7 @@ def start(
 @ROLLUP_ADDRESS
 @KEY
 @on_shard
+@until_ctrl_c()
 def watch(contract: str, key: str, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Re-execute all posted blocks until Ctrl-C, and challenge false ones. The --from account gets the rewards."""
     from shardnet.apps.rollup import verifier

@@ -24,6 +24,7 @@ from shardnet.cli.apps.rollup_options import (
 )
 from shardnet.cli.options import ADDRESS, open_client, print_json, reporter, url_or_file
 from shardnet.cli.sending import sends
+from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.steps import print_steps
 from shardnet.client.rpc import Client
 
@@ -87,6 +88,7 @@ def zk() -> None:
 @click.option("--protect-aliases", is_flag=True, help="Use the contract that holds payouts to callers from other shards.")
 @click.option("--lie-at", type=click.IntRange(1), help="First post a false version of the batch with this number.")
 @on_shard
+@until_ctrl_c()
 def start(
     key: str,
     host: str,

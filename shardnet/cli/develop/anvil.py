@@ -11,6 +11,7 @@ import click
 from shardnet.cli.develop.anvil_flags import deferred_warnings, dump_path
 from shardnet.cli.develop.dev import Description, accounts_text, network_options, parse_settings, serve
 from shardnet.cli.develop.fork_flags import parse_forks, warn_of_failover
+from shardnet.cli.signals import until_ctrl_c
 from shardnet.dev.settings import ANVIL_CHAIN_ID, ANVIL_GAS_LIMIT
 
 
@@ -20,6 +21,7 @@ from shardnet.dev.settings import ANVIL_CHAIN_ID, ANVIL_GAS_LIMIT
 @click.option("-q", "--quiet", "--silent", "is_quiet", is_flag=True, help="Print only the address, and then any warnings.")
 @click.option("--json", is_flag=True, hidden=True, expose_value=False)
 @click.version_option(None, "-V", "--version", package_name="shardnet", message="%(prog)s %(version)s")
+@until_ctrl_c()
 def anvil(state: Path | None, **values: Any) -> None:
     """Run a development chain in place of anvil, until Ctrl-C. It is `shardnet dev` with anvil's defaults."""
     if state is not None:

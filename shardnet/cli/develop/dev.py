@@ -23,6 +23,7 @@ from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
 from shardnet.cli.other_network import name_holder
+from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.warnings import check_abis, is_exposed_here, warn_if_exposed, warn_of_low_message_limit
 from shardnet.client.adapters.placements import adapter_text, parse_placement
 from shardnet.client.hints import shell_word
@@ -189,6 +190,7 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
 @click.option("-q", "--quiet", "is_quiet", is_flag=True, help="Do not print transactions.")
 @click.option("--silent", "is_silent", is_flag=True, help="Print only the address. Warnings go to stderr.")
 @as_json
+@until_ctrl_c()
 def dev(as_json: bool, is_quiet: bool, is_silent: bool, alloc: Path | None, delivery_nonces: str | None, **values: Any) -> None:
     """Run all chains in one process, in memory, until Ctrl-C. Each transaction is mined at once."""
     is_resumed = values["state_file"] is not None and os.path.exists(values["state_file"])

@@ -15,6 +15,7 @@ from primitives.support.texts import printable
 from shardnet.cli.operate.saving import describe_unsaved
 from shardnet.cli.options import as_json, data_dir, print_json, require_node, running_dev
 from shardnet.cli.other_network import require_no_network_elsewhere
+from shardnet.cli.signals import until_ctrl_c
 from shardnet.client.hints import start_command, stop_command
 from shardnet.cluster.layout import Layout, how_to_start, require_options
 from shardnet.cluster.logfiles import LogFollower, has_log, parse_line, read_lines
@@ -82,7 +83,7 @@ def logs(data_dir: Path, node: int | None, lines: int, follow: bool, as_json: bo
         advice = how_to_start(layout) if find_supervisor(layout) is None else "try again once a node has written its next line"
         raise StartupRefused(f"no node of {data_dir} has a log yet: {advice}")
     # Open the follower before reading the last lines, so that no line is missed in between.
-    with closing(LogFollower(layout, chosen if follow else [])) as follower:
+    with until_ctrl_c(follow), closing(LogFollower(layout, chosen if follow else [])) as follower:
         for line in read_lines(layout, chosen, lines):
             _print_line(line.node, line.text, as_json, is_alone=node is not None)
         for index, text in follower.lines() if follow else ():

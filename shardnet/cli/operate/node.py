@@ -11,6 +11,7 @@ import click
 from primitives.support.collector import long_lived
 from shardnet.cli.operate.project_abis import project_of
 from shardnet.cli.options import as_json, compilers
+from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.warnings import check_abis
 
 
@@ -44,6 +45,7 @@ from shardnet.cli.warnings import check_abis
 @click.option("--log-level", help="debug, info, warning or error.")
 @click.option("--log-format", help="text or json.")
 @as_json
+@until_ctrl_c()
 def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_json: bool, **flags: object) -> None:
     """Run one node in the foreground until SIGTERM or SIGINT. Options override the file. --json logs in JSON.
 

@@ -13,6 +13,7 @@ from shardnet.cli.operate.next_steps import next_steps
 from shardnet.cli.operate.preparing import Prepared, prepare
 from shardnet.cli.operate.saving import print_start
 from shardnet.cli.options import as_json, print_json
+from shardnet.cli.signals import until_ctrl_c
 from shardnet.client.hints import stop_command, suggesting_up
 from shardnet.cluster.generation.forgery import describe_committees, describe_forgery
 from shardnet.cluster.generation.growth import configured_nodes, describe_growth
@@ -33,7 +34,7 @@ def up(detach: bool, as_json: bool, **values: Any) -> None:
     """
     launch = parse_launch(values)
     layout = launch.layout
-    with lock_folder(layout):
+    with until_ctrl_c(not detach), lock_folder(layout):
         prepared = prepare(launch)
         if not as_json:
             _announce(layout, prepared)
