@@ -29,6 +29,8 @@ OF_CONTRACTS = {
     "data": "Data sold with the consent of those it is about",
     "tools": "Calls of a node, paid by signed vouchers",
     "science": "Research funded by milestones, and its licences",
+    "farming": "Yield farming: trading fees, token rewards and dilution",
+    "subscribe": "A subscription compared with paying per call",
 }
 """Scenarios that use the bundled contracts in shard/contracts/kit. They need no special network."""
 NAMES = OF_NETWORK | OF_CONTRACTS
