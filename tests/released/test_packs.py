@@ -1,6 +1,7 @@
-"""Scenario packs that users copied from release 253bf59 still run, through the alias `node.scenarios`.
+"""Scenario packs that users copied from a release still run.
 
-`data/253bf59-packs.tar.xz` holds that release's packs verbatim. Each is loaded as a user's copy would be: as one more file among the packs.
+`data/RELEASE-packs.tar.xz` holds a release's packs verbatim. Each is loaded as a user's copy would be: as one more file among the packs.
+The packs of 253bf59 import the alias `node.scenarios`, and those of 9587d5d (0.9.0) import `shardnet.apps.scenarios`.
 """
 
 import sys
@@ -11,16 +12,19 @@ import pytest
 
 from shardnet.apps.scenarios import packs
 from shardnet.apps.scenarios.playing import PlayOptions, perform
+from tests.released.kept import DATA
 from tests.shardnet.apps.scenarios.network import PAYER, Network
 
-ARCHIVE = Path(__file__).parent / "data" / "253bf59-packs.tar.xz"
+IMPORTED_PACKAGE = {"253bf59": "node.scenarios", "9587d5d": "shardnet.apps.scenarios"}
+CONTRACT_SCENARIOS = ("token", "holders", "lending", "dao", "art", "land", "storage", "data", "tools", "science")
+RUNS = [("253bf59", "art"), ("253bf59", "token"), *(("9587d5d", name) for name in CONTRACT_SCENARIOS)]
 
 
 @pytest.fixture
-def copies(tmp_path, monkeypatch):
-    """Install each released pack as `copied_NAME`, and yield these names."""
+def copies(release, tmp_path, monkeypatch):
+    """Install each pack of a release as `copied_NAME`, and yield these names."""
     names = []
-    with tarfile.open(ARCHIVE) as archive:
+    with tarfile.open(DATA / f"{release}-packs.tar.xz") as archive:
         for member in archive:
             if member.isfile() and (stem := Path(member.name).stem) != "__init__":
                 names.append(f"copied_{stem}")
@@ -31,17 +35,18 @@ def copies(tmp_path, monkeypatch):
         sys.modules.pop(f"{packs.__name__}.{name}", None)
 
 
-def test_every_released_scenario_pack_imports(copies):
+@pytest.mark.parametrize("release", IMPORTED_PACKAGE)
+def test_every_released_scenario_pack_imports(copies, release):
     assert len(copies) == 13
     for name in copies:
         pack = packs.load(name)
-        assert "from node.scenarios." in Path(pack.__file__).read_text()
+        assert f"from {IMPORTED_PACKAGE[release]}." in Path(pack.__file__).read_text()
         assert {"SHARDS", "cast", "play"} <= vars(pack).keys()
 
 
-@pytest.mark.parametrize("name", ["copied_art", "copied_token"])
+@pytest.mark.parametrize(("release", "name"), RUNS)
 def test_scenario_pack_from_a_release_runs_and_its_bookkeeping_balances(copies, name):
     network = Network(2)
-    outcome = perform(lambda: network, PlayOptions(name, PAYER), lambda sentence: None)
+    outcome = perform(lambda: network, PlayOptions(f"copied_{name}", PAYER), lambda sentence: None)
     assert outcome.adds_up, outcome.lines()
     assert any(account.earned for account in outcome.accounts["coins"].values())
