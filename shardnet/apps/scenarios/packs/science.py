@@ -1,29 +1,42 @@
 """A scenario about funding research.
 
-Backers fund a lab by milestones. They share the lab's income when its result is licensed. Another project misses its funding goal.
+Backers pledge for a lab and for another project. A project that reaches its goal is paid by milestones, and the pledges for one that
+misses it are refunded. If the lab is funded, its backers share the income from licensing its result.
 """
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from shardnet.apps.scenarios.contracts import COINS
-from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
-from shardnet.apps.scenarios.stage import Actor, Stage
+from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter
+from shardnet.apps.scenarios.report import COIN, Cell, Story, Table, show_bp
+from shardnet.apps.scenarios.stage import Actor, Contract, Stage
+from shardnet.client.format import coins_text, counted
 
 SHARDS = 2
 HOME = 0
 AWAY = 1
-BACKERS = 15
-PLEDGE = 4 * COIN
-GOAL = 50 * COIN
-LOST_PLEDGE = 1 * COIN
-PARTS = (50, 30, 20)
-"""The percentage of the raised funds that the research project receives at each milestone."""
+# A split has at most 32 payees, and three of them are the lab and the cited works.
+BACKERS: Annotated[int, Parameter("backers", 1, 29, "Backers, each of whom pledges for both projects")] = 15
+PLEDGE: Annotated[int, Parameter("coins", COIN // 100, 45 * COIN, "Each backer's pledge for the lab")] = 4 * COIN
+LOST_PLEDGE: Annotated[int, Parameter("coins", COIN // 100, 45 * COIN, "Each backer's pledge for the other project")] = 1 * COIN
+GOAL: Annotated[int, Parameter("coins", COIN // 100, 2_000 * COIN, "Funding goal of each project")] = 50 * COIN
+PARTS: Annotated[tuple[int, ...], Parameter("percent", 1, 100, "Share of the pledges that is paid at each milestone")] = (50, 30, 20)
+LICENCE_PRICE: Annotated[int, Parameter("coins", COIN // 100, 90 * COIN, "Price that a firm pays for the licence")] = 30 * COIN
+RESALE_PRICE: Annotated[int, Parameter("coins", COIN // 100, 90 * COIN, "Price at which the firm resells the licence")] = 40 * COIN
+ROYALTY_BP: Annotated[int, Parameter("basis points", 0, 2_500, "Royalty on every sale of the licence")] = 1_000
 OPEN_SECONDS = 25
 PATIENCE_SECONDS = 3_600
-LICENCE_PRICE = 30 * COIN
-RESALE_PRICE = 40 * COIN
-ROYALTY_BP = 1_000
 MARKET_FEE_BP = 250
+FAILED = 2
+"""The value of a fund's `state` once its project has failed."""
+
+
+def check() -> None:
+    """Reject milestones that do not add up to the whole."""
+    if sum(PARTS) != 100:
+        raise InvalidParameter(f"the milestones add up to {sum(PARTS)} %: give percentages that add up to 100, as in parts=40/30/20/10")
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
@@ -35,47 +48,79 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """Run the research funding scenario: collect pledges, pay for milestones, refund a failed project and sell licences."""
+    """Collect pledges, pay for milestones or refund the backers, and sell a licence if the lab was funded."""
+    backers, cited = ([actor for name, actor in cast.items() if name.startswith(kind)] for kind in ("backer", "cited"))
+
+    stage.tell(f"A lab and another project each ask for {coins_text(GOAL)}. Each receives {counted(BACKERS, 'pledges')}.")
+    terms = (COINS, GOAL, OPEN_SECONDS, PATIENCE_SECONDS, PARTS)
+    fund, other_fund = (
+        stage.deploy(who, "kit/fund", who, *terms, purpose=f"pledges for the {who.name}") for who in (cast["lab"], cast["other"])
+    )
+    stage.together(backer.plans(fund, "pledge", PLEDGE, value=PLEDGE, shard=HOME) for backer in backers)
+    stage.together(backer.plans(other_fund, "pledge", LOST_PLEDGE, value=LOST_PLEDGE, shard=HOME) for backer in backers)
+    stage.wait(OPEN_SECONDS, HOME)
+
+    refunded = _settle(stage, "The lab", fund, backers)
+    other_refunded = _settle(stage, "The other project", other_fund, backers)
+    income = 0 if refunded else _sell_licence(stage, cast, backers, cited)
+
+    per_backer = income * 30 // (100 * BACKERS)
+    rows: list[tuple[Cell, ...]] = [
+        ("pledged for the lab", int(fund.ask("pledgesTotal"))),
+        ("refunded by the other project", other_refunded),
+        ("licences, for all", income),
+        ("of that for each backer", per_backer),
+        ("for each cited work", income // 10),
+    ]
+    if refunded:
+        notes = [f"The lab's fund refunded {coins_text(refunded)}. Without funding, the lab had no result to license."]
+    else:
+        notes = [f"Each backer gave the lab {coins_text(PLEDGE)}, and earned {per_backer / PLEDGE * 100:,.1f} % of that from the licence."]
+    if not other_refunded:
+        notes.append(f"The other project received {coins_text(int(other_fund.ask('pledgesTotal')))}, and sold no licence.")
+    if refunded or other_refunded:
+        lesson = "Money that backers take back themselves cannot be kept from them."
+    else:
+        lesson = "Even a project that reaches its goal is paid only for the milestones that its backers approve."
+    return Story([Table(("money", "coins"), rows)], lesson, notes)
+
+
+def _settle(stage: Stage, project: str, fund: Contract, backers: list[Actor]) -> int:
+    """Approve a project's milestones, or refund its backers if it missed its goal. Return the wei refunded."""
+    raised = f"{project} raises {coins_text(int(fund.ask('pledgesTotal')))}"
+    if fund.ask("state") == FAILED:
+        stage.tell(f"{raised} and misses its goal. Every pledge is refunded, and nobody can block that.")
+        refunds = stage.together(backers[0].plans(fund, "refund", backer, shard=HOME) for backer in backers)
+        return sum(refund.moved_to(backer, COINS) for refund, backer in zip(refunds, backers, strict=True))
+    stage.tell(f"{raised} and reaches its goal. It is paid for {counted(len(PARTS), 'milestones')}, which a majority of backers approves.")
+    majority = backers[: BACKERS // 2 + 1]
+    for milestone in range(len(PARTS)):
+        stage.together(backer.plans(fund, "approve", milestone, shard=HOME) for backer in majority)
+    return 0
+
+
+def _sell_licence(stage: Stage, cast: dict[str, Actor], backers: list[Actor], cited: list[Actor]) -> int:
+    """Sell a licence for the lab's result, and resell it. Return the wei that the lab, its backers and the cited works earned together."""
     lab = cast["lab"]
     firm = cast["firm"]
     buyer = cast["buyer"]
-    backers, cited = ([actor for name, actor in cast.items() if name.startswith(kind)] for kind in ("backer", "cited"))
+    home = (stage.number(HOME), stage.first_chain)
 
-    stage.tell(f"{BACKERS} backers pledge for two projects. One of them misses its goal.")
-    place = (COINS, GOAL, OPEN_SECONDS, PATIENCE_SECONDS, PARTS)
-    fund, missed = (stage.deploy(who, "kit/fund", who, *place) for who in (lab, cast["other"]))
-    stage.together(backer.plans(fund, "pledge", PLEDGE, value=PLEDGE, shard=HOME) for backer in backers)
-    stage.together(backer.plans(missed, "pledge", LOST_PLEDGE, value=LOST_PLEDGE, shard=HOME) for backer in backers)
-    stage.wait(OPEN_SECONDS, HOME)
-
-    stage.tell("The lab reaches three milestones. Each is paid when most of the backers approve it.")
-    most = backers[: BACKERS // 2 + 1]
-    for milestone in range(len(PARTS)):
-        stage.together(backer.plans(fund, "approve", milestone, shard=HOME) for backer in most)
-    stage.tell("Everybody gets the money back from the other project. Nobody can block that.")
-    stage.together(backers[0].plans(missed, "refund", backer, shard=HOME) for backer in backers)
-
-    stage.tell("A firm buys the licence and sells it on, on another shard. Lab, backers and cited works share both times.")
+    stage.tell("The lab licenses its result. It keeps 50 % of the income, while 30 % goes to backers and 20 % to two works that it cites.")
     shares = [50 * BACKERS, *[30] * BACKERS, *[10 * BACKERS] * len(cited)]
-    till = stage.deploy(lab, "kit/split", [lab, *backers, *cited], shares, stage.number(HOME), stage.first_chain)
-    licences = stage.deploy(lab, "kit/nft", "Licences", "LIC", lab, stage.number(HOME), stage.first_chain, till, ROYALTY_BP)
-    market = stage.deploy(cast["market"], "kit/market", cast["market"], MARKET_FEE_BP, False)
+    till = stage.deploy(lab, "kit/split", [lab, *backers, *cited], shares, *home, purpose="income from the licence")
+    licences = stage.deploy(lab, "kit/nft", "Licences", "LIC", lab, *home, till, ROYALTY_BP, purpose="licences")
+    market = stage.deploy(cast["market"], "kit/market", cast["market"], MARKET_FEE_BP, False, purpose="sales of the licence")
     lab.calls(licences, "mint", lab, "ipfs://result")
     lab.calls(licences, "approve", market, 1)
     lab.calls(market, "offer", licences, 1, COINS, LICENCE_PRICE, till)
+    stage.tell(f"A firm buys the licence for {coins_text(LICENCE_PRICE)}.")
     first = firm.calls(market, "buy", licences, 1, COINS, LICENCE_PRICE, firm, value=LICENCE_PRICE)
+
+    where = " on another shard" if stage.number(HOME) != stage.number(AWAY) else ""
+    stage.tell(f"The firm resells it{where} for {coins_text(RESALE_PRICE)}, with a royalty of {show_bp(ROYALTY_BP)}.")
     stage.cross([(firm, licences, 1)], HOME, AWAY)
     firm.calls(licences, "approve", market, 1, shard=AWAY)
     firm.calls(market, "offer", licences, 1, COINS, RESALE_PRICE, firm, shard=AWAY)
     second = buyer.calls(market, "buy", licences, 1, COINS, RESALE_PRICE, buyer, value=RESALE_PRICE)
-
-    pledged = int(fund.ask("pledgesTotal"))
-    income = first.paid_to(till) + second.paid_to(till)
-    rows: list[tuple[Cell, ...]] = [
-        ("pledged for the lab", pledged),
-        ("refunded by the other project", BACKERS * LOST_PLEDGE - int(missed.ask("left"))),
-        ("licences, for all", income),
-        ("of that for each backer", income * 30 // (100 * BACKERS)),
-        ("for each cited work", income // 10),
-    ]
-    return Story([Table(("money", "coins"), rows)], "Money that backers take back themselves cannot be kept from them.")
+    return first.paid_to(till) + second.paid_to(till)
