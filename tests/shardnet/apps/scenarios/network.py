@@ -27,7 +27,7 @@ class Chain:
 
     def __init__(self, number, count):
         self.shard = LaterShard({DETERMINISTIC_DEPLOYER.address: DETERMINISTIC_DEPLOYER.code}, number, FastEngine, shard_count=count)
-        self.receipts, self.logs = {}, []
+        self.receipts, self.logs, self.transactions = {}, [], {}
 
     def run(self, action):
         """Build a block of one transaction or delivery. Return its outcome and the messages that it sent."""
@@ -108,6 +108,9 @@ class Network:
             raise CallRefused("eth_call", 3, "execution reverted: " + answer.output[68:].rstrip(b"\0").decode(errors="replace"))
         return _hex(answer.output)
 
+    def eth_getTransactionByHash(self, chain, name):  # noqa: N802
+        return chain.transactions.get(name)
+
     def eth_getTransactionReceipt(self, chain, name):  # noqa: N802
         return chain.receipts.get(name)
 
@@ -116,7 +119,7 @@ class Network:
 
     def eth_getLogs(self, chain, wanted):  # noqa: N802
         addresses, (firsts, *_) = {address.lower() for address in wanted["address"]}, wanted["topics"]
-        found = (log for height, log in chain.logs if height >= int(wanted["fromBlock"], 16))
+        found = (log for height, log in chain.logs if int(wanted["fromBlock"], 16) <= height <= int(wanted["toBlock"], 16))
         return [log for log in found if log["address"] in addresses and log["topics"][0] in firsts]
 
     def eth_sendRawTransaction(self, chain, raw):  # noqa: N802
@@ -125,6 +128,7 @@ class Network:
             return _hex(transaction.hash)
         outcome, sent = chain.run(lambda block: block.apply(transaction, sender))
         assert outcome.hash == transaction.hash
+        chain.transactions[_hex(outcome.hash)] = {"from": _hex(sender), "input": _hex(transaction.data)}
         self.lives[_hex(outcome.hash)] = {"receipts": [self._deliver(receipt) for receipt in sent]}
         return _hex(outcome.hash)
 
