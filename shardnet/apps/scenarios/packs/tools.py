@@ -6,22 +6,26 @@ Developers pay for the calls with signed vouchers. One transaction settles any n
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Annotated
 
 from shardnet.apps.scenarios.contracts import COINS
+from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter
 from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
 from shardnet.apps.scenarios.stage import Actor, Contract, Stage
 from shardnet.apps.scenarios.vouchers import is_signed, sign
+from shardnet.client.format import coins_text, counted, round_coins
 
 SHARDS = 1
 HOME = 0
-PRICE = COIN // 1000
-"""The price of one call, in wei."""
-FLAT_PRICE = COIN // 20
-"""The price of a subscription, in wei."""
-CALLS = 50
-"""The number of calls per developer and hour."""
-HOURS = 2
+PRICE: Annotated[int, Parameter("coins", COIN // 10**9, COIN // 4, "Price of one call")] = COIN // 1000
+FLAT_PRICE: Annotated[int, Parameter("coins", COIN // 10**9, 90 * COIN, "Price of a subscription for all hours")] = COIN // 20
+CALLS: Annotated[int, Parameter("calls", 1, 2_000, "Calls that each developer makes per hour")] = 50
+HOURS: Annotated[int, Parameter("hours", 1, 24, "Hours of service, each of which ends with a settlement")] = 2
 NOTICE_SECONDS = 1
+CALLS_MAX = 5_000
+"""The most calls per developer in a run. Every call is really signed, verified and served, which takes time."""
+DEPOSIT_MAX = 90 * COIN
+"""The most that a developer can deposit and still afford gas."""
 
 
 @dataclass
@@ -68,6 +72,18 @@ class Gateway:
         return len(owing)
 
 
+def check() -> None:
+    """Reject more calls than a run can serve, or than Ben can afford."""
+    if HOURS * CALLS > CALLS_MAX:
+        raise InvalidParameter(f"each developer would make {HOURS * CALLS:,} calls, but the limit is {CALLS_MAX:,}: lower calls or hours")
+    deposit = _deposits()["ben"]
+    if deposit > DEPOSIT_MAX:
+        raise InvalidParameter(
+            f"Ben deposits twice the price of his calls, {coins_text(deposit)}, but can spend only {coins_text(DEPOSIT_MAX)}: "
+            "lower price, calls or hours"
+        )
+
+
 def cast(stage: Stage) -> dict[str, Actor]:
     """Create the scenario's accounts: a node operator, and three developers who pay to use that node."""
     names = {"owner": "node", "ada": "Ada, subscribed", "ben": "Ben, prepaid", "cleo": "Cleo, stops paying"}
@@ -77,12 +93,13 @@ def cast(stage: Stage) -> dict[str, Actor]:
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Serve the paid calls of three developers, and settle their vouchers once per hour."""
     owner = cast["owner"]
-    stage.tell("Three developers deposit coins with the node's owner.")
-    meter = stage.deploy(owner, "kit/meter", NOTICE_SECONDS)
-    deposits = {"ada": FLAT_PRICE, "ben": 2 * HOURS * CALLS * PRICE, "cleo": CALLS * PRICE}
+    stage.tell(f"A node charges {coins_text(PRICE)} per call, or {coins_text(FLAT_PRICE)} for a subscription.")
+    meter = stage.deploy(owner, "kit/meter", NOTICE_SECONDS, purpose="deposits and vouchers")
+    stage.tell("Ada deposits the price of a subscription, Ben twice what his calls will cost, and Cleo enough for one hour.")
+    deposits = _deposits()
     stage.together(cast[name].plans(meter, "deposit", cast[name], owner, COINS, wei, value=wei) for name, wei in deposits.items())
 
-    stage.tell(f"Each makes {CALLS} calls in an hour, and signs a voucher for the whole amount with each of them.")
+    stage.tell(f"Each developer makes {counted(CALLS, 'calls')} per hour. Every call carries a signed voucher for the total owed so far.")
     gateway = Gateway(stage, owner, meter)
     customers = [Customer(cast[name], is_subscribed=name == "ada") for name in deposits]
     settlements = 0
@@ -92,8 +109,9 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
             for number in range(hour * CALLS + 1, (hour + 1) * CALLS + 1):
                 total = FLAT_PRICE if customer.is_subscribed else number * PRICE
                 gateway.call(customer, sign(customer.actor, meter, owner, total), total)
-        stage.tell("The owner settles: one transaction for each developer who owes more, whatever the number of calls.")
-        settlements += gateway.settle(customers)
+        sent = gateway.settle(customers)
+        stage.tell(f"Hour {hour + 1}: the node settles with {counted(sent, 'transactions')}, one per developer who owes it something.")
+        settlements += sent
     gas = owner.costs - before
     stage.tell("Ben gives notice and takes back what he has not used.")
     cast["ben"].calls(meter, "close", owner, COINS)
@@ -107,5 +125,20 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     return Story(
         [Table(("developer", "calls", "refused", "paid", "per call"), rows)],
         "One signature stands for any number of small payments. Their price can be far below the gas of a transaction.",
-        [f"Settling {calls} calls took {settlements} transactions and {gas / COIN:.6f} coins of gas."],
+        [
+            f"Settling {calls:,} calls took {settlements} transactions and {round_coins(gas)} coins of gas.",
+            f"For {counted(FLAT_PRICE // PRICE + 1, 'calls')} or more, a subscription is cheaper than paying per call.",
+            _describe_cleo(customers[-1].refused),
+        ],
     )
+
+
+def _deposits() -> dict[str, int]:
+    """Return the wei that each developer deposits."""
+    return {"ada": FLAT_PRICE, "ben": 2 * HOURS * CALLS * PRICE, "cleo": CALLS * PRICE}
+
+
+def _describe_cleo(refused: int) -> str:
+    if not refused:
+        return "Cleo's deposit lasted to the end, so the node served her throughout."
+    return f"Once Cleo's deposit was used up, the node refused {counted(refused, 'further calls')} from her."
