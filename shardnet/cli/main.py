@@ -42,6 +42,7 @@ with naming_hidden_packages(_early_exit):
     from primitives.support.disks import describe_disk_fault, describe_full_disk, is_disk_full
     from primitives.support.python_release import check_python_release
     from primitives.support.texts import printable
+    from shardnet.cli.signals import ServiceStopped
     from shardnet.client.hints import NAME, own_command
 
 _SECTIONS = {
@@ -100,6 +101,7 @@ _SECTIONS = {
 }
 """The module and summary of each command, by its heading in --help."""
 _COMMANDS = {name: entry for section in _SECTIONS.values() for name, entry in section.items()}
+_INTERRUPTED = "interrupted before it finished"
 _ANVIL_NAME = "shardnet-anvil"
 _NO_WRAP = "\b\n"
 """Click prints a paragraph that starts with this marker as it is written."""
@@ -194,7 +196,9 @@ def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
     except click.ClickException as error:
         return _report_error(arguments, _usage_message(error), error.exit_code)
     except (click.Abort, KeyboardInterrupt):
-        return _report_error(arguments, "interrupted before it finished", 1)
+        return _report_error(arguments, _INTERRUPTED, 1)
+    except ServiceStopped:
+        return _report_stop(arguments)
     except UserError as error:
         return _report_error(arguments, str(error), error.exit_code, has_lines=error.has_lines)
     except BrokenPipeError:
@@ -241,6 +245,15 @@ def _without_phrases(message: str, arguments: Sequence[str]) -> str:
         for form in (value, repr(value)[1:-1]):
             message = message.replace(form, "...").replace(" ".join(form.split()), "...")
     return message
+
+
+def _report_stop(arguments: Sequence[str]) -> int:
+    """End a service that Ctrl-C has stopped, and return its exit code. Programs that read --json still get their final line."""
+    if sys.stderr is not None and sys.stderr.isatty():
+        click.echo(err=True)  # The shell's prompt starts on a new line, after the terminal's ^C.
+    if "--json" in arguments:
+        click.echo(json.dumps({"error": _INTERRUPTED}))
+    return 1
 
 
 def _report_error(arguments: Sequence[str], message: str, code: int, *, has_lines: bool = False) -> int:

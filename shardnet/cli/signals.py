@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import signal
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-import click
+
+class ServiceStopped(Exception):
+    """Raised when Ctrl-C stops a service. The command then exits with 1, like any interrupted command, but prints no error message."""
 
 
 @contextmanager
@@ -24,13 +25,11 @@ def sigterm_as_interrupt() -> Iterator[None]:
 def until_ctrl_c(is_service: bool = True) -> Iterator[None]:
     """Exit without an error message on Ctrl-C, which is the normal way to stop a service. Use it as a decorator or in `with`.
 
-    The exit code is 1, as for any interrupted command. With `is_service=False`, Ctrl-C remains an error.
+    With `is_service=False`, Ctrl-C remains an error.
     """
     try:
         yield
     except KeyboardInterrupt:
         if not is_service:
             raise
-        if sys.stderr is not None and sys.stderr.isatty():
-            click.echo(err=True)  # The shell's prompt starts on a new line, after the terminal's ^C.
-        raise click.exceptions.Exit(1) from None
+        raise ServiceStopped from None

@@ -112,8 +112,7 @@ class Wallet:
         if not state.is_frozen:
             # A paid withdrawal leaves nothing to exit with. An empty account may still freeze an overdue rollup.
             if not self._has_coins(index, state) and contract.revert_reason(self._address, "freeze") is not None:
-                yield from self._finish_exit(0)
-                return
+                raise NotCompleted(self._describe_empty_account())
             yield from self._freeze()
             state = self._replica.sync()
         total = 0
@@ -126,19 +125,20 @@ class Wallet:
         if account.balance and not contract.view("hasExited", index):
             yield from contract.call(self._key, "exit", index, *account, path)
             total += account.balance
-        yield from self._finish_exit(total)
+        if not total and not contract.owed(self._address):
+            yield Step("empty", f"{self._address} has no coins left in the rollup")
+            return
+        yield from self._confirm_payout(total or contract.owed(self._address))
 
     def _has_coins(self, index: int, state: State) -> bool:
         """Return whether the account has a balance, or a waiting request that would be refunded."""
         is_waiting = any(each.account == index and each.charge for each in self.contract.requests(state.taken, state.queued))
         return is_waiting or self._replica.ledger.account(index).balance > 0
 
-    def _finish_exit(self, total: int) -> Iterator[Step]:
-        """Report the `total` wei that the exit has paid, and collect any payout that the account rejected earlier."""
-        if amount := total or self.contract.owed(self._address):
-            yield from self._confirm_payout(amount)
-        else:
-            yield Step("empty", f"{self._address} has no coins left in the rollup")
+    def _describe_empty_account(self) -> str:
+        if owed := self.contract.owed(self._address):
+            return f"{self._address} rejected its payout of {show_coins(owed)} coins: collect it with the contract's withdraw function"
+        return f"{self._address} has no coins left in the rollup, so there is nothing to exit with: check its balance on the shard"
 
     def _freeze(self) -> Iterator[Step]:
         contract = self.contract

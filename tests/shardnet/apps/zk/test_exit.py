@@ -26,7 +26,8 @@ def test_exit_after_a_paid_withdrawal_reports_an_empty_account(has_other_request
     lab = paid_out()
     if has_other_request:
         lab.deposit(BOB)
-    assert exit_steps(lab) == ["empty"]
+    with pytest.raises(UserError, match="has no coins left in the rollup, so there is nothing to exit with"):
+        exit_steps(lab)
     assert not lab.contract.state().is_frozen
 
 

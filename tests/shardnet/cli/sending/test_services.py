@@ -31,7 +31,7 @@ def test_ctrl_c_stops_a_running_service_without_an_error(world, name):
     service = world.stage.processes[-1]
     service.process.send_signal(signal.SIGINT)
     assert service.wait() == 1
-    assert "error" not in service.output.lower()
+    assert "error:" not in service.output.lower()
 
 
 @pytest.mark.parametrize(
@@ -61,4 +61,4 @@ def test_ctrl_c_stops_following_the_logs_without_an_error(tmp_path, monkeypatch,
     Layout(tmp_path).log(0).write_text("started\n")
     monkeypatch.setattr("time.sleep", lambda _: signal.raise_signal(signal.SIGINT))
     assert run("logs", "--follow", "--json", "--data-dir", tmp_path) == 1
-    assert capsys.readouterr() == ('{"node": 0, "line": "started"}\n', "")
+    assert capsys.readouterr() == ('{"node": 0, "line": "started"}\n{"error": "interrupted before it finished"}\n', "")
