@@ -10,7 +10,7 @@ from consensus.economy.ledger import Ledger, Reward, Settlement
 from consensus.economy.records import RESULTS_MAX, ResultKind
 from consensus.economy.staking import apply_requests, leave, release
 from consensus.economy.weights import next_weights, update_seating, update_trust
-from primitives.economy import BP, COINS_LIMIT
+from primitives.economy import BP, COINS_LIMIT, Policy
 
 FULL_VOTES = 2, 3
 """Fraction of a validator's expected votes that blocks must include for it to earn full rewards, as (numerator, denominator).
@@ -52,15 +52,19 @@ def _set_commissions(ledger: Ledger) -> None:
             ledger.change(i, commission=most)
 
 
+def issuance_rate(policy: Policy, staked: int, coins: int) -> int:
+    """Return the yearly issuance that `policy` asks for, in basis points of the supply, if `staked` of `coins` wei are active stake."""
+    share = min(staked * BP // coins, policy.issuance_target_bp)
+    return policy.issuance_max_bp - (policy.issuance_max_bp - policy.issuance_min_bp) * share // policy.issuance_target_bp
+
+
 def issuance(ledger: Ledger, staked: int) -> int:
     """Return the maximum wei to issue in this epoch, given `staked` wei of active stake."""
     rules = ledger.rules
-    policy = ledger.policy
     coins = ledger.coins
     if coins <= 0:
         return 0  # developer accounts' coins are not counted, but burning them is
-    share = min(staked * BP // coins, policy.issuance_target_bp)
-    rate = policy.issuance_max_bp - (policy.issuance_max_bp - policy.issuance_min_bp) * share // policy.issuance_target_bp
+    rate = issuance_rate(ledger.policy, staked, coins)
     issued = min(coins * rate, staked * rules.yield_max_bp) // (BP * rules.year)
     return min(issued, max(COINS_LIMIT - 1 - coins, 0))
 

@@ -6,12 +6,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
-from consensus.economy.epoch import end_epoch
+from consensus.economy.epoch import end_epoch, issuance, issuance_rate
 from consensus.economy.flows import FLOW_INDEX, Term
 from consensus.economy.ledger import Ledger
 from consensus.economy.messages import new_validator
 from consensus.economy.records import Request, RequestKind
-from primitives.economy import COIN, EconomyRules
+from consensus.economy.shortfalls import Shortfall, Shortfalls
+from primitives.economy import BP, COIN, EconomyRules
 from primitives.types import ZERO_ADDRESS, ZERO_ROOT
 
 VALIDATORS = 4
@@ -56,17 +57,23 @@ class Row:
     yield_percent: float
 
 
-def simulate(scenario: Scenario, years: int) -> Iterator[Row]:
-    """Simulate `years` years. Yield a row for the start, then twelve rows per year."""
+def simulate(scenario: Scenario, years: int, shortfalls: Shortfalls | None = None) -> Iterator[Row]:
+    """Simulate `years` years. Yield a row for the start, then twelve rows per year.
+
+    Every epoch in which the simulation cannot follow `scenario` is recorded in `shortfalls`.
+    """
+    shortfalls = shortfalls or Shortfalls()
     ledger = _ledger(scenario)
     year = scenario.rules.year
     yield_percent = 0.0
     start = _row(ledger, 0.0)
     for epoch in range(1, years * year + 1):
-        ledger.move("fees", min(scenario.fees * COIN, ledger.terms[Term.SHARDS]))
+        shortfalls.record(epoch, _pay_fees(ledger, scenario.fees * COIN))
         pool = ledger.terms[Term.DELEGATED]
         if scenario.follows:
-            _follow(ledger, _staked_at(scenario.follows, yield_percent) if epoch > 1 else scenario.staked)
+            percent = _staked_at(scenario.follows, yield_percent) if epoch > 1 else scenario.staked
+            shortfalls.record(epoch, _follow(ledger, percent))
+        shortfalls.record(epoch, _reward_shortfalls(ledger))
         counts = [VALIDATORS] * VALIDATORS
         ledger.votes_due = counts
         ledger.votes_seen = counts
@@ -120,6 +127,26 @@ def _ledger(scenario: Scenario) -> Ledger:
     return ledger
 
 
+def _pay_fees(ledger: Ledger, wei: int) -> list[Shortfall]:
+    """Pay an epoch's fees from the unstaked coins. Return a shortfall if there are too few."""
+    paid = min(wei, ledger.terms[Term.SHARDS])
+    ledger.move("fees", paid)
+    return [Shortfall.FEES] if paid < wei else []
+
+
+def _reward_shortfalls(ledger: Ledger) -> list[Shortfall]:
+    """Return the reasons why this epoch's rewards will be lower than the policy asks for."""
+    staked = sum(v.total for v in ledger.validators if v.works)
+    if not staked:
+        return [Shortfall.NO_VALIDATORS]
+    divisor = BP * ledger.rules.year
+    wanted = ledger.coins * issuance_rate(ledger.policy, staked, ledger.coins) // divisor
+    allowed = staked * ledger.rules.yield_max_bp // divisor
+    if issuance(ledger, staked) < min(wanted, allowed):
+        return [Shortfall.SUPPLY_CAP]
+    return [Shortfall.YIELD_CAP] if allowed < wanted else []
+
+
 def _staked_at(curve: Curve, yield_percent: float) -> float:
     """Return the percentage of coins that users stake at the given yield, interpolated linearly from a curve."""
     for (low, first), (high, second) in pairwise(curve):
@@ -128,10 +155,13 @@ def _staked_at(curve: Curve, yield_percent: float) -> float:
     return curve[-1][1]
 
 
-def _follow(ledger: Ledger, percent: float) -> None:
-    """Simulate users delegating or undelegating, so that the percentage of coins staked moves towards `percent`."""
+def _follow(ledger: Ledger, percent: float) -> list[Shortfall]:
+    """Delegate or undelegate, so that the percentage of coins staked moves towards `percent`. Return a shortfall if it cannot get there."""
     staked = ledger.terms[Term.STAKES] + ledger.terms[Term.DELEGATED]
     wei = (int(ledger.coins * percent / 100) - staked) // ADJUSTMENT_EPOCHS // VALIDATORS
+    found = [Shortfall.DELEGATION] if wei * VALIDATORS > ledger.terms[Term.SHARDS] else []
+    if -wei * VALIDATORS > ledger.terms[Term.DELEGATED]:
+        found.append(Shortfall.UNDELEGATION)
     for i, v in enumerate(ledger.validators):
         if wei > 0:
             more = min(wei, ledger.terms[Term.SHARDS])
@@ -140,6 +170,7 @@ def _follow(ledger: Ledger, percent: float) -> None:
             ledger.requests.append(Request(RequestKind.DELEGATE, i, 0, 1, more))
         elif wei < 0 < v.pool:
             ledger.requests.append(Request(RequestKind.UNDELEGATE, i, 0, 1, min(-wei * v.shares // v.pool, v.shares)))
+    return found
 
 
 def _row(ledger: Ledger, yield_percent: float) -> Row:

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
+from click.core import ParameterSource
 
 from primitives.economy import COIN
 from primitives.errors import UserError
@@ -22,7 +23,7 @@ from shardnet.client.idle_chains import is_idle
 from shardnet.client.rpc import Client
 
 if TYPE_CHECKING:
-    from consensus.economy.years import Row
+    from consensus.economy.years import Row, Scenario
 
 FILE = click.Path(dir_okay=False, path_type=Path)
 
@@ -37,9 +38,17 @@ def economy(context: click.Context, epochs: int, data_dir: Path, node: int, rpc:
     The exit code is 1 if a balance, such as the treasury's, changed by an amount that the recorded inflows and outflows do not explain.
     """
     if context.invoked_subcommand is not None:
+        _warn_of_ignored_options(context)
         return 0
 
     return show_accounts(open_client(data_dir, node, rpc), epochs, as_json)
+
+
+def _warn_of_ignored_options(context: click.Context) -> None:
+    """Warn of each option that was given before `simulate`, where it has no effect."""
+    for option in context.command.params:
+        if option.name and context.get_parameter_source(option.name) is ParameterSource.COMMANDLINE:
+            click.echo(f"warning: {option.opts[0]} is ignored: economy simulate reads only the options that follow simulate", err=True)
 
 
 @economy.command(epilog="Example: shardnet economy simulate --policy policies.toml --years 10 --csv policies.csv --chart policies.svg")
@@ -56,13 +65,13 @@ def economy(context: click.Context, epochs: int, data_dir: Path, node: int, rpc:
 def simulate(policy: Path | None, years: int, table: Path | None, chart: Path | None, as_json: bool) -> None:
     """Simulate economic policies over years, without a network, and compare them.
 
-    The simulation uses the same end-of-epoch rules as the beacon chain.
+    The simulation uses the same end-of-epoch rules as the beacon chain. It warns on standard error if it cannot follow a policy,
+    for example because users run out of coins for the fees.
     """
-    from consensus.economy.years import simulate
     from shardnet.cli.staking.policies import read_policies
 
     require_svg_name(chart)
-    cases = {name: list(simulate(scenario, years)) for name, scenario in read_policies(policy).items()}
+    cases = {name: _simulate_policy(name, scenario, years) for name, scenario in read_policies(policy).items()}
     if table is not None:
         table.write_text(_as_csv(cases), encoding="utf-8")
     if chart is not None:
@@ -76,15 +85,29 @@ def simulate(policy: Path | None, years: int, table: Path | None, chart: Path | 
             click.echo(f"wrote {path}")
 
 
+def _simulate_policy(name: str, scenario: Scenario, years: int) -> list[Row]:
+    """Simulate one policy and return its rows. Print a warning for each way in which the simulation could not follow it."""
+    from consensus.economy.shortfalls import Shortfalls
+    from consensus.economy.years import simulate
+
+    shortfalls = Shortfalls()
+    rows = list(simulate(scenario, years, shortfalls))
+    for sentence in shortfalls.describe(scenario.rules):
+        click.echo(f"warning: [{printable(name)}] {sentence}", err=True)
+    return rows
+
+
 Measure = Callable[["Row", "Row"], float]
 """A function (first row, current row) -> value to plot. For example, it computes supply growth from two rows of a simulation."""
 MEASURES: dict[str, Measure] = {
     "Supply, change in %": lambda first, row: 100 * (row.supply / first.supply - 1),
-    "Staked, % of all coins": lambda first, row: 100 * (row.owners + row.delegators) / row.supply,
+    "Staked, % of all coins": lambda first, row: 100 * (row.owners + row.delegators) / max(row.supply, 1),
     "Yield of delegations, % per year": lambda first, row: row.yield_percent,
-    "Treasury, % of all coins": lambda first, row: 100 * row.treasury / row.supply,
+    "Treasury, % of all coins": lambda first, row: 100 * row.treasury / max(row.supply, 1),
 }
 COIN_FIELDS = ("supply", "issued", "burned", "owners", "delegators", "treasury", "others")
+PART_LABELS = {"commission": "commission, including what validators pay themselves on their own stake"}
+"""Labels for the parts of an epoch's rewards whose names alone would mislead."""
 
 
 def _as_data(row: Row) -> dict[str, object]:
@@ -174,7 +197,7 @@ def _print(accounts: dict[str, Any], wrong: list[str]) -> None:
             click.echo(f"  {way:26} {show(value):>{width}}  {_words(flow['name'])}")
     for name, value in accounts["parts"].items():
         if int(value, 16):
-            click.echo(f"  {'of that':26} {show(int(value, 16)):>{width}}  {_words(name)}")
+            click.echo(f"  {'of that':26} {show(int(value, 16)):>{width}}  {PART_LABELS.get(name) or _words(name)}")
     for name, opening in accounts["opening"].items():
         closing = accounts["closing"][name]
         if int(opening, 16) or int(closing, 16):

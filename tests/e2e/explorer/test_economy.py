@@ -36,6 +36,7 @@ def test_economy_diagram_shows_the_flows_of_the_last_epoch(cluster, page, home):
     )
     page.open(f"{home}#/economy")
     page.wait_text("Where the coins went", "Fees", "New coins", "Burned", "Treasury", "Delegators", "Proposers of beacon blocks got")
+    page.wait_text("as commission, including what they pay themselves on their own stake.")
     page.wait("document.querySelectorAll('.ribbon.from-1').length === 2")
     read = "document.querySelector('.view .pill').innerText, document.querySelector('.flows svg').getAttribute('aria-label')"
     epoch, label = page.evaluate(f"[{read}]")

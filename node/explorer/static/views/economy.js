@@ -80,7 +80,7 @@ function flows(last) {
 /** Describe the proposers' and commission shares of the flows, and the treasury's payments. */
 function shares(last, value) {
   const paid = value.paidByTreasury ? ` The treasury paid ${coins(value.paidByTreasury, 4)}.` : "";
-  return `Proposers of beacon blocks got ${coins(last.parts.proposers, 4)} of this, and validators ${coins(last.parts.commission, 4)} as commission.${paid}`;
+  return `Proposers of beacon blocks got ${coins(last.parts.proposers, 4)} of this, and validators ${coins(last.parts.commission, 4)} as commission, including what they pay themselves on their own stake.${paid}`;
 }
 
 function terms(last) {

@@ -100,7 +100,7 @@ def _past(context: Context, current: int, start: object, number: object, place: 
 
 @network_method("beacon_getValidatorRewards(validator, from?, count?) -> array", forwarding=Forwarding.IF_PRUNED)
 async def get_rewards(context: Context, arguments: list[object]) -> object:
-    """Rewards that a validator's owner and its delegators earned in past epochs."""
+    """Rewards that a validator's owner and its delegators earned in past epochs. `commission` includes the part on the owner's stake."""
     validator = parse_quantity(arguments[0], "argument 0", 32)
     current = _state(context).economy.accounts.epoch
     found = []

@@ -1,12 +1,14 @@
-"""`shardnet economy simulate`, and policy files that it refuses."""
+"""`shardnet economy`, its simulation, and the policy files that it rejects or cannot follow."""
 
 import csv
 import json
 from pathlib import Path
+from types import SimpleNamespace
 from xml.etree import ElementTree
 
 import pytest
 
+from shardnet.cli.staking.economy import show_accounts
 from tests.shardnet.cli.test_commands import Captured, run
 
 EXAMPLE = Path(__file__).parents[4] / "docs" / "examples" / "economy" / "policies.toml"
@@ -59,6 +61,41 @@ def test_invalid_policy_file_gives_a_one_line_error(text: str, says: str, tmp_pa
     assert error.startswith("error: option --policy: ")
     assert says in error
     assert error.count("\n") == 1
+
+
+@pytest.mark.parametrize(
+    ("values", "says"),
+    [
+        # The 70 million unstaked coins pay for 23 epochs in full.
+        ("fees = 3_000_000", "in 342 epochs, starting in year 1, users had too few unstaked coins to pay the fees"),
+        ("coins = 100_000_000_000", "in 365 epochs, starting in year 1, issuance was cut, because it stops at a supply of 79,228,162,514"),
+        ("staked = 5", "in 365 epochs, starting in year 1, issuance was capped at 20 % of the stake"),
+        ("staked = 0", "in 365 epochs, starting in year 1, no validator had any stake"),
+        ("staked = [[0, 0], [5, 30]]", "no validator had any stake"),
+        ("fees = 1_000_000_000\ntreasury_bp = 5000\nstaked = [[0, 10], [1, 90]]", "too few unstaked coins to delegate"),
+        ("issuance_max_bp = 200\nstaked = [[0, 90], [1, 1]]", "validators never unstake"),
+        ("staked = 0\nfees = 1_000_000\ntreasury_bp = 0", "in 265 epochs, starting in year 1, users had too few"),  # Burns every coin.
+    ],
+)
+def test_simulation_warns_if_it_cannot_follow_a_policy(values: str, says: str, tmp_path: Path, capsys: Captured) -> None:
+    path = tmp_path / "policies.toml"
+    path.write_text(f"[mine]\n{values}\n[usual]")
+    assert run("economy", "simulate", "--policy", path, "--years", 1, "--json", "--chart", tmp_path / "chart.svg") == 0
+    shown = capsys.readouterr()
+    assert list(json.loads(shown.out)) == ["mine", "usual"]
+    assert says in shown.err
+    assert all(line.startswith("warning: [mine] in ") for line in shown.err.splitlines())
+
+
+def test_simulation_warns_of_an_option_that_comes_before_its_name(capsys: Captured) -> None:
+    assert run("economy", "--json", "simulate", "--years", 1) == 0
+    assert capsys.readouterr().err == "warning: --json is ignored: economy simulate reads only the options that follow simulate\n"
+
+
+def test_economy_says_what_the_commission_includes(capsys: Captured) -> None:
+    epoch = {"epoch": "0x1", "opening": {}, "closing": {}, "flows": [], "parts": {"commission": hex(10**18)}}
+    assert show_accounts(SimpleNamespace(call=lambda *arguments: [epoch]), 1, False) == 0
+    assert " 1  commission, including what validators pay themselves on their own stake\n" in capsys.readouterr().out
 
 
 def test_chart_option_rejects_a_non_svg_file_name(tmp_path: Path, capsys: Captured) -> None:
