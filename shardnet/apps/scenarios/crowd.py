@@ -7,12 +7,15 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from shardnet.apps.scenarios.chain import NotPlayed, Transaction, WrongNetwork
+from shardnet.apps.scenarios.playing import ACTOR_COINS
 from shardnet.apps.scenarios.progress import Progress
 from shardnet.apps.scenarios.stage import Actor, Stage
 
 NOTE = b"\x01" * 1_024
 """Filler calldata that makes each load-test payment use more gas, so that 32 payments fill a block of 2,000,000 gas."""
 NOTE_GAS = 70_000
+PAYMENT_GAS = 62_000
+"""The gas that a payment with its note uses, rounded up."""
 NOTE_SLOTS = 1
 """A payment creates no slot. The gas of one covers Amsterdam's higher price of the note."""
 FEE_MAX = 500 * 10**9
@@ -61,6 +64,18 @@ def block_scale(stage: Stage) -> float:
     return max(1.0, int(stage.chains[0].ask("beacon_getParameters")["gasLimit"], 16) / GAS_LIMIT)
 
 
+def require_funds(stage: Stage, payers: int, per_block: float, epochs: int) -> None:
+    """Raise WrongNetwork if `payers` that pay their fee cap for `epochs` epochs could run out of coins on this network."""
+    rules = stage.chains[0].ask("beacon_getParameters")
+    # At the fee cap, blocks are half full on average.
+    gas_per_block = min(per_block * block_scale(stage) * PAYMENT_GAS, int(rules["gasLimit"], 16) / 2 / payers)
+    if gas_per_block * FEE_MAX * epochs * int(rules["epochLength"], 16) > ACTOR_COINS:
+        raise WrongNetwork(
+            f"this network's epochs have so many blocks that the payers could run out of coins: use fewer epochs or more payers, "
+            f"or start another network with {START}"
+        )
+
+
 def raise_fees(stage: Stage) -> None:
     """Set the base fee to `FEE_START` to save time. On an idle network, traffic would need a minute to push the fee that high.
 
@@ -74,10 +89,10 @@ def raise_fees(stage: Stage) -> None:
 class Crowd:
     """Sends the payments of many actors and records each one."""
 
-    def __init__(self, stage: Stage, scale: float = 1.0) -> None:
-        """Create a crowd in which each payer sends `scale` times `PER_BLOCK` payments per block."""
+    def __init__(self, stage: Stage, scale: float = 1.0, per_block: float | None = None) -> None:
+        """Create a crowd in which each payer sends `scale` times `per_block` payments per block. The default is `PER_BLOCK`."""
         self._stage = stage
-        self._scale = scale
+        self._rate = scale * (PER_BLOCK if per_block is None else per_block)
         self.sent: dict[str, Sent] = {}
         """The payments sent so far, by transaction hash."""
 
@@ -93,7 +108,7 @@ class Crowd:
         let it wait for an epoch, or use `RisingFee`.
         """
         lanes = [
-            _Lane(self._stage, shard, [actor for actor, place in places.items() if place == shard], self._scale)
+            _Lane(self._stage, shard, [actor for actor, place in places.items() if place == shard], self._rate)
             for shard in set(places.values())
         ]
         chain = self._stage.chains[0]
@@ -111,10 +126,10 @@ class Crowd:
 class _Lane:
     """The group of load-generating accounts that send their payments on one shard."""
 
-    def __init__(self, stage: Stage, shard: int, payers: list[Actor], scale: float) -> None:
+    def __init__(self, stage: Stage, shard: int, payers: list[Actor], rate: float) -> None:
         self._chain = stage.chain(shard)
         self._payers = payers
-        self._scale = scale
+        self._rate = rate
         self._start = int(self._chain.ask("eth_blockNumber"), 16)
         self.height = self._start
         self._begun = [actor.nonces.get(self._chain.shard, 0) for actor in payers]
@@ -144,7 +159,7 @@ class _Lane:
         counts = [("eth_getTransactionCount", (actor.address, "latest")) for actor in self._payers]
         self.height, *taken = (int(answer, 16) for answer in self._chain.ask_many([("eth_blockNumber", ()), *counts]))
         self._require_progress(sum(taken))
-        due = int((self.height - self._start + 1) * PER_BLOCK * self._scale) if is_open else 0
+        due = int((self.height - self._start + 1) * self._rate) if is_open else 0
         self.waiting = 0
         payments = []
         for actor, begun, count in zip(self._payers, self._begun, taken, strict=True):

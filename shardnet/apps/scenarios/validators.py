@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from typing import Any
 
 from primitives.errors import InvalidConfig
@@ -29,14 +30,21 @@ def stakes(stage: Stage) -> dict[str, Any]:
 
 def instruct(stage: Stage, validator: int, kind: str, **values: Any) -> None:
     """Sign a staking or governance request as `validator`, and wait for its execution. Raise NotPlayed on rejection or timeout."""
+    instruct_all(stage, [validator], kind, **values)
+
+
+def instruct_all(stage: Stage, validators: Sequence[int], kind: str, **values: Any) -> None:
+    """Send the same request as each of `validators`, then wait until all are executed. Raise NotPlayed on rejection or timeout."""
     beacon = stage.chains[0]
-    known = stakes(stage)["validators"][validator]
-    signed = sign_instruction(key_of(stage, validator), beacon.ask("beacon_getParameters"), known, kind, **values)
-    name = beacon.ask("beacon_sendOperation", signed)
+    known = stakes(stage)["validators"]
+    rules = beacon.ask("beacon_getParameters")
+    signed = [sign_instruction(key_of(stage, validator), rules, known[validator], kind, **values) for validator in validators]
+    names = [beacon.ask("beacon_sendOperation", each) for each in signed]
     deadline = time.monotonic() + stage.seconds_max
-    while (answer := beacon.ask("beacon_getStakingOperation", name)) is None:
-        beacon.pause(deadline, "waits for the beacon chain")
-    if not answer["done"]:
-        raise NotPlayed(
-            f"the beacon chain rejected a request from validator {validator} ({answer['outcome']}): run the scenario again later"
-        )
+    for validator, name in zip(validators, names, strict=True):
+        while (answer := beacon.ask("beacon_getStakingOperation", name)) is None:
+            beacon.pause(deadline, "waits for the beacon chain")
+        if not answer["done"]:
+            raise NotPlayed(
+                f"the beacon chain rejected a request from validator {validator} ({answer['outcome']}): run the scenario again later"
+            )

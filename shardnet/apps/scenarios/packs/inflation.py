@@ -1,77 +1,147 @@
 """A scenario about inflation and fee burning.
 
 Validators vote to change the share of fees that is burned. The report compares the epochs before and after the change. It also compares
-ten years of each policy.
+years of each policy in a simulation.
+
+Both periods must have the same load, or the vote would seem to change what users pay. The payers therefore first raise the base fee to
+their limit, and then keep paying without a pause, also during the vote.
 """
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterator
+from typing import Annotated, Any
 
+from consensus.economy.shortfalls import Shortfalls
 from consensus.economy.years import Scenario, simulate
-from primitives.economy import EconomyRules, Policy
-from shardnet.apps.scenarios.chain import NotPlayed
-from shardnet.apps.scenarios.crowd import Crowd, raise_fees, require_small_blocks
+from primitives.economy import BP, EconomyRules, Policy
+from shardnet.apps.scenarios.chain import NotPlayed, WrongNetwork
+from shardnet.apps.scenarios.crowd import PER_BLOCK, Crowd, block_scale, raise_fees, require_funds, require_small_blocks
 from shardnet.apps.scenarios.epochs import Epochs, Period
 from shardnet.apps.scenarios.packs.fees import BUSY
-from shardnet.apps.scenarios.report import Cell, Story, Table
+from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter
+from shardnet.apps.scenarios.report import Cell, Story, Table, show_bp
+from shardnet.apps.scenarios.rising_fee import RisingFee
 from shardnet.apps.scenarios.stage import Actor, Stage
-from shardnet.apps.scenarios.validators import instruct, key_of, stakes
+from shardnet.apps.scenarios.validators import instruct, instruct_all, key_of, stakes
+from shardnet.client.format import counted
 
 SHARDS = 1
 PAYERS = 30
-EPOCHS = 20
-"""Number of epochs measured before the fee burn rate changes, and again after it."""
-MORE = 9000
-"""Share of fees that the first policy burns, in basis points. The treasury gets 10 %, stakers the rest."""
-LESS = 5000
-"""Share of fees that the second policy burns, in basis points. The treasury gets 10 %, stakers the rest."""
-YEARS = 10
-COINS = 100_000_000
-"""The coin supply in the multi-year simulation."""
-FEES = 5_000
-"""The fees per epoch in the multi-year simulation, in coins."""
-STAKED = 30.0
-"""The percentage of coins that is staked in the multi-year simulation."""
+MORE: Annotated[int, Parameter("basis points", 0, 9_000, "Share of fees that the validators vote to burn")] = 9000
+LESS: Annotated[int, Parameter("basis points", 0, 9_000, "Share that they vote for instead, if the network already burns `more`")] = 5000
+EPOCHS: Annotated[int, Parameter("epochs", 5, 30, "Length of each of the two compared periods")] = 20
+YEARS: Annotated[int, Parameter("years", 1, 100, "Length of the simulation of both policies")] = 10
+COINS: Annotated[int, Parameter("whole coins", 10**6, 10**11, "Supply at the start of the simulation")] = 100_000_000
+FEES: Annotated[int, Parameter("whole coins", 0, 10**9, "Fees per epoch in the simulation")] = 5_000
+STAKED: Annotated[float, Parameter("percent", 1, 90, "Share of all coins that is staked at the start of the simulation")] = 30.0
+SETTLING_EPOCHS = 2
+"""Epochs between the base fee reaching the payers' limit and the first compared epoch. Fees count only once they are crosslinked."""
+LIKE_FEES_PERCENT = 5
+"""The report warns if the fees of the two periods differ by more than this."""
+
+
+def check() -> None:
+    """Reject shares that could leave nothing to vote on."""
+    if MORE == LESS:
+        raise InvalidParameter(f"more and less are both {MORE}, so the vote might change nothing: give one of them another value")
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
     """Create the accounts whose transactions fill the blocks. Raise WrongNetwork if the network does not suit the scenario."""
     require_small_blocks(stage)
+    require_funds(stage, PAYERS, PER_BLOCK, SETTLING_EPOCHS + max(EPOCHS, _delay(stage)) + EPOCHS)
     key_of(stage, 0)
+    policy = _policy(stage)
+    if _proposed(policy) + policy.treasury_bp > BP:
+        problem = f"this network's treasury gets {show_bp(policy.treasury_bp)} of the fees"
+        raise WrongNetwork(f"{problem}, so the vote can burn only the rest: set more and less to at most {BP - policy.treasury_bp}")
     return {f"payer {i}": stage.actor("payers", BUSY) for i in range(PAYERS)}
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Hold a vote on the burn rate, and compare the epochs before and after it takes effect."""
     epochs = _epochs_without_proposal(stage)
-    payers = Crowd(stage)
-    places = dict.fromkeys(cast.values(), BUSY)
-    old = int(stakes(stage)["policy"]["burn_bp"], 16)
-    new = LESS if old == MORE else MORE
-    stage.tell(f"Validator 0 proposes to burn {new // 100} % of the fees, not {old // 100} %, and the others agree.")
-    change = _vote(stage, new)
+    old = _policy(stage)
+    new = old.model_copy(update={"burn_bp": _proposed(old)})
     raise_fees(stage)
-    stage.tell(f"{PAYERS} accounts pay. The vote closes after 8 epochs, and takes effect 10 epochs later.")
-    payers.pay("before", places, lambda: epochs.now >= change)
-    stage.tell("The new policy is in force, and they go on.")
-    payers.pay("after", places, lambda: epochs.now >= change + EPOCHS)
+    stage.tell(f"{PAYERS} accounts pay until the base fee reaches their limit, where it then stays.")
+    schedule = _Schedule(stage, epochs, old.burn_bp, new.burn_bp)
+    Crowd(stage, block_scale(stage)).pay("steady", dict.fromkeys(cast.values(), BUSY), schedule.is_over)
     period = epochs.close()
     for actor in cast.values():
         actor.costs += sum(fee.cost for fee in period.fees if fee.payer == actor.address)
-    before = slice(max(0, change - EPOCHS - epochs.first), change - epochs.first)
-    after = slice(change - epochs.first, change - epochs.first + EPOCHS)
-    columns = ("per epoch", f"burning {old // 100} %", f"burning {new // 100} %")
+
+    change = schedule.change - epochs.first
+    before = slice(change - EPOCHS, change)
+    after = slice(change, change + EPOCHS)
     year = int(stakes(stage)["year"], 16)
-    stage.tell(f"{YEARS} years of both policies are simulated, for a network that begins with {COINS:,} coins.")
+    measured = _compared(_figures(period, before, year), _figures(period, after, year))
+    stage.tell(f"Both policies are simulated for {counted(YEARS, 'years')}, on a network that begins with {COINS:,} coins.")
+    old_years, old_notes = _years(old)
+    new_years, new_notes = _years(new)
     return Story(
         [
-            Table(columns, _compared(_figures(period, before, year), _figures(period, after, year))),
-            Table((f"after {YEARS} years", *columns[1:]), _compared(_years(old), _years(new))),
+            Table(("per epoch", _burning(old.burn_bp), _burning(schedule.burned)), measured),
+            Table((f"after {counted(YEARS, 'years')}", _burning(old.burn_bp), _burning(new.burn_bp)), _compared(old_years, new_years)),
         ],
         "Whoever holds coins pays stakers by new coins, and users pay both by fees. A vote only moves the shares.",
+        [*_load_notes(period.flow("fees", epochs=before), period.flow("fees", epochs=after)), *old_notes, *new_notes],
         others=period.accounts(stage),
     )
+
+
+class _Schedule:
+    """Holds the vote while the crowd pays, late enough that `EPOCHS` epochs at the payers' fee limit come before the change."""
+
+    def __init__(self, stage: Stage, epochs: Epochs, old: int, new: int) -> None:
+        self.change = 0
+        """The first epoch in which the vote can apply."""
+        self.burned = old
+        """The share of fees that is burned, in basis points. It is updated in the epoch of the change."""
+        self._steps = self._run(stage, epochs, new)
+
+    def is_over(self) -> bool:
+        """Take the steps that are due, and return whether the second period has ended. Pass this to `Crowd.pay`."""
+        return next(self._steps, True)
+
+    def _run(self, stage: Stage, epochs: Epochs, new: int) -> Iterator[bool]:
+        """Yield False whenever the next step is not due yet, so that the crowd can pay."""
+        yield from iter(RisingFee(stage.chain(BUSY)).is_at_cap, True)
+        delay = _delay(stage)
+        yield from _until(epochs, epochs.now + SETTLING_EPOCHS + EPOCHS - delay)
+        stage.tell(f"Validator 0 proposes to burn {show_bp(new)} of the fees, not {show_bp(self.burned)}, and the others agree.")
+        self.change = _vote(stage, new)
+        stage.tell(f"The result applies {delay} epochs after the proposal, in epoch {self.change}.")
+        yield from _until(epochs, self.change)
+        self.burned = _policy(stage).burn_bp
+        result = "The new policy is in force" if self.burned == new else "The proposal has not taken effect"
+        stage.tell(f"{result}, and the accounts go on paying.")
+        yield from _until(epochs, self.change + EPOCHS)
+
+
+def _until(epochs: Epochs, epoch: int) -> Iterator[bool]:
+    """Return an iterator that yields False until `epoch` has started."""
+    return iter(lambda: epochs.now >= epoch, True)
+
+
+def _policy(stage: Stage) -> Policy:
+    return Policy(**{name: int(value, 16) for name, value in stakes(stage)["policy"].items()})
+
+
+def _proposed(policy: Policy) -> int:
+    """Return the burned share that validator 0 proposes under `policy`, in basis points."""
+    return LESS if policy.burn_bp == MORE else MORE
+
+
+def _delay(stage: Stage) -> int:
+    """Return the number of epochs from a proposal's epoch to the first epoch in which it applies."""
+    voting = int(stage.chains[0].ask("beacon_getParameters")["economy"]["voting"], 16)
+    return voting + int(stakes(stage)["noticeEpochs"], 16) + 1
+
+
+def _burning(burned: int) -> str:
+    return f"burning {show_bp(burned)}"
 
 
 def _proposal(stage: Stage) -> dict[str, Any] | None:
@@ -100,9 +170,8 @@ def _vote(stage: Stage, burned: int) -> int:
     proposal = _proposal(stage)
     if proposal is None:
         raise NotPlayed("the vote closed before the validators could take part: start a network with longer epochs")
-    for index, validator in enumerate(stakes(stage)["validators"]):
-        if index and not validator["leaving"] and not validator["slashed"]:
-            instruct(stage, index, "VOTE", target=int(proposal["number"], 16), value=1)
+    voters = [index for index, each in enumerate(stakes(stage)["validators"]) if index and not each["leaving"] and not each["slashed"]]
+    instruct_all(stage, voters, "VOTE", target=int(proposal["number"], 16), value=1)
     return int(proposal["takesEffect"], 16) + 1
 
 
@@ -126,16 +195,26 @@ def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
     }
 
 
-def _years(burned: int) -> dict[str, Cell]:
-    """Simulate ten years of the economy and return the final figures. `burned` is the burned share of fees in basis points."""
-    *_, last = simulate(Scenario(EconomyRules(policy=Policy(burn_bp=burned)), COINS, FEES, STAKED), YEARS)
-    return {
+def _load_notes(before: int, after: int) -> list[str]:
+    """Return a warning if the fees of the two periods, in wei, differ too much for a direct comparison."""
+    if 100 * abs(after - before) <= LIKE_FEES_PERCENT * before:
+        return []
+    return [f"Users paid {'more' if after > before else 'less'} in the second period because the load varied, not because of the vote."]
+
+
+def _years(policy: Policy) -> tuple[dict[str, Cell], list[str]]:
+    """Simulate `YEARS` years of a policy. Return the final figures, and a note for each input that the simulation could not follow."""
+    rules = EconomyRules(policy=policy)
+    shortfalls = Shortfalls()
+    *_, last = simulate(Scenario(rules, COINS, FEES, STAKED), YEARS, shortfalls)
+    figures: dict[str, Cell] = {
         "all coins": last.supply,
         "stakers have": f"{100 * (last.owners + last.delegators) / last.supply:.1f} %",
         "the treasury has": f"{100 * last.treasury / last.supply:.1f} %",
         "others have": f"{100 * last.others / last.supply:.1f} %",
         "yearly yield of delegations": f"{last.yield_percent:.1f} %",
     }
+    return figures, [f"Simulation of {_burning(policy.burn_bp)}: {sentence}." for sentence in shortfalls.describe(rules)]
 
 
 def _compared(one: dict[str, Cell], other: dict[str, Cell]) -> list[tuple[Cell, ...]]:

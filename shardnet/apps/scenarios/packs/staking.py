@@ -9,9 +9,11 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import Annotated
 
 from consensus.evidence import make_evidence
 from primitives.bls import SecretKey
+from primitives.economy import BP
 from primitives.types import Root
 from primitives.votes import EMPTY_SIGNATURE, Instance, Vote, VoteKind, vote_signing_root
 from shardnet.apps.scenarios.account import Accounts
@@ -19,9 +21,11 @@ from shardnet.apps.scenarios.chain import WrongNetwork
 from shardnet.apps.scenarios.crowd import START, require_small_blocks
 from shardnet.apps.scenarios.delegating import Delegators
 from shardnet.apps.scenarios.epochs import Epochs, Period
-from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
+from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter
+from shardnet.apps.scenarios.report import COIN, Cell, Story, Table, show_bp
 from shardnet.apps.scenarios.stage import Actor, Stage
 from shardnet.apps.scenarios.validators import instruct, key_of, stakes
+from shardnet.client.format import coins_text
 
 SHARDS = 2
 ADA = 0
@@ -30,16 +34,18 @@ BO = 1
 """Index of the second validator that users delegate to."""
 GROUPS = {"with Ada": (ADA, 4), "left Bo at once": (BO, 2), "left Bo later": (BO, 2), "stayed with Bo": (BO, 2)}
 """The groups of delegators by name, each with its validator and its size."""
-DELEGATED = 80 * COIN
-LOW = 200
-"""Validator Bo's commission before the raise, in basis points."""
-HIGH = 700
-"""Validator Bo's commission after the raise, in basis points."""
-QUIET_EPOCHS = 8
-"""Validator Bo announces a higher commission after this many epochs."""
-LAST_EPOCHS = 3
-"""Validator Bo is slashed this many epochs after the higher commission takes effect."""
+DELEGATED: Annotated[int, Parameter("coins", COIN, 95 * COIN, "Stake that each of the ten users delegates")] = 80 * COIN
+LOW: Annotated[int, Parameter("basis points", 0, 2_900, "Bo's commission when the users delegate")] = 200
+HIGH: Annotated[int, Parameter("basis points", 100, 3_000, "Bo's commission after the raise")] = 700
+QUIET_EPOCHS: Annotated[int, Parameter("epochs", 0, 16, "Time from the delegations until Bo announces the raise")] = 8
+LAST_EPOCHS: Annotated[int, Parameter("epochs", 0, 16, "Time from the late leavers' request until Bo is slashed")] = 3
 VALIDATORS_MIN = 4
+
+
+def check() -> None:
+    """Reject a raise that is none."""
+    if HIGH <= LOW:
+        raise InvalidParameter(f"Bo raises its commission from low ({LOW}) to high ({HIGH}): make high greater than low")
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
@@ -49,10 +55,33 @@ def cast(stage: Stage) -> dict[str, Actor]:
     if len(working) < VALIDATORS_MIN or not {ADA, BO} <= {int(each["index"], 16) for each in working}:
         problem = f"this scenario needs {VALIDATORS_MIN} validators, none slashed or leaving, including validators {ADA} and {BO}"
         raise WrongNetwork(f"{problem}: start a new network with {START} --fresh, which deletes the old chains in its data folder")
+    _require_terms(stage)
     key_of(stage, BO)
     if not stage.agrees(f"Validator {BO} will be slashed, and stays so. Go on?"):
         raise WrongNetwork("this scenario slashes a validator, and you did not confirm that: add --yes to run it")
     return {f"{group} {i}": stage.actor(group, i % SHARDS) for group, (_, count) in GROUPS.items() for i in range(count)}
+
+
+def _require_terms(stage: Stage) -> None:
+    """Raise WrongNetwork if the network does not allow the scenario's delegations or commissions."""
+    highest = int(stakes(stage)["policy"]["commission_max_bp"], 16)
+    if highest < HIGH:
+        raise WrongNetwork(f"this network allows a commission of at most {show_bp(highest)}: set high to {highest} or less")
+    least = int(stage.chains[0].ask("beacon_getParameters")["economy"]["delegationMin"], 16)
+    if least > DELEGATED:
+        raise WrongNetwork(f"this network's minimum delegation is {coins_text(least)}: raise delegated, or start another with {START}")
+    if _commission(stage, ADA) == BP:
+        raise WrongNetwork(f"validator {ADA} keeps all rewards of its delegators: lower that with shardnet stake commission")
+
+
+def _commission(stage: Stage, validator: int) -> int:
+    """Return a validator's current commission, in basis points."""
+    return int(stakes(stage)["validators"][validator]["commission"], 16)
+
+
+def _await_commission(stage: Stage, epochs: Epochs) -> None:
+    """Wait until the commission that Bo has announced applies. Only an increase is delayed."""
+    epochs.wait_for(int(stakes(stage)["validators"][BO]["nextCommissionEpoch"] or "0x0", 16))
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
@@ -60,22 +89,24 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     groups = {group: [actor for actor in cast.values() if actor.name == group] for group in GROUPS}
     epochs = Epochs(stage)
     delegators = Delegators(stage, {actor: GROUPS[actor.name][0] for actor in cast.values()})
-    stage.tell(f"Bo lowers its commission to {LOW // 100} %. Six users delegate {DELEGATED // COIN} coins each to Bo, and four to Ada.")
+    delay = ", and waits until the increase applies" if _commission(stage, BO) < LOW else ""
+    stage.tell(f"Bo sets its commission to {show_bp(LOW)}{delay}.")
     instruct(stage, BO, "COMMISSION", value=LOW)
+    _await_commission(stage, epochs)
+    stage.tell(f"Six users delegate {coins_text(DELEGATED)} each to Bo, and four to Ada.")
     delegators.delegate(DELEGATED)
     epochs.wait_for(epochs.now + QUIET_EPOCHS)
 
-    stage.tell(f"Bo announces {HIGH // 100} %. Two delegators leave at once, and have their coins before it applies.")
+    stage.tell(f"Bo announces {show_bp(HIGH)}. Two delegators leave immediately, so they never pay it.")
     instruct(stage, BO, "COMMISSION", value=HIGH)
     delegators.leave(groups["left Bo at once"])
-    raised = int(stakes(stage)["validators"][BO]["nextCommissionEpoch"], 16)
-    epochs.wait_for(raised)
+    _await_commission(stage, epochs)
     delegators.settle(groups["left Bo at once"])
 
     stage.tell("The higher commission applies, and two more leave.")
     delegators.leave(groups["left Bo later"])
     epochs.wait_for(epochs.now + LAST_EPOCHS)
-    stage.tell("Bo signs two votes that contradict each other, and is slashed. Everybody leaves.")
+    stage.tell("Bo signs two votes that contradict each other, and is slashed. The remaining delegators leave.")
     _slash(stage)
     others = groups["with Ada"] + groups["stayed with Bo"]
     delegators.leave(others)
@@ -86,14 +117,25 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     for actor, (given, back) in flows.items():
         actor.income = back - given
     rows: list[tuple[Cell, ...]] = []
+    gains = {group: sum(actor.income for actor in actors) for group, actors in groups.items()}
     for group, actors in groups.items():
-        gain = sum(actor.income for actor in actors)
+        gain = gains[group]
         rows.append((group, sum(flows[actor][0] for actor in actors), gain, f"{100 * gain / (DELEGATED * len(actors)):+.2f} %"))
     return Story(
         [_providers(stage, period), Table(("delegators", "delegated", "gain", "of what they gave"), rows)],
-        "A low rate is not a safe rate. Stake that is leaving can still be slashed.",
+        # The late leavers staked for longer, so only the slashing can leave them with less than the early ones.
+        _lesson(_commission(stage, ADA) > LOW, gains["left Bo later"] < gains["left Bo at once"]),
+        ['"Earned by service" is the commission that delegators paid. It leaves out what a provider earns on its own stake.'],
         others=_passed_on(period.accounts(stage), [actor.income for actor in cast.values()]),
     )
+
+
+def _lesson(was_cheaper: bool, hit_leavers: bool) -> str:
+    """Return the conclusion, given whether Bo started cheaper than Ada, and whether the slashing hit the late leavers."""
+    rate = "A low rate is not a safe rate." if was_cheaper else "A commission says nothing about a validator's safety."
+    if hit_leavers:
+        return f"{rate} Stake that is leaving can still be slashed."
+    return f"{rate} The late leavers lost nothing, because their stake had finished unbonding before the slashing."
 
 
 def _slash(stage: Stage) -> None:
@@ -117,14 +159,25 @@ def _slash(stage: Stage) -> None:
 def _providers(stage: Stage, period: Period) -> Table:
     """Return a table of the two validators' commission income and slashing losses."""
     span = period.epochs[0]["epoch"], hex(len(period.epochs))
-    ada = int(stakes(stage)["validators"][ADA]["commission"], 16)
+    # Most of Bo's loss is burned. The rest rewards the proposer that included the evidence.
+    slashed = period.flow("slashedOwners") + sum(int(epoch["parts"]["evidenceRewards"], 16) for epoch in period.epochs)
     rows: list[tuple[Cell, ...]] = []
-    for name, validator, rate in (("Ada", ADA, f"{ada / 100:g} %"), ("Bo", BO, f"{LOW // 100} % → {HIGH // 100} %")):
+    for name, validator, rate in (("Ada", ADA, show_bp(_commission(stage, ADA))), ("Bo", BO, f"{show_bp(LOW)} → {show_bp(HIGH)}")):
         rewards = stage.chains[0].ask("beacon_getValidatorRewards", hex(validator), *span)
-        commission = sum(int(epoch["commission"], 16) for epoch in rewards)
+        commission = sum(_paid_by_delegators(epoch) for epoch in rewards)
         delegated = DELEGATED * sum(count for chosen, count in GROUPS.values() if chosen == validator)
-        rows.append((name, delegated, rate, commission, period.flow("slashedOwners") if validator == BO else None))
+        rows.append((name, delegated, rate, commission, slashed if validator == BO else None))
     return Table(("provider", "stake delegated", "commission", "earned by service", "slashed"), rows)
+
+
+def _paid_by_delegators(reward: dict[str, str]) -> int:
+    """Return the wei of commission that delegators paid, given one epoch of `beacon_getValidatorRewards`.
+
+    The beacon chain takes the commission from a validator's whole reward, and divides the rest by stake. The delegators bear the same
+    fraction of the commission as they get of that rest. The owner pays the remainder to itself.
+    """
+    owner, delegators, commission = (int(reward[name], 16) for name in ("owner", "delegators", "commission"))
+    return commission * delegators // (owner + delegators - commission) if delegators else 0
 
 
 def _passed_on(accounts: Accounts, gains: Sequence[int]) -> Accounts:

@@ -8,7 +8,7 @@ from shardnet.apps.scenarios.packs import inflation
 
 
 class Proposed(Exception):
-    """Raised when the scenario reaches its vote."""
+    """Raised when the scenario schedules its vote."""
 
 
 @pytest.mark.parametrize(("over", "waits"), [(0, False), (13, True), (23, True)])
@@ -28,12 +28,12 @@ def test_inflation_scenario_waits_for_an_earlier_proposal_and_uses_the_resulting
     def proposals(method):
         return [{"validator": "0x1"}] + [{"validator": "0x0", "takesEffect": hex(22)}] * (Epochs.now < over)
 
-    def propose(stage, validator, kind, target, value):
-        raise Proposed(Epochs.now, value)
+    def propose(stage, epochs, old, new):
+        raise Proposed(Epochs.now, new)
 
     monkeypatch.setattr(inflation, "Epochs", Epochs)
-    monkeypatch.setattr(inflation, "Crowd", lambda stage: None)
-    monkeypatch.setattr(inflation, "instruct", propose)
+    monkeypatch.setattr(inflation, "raise_fees", lambda stage: None)
+    monkeypatch.setattr(inflation, "_Schedule", propose)
     monkeypatch.setattr(inflation, "stakes", lambda stage: {"policy": {"burn_bp": hex(9000 if Epochs.now >= 23 else 5000)}})
     with pytest.raises(Proposed) as vote:
         inflation.play(SimpleNamespace(chains=[SimpleNamespace(ask=proposals)], tell=told.append), {})

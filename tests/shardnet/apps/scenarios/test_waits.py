@@ -31,6 +31,7 @@ class Network:
     def __init__(self):
         self.seconds = 0
         self.heights = [0, 0, 0]
+        self.shards = 2
         self.halted = ()
         self.gas_limit = 2_000_000
         self.payments_max = 1_000
@@ -59,7 +60,7 @@ class Network:
 
     def _results(self, shard):
         height = hex(self.heights[shard])
-        links = [{"number": hex(each if self.has_crosslinks else -1)} for each in self.heights[:BEACON]]
+        links = [{"number": hex(each if self.has_crosslinks else -1)} for each in self.heights[: self.shards]]
         return {
             "eth_chainId": "0x1",
             "eth_blockNumber": height,
@@ -71,7 +72,7 @@ class Network:
             "beacon_getCrosslinks": [],
             "beacon_getDelegations": [{"validator": "0x0", "tickets": [{"ready": False}]}],
             "beacon_getProposals": [{"validator": "0x0", "takesEffect": "0x12"}],
-            "beacon_getStakes": {"validators": [{"slashed": False}] * 2},
+            "beacon_getStakes": {"validators": [{"slashed": False}] * 2, "policy": {}, "noticeEpochs": "0xa", "year": hex(365)},
             "beacon_getStakingOperation": None,
             "beacon_sendOperation": "0x",
             "beacon_sendEvidence": "0x",
@@ -84,13 +85,13 @@ class Network:
                 "developerControls": False,
                 "forkVersion": "0x1",
                 "genesisRoot": "0x" + "00" * 32,
-                "economy": {"unbonding": "0x8", "churnBp": hex(1_000)},
+                "economy": {"unbonding": "0x8", "churnBp": hex(1_000), "voting": "0x8"},
             },
         }
 
 
-@pytest.fixture
-def network(monkeypatch):
+def simulated_network(monkeypatch):
+    """Return a `Network` that receives the scenarios' payments and replaces their clock."""
     network = Network()
     for name, module in list(sys.modules.items()):
         if name.startswith(scenarios.__name__) and hasattr(module, "time"):
@@ -98,6 +99,11 @@ def network(monkeypatch):
     monkeypatch.setattr(ScenarioShard, "send", lambda chain, payments, fee: network.pools[chain.shard].extend(payments) or [])
     monkeypatch.setattr("shardnet.apps.scenarios.validators.sign_instruction", lambda *arguments: "0x")
     return network
+
+
+@pytest.fixture
+def network(monkeypatch):
+    return simulated_network(monkeypatch)
 
 
 @pytest.fixture
@@ -133,7 +139,7 @@ CASES = [
     ("stage.arrival", lambda stage: stage.arrival("0x"), {}, "waits for a message"),
     ("stage.wait", lambda stage: stage.wait(5), {}, "makes no blocks"),
     ("staking._slash", staking._slash, {}, "waits for the beacon chain"),
-    ("validators.instruct", lambda stage: instruct(stage, 0, "VOTE"), {}, "waits for the beacon chain"),
+    ("validators.instruct_all", lambda stage: instruct(stage, 0, "VOTE"), {}, "waits for the beacon chain"),
 ]
 """The function with the loop, a way to reach it, the state of the network, and the expected reason."""
 FINITE = {
@@ -174,7 +180,7 @@ def test_every_while_loop_has_a_case():
 def test_crowd_reaches_its_fee_cap_and_the_fee_falls_after_it_splits(network, stage, monkeypatch, gas_limit, per_block, fee):
     network.gas_limit = gas_limit
     network.fees = [fee, fee]
-    monkeypatch.setattr(crowd, "PER_BLOCK", per_block)
+    monkeypatch.setattr(fees, "PER_BLOCK", per_block)
     monkeypatch.setattr(Epochs, "close", lambda epochs: SimpleNamespace(fees=[], flow=lambda name: 0, accounts=lambda stage: {}))
     monkeypatch.setattr(fees, "_proposers", lambda stage, period: None)
     seen = []
