@@ -9,7 +9,7 @@ from typing import Any
 from primitives.hashing import keccak256
 from shardnet.apps.scenarios.account import Account, Accounts
 from shardnet.apps.scenarios.chain import ScenarioShard
-from shardnet.apps.scenarios.contracts import COINS, MOVED, PAID, Payment, payments
+from shardnet.apps.scenarios.contracts import BURN_ADDRESS, COINS, MOVED, PAID, Payment, payments
 from shardnet.apps.scenarios.report import Cell, Table
 from shardnet.apps.scenarios.stage import Contract, Party, Stage
 
@@ -39,18 +39,19 @@ class Books:
         """Close the books, and return every party's accounts by currency. The key is "coins" or a token's symbol."""
         found: dict[str, Accounts] = {"coins": self._close(COINS, self._balances(self.stage.parties))}
         for token in (contract for contract in self.stage.contracts if contract.name == "token"):
-            balances = {party.address: self._token_balance(token, party) for party in self.stage.parties}
+            holders = [*(party.address for party in self.stage.parties), BURN_ADDRESS]
+            balances = {holder: self._token_balance(token, holder) for holder in holders}
             found[token.ask("symbol")] = self._close(token.address, balances)
         return found
 
-    def _token_balance(self, token: Contract, party: Party) -> int:
-        """Return a party's token balance, summed over the scenario's shards."""
+    def _token_balance(self, token: Contract, holder: str) -> int:
+        """Return an address's token balance, summed over the scenario's shards."""
         shards = {self.stage.number(shard): shard for shard in range(len(self.stage.chains))}
-        return sum(token.ask("balanceOf", party, shard=shard) for shard in shards.values())
+        return sum(token.ask("balanceOf", holder, shard=shard) for shard in shards.values())
 
     def _close(self, money: str, balances: Mapping[str, int]) -> Accounts:
         parties = self.stage.parties
-        accounts = {party.address: Account() for party in parties}
+        accounts = {address: Account() for address in balances}
         outside = Account()
         for address, amount in balances.items():
             accounts[address].change = amount - (self.opening.get(address, 0) if money == COINS else 0)
@@ -74,10 +75,12 @@ class Books:
         for party in parties:
             # Parties with the same name share one account.
             found[party.name] = found.get(party.name, Account()) + accounts[party.address]
+        if BURN_ADDRESS in accounts:
+            found["burned"] = accounts[BURN_ADDRESS]
         return found
 
     def _payments(self, money: str) -> Iterator[Payment]:
-        """Yield the scenario's payments in one currency, as found in the event logs."""
+        """Yield the scenario's payments in one currency, as found in the event logs. Burning tokens counts as spending."""
         for chain in self.stage.chains if self.stage.contracts else ():
             addresses = [contract.address for contract in self.stage.contracts]
             logs = self._logs(chain, addresses, [PAID, MOVED])
@@ -85,7 +88,7 @@ class Books:
             for log in self._logs(chain, [money], [TRANSFER]) if money != COINS else ():
                 payer, payee = ("0x" + topic[-40:] for topic in log["topics"][1:3])
                 if payer not in addresses and payee not in addresses:
-                    yield Payment(False, "gift", payer, payee, money, int(log["data"], 16))
+                    yield Payment(payee == BURN_ADDRESS, "gift", payer, payee, money, int(log["data"], 16))
 
     def _logs(self, chain: ScenarioShard, addresses: list[str], topics: list[bytes]) -> list[dict[str, Any]]:
         return chain.logs(addresses, [["0x" + topic.hex() for topic in topics]], self.heights[chain.shard])

@@ -10,6 +10,8 @@ from primitives.hashing import keccak256
 
 COINS = "0x" + "00" * 20
 """The token address that stands for native coins in the bundled contracts (shard/contracts/kit)."""
+BURN_ADDRESS = "0x000000000000000000000000000000000000dead"
+"""The address that burned tokens are sent to. Nobody has its key."""
 PAID = keccak256(b"Paid(bytes32,address,address,address,uint256)")
 """Topic of the `Paid` event, which records income."""
 MOVED = keccak256(b"Moved(bytes32,address,address,address,uint256)")

@@ -5,26 +5,35 @@ Players buy tokens to play, and some of the tokens are burned. The issuer sells 
 
 from __future__ import annotations
 
-from shardnet.apps.scenarios.contracts import COINS
-from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
-from shardnet.apps.scenarios.stage import Actor, Contract, Order, Stage, plain
+from typing import Annotated
+
+from shardnet.apps.scenarios.chain import Receipt
+from shardnet.apps.scenarios.contracts import BURN_ADDRESS, COINS
+from shardnet.apps.scenarios.liquidity import leave_pool
+from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter
+from shardnet.apps.scenarios.report import COIN, Cell, Story, Table, show
+from shardnet.apps.scenarios.stage import Actor, Contract, Stage
 from shardnet.apps.scenarios.vouchers import sign
+from shardnet.client.format import coins_text, counted, show_coins
 
 SHARDS = 2
 HOME = 0
 AWAY = 1
-PLAYERS = 6
 SUPPLY = 10_000 * COIN
-LOCKED = 2_000 * COIN
-FILLED = 6_000 * COIN
-COINS_FILLED = 30 * COIN
-"""The token's creator puts this many wei into the liquidity pool."""
-SPENT = 5 * COIN
-"""Each player buys tokens for this many wei."""
-BURNED = "0x000000000000000000000000000000000000dead"
-"""The address that burned tokens are sent to. Nobody has its key."""
-BURN_PERCENT = 10
+PLAYERS: Annotated[int, Parameter("players", 1, 20, "Number of players")] = 6
+SPENT: Annotated[int, Parameter("coins", COIN // 100, 90 * COIN, "Amount that each player spends on tokens")] = 5 * COIN
+BURN_PERCENT: Annotated[int, Parameter("percent", 0, 100, "Share of its income that the arcade burns")] = 10
+CASH_OUT_PERCENT: Annotated[int, Parameter("percent", 0, 100, "Share of its unburned tokens that the arcade sells")] = 0
+LOCKED: Annotated[int, Parameter("tokens", COIN, 4_000 * COIN, "Tokens that the maker locks, and sells once they vest")] = 2_000 * COIN
+FILLED: Annotated[int, Parameter("tokens", 100 * COIN, 8_000 * COIN, "Tokens that the maker puts into the pool")] = 6_000 * COIN
+COINS_FILLED: Annotated[int, Parameter("coins", COIN, 90 * COIN, "Coins that the maker puts into the pool")] = 30 * COIN
 LOCK_SECONDS = 20
+
+
+def check() -> None:
+    """Reject settings that need more tokens than exist."""
+    if LOCKED + FILLED > SUPPLY:
+        raise InvalidParameter(f"locked and filled add up to more than the supply of {coins_text(SUPPLY, 'tokens')}: lower one of them")
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
@@ -39,23 +48,52 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     arcade = cast["arcade"]
     players = [actor for name, actor in cast.items() if name.startswith("player")]
 
-    stage.tell("The maker creates 10,000 tokens, locks a fifth of them, and sells others through a pool.")
+    stage.tell(f"The maker creates {coins_text(SUPPLY, 'tokens')}, locks {show_coins(LOCKED)}, and offers {show_coins(FILLED)} in a pool.")
     token = stage.create_token(maker, "Arcade", "PLAY", SUPPLY, HOME)
-    pool = stage.deploy(maker, "kit/pool", COINS, token, maker, 25, 5)
-    lock = stage.deploy(maker, "kit/lock", token, maker, 0, LOCK_SECONDS)
-    meter = stage.deploy(maker, "kit/meter", 1)
+    pool = stage.deploy(maker, "kit/pool", COINS, token, maker, 25, 5, purpose="trades between coins and tokens")
+    lock = stage.deploy(maker, "kit/lock", token, maker, 0, LOCK_SECONDS, purpose="vesting of the maker's tokens")
+    meter = stage.deploy(maker, "kit/meter", 1, purpose="payments for games")
     stage.together(maker.plans(token, "approve", place, SUPPLY) for place in (pool, lock))
     maker.calls(lock, "fill", LOCKED)
     maker.calls(pool, "add", COINS_FILLED, FILLED, 0, maker, value=COINS_FILLED)
-    prices = [("at the start", _price(pool))]
+    prices = {"at the start": _price(pool)}
 
-    stage.tell(f"{PLAYERS} players buy tokens for {SPENT // COIN} coins each, and take them to the arcade's shard.")
-    stage.together(player.plans(pool, "buy", SPENT, 0, player, value=SPENT, shard=HOME) for player in players)
-    prices.append(("after the sale", _price(pool)))
+    move = ", and takes them to the arcade's shard" if stage.number(HOME) != stage.number(AWAY) else ""
+    stage.tell(f"The arcade has {counted(PLAYERS, 'players')}. Each player buys tokens for {coins_text(SPENT)}{move}.")
+    trades = stage.together(player.plans(pool, "buy", SPENT, 0, player, value=SPENT, shard=HOME) for player in players)
+    prices["after the sale"] = _price(pool)
     bought = {player: int(token.ask("balanceOf", player, shard=HOME)) for player in players}
     stage.cross([(player, token, amount) for player, amount in bought.items()], HOME, AWAY)
 
-    stage.tell("They play. Each game is a signature, and the arcade settles once for each player and burns a tenth.")
+    stage.tell(f"Games are paid with signatures. The arcade settles once for each player, and burns {BURN_PERCENT} % of its income.")
+    income = _settle(arcade, meter, token, bought)
+    burned = income * BURN_PERCENT // 100
+    arcade.calls(token, "transfer", BURN_ADDRESS, burned)
+    if cashed_out := (income - burned) * CASH_OUT_PERCENT // 100:
+        stage.tell(f"The arcade sells {CASH_OUT_PERCENT} % of its remaining tokens to the pool.")
+        trades.append(_cash_out(arcade, pool, token, cashed_out))
+        prices["after the arcade sold"] = _price(pool)
+
+    stage.tell("The maker's locked tokens vest. It sells them all, and then withdraws its liquidity from the pool.")
+    stage.wait(LOCK_SECONDS, HOME)
+    maker.calls(lock, "release")
+    sold = maker.calls(pool, "sell", LOCKED, 0, maker)
+    prices["after the unlock"] = _price(pool)
+    left = leave_pool(maker, pool, [*trades, sold])
+
+    notes = [
+        f"Of {SUPPLY // COIN:,} tokens, {_rounded(burned)} are burned, and the arcade earned {_rounded(income)} from games.",
+        f"The maker has {(left.moved_to(maker, COINS) + sold.moved_to(maker, COINS) - COINS_FILLED) / COIN:.2f} coins more.",
+    ]
+    if burned and not CASH_OUT_PERCENT:
+        notes.append("Burning cost the arcade tokens, but did not move the price, because the arcade would not have sold them anyway.")
+    rows: list[tuple[Cell, ...]] = list(prices.items())
+    return Story([Table(("price of 1,000 tokens", "coins"), rows)], _lesson(list(prices.values())), notes)
+
+
+def _settle(arcade: Actor, meter: Contract, token: Contract, bought: dict[Actor, int]) -> int:
+    """Let the players spend all their tokens on games, and return the arcade's income."""
+    stage = arcade.stage
     stage.together(player.plans(token, "approve", meter, amount) for player, amount in bought.items())
     stage.together(player.plans(meter, "deposit", player, arcade, token, amount) for player, amount in bought.items())
     stage.together(
@@ -63,32 +101,32 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
         for player, amount in bought.items()
     )
     arcade.calls(meter, "withdraw", arcade, token, arcade)
-    income = int(token.ask("balanceOf", arcade, shard=AWAY))
-    burned = income * BURN_PERCENT // 100
-    stage.together([_burn(arcade, token, burned)])
+    return int(token.ask("balanceOf", arcade, shard=AWAY))
 
-    stage.tell("The maker's tokens are unlocked, and it sells them all.")
-    stage.wait(LOCK_SECONDS, HOME)
-    maker.calls(lock, "release")
-    sold = maker.calls(pool, "sell", LOCKED, 0, maker)
-    prices.append(("after the unlock", _price(pool)))
-    left = maker.calls(pool, "remove", pool.ask("balanceOf", maker), 0, 0, maker)
 
-    rows: list[tuple[Cell, ...]] = [(name, price) for name, price in prices]
-    return Story(
-        [Table(("price of 1,000 tokens", "coins"), rows)],
-        "Demand comes from use, not from the price. An unlock takes most of the gain back, though everybody knew of it.",
-        [
-            f"Of {SUPPLY // COIN:,} tokens, {burned / COIN:,.0f} are burned, and the arcade earned {income / COIN:,.0f} from games.",
-            f"The maker has {(left.moved_to(maker, COINS) + sold.moved_to(maker, COINS) - COINS_FILLED) / COIN:.2f} coins more.",
-        ],
-    )
+def _cash_out(arcade: Actor, pool: Contract, token: Contract, amount: int) -> Receipt:
+    """Move some of the arcade's tokens to the pool's shard and sell them. Return the receipt of the sale."""
+    arcade.stage.cross([(arcade, token, amount)], AWAY, HOME)
+    arcade.calls(token, "approve", pool, amount, shard=HOME)
+    return arcade.calls(pool, "sell", amount, 0, arcade, shard=HOME)
 
 
 def _price(pool: Contract) -> int:
     return int(pool.ask("price")) * 1_000
 
 
-def _burn(actor: Actor, token: Contract, amount: int) -> Order:
-    """Return an unsent transaction that burns tokens by transferring them to an address whose key nobody has."""
-    return Order(actor, AWAY, token.address, 0, token.artefact.call("transfer", plain((BURNED, amount))), "burning of tokens")
+def _rounded(tokens: int) -> str:
+    """Format a number of tokens for a sentence, with decimals only if it is small."""
+    return show(tokens) if 0 < tokens < 10 * COIN else f"{tokens / COIN:,.0f}"
+
+
+def _lesson(prices: list[int]) -> str:
+    """Return the conclusion, which compares the price's fall at the unlock with its rise until then."""
+    start, *_, before_unlock, end = prices
+    if end < start:
+        effect = "pushes the price below where it started"
+    elif 2 * (before_unlock - end) > before_unlock - start:
+        effect = "takes most of the gain back"
+    else:
+        effect = "takes part of the gain back"
+    return f"Demand comes from use, not from the price. An unlock {effect}, though everybody knew of it."
