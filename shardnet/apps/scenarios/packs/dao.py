@@ -5,21 +5,26 @@ One holder has many votes. Another borrows tokens to vote, but gets them too lat
 
 from __future__ import annotations
 
-from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
-from shardnet.apps.scenarios.stage import Actor, Stage
+from typing import Annotated
+
+from shardnet.apps.scenarios.parameters import Parameter
+from shardnet.apps.scenarios.report import COIN, Cell, Story, Table, show_bp
+from shardnet.apps.scenarios.stage import Actor, Contract, Stage
+from shardnet.client.format import coins_text, counted, show_coins
 
 SHARDS = 2
 HOME = 0
-HOLDERS = 8
-WHALE = 40 * COIN
-HOLDER = 7 * COIN
-BORROWED = 50 * COIN
-FEE = COIN
-TREASURY = 50 * COIN
-GRANT = 20 * COIN
+WHALE: Annotated[int, Parameter("tokens", COIN, 1_000 * COIN, "Votes of the whale, who opposes the grant")] = 40 * COIN
+HOLDERS: Annotated[int, Parameter("holders", 1, 20, "Number of other holders")] = 8
+HOLDER: Annotated[int, Parameter("tokens", COIN, 1_000 * COIN, "Votes of each other holder")] = 7 * COIN
+SUPPORT_PERCENT: Annotated[int, Parameter("percent", 0, 100, "Share of the holders who vote for the grant, rounded down")] = 75
+QUORUM_BP: Annotated[int, Parameter("basis points", 0, 10_000, "Share of the locked tokens that must vote")] = 4_000
+BORROWED: Annotated[int, Parameter("tokens", COIN, 100_000 * COIN, "Votes that the attacker borrows")] = 50 * COIN
+TREASURY: Annotated[int, Parameter("coins", COIN, 90 * COIN, "Coins that the maker puts into the treasury")] = 50 * COIN
+GRANT: Annotated[int, Parameter("coins", COIN // 100, 200 * COIN, "Grant that the builder asks for")] = 20 * COIN
+FEE: Annotated[int, Parameter("coins", 0, 50 * COIN, "Fee for a proposal, which goes to the treasury")] = COIN
 VOTING_SECONDS = 30
 DELAY_SECONDS = 2
-QUORUM_BP = 4_000
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
@@ -30,24 +35,27 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
-    """Vote on a grant, which passes, and on a raid of the treasury, which fails."""
+    """Vote on a grant, and on a raid of the treasury, which fails."""
     maker = cast["maker"]
     whale = cast["whale"]
     greedy = cast["greedy"]
     builder = cast["builder"]
     holders = [actor for name, actor in cast.items() if name.startswith("holder")]
 
-    stage.tell(f"A whale has {WHALE // COIN} votes, and {HOLDERS} holders have {HOLDER // COIN} each. The maker fills a treasury.")
+    others = f"{HOLDERS} holders have {show_coins(HOLDER)} each" if HOLDERS > 1 else f"one holder has {show_coins(HOLDER)}"
+    stage.tell(f"A whale has {coins_text(WHALE, 'votes')}, and {others}.")
+    stage.tell(f"The maker puts {coins_text(TREASURY)} into a treasury.")
     token = stage.create_token(maker, "Vote", "VOTE", WHALE + HOLDERS * HOLDER + BORROWED, HOME)
-    dao = stage.deploy(maker, "kit/dao", token, FEE, VOTING_SECONDS, DELAY_SECONDS, QUORUM_BP)
+    dao = stage.deploy(maker, "kit/dao", token, FEE, VOTING_SECONDS, DELAY_SECONDS, QUORUM_BP, purpose="treasury and votes")
     stage.together(maker.plans(token, "transfer", each, WHALE if each is whale else HOLDER) for each in [whale, *holders])
     maker.calls(dao, "fill", value=TREASURY)
     voters = [whale, *holders]
-    stage.together(each.plans(token, "approve", dao, WHALE, shard=HOME) for each in voters)
+    stage.together(each.plans(token, "approve", dao, max(WHALE, HOLDER), shard=HOME) for each in voters)
     stage.together(each.plans(dao, "lock", WHALE if each is whale else HOLDER, shard=HOME) for each in voters)
     tickets = {str(dao.ask("tickets", number)[0]): number for number in range(1, len(voters) + 1)}
 
-    stage.tell("A builder proposes a grant. The greedy one proposes to take everything, and borrows tokens to vote for it.")
+    stage.tell(f"A builder proposes a grant of {coins_text(GRANT)}.")
+    stage.tell(f"The greedy borrower proposes to take {coins_text(TREASURY)}, and borrows {coins_text(BORROWED, 'tokens')} to vote for it.")
     stage.wait(1)
     builder.calls(dao, "propose", builder, GRANT, "A wallet for phones", value=FEE)
     greedy.calls(dao, "propose", greedy, TREASURY, "All to me", value=FEE)
@@ -57,11 +65,12 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     late = len(voters) + 1
     refusal = stage.refusal(greedy.plans(dao, "vote", 2, late, True))
 
-    stage.tell("Six holders vote for the grant, and the whale against it. Nobody else votes for the raid.")
-    votes = [each.plans(dao, "vote", 1, tickets[each.address], each is not whale, shard=HOME) for each in [whale, *holders[:6]]]
+    supporters = holders[: HOLDERS * SUPPORT_PERCENT // 100]
+    stage.tell(f"The grant gets the votes of {counted(len(supporters), 'holders')}, and the raid gets none. The whale votes against both.")
+    votes = [each.plans(dao, "vote", 1, tickets[each.address], each is not whale, shard=HOME) for each in [whale, *supporters]]
     stage.together([*votes, whale.plans(dao, "vote", 2, tickets[whale.address], False)])
     stage.wait(VOTING_SECONDS + DELAY_SECONDS)
-    builder.calls(dao, "execute", 1)
+    stage.attempt(builder.plans(dao, "execute", 1))
     raid = stage.refusal(greedy.plans(dao, "execute", 2))
     stage.together(each.plans(dao, "unlock", tickets[each.address], each, shard=HOME) for each in voters)
     greedy.calls(dao, "unlock", late, greedy)
@@ -76,6 +85,26 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
         "Votes count only if they were locked before the proposal. So tokens that are borrowed for a vote come too late.",
         [
             f"The borrowed votes were refused: {refusal}. The raid could not be paid: {raid}.",
-            f"The treasury had {TREASURY / COIN:.0f} coins, and has {dao.ask('treasury') / COIN:.0f}.",
+            *_explain_grant(dao, token),
+            f"The treasury had {coins_text(TREASURY)}, and has {show_coins(dao.ask('treasury'))}.",
         ],
     )
+
+
+def _explain_grant(dao: Contract, token: Contract) -> list[str]:
+    """Return a sentence on why the grant was not paid, and one if it passed only because the quorum ignores unlocked tokens."""
+    _, _, _, _, locked, in_favour, against, is_paid = dao.ask("proposals", 1)
+    turnout = in_favour + against
+    quorum = f"the quorum of {show_bp(QUORUM_BP)}"
+    if in_favour <= against:
+        return ["The grant failed, because it needed more votes for it than against it."]
+    if not dao.ask("hasPassed", 1):
+        return [f"The grant had a majority, but missed {quorum}: only {show_coins(turnout)} of {show_coins(locked)} locked tokens voted."]
+    notes = [] if is_paid else ["The grant passed, but could not be paid, because it asks for more than the treasury holds."]
+    supply = token.ask("totalSupply")
+    if turnout * 10_000 < supply * QUORUM_BP:
+        notes.append(
+            f"Only {show_coins(turnout)} of all {show_coins(supply)} tokens voted. That met {quorum} because this version of the DAO "
+            "counts only locked tokens, so a tiny stake can decide if few others lock theirs."
+        )
+    return notes
