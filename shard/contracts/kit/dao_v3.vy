@@ -262,4 +262,6 @@ def _treasury(asset: address) -> uint256:
 def _has_passed(proposal: Proposal) -> bool:
     if proposal.began == 0 or block.timestamp < proposal.closes or proposal.inFavour <= proposal.against:
         return False
-    return proposal.inFavour >= quorumMin and (proposal.inFavour + proposal.against) * 10_000 >= proposal.locked * quorumBp
+    # The share of the locked tokens, rounded up. It is computed in two parts, so that no supply can overflow it.
+    turnout_min: uint256 = proposal.locked // 10_000 * quorumBp + (proposal.locked % 10_000 * quorumBp + 9_999) // 10_000
+    return proposal.inFavour >= quorumMin and proposal.inFavour + proposal.against >= turnout_min

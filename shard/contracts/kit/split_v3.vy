@@ -149,9 +149,11 @@ def _due(payee: address, token: address) -> uint256:
     rest += self.balance if token == empty(address) else staticcall IERC20(token).balanceOf(self)
     left: uint256 = self.sharesTotal
     for i: uint256 in range(len(self.payees), bound=PAYEES_MAX):
-        part: uint256 = rest * self.shares[i] // left
+        share: uint256 = self.shares[i]
+        # This equals `rest * share // left`, but no balance can overflow it.
+        part: uint256 = rest // left * share + rest % left * share // left
         if self.payees[i] == payee:
             return part - self.paid[payee][token]
         rest -= part
-        left -= self.shares[i]
+        left -= share
     return 0

@@ -6,7 +6,7 @@ from primitives.hashing import keccak256
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from tests.shard.contracts.kit import hostile
 from tests.shard.contracts.kit.remote import APP, SOURCE, create_token
-from tests.shard.contracts.kit.world import COINS, HOSTILE, World, paid
+from tests.shard.contracts.kit.world import COINS, FIRST_CHAIN, HOSTILE, World, paid
 from tests.shard.engine.support import address
 
 FOUNDER, HOLDER = 0, 1
@@ -56,6 +56,31 @@ def test_votes_against_a_proposal_do_not_help_it_reach_the_minimum():
     place.world.must(FOUNDER, place.dao, "vote", 1, 2, False)
     place.world.wait(VOTING)
     assert place.dao.ask("hasPassed", 1) is False
+
+
+def has_passed(in_favour, against, absent):
+    """Return whether a proposal passes with these amounts of locked tokens and a quorum of 40 %."""
+    world = World()
+    token = world.deploy("token", "Gold", "GLD", 2**256 - 1, address(FOUNDER), 0, FIRST_CHAIN)
+    dao = world.deploy("kit/dao_v3", token, 0, VOTING, 0, 4000, QUORUM_MIN)
+    world.must(FOUNDER, token, "approve", dao, 2**256 - 1)
+    for amount in (in_favour, absent, against):
+        world.act(FOUNDER, dao, "lock", amount)
+    world.must(FOUNDER, dao, "propose", address(HOLDER), 1, "")
+    world.must(FOUNDER, dao, "vote", 1, 1, True)
+    if against:
+        world.must(FOUNDER, dao, "vote", 1, 3, False)
+    world.wait(VOTING)
+    return dao.ask("hasPassed", 1)
+
+
+@pytest.mark.parametrize("fifth", [1_001, (2**256 - 1) // 5], ids=["a small supply", "the largest supply"])
+def test_turnout_is_exact_for_any_supply(fifth):
+    assert (has_passed(2 * fifth, 0, 3 * fifth), has_passed(2 * fifth - 1, 0, 3 * fifth - 1)) == (True, False)
+
+
+def test_votes_against_a_proposal_count_towards_its_turnout():
+    assert (has_passed(500, 0, 1_500), has_passed(500, 300, 1_200)) == (False, True)
 
 
 def test_dao_without_a_minimum_quorum_fails_to_deploy():

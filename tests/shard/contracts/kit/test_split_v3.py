@@ -91,3 +91,13 @@ def test_split_from_a_plain_create_divides_everything_where_it_is():
 def test_split_whose_home_shard_does_not_exist_fails_to_deploy(home, first_chain):
     with pytest.raises(AssertionError, match="not deployed"):
         World().deploy("kit/split_v3", [address(IDA)], [1], home, first_chain)
+
+
+def test_largest_token_balance_is_divided_without_overflow():
+    world, supply = World(), 2**256 - 1
+    split = world.deploy("kit/split_v3", [address(IDA), address(JON)], [70, 30], 0, FIRST_CHAIN)
+    token = world.deploy("token", "Pebble", "PBL", supply, address(STRANGER), 0, FIRST_CHAIN)
+    world.must(STRANGER, token, "transfer", split, supply)
+    for payee in (JON, IDA):
+        world.must(payee, split, "withdraw", address(payee), token, address(payee))
+    assert [token.ask("balanceOf", each) for each in (address(IDA), split)] == [supply * 70 // 100, 0]
