@@ -69,20 +69,20 @@ def __init__(stake_token: address, reward_token: address, _owner: address, fee_r
 @external
 @payable
 @nonreentrant
-def start(amount: uint256, seconds: uint256):
+def start(amount: uint256, duration: uint256):
     """
-    @notice Takes `amount` of the reward token from the owner, and emits it evenly over the next `seconds`.
+    @notice Takes `amount` of the reward token from the owner, and emits it evenly over the next `duration` seconds.
     """
     assert msg.sender == owner, "only the owner can start an emission"
     assert block.timestamp >= self.emission.ends, "wait until the current emission ends"
-    assert 0 < seconds and seconds <= SECONDS_MAX, "an emission lasts 1 second to ten years"
+    assert 0 < duration and duration <= SECONDS_MAX, "an emission lasts 1 second to ten years"
     assert 0 < amount and amount <= AMOUNT_MAX - self.totalFunded, "the amount is zero or too large"
     self._release()
     purse._take(rewardToken, amount)
     self.totalFunded += amount
-    self.emission = Emission(amount=amount, begins=block.timestamp, ends=block.timestamp + seconds, released=0)
+    self.emission = Emission(amount=amount, begins=block.timestamp, ends=block.timestamp + duration, released=0)
     purse._note(convert(b"emission", bytes32), owner, self, rewardToken, amount)
-    log Started(amount=amount, ends=block.timestamp + seconds)
+    log Started(amount=amount, ends=block.timestamp + duration)
 
 
 @external
