@@ -82,14 +82,18 @@ def _pause_all():
 
 @internal
 def _note_donations():
+    """
+    Adds new donations to the unvested amount. If the token has reduced the balance, the unvested amount bears that loss first.
+    """
     balance: uint256 = self._balance()
     new: uint256 = rounding._excess(min(balance, BALANCE_MAX), self.known)
-    self.known = min(self.known + new, balance)
-    if new == 0:
+    lost: uint256 = rounding._excess(self.known, balance)
+    if new == 0 and lost == 0:
         return
-    old: uint256 = self._unvested()
+    self.known = self.known + new - lost
+    old: uint256 = rounding._excess(self._unvested(), lost)
     self.vesting = old + new
-    if self.until != PAUSED:
+    if self.until != PAUSED and old + new > 0:
         # The deadline is a weighted mean, so that a small donation neither delays nor hurries a large one.
         weighted: uint256 = new * spreadSeconds + old * rounding._excess(self.until, block.timestamp)
         self.since = block.timestamp
@@ -102,7 +106,7 @@ def _available() -> uint256:
     """
     Returns the tokens that can be lent or withdrawn.
     """
-    return rounding._excess(min(self.known, self._balance()), self._unvested())
+    return min(rounding._excess(self.known, self._unvested()), self._balance())
 
 
 @internal

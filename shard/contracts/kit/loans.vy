@@ -105,7 +105,9 @@ def _liquidation(borrower: address, most: uint256) -> (uint256, uint256):
     assert debt * 100 > self._worth(pledged) * LIQUIDATE_ABOVE, "the debt is covered"
     for_all: uint256 = rounding._divide_up(pledged * self.price * 100, LIQUIDATOR_GETS * ONE)
     amount: uint256 = min(min(most, debt), for_all)
-    return amount, min(pledged, amount * LIQUIDATOR_GETS * ONE // (100 * self.price))
+    seized: uint256 = min(pledged, amount * LIQUIDATOR_GETS * ONE // (100 * self.price))
+    assert seized > 0, "too little for any collateral"
+    return amount, seized
 
 
 @internal
