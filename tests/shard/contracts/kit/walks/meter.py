@@ -21,7 +21,10 @@ class MeterWalk(PurseWalk):
 
     @step(3)
     def deposit(self, payer):
-        user, provider, amount = self.random.choice(self.users), self.provider(), self.amount(self.asset)
+        return self.prepay(payer, self.random.choice(self.users), self.provider())
+
+    def prepay(self, payer, user, provider):
+        amount = self.amount(self.asset)
         payer.must(self.contract, "deposit", user.address, provider.address, self.asset.at, amount, value=self.asset.value(amount))
         self.ledger.move(payer, user, self.asset, amount)
         self.deposited[user, provider] += amount
@@ -35,7 +38,9 @@ class MeterWalk(PurseWalk):
         digest = self.contract.ask("digest", user.address, provider.address, self.asset.at, total)
         signature = key(user.number).sign_recoverable(digest, hasher=None)
         self.vouchers.append((account, self.periods[account], total, signature[:64] + bytes([27 + signature[64]])))
-        account, period, total, signature = self.random.choice([self.vouchers[-1], self.random.choice(self.vouchers)])
+        return self.present(caller, *self.random.choice([self.vouchers[-1], self.random.choice(self.vouchers)]))
+
+    def present(self, caller, account, period, total, signature):
         due = max(0, min(total, self.deposited[account]) - self.used[account]) if period == self.periods[account] else 0
         self.used[account] += due
         self.ledger.move(*account, self.asset, due)
@@ -47,12 +52,16 @@ class MeterWalk(PurseWalk):
 
     @step(2)
     def take_back(self, user):
+        """Take a balance back. If there are vouchers for it, deposit again and try to redeem them."""
         account = user, provider = user, self.provider()
         if not user.call(self.contract, "takeBack", provider.address, self.asset.at, user.wallet):
             return False
         self.deposited[account] = 0
         self.used[account] = 0
         self.periods[account] += 1
+        if void := [voucher for voucher in self.vouchers if voucher[0] == account]:
+            self.prepay(user, *account)
+            self.present(user, *void[-1])
         return True
 
     @step()

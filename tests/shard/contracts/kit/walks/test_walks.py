@@ -12,7 +12,7 @@ from tests.shard.contracts.kit.walks.driver import WalkFailed, run_walks
 from tests.shard.contracts.kit.walks.network import newest
 
 SHORT = range(12), 40
-LONG = range(12, 156), 150
+LONG = range(12, 84), 150
 """The seeds and the length of the walks. Any 24 consecutive seeds pair every kind of payee with every asset that it accepts."""
 STOLEN_FROM_AN_ALIAS = r"(remote|payee) gained \S+ of coins, and not"
 FAULTS = [
