@@ -4,6 +4,7 @@
 The packs of 253bf59 import the alias `node.scenarios`, and those of 9587d5d (0.9.0) import `shardnet.apps.scenarios`.
 """
 
+import re
 import sys
 import tarfile
 from pathlib import Path
@@ -42,6 +43,14 @@ def test_every_released_scenario_pack_imports(copies, release):
         pack = packs.load(name)
         assert f"from {IMPORTED_PACKAGE[release]}." in Path(pack.__file__).read_text()
         assert {"SHARDS", "cast", "play"} <= vars(pack).keys()
+
+
+@pytest.mark.parametrize("release", ["9587d5d"])
+def test_released_packs_keep_their_constants(copies):
+    for name in copies:
+        released, current = packs.load(name), packs.load(name.removeprefix("copied_"))
+        for constant in re.findall(r"^([A-Z_]+) = ", Path(released.__file__).read_text(), re.MULTILINE):
+            assert getattr(current, constant, None) == getattr(released, constant), f"{name}.{constant}"
 
 
 @pytest.mark.parametrize(("release", "name"), RUNS)

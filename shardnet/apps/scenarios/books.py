@@ -76,7 +76,7 @@ class Books:
             # Parties with the same name share one account.
             found[party.name] = found.get(party.name, Account()) + accounts[party.address]
         if BURN_ADDRESS in accounts:
-            found["burned"] = accounts[BURN_ADDRESS]
+            found["burned"] = found.get("burned", Account()) + accounts[BURN_ADDRESS]
         return found
 
     def _payments(self, money: str) -> Iterator[Payment]:

@@ -16,7 +16,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from fractions import Fraction
-from types import ModuleType, SimpleNamespace
+from types import ModuleType
 from typing import Any, get_args, get_type_hints
 
 from primitives.errors import UserError
@@ -99,9 +99,24 @@ def declared(pack: object) -> dict[str, Setting]:
     """Return the parameters that a scenario's module declares, by name, in the order of their declaration."""
     assert isinstance(pack, ModuleType)
     # Other annotations are not evaluated, because they may refer to names that exist only for a type checker.
-    marked = {name: hint for name, hint in inspect.get_annotations(pack).items() if "Parameter(" in str(hint)}
-    hints = get_type_hints(SimpleNamespace(__annotations__=marked), vars(pack), include_extras=True)
-    return {name.lower(): Setting(name.lower(), get_args(hint)[1], getattr(pack, name)) for name, hint in hints.items()}
+    marked = ModuleType(pack.__name__)
+    marked.__annotations__ = {name: hint for name, hint in inspect.get_annotations(pack).items() if "Parameter(" in str(hint)}
+    hints = get_type_hints(marked, vars(pack), include_extras=True)
+    return {name.lower(): _read_declaration(pack, name, hint) for name, hint in hints.items()}
+
+
+def _read_declaration(pack: ModuleType, name: str, hint: object) -> Setting:
+    """Return the setting that an annotated constant declares. Raise InvalidParameter if `--set` could not handle it."""
+    parts = get_args(hint)
+    default = getattr(pack, name, None)
+    if len(parts) == 2 and isinstance(parts[1], Parameter) and parts[1].lowest >= 0:
+        kind, parameter = parts
+        if kind is float and isinstance(default, int | float):
+            return Setting(name.lower(), parameter, float(default))
+        if kind in (int, tuple[int, ...]) and isinstance(default, int | tuple):
+            return Setting(name.lower(), parameter, default)
+    form = f"{name}: Annotated[TYPE, Parameter(...)] = DEFAULT, with the type int, float or tuple[int, ...] and no negative values"
+    raise InvalidParameter(f"{pack.__file__} declares {name} in an unsupported way: write {form}")
 
 
 def find_setting(pack: object, scenario: str, name: str) -> Setting:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -49,10 +50,23 @@ def _check_files(table: Path | None, chart: Path | None) -> None:
     """Reject unusable file names now, because a comparison can take minutes."""
     require_svg_name(chart)
     for option, path in (("--csv", table), ("--chart", chart)):
-        if path is not None and not path.parent.is_dir():
-            raise InvalidConfig(option, f"the folder {path.parent} does not exist: create it, or choose another path")
+        if path is not None:
+            _require_writable(option, path)
     if table is not None and chart is not None and table.resolve() == chart.resolve():
         raise InvalidConfig("--chart", "the chart would overwrite the CSV file: give them different names")
+
+
+def _require_writable(option: str, path: Path) -> None:
+    """Raise InvalidConfig if the file cannot be created. Click has already checked a file that exists."""
+    if not os.path.isdir(path.parent):
+        raise InvalidConfig(option, f"the folder {path.parent} does not exist: create it, or choose another path")
+    if os.path.exists(path) and not path.is_dir():
+        return
+    try:
+        path.open("a").close()
+    except OSError as error:
+        raise InvalidConfig(option, f"{path} cannot be written ({error.strerror}): choose another path") from error
+    path.resolve().unlink()
 
 
 def _as_chart(comparison: Comparison) -> str:

@@ -62,7 +62,7 @@ def number_axis(numbers: Sequence[float], label: str) -> Axis:
     ticks = _ticks(min(numbers), max(numbers))
     low = ticks[0]
     span = ticks[-1] - low or 1
-    return Axis({(tick - low) / span: f"{tick:g}" for tick in ticks}, [(number - low) / span for number in numbers], label)
+    return Axis({(tick - low) / span: f"{tick:.15g}" for tick in ticks}, [(number - low) / span for number in numbers], label)
 
 
 def require_svg_name(chart: Path | None) -> None:
@@ -95,6 +95,11 @@ def _as_xml(text: str) -> str:
     return escape(printable(text))
 
 
+def _dashes(name: str, colours: Mapping[str, str]) -> str:
+    """Return the SVG attribute that draws a line dashed if an earlier line has its colour. Otherwise return an empty string."""
+    return ' stroke-dasharray="4 3"' if list(colours).index(name) >= len(COLOURS) else ""
+
+
 def _legend(colours: Mapping[str, str]) -> tuple[str, int]:
     """Return the legend as SVG, and its number of rows."""
     parts = []
@@ -106,7 +111,10 @@ def _legend(colours: Mapping[str, str]) -> tuple[str, int]:
             x = 16
             row = row + 1
         y = HEAD + row * NAMES_HEIGHT
-        parts.append(f'<rect x="{x}" y="{y - 4}" width="18" height="4" fill="{colour}"/>')
+        if dashes := _dashes(name, colours):
+            parts.append(f'<path d="M{x} {y - 2}h18" stroke="{colour}" stroke-width="4"{dashes}/>')
+        else:
+            parts.append(f'<rect x="{x}" y="{y - 4}" width="18" height="4" fill="{colour}"/>')
         parts.append(f'<text x="{x + 24}" y="{y + 3}">{_as_xml(name)}</text>')
         x += width
     return "".join(parts), row + 1
@@ -139,7 +147,8 @@ def _panel(label: str, lines: Lines, colours: Mapping[str, str], width: int, axi
         positions = axis.points or [place / max(len(line) - 1, 1) for place in range(len(line))]
         spots = [(across(position), up(value)) for position, value in zip(positions, line, strict=True)]
         points = " ".join(f"{x:.1f},{y:.1f}" for x, y in spots)
-        parts.append(f'<polyline class="line" stroke="{colours[name]}" points="{points}"><title>{_as_xml(name)}</title></polyline>')
+        stroke = f'stroke="{colours[name]}"{_dashes(name, colours)}'
+        parts.append(f'<polyline class="line" {stroke} points="{points}"><title>{_as_xml(name)}</title></polyline>')
         if axis.points:
             parts += [f'<circle cx="{x:.1f}" cy="{y:.1f}" r="3" fill="{colours[name]}"/>' for x, y in spots]
     return "".join(parts)

@@ -28,6 +28,7 @@ LOCKED: Annotated[int, Parameter("tokens", COIN, 4_000 * COIN, "Tokens that the 
 FILLED: Annotated[int, Parameter("tokens", 100 * COIN, 8_000 * COIN, "Tokens that the maker puts into the pool")] = 6_000 * COIN
 COINS_FILLED: Annotated[int, Parameter("coins", COIN, 90 * COIN, "Coins that the maker puts into the pool")] = 30 * COIN
 LOCK_SECONDS = 20
+BURNED = BURN_ADDRESS
 
 
 def check() -> None:
@@ -68,7 +69,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     stage.tell(f"Games are paid with signatures. The arcade settles once for each player, and burns {BURN_PERCENT} % of its income.")
     income = _settle(arcade, meter, token, bought)
     burned = income * BURN_PERCENT // 100
-    arcade.calls(token, "transfer", BURN_ADDRESS, burned)
+    arcade.calls(token, "transfer", BURNED, burned)
     if cashed_out := (income - burned) * CASH_OUT_PERCENT // 100:
         stage.tell(f"The arcade sells {CASH_OUT_PERCENT} % of its remaining tokens to the pool.")
         trades.append(_cash_out(arcade, pool, token, cashed_out))

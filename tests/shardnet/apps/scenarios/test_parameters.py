@@ -2,16 +2,20 @@
 
 import csv
 import json
+from types import ModuleType
+from typing import Annotated, Final
 from xml.etree import ElementTree
 
 import pytest
 
 from shardnet.apps.scenarios.packs import art
-from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter, Setting
-from shardnet.apps.scenarios.report import COIN
+from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter, Setting, declared
+from shardnet.apps.scenarios.report import COIN, Story
 from shardnet.cli.apps import scenario
+from shardnet.cli.staking.chart import draw_chart, number_axis
 from shardnet.client.format import with_checksum
 from tests.shardnet.apps.scenarios.network import PAYER, Network
+from tests.shardnet.apps.scenarios.runs import run_scenario
 from tests.shardnet.cli.test_commands import run
 
 
@@ -63,18 +67,67 @@ def test_text_report_shows_the_contracts_addresses(network, capsys):
         ("art --compare royalty_bp=1,2 --set royalty_bp=3", "remove it there"),
         ("art --compare royalty_bp=1,2 --chart out.png", "a file like out.svg"),
         ("art --compare royalty_bp=1,2 --csv no/such/out.csv", "does not exist"),
+        ("art --compare royalty_bp=1,2 --csv=", "cannot be written"),
+        pytest.param(f"art --compare royalty_bp=1,2 --csv out.csv --chart {'x' * 300}", "cannot be written", id="long file name"),
         ("art --compare royalty_bp=1,2 --csv out --chart out", "different names"),
         ("art --csv out.csv", "add --compare"),
         ("all --set royalty_bp=1", "instead of all"),
         ("fees --compare any=1,2", "use --set on a new network"),
     ],
 )
-def test_bad_parameters_get_one_sentence_before_anything_is_sent(network, capsys, arguments, advice):
+def test_bad_parameters_get_one_sentence_before_anything_is_sent(network, capsys, monkeypatch, tmp_path, arguments, advice):
+    monkeypatch.chdir(tmp_path)
     assert run("scenario", "run", *arguments.split(), "--from", PAYER) == 2
     said = capsys.readouterr()
     assert (said.out, len(said.err.splitlines())) == ("", 1)
     assert advice in said.err
     assert not any(chain.receipts for chain in network.chains)
+    assert not any(tmp_path.iterdir())
+
+
+def _declare(line):
+    """Return the setting of a scenario file whose only declaration is `line`."""
+    pack = ModuleType("mine")
+    vars(pack).update(__file__="mine.py", Annotated=Annotated, Final=Final, Parameter=Parameter)
+    exec(f"from __future__ import annotations\n{line}", vars(pack))
+    return declared(pack)["x"]
+
+
+def test_float_parameter_accepts_fractions_even_if_its_default_is_written_as_an_integer():
+    assert _declare("X: Annotated[float, Parameter('', 0.5, 2, '')] = 1").parse("1.5") == 1.5
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "X: Final[Annotated[int, Parameter('', 0, 9, '')]] = 1",
+        "X: Annotated[int, 'note', Parameter('', 0, 9, '')] = 1",
+        "X: Annotated[list[int], Parameter('', 0, 9, '')] = [1, 2]",
+        "X: Annotated[tuple[float, ...], Parameter('', 0, 9, '')] = (1.5, 2.5)",
+        "X: Annotated[int, Parameter('', -5, 9, '')] = 1",
+        "X: Annotated[int, Parameter('', 0, 9, '')]",
+    ],
+)
+def test_unsupported_declaration_gets_one_sentence(line):
+    with pytest.raises(InvalidParameter, match=r"mine\.py declares X in an unsupported way"):
+        _declare(line)
+
+
+def test_chart_tells_close_values_and_many_actors_apart():
+    axis = number_axis([10, 10.00001], "price")
+    assert len(set(axis.ticks.values())) == len(axis.ticks)
+    chart = ElementTree.fromstring(draw_chart("title", {"panel": {f"actor {i}": [i, i] for i in range(11)}}, axis))
+    assert len({(line.get("stroke"), line.get("stroke-dasharray")) for line in chart.iterfind(".//{*}polyline")}) == 11
+
+
+def test_actor_named_burned_keeps_its_tokens_in_the_books(monkeypatch):
+    def play(stage, cast):
+        stage.create_token(cast["owner"], "Token", "TOK", 5 * COIN)
+        return Story([], "")
+
+    monkeypatch.setattr(art, "cast", lambda stage: {"owner": stage.actor("burned")})
+    monkeypatch.setattr(art, "play", play)
+    assert run_scenario("art", shards=1).account("burned", "TOK").change == 5 * COIN
 
 
 @pytest.mark.parametrize("text", ["", "-1", "1.5", "1e1", "nan", "0x1", "1/2", "\N{ARABIC-INDIC DIGIT ONE}", "9" * 5_000])
