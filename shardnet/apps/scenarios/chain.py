@@ -12,6 +12,7 @@ from eth_account.signers.local import LocalAccount
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shardnet.apps.scenarios.contracts import Payment, payments
+from shardnet.client.format import coins_text
 from shardnet.client.gas import rules_of
 from shardnet.client.logs import Emitters, Topics, read_logs
 from shardnet.client.rpc import BatchClient, CallRefused, Calls
@@ -137,7 +138,14 @@ class ScenarioShard:
         ]
         if raws:
             self._last_hash = "0x" + keccak256(bytes.fromhex(raws[-1][2:])).hex()
-        return self._sender.send_all(raws)
+        try:
+            return self._sender.send_all(raws)
+        except CallRefused as error:
+            if "insufficient funds" not in error.message:
+                raise
+            dearest = max(transactions, key=lambda each: each.value)
+            problem = f"an actor lacks the coins for a transaction on shard {self.shard}, such as '{dearest.words}'"
+            raise NotPlayed(f"{problem} with {coins_text(dearest.value)}: lower the scenario's amounts") from error
 
     def receipts(self, transactions: Sequence[Transaction], hashes: Sequence[str]) -> list[Receipt]:
         """Wait until all transactions are in blocks and return their receipts. Raise NotPlayed if one fails or the wait times out."""

@@ -76,7 +76,7 @@ class Outcome:
 
     def lines(self) -> list[str]:
         """Return the outcome as lines of text. The last line says whether the accounts add up."""
-        found = self.story_lines()
+        found = self.story_lines() + self.describe_copies()
         for money, accounts in self.accounts.items():
             found += [*summary(accounts, money).lines(), ""]
         return [*found, *self.mismatches(), f"adds up: {'yes' if self.adds_up else 'no'}"]
@@ -87,6 +87,12 @@ class Outcome:
         found += [*self.story.notes, self.story.lesson, ""]
         rows: list[tuple[Cell, ...]] = [(each.source, with_checksum(each.address), each.purpose) for each in self.contracts]
         return [*found, *Table(("contract", "address", "purpose"), rows).lines(), ""] if rows else found
+
+    def describe_copies(self) -> list[str]:
+        """Return the lines that introduce the accounts if several copies of the scenario ran, and otherwise no lines."""
+        if self.plays == 1:
+            return []
+        return [f"The report above describes one copy of the scenario. The amounts below are the sums of all {self.plays} copies.", ""]
 
     def mismatches(self) -> list[str]:
         """Return a sentence for each balance that differs from the recorded payments."""
@@ -149,7 +155,9 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
         stages[-1].validator_key = options.validator_key
         stages[-1].agrees = options.agrees
     casts = [pack.cast(stage) for stage in stages]
-    tell(f"{sum(len(stage.actors) for stage in stages)} actors get {ACTOR_COINS // COIN} coins on each shard that they use.")
+    actors = sum(len(stage.actors) for stage in stages)
+    who = "1 actor gets" if actors == 1 else f"{actors} actors get"
+    tell(f"{who} {ACTOR_COINS // COIN} coins on each shard that they use.")
     fund(stages, payer, ACTOR_COINS)
 
     def play(number: int) -> tuple[Story, dict[str, Accounts]]:

@@ -10,6 +10,8 @@ from shardnet.apps.scenarios.account import Accounts
 Cell = int | str | None
 """A table cell: an amount in wei, a text, or None for an empty cell."""
 COIN = 10**18
+SHOWN_MIN = COIN // 10_000
+"""The smallest amount that a table shows with its digits."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +61,6 @@ def show(cell: Cell) -> str:
         return "-"
     if isinstance(cell, str):
         return cell
-    if 0 < abs(cell) < COIN // 10_000:
+    if 0 < abs(cell) < SHOWN_MIN:
         return "<0.0001" if cell > 0 else ">-0.0001"
     return f"{cell / COIN:,.4f}"

@@ -191,7 +191,10 @@ class Stage:
     def deploy(self, payer: Actor, name: str, *arguments: object, purpose: str = "") -> Contract:
         """Deploy a bundled contract, such as "kit/market_v3", at the same address on every shard that the scenario uses."""
         source = emulated_artefact(name)
-        found = artefact(source)
+        try:
+            found = artefact(source)
+        except FileNotFoundError:
+            raise NotPlayed(f"there is no bundled contract {name!r}: choose a file of shard/contracts/kit, as in kit/market_v3") from None
         salt = keccak256(self._salt + b"contract %d" % len(self.contracts))
         creation = found.creation(plain(arguments))
         kind = re.sub(r"_v[2-9]$", "", name.rpartition("/")[2])

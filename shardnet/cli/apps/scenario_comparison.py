@@ -70,7 +70,7 @@ def _require_writable(option: str, path: Path) -> None:
 
 
 def _as_chart(comparison: Comparison) -> str:
-    """Draw one panel per result table and one line per actor, with the parameter on the horizontal axis."""
+    """Draw one panel per result table and one line per row, with the parameter on the horizontal axis."""
     values = list(comparison.outcomes)
     order = sorted(range(len(values)), key=lambda place: (values[place],))
 
@@ -84,10 +84,11 @@ def _as_chart(comparison: Comparison) -> str:
 
 def _axis(setting: Setting, values: Sequence[Value]) -> Axis:
     """Return an axis to scale for numbers, and an evenly divided axis for lists such as 50/30/20."""
-    label = f"{setting.name} ({setting.parameter.unit})"
+    unit = setting.parameter.unit
+    label = unit if unit == setting.name else f"{setting.name} ({unit})"
     numbers = [value for value in values if not isinstance(value, tuple)]
     if numbers:
-        scale = COIN if setting.parameter.unit in AMOUNT_UNITS else 1
+        scale = COIN if unit in AMOUNT_UNITS else 1
         return number_axis([number / scale for number in numbers], label)
     places = [(place + 0.5) / len(values) for place in range(len(values))]
     return Axis(dict(zip(places, map(setting.show, values), strict=True)), places, label)

@@ -138,7 +138,7 @@ def _panel(label: str, lines: Lines, colours: Mapping[str, str], width: int, axi
     for tick in ticks:
         kind = "grid" if tick else "zero"
         parts.append(f'<line class="{kind}" x1="{LEFT}" x2="{right}" y1="{up(tick):.1f}" y2="{up(tick):.1f}"/>')
-        parts.append(f'<text x="{LEFT - 8}" y="{up(tick) + 4:.1f}" text-anchor="end">{tick:g}</text>')
+        parts.append(f'<text x="{LEFT - 8}" y="{up(tick) + 4:.1f}" text-anchor="end">{tick:.7g}</text>')
     for position, text in axis.ticks.items():
         parts.append(f'<text x="{across(position):.1f}" y="{bottom + 20}" text-anchor="middle">{_as_xml(text)}</text>')
     if axis.label:

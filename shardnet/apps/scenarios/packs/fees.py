@@ -95,7 +95,9 @@ def _move(moved: int, shards: list[int]) -> str:
 
 def _conclusion(together: list[Fee], apart: list[list[Fee]]) -> str:
     """Return what the base fees show. `together` has the crowd's payments before the move, and `apart` each shard's payments after it."""
-    if not together or together[-1].base <= together[0].base:
+    if not together:
+        return "This crowd was too small to send a payment in the first phase, so there is nothing to compare."
+    if together[-1].base <= together[0].base:
         return "This crowd left enough places free, so the fee did not rise."
     if len(apart) == 1:
         return "With only one shard, the crowd has nowhere to go when the fee rises."

@@ -14,6 +14,7 @@ from shardnet.apps.scenarios.report import COIN, Story
 from shardnet.cli.apps import scenario
 from shardnet.cli.staking.chart import draw_chart, number_axis
 from shardnet.client.format import with_checksum
+from shardnet.client.rpc import CallRefused
 from tests.shardnet.apps.scenarios.network import PAYER, Network
 from tests.shardnet.apps.scenarios.runs import run_scenario
 from tests.shardnet.cli.test_commands import run
@@ -151,7 +152,7 @@ def test_comparison_shows_each_actors_result_as_text_csv_and_chart(capsys, tmp_p
     start = lines.index("Net income in coins (earned minus spent)")
     assert lines[start + 1 : start + 3] == ["royalty_bp 2500 0 500", "artist Ida 9.8750 4.8750 5.8750"]
     assert lines[-1] == "adds up: yes"
-    rows = [row for row in csv.DictReader(table.read_text().splitlines()) if row["actor"] == "collector"]
+    rows = [row for row in csv.DictReader(table.read_text().splitlines()) if row["account"] == "collector"]
     assert [(row["royalty_bp"], row["net_income"]) for row in rows] == [("2500", "19"), ("0", "29"), ("500", "27")]
     line = next(each for each in ElementTree.parse(chart).iterfind(".//{*}polyline") if each[0].text == "artist Ida")
     (x0, y0), (x1, y1), (x2, y2) = (map(float, point.split(",")) for point in line.get("points").split())
@@ -171,3 +172,38 @@ def test_comparison_of_lists_is_one_json_document(capsys, tmp_path):
         ["50/50", "90/10"],
     )
     assert "90/10" in ElementTree.parse(chart).getroot().itertext()
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("network")
+def test_net_incomes_of_a_comparison_include_contracts_and_add_up_to_zero(capsys):
+    assert run("scenario", "run", "dao", "--from", PAYER, "--compare", "whale=40,42") == 0
+    table = capsys.readouterr().out.partition("(earned minus spent)\n")[2].partition("\n\n")[0]
+    rows = {name: (float(passed), float(tied)) for name, passed, tied in (line.rsplit(None, 2) for line in table.splitlines()[1:])}
+    assert rows == {"greedy borrower": (-1, -1), "builder": (19, -1), "dao": (-18, 2)}
+
+
+@pytest.mark.usefixtures("network")
+def test_report_says_that_its_accounts_cover_all_copies(capsys):
+    assert run("scenario", "run", "art", "--from", PAYER, "--load", 1) == 0
+    assert "The amounts below are the sums of all 2 copies.\n\ncoins" in capsys.readouterr().out
+
+
+@pytest.mark.usefixtures("network")
+def test_mistyped_contract_name_gets_one_sentence(capsys, monkeypatch):
+    monkeypatch.setattr(art, "play", lambda stage, cast: stage.deploy(cast["ida"], "kit/markets"))
+    assert run("scenario", "run", "art", "--from", PAYER) == 1
+    assert capsys.readouterr().err.startswith("error: there is no bundled contract 'kit/markets': choose")
+
+
+def test_actor_without_enough_coins_gets_one_sentence(network, capsys, monkeypatch):
+    def reject(chain, raw):
+        raise CallRefused("eth_sendRawTransaction", -32000, "insufficient funds for gas * price + value")
+
+    def play(stage, cast):
+        network.eth_sendRawTransaction = reject
+        cast["ida"].pays(cast["jon"], 200 * COIN)
+
+    monkeypatch.setattr(art, "play", play)
+    assert run("scenario", "run", "art", "--from", PAYER) == 1
+    assert capsys.readouterr().err.endswith("such as 'payment by artist Ida' with 200 coins: lower the scenario's amounts\n")
