@@ -70,7 +70,9 @@ def test_network_scenarios_with_the_lowest_parameters(tmp_path: Path) -> None:
         fees = play_at_end(cluster, "fees", "lowest")
         inflation = play_at_end(cluster, "inflation", "lowest", less="highest")
         staking = play_at_end(cluster, "staking", "lowest")
-    assert "the fee did not rise" in fees["lesson"]
+    # At this rate, the first phase may end before the first payment is due.
+    has_paid = fees["tables"][0]["rows"][0][2] != "0"
+    assert ("the fee did not rise" if has_paid else "too small to send a payment") in fees["lesson"]
     assert fees["tables"][0]["rows"][1] == ["together", "1", "0", None, None, None, None]
 
     per_epoch = rows_of(inflation["tables"][0])
