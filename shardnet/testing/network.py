@@ -31,7 +31,7 @@ from shardnet.testing.following import Progress, wait_for_messages
 from shardnet.testing.jobs import hold_jobs, run_job
 from shardnet.testing.messages import HeldMessage, Message, deliver_message, fail_message, held_messages, wants_encoded_data
 from shardnet.testing.orders import ORDERS_MAX, Check, Exploration, Step, explore
-from shardnet.testing.orders.states import MEGABYTES_MAX, SECONDS_MAX
+from shardnet.testing.orders.states import MEGABYTES_MAX, SECONDS_MAX, StateOptions
 from shardnet.testing.parameters import check_integers, check_wei, salt_number
 from shardnet.testing.process import DevProcess
 from shardnet.testing.scripts import ScriptRun, run_on_shard, script_call, script_variables
@@ -336,6 +336,7 @@ class Network:
         delay_arrivals: bool = False,
         seconds_max: float = SECONDS_MAX,
         megabytes_max: float = MEGABYTES_MAX,
+        advance_clock: bool = False,
     ) -> Exploration:
         """Test interleavings of the users' steps and message deliveries. Print and return a summary, or raise OrderFailed.
 
@@ -343,6 +344,9 @@ class Network:
 
         Prefer `search="states"`, which covers every interleaving. It raises UserError if that takes more than `seconds_max` or
         `megabytes_max`, or if the scenario needs something that its model of the chains lacks.
+
+        In that model, blocks have equal timestamps. If a contract reads the time, a second search takes one second per block. It stops
+        after 2,000 states, with a caution. With `advance_clock`, the second search always runs, and must complete within the same limits.
 
         The other searches run at most `orders_max` interleavings, and `seed` chooses their sample. `search="delays"` starts with the
         serial order, then delays one message, then two, and says which bound it has covered. The default search draws each move at random.
@@ -367,20 +371,16 @@ class Network:
             self.shards,
             users,
             invariant,
+            StateOptions(retries, delay_arrivals, fail_fast, seconds_max, megabytes_max, advance_clock),
             search=search,
             always=always,
             orders_max=orders_max,
             seed=seed,
             replay=replay,
-            fail_fast=fail_fast,
             shrink=shrink,
-            retries=retries,
             keep=keep,
             failures_max=failures_max,
             recover=recover,
-            delay_arrivals=delay_arrivals,
-            seconds_max=seconds_max,
-            megabytes_max=megabytes_max,
             trace=lambda hash: self.trace(hash, fold_inbox=True).text,
             explorer=self.explorer,
         )

@@ -229,6 +229,12 @@ def client_of(shard: Shard) -> ShardClient:
     return shard._rpc
 
 
+def declared_name(shard: Shard, address: str) -> str | None:
+    """Return the name of the contract that the test has deployed or named at an address, or None."""
+    declared = shard._session.declared.get((shard.number, address.lower()))
+    return None if declared is None else declared.name
+
+
 def new_connection(shard: Shard, timeout: float) -> Client:
     """Return a further connection to a shard's node, which the caller closes."""
     return shard._session.client.with_timeout(timeout)

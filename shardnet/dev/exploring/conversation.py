@@ -21,6 +21,10 @@ class Conversation:
         self._has_reply = trio.Event()
         self._send_verdict, self._verdicts = trio.open_memory_channel[Verdict](1)
 
+    @property
+    def is_finished(self) -> bool:
+        return self._number < 0
+
     async def ask_kit(self, closure: Closure) -> Verdict:
         """Let the kit run a closure, and return its verdict."""
         self._number += 1

@@ -126,13 +126,12 @@ class Exploring:
         return session is self._session
 
     async def _search(self, plain: dict[str, Method], context: Context, arguments: list[object]) -> object:
-        """dev_searchStates(id, plan): Starts the search over states, unless it has started. Returns as dev_continueSearch does."""
+        """dev_searchStates(id, plan): Starts a search over states, unless it has started. Returns as dev_continueSearch does."""
         from shardnet.dev.exploring.states.records import Plan
 
         session = self._current(arguments[0])
         plan = _parse(arguments[1], Plan, "argument 1")
-        if not session.has_searched:
-            session.has_searched = True
+        if session.begin_search(plan):
             self._nursery.start_soon(session.search_states, plan, plain, context)
         return await self._continue(context, [arguments[0], None, None])
 

@@ -1,4 +1,4 @@
-"""Finds the contracts whose results may depend on the time, the base fee, or the way in which messages share blocks."""
+"""Finds the contracts whose results may depend on the time, the block number, the base fee, or the way in which messages share blocks."""
 
 from __future__ import annotations
 
@@ -26,6 +26,7 @@ class Dependence(Enum):
     """Something that `explore` does not vary, and a contract has read."""
 
     TIME = auto()
+    NUMBER = auto()
     BASE_FEE = auto()
     OWN_BLOCK = auto()
     """A delivery or job has read the time or number of its block, which it could share with others on a real network."""
@@ -58,6 +59,11 @@ class BlockReaders:
     def has_cautions(self) -> bool:
         """Whether `cautions` may find any."""
         return bool(self._sites[Dependence.OWN_BLOCK])
+
+    @property
+    def has_time_readers(self) -> bool:
+        """Whether any contract has read the time."""
+        return bool(self._sites[Dependence.TIME])
 
     def note_block(self, shard: int, number: int) -> None:
         if number > self._heights[shard] + 1:
@@ -92,6 +98,8 @@ class BlockReaders:
 def _dependences(read: BlockRead) -> Iterable[Dependence]:
     if read.opcode == Op.TIMESTAMP:
         yield Dependence.TIME
+    if read.opcode in (Op.NUMBER, Op.SLOTNUM):
+        yield Dependence.NUMBER
     if read.opcode in (Op.BASEFEE, Op.GASPRICE):
         yield Dependence.BASE_FEE
     elif read.origin == JOB_RUNNER or read.state.computation_class in _DELIVERIES:

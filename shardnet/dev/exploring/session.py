@@ -1,4 +1,4 @@
-"""One call of `explore`: watches the real chains, and runs the search over states if the kit asks for it."""
+"""One call of `explore`: watches the real chains, and runs the searches over states that the kit asks for."""
 
 from __future__ import annotations
 
@@ -44,7 +44,8 @@ class Session:
         self.conversation = Conversation()
         self.search: StateSearch | None = None
         """The search over states, while it runs."""
-        self.has_searched = False
+        self.plan: Plan | None = None
+        """The plan of the latest search over states."""
         self._has_reported = False
         self._network = network
         self._abis = abis
@@ -72,12 +73,22 @@ class Session:
 
     async def cautions(self) -> list[str]:
         """Return a sentence for each blind spot of the search that the scenario has touched, unless a report had them."""
-        if self._has_reported:
-            return []
+        return [] if self._has_reported else await self._cautions()
+
+    async def _cautions(self) -> list[str]:
         unrelayed = self._unrelayed.cautions()
         if not self._readers.has_cautions:
             return unrelayed
         return await trio.to_thread.run_sync(lambda: self._readers.cautions(self._abis())) + unrelayed
+
+    def begin_search(self, plan: Plan) -> bool:
+        """Prepare for `search_states`. Return False if a search is running, or if the kit has only repeated its request."""
+        if self.plan is not None and (plan == self.plan or not self.conversation.is_finished):
+            return False
+        self.plan = plan
+        self.conversation = Conversation()
+        self._scope = trio.CancelScope()
+        return True
 
     async def search_states(self, plan: Plan, methods: Mapping[str, Method], context: Context) -> None:
         """Run the search, and give the kit its result."""
@@ -115,7 +126,7 @@ class Session:
         failing = [target for target, has_succeeded in search.moves.tally.targets.items() if not has_succeeded]
         codes = {each: await self._code(each.shard, each.address) for each in failing}
         found = await trio.to_thread.run_sync(lambda: report(search, ending, self._readers, codes, self._abis()))
-        found.summary += await self.cautions()
+        found.summary += await self._cautions()
         self._has_reported = True
         return found
 

@@ -193,6 +193,11 @@ export interface ExploreOptions extends DecodeOptions {
   secondsMax?: number;
   /** About the most memory that `search: "states"` may add to `shardnet dev`. The default is 1000. */
   megabytesMax?: number;
+  /**
+   * With `search: "states"`, always search a second time with one second per block, and throw unless that search completes too.
+   * By default, it runs only if a contract reads the time, and stops after 2,000 states with a caution.
+   */
+  advanceClock?: boolean;
   /** Make the arrival of an adapter's message a move of its own, before its job. By default, it arrives as soon as it is sent. */
   delayArrivals?: boolean;
   /** The seed that chooses the sample. The default is 0. */
@@ -231,7 +236,10 @@ export interface Exploration {
    * That leaves out orders with forced failures, whose coverage is in the summary.
    */
   delayBound?: number | null;
-  /** After `search: "states"`: the number of distinct states that the orders pass through. */
+  /**
+   * After `search: "states"`: the number of distinct states that the orders pass through.
+   * Like `outcomes` and `isComplete`, it describes the search with equal timestamps, or with `advanceClock` the last search that ran.
+   */
   states?: number;
   /** After `search: "states"`: the number of distinct states in which they end. */
   outcomes?: number;

@@ -9,6 +9,8 @@ import { rpc } from "./rpc.js";
 const SECONDS_MAX = 120;
 /** Default limit of the memory that a search over states adds to `dev`. */
 const MEGABYTES_MAX = 1000;
+/** Number of states after which the search with one second per block stops, unless the test has asked for that search. */
+const CLOCK_STATES_MAX = 2000;
 /** Maximum number of reasons that are named for a step that always reverts. */
 const REASONS_MAX = 3;
 const PROGRESS_MS = 200;
@@ -19,7 +21,8 @@ export class ClosureRunner {
   reasons = new Map();
   #assertions = new Map();
 
-  constructor(run) {
+  constructor(run, { advancesClock }) {
+    this.advancesClock = advancesClock;
     this.run = run;
     this.users = [...run.steps];
   }
@@ -50,7 +53,8 @@ export class ClosureRunner {
     return kind === "always" ? "The check `always`" : "The invariant";
   }
 
-  #plan({ retries = true, delayArrivals = false, failFast = false, secondsMax = SECONDS_MAX, megabytesMax = MEGABYTES_MAX }) {
+  #plan(options) {
+    const { retries = true, delayArrivals = false, failFast = false, secondsMax = SECONDS_MAX, megabytesMax = MEGABYTES_MAX } = options;
     const counts = this.users.map(([, own]) => own.length);
     return {
       steps: counts.slice(0, -1),
@@ -64,6 +68,8 @@ export class ClosureRunner {
       failFast: Boolean(failFast),
       secondsMax,
       megabytesMax,
+      // An older `dev` rejects fields that it does not know, so these appear only when they are needed.
+      ...(this.advancesClock && { advanceClock: true, statesMax: options.advanceClock ? null : CLOCK_STATES_MAX }),
     };
   }
 

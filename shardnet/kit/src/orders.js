@@ -39,6 +39,7 @@ const OPTIONS = [
   "delayArrivals",
   "secondsMax",
   "megabytesMax",
+  "advanceClock",
 ];
 /** The options that a `Network` adds. `hasStrayCheck` is true if it got a function in place of the options. */
 const NETWORK_OPTIONS = ["trace", "explorer", "hasStrayCheck"];

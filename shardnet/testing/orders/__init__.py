@@ -4,7 +4,8 @@
 its next moves. `forcing` adds the moves that force a failure, and `forced` names them. `mistakes`, `ordered` and `cautions` find what
 stayed untested. `shrink` shortens a failing order, and `report` prints it.
 
-The search over states runs in `dev`. `session` connects to that, `states` runs its steps and checks, and `confirming` replays its failures.
+The search over states runs in `dev`. `session` connects to that, `states` runs its steps and checks, and `findings` replays its failures.
+`confirming` runs that search once or twice, and decides the result.
 
 The kit's order*.js files mirror these modules, and both run tests/shardnet/orders/cases.json. Every pytest run imports this package for
 `cautions`, so its names are imported lazily.

@@ -1,17 +1,19 @@
-"""Turns the report of a search over states into a result, and replays its failures. Mirrors shardnet-kit's order-confirming.js."""
+"""Runs the searches over states of one test, and decides its result. Mirrors shardnet-kit's order-confirming.js.
+
+The first search gives all blocks equal timestamps. If a contract reads the time, a second search takes one second per block. Unless the
+test has asked for that search, it is limited to a fixed number of states, and fails the test only with an order that really fails.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
 from primitives.errors import UserError
-from primitives.support.texts import printable
+from shardnet.testing.orders.findings import Findings, find
 from shardnet.testing.orders.progress import Show
 from shardnet.testing.orders.records import Order
 from shardnet.testing.orders.report import Exploration, numbered
 from shardnet.testing.orders.run import OrderRun
-from shardnet.testing.orders.session import refusal
 from shardnet.testing.orders.states import ClosureRunner, StateOptions
 from shardnet.testing.shards import Shard
 
@@ -21,80 +23,69 @@ _MODEL_ONLY = (
     "This order fails in the search, but passes on the real chains, where time and base fees change: "
     'make the checks independent of those, or use search="delays".'
 )
+_NEEDS_EQUAL_TIMES = "Caution: this order fails only if blocks have equal timestamps, as when transactions share a block on a real network:"
+_NEEDS_EXACT_SECONDS = "Caution: this order fails with exactly one second per block, but passes on the real chains:"
+_CLOCK_UNCOVERED = (
+    "Caution: not every order was searched with an advancing clock, so a bug that needs time to pass may remain. "
+    "To search them all, pass advance_clock=True."
+)
+_CLOCK_UNDECIDED = "The order may need equal timestamps. To find out, pass advance_clock=True, which searches with one second per block."
 _LIMITS = {"time": "seconds_max", "memory": "megabytes_max"}
 
 
-def search_states(shard: Shard, session: int, run: OrderRun, orders: list[Order], options: StateOptions, show: Show) -> Exploration:
+def search_states(
+    shards: Sequence[Shard], session: int, run: OrderRun, orders: list[Order], options: StateOptions, show: Show
+) -> Exploration:
     """Search, and append the replays that fail to `orders`. Raise UserError if there is neither a complete pass nor a real failure."""
     __tracebackhide__ = True
     has_failed = any(order.failure for order in orders)
-    closures = ClosureRunner(shard, run)
-    start = run.save()
-    reply = closures.search(session, options, show)
-    run.restore(start)  # A step that outlasts the time limit reaches the real chains.
-    report = reply.get("report")
-    show("explore: replaying on the real chains")
-    replays = [_replay(run, moves) for moves in report["failures"]] if report else []
-    if closures.interruption is not None:
-        raise closures.interruption
-    if report is None:
-        error = refusal(reply["refusal"]) if "refusal" in reply else _unrepeatable(closures.describe(reply["unrepeatable"]))
+    first = find(ClosureRunner(shards, run, advances_clock=False), session, run, options, show)
+    if isinstance(first, UserError):
         if not has_failed:
-            raise error
-        return Exploration(len(orders), is_complete=False, summary=f"{_FAILED_FIRST}\n{error}.")
-    confirmed = [order for order in replays if order.failure]
-    lines = [printable(line) for line in report["summary"]]
-    if replays and not (confirmed or has_failed):
-        raise UserError("\n".join([*lines, _MODEL_ONLY, *numbered(replays[0])]))
-    if report["ending"] in _LIMITS and not (confirmed or has_failed):
-        raise UserError("\n".join([lines[0], _too_large(_LIMITS[report["ending"]])]))
-    lines += [_REAL_ONLY] if has_failed and not replays and report["ending"] == "complete" else []
-    lines += _futile_steps(run, closures, report) if report["ending"] == "complete" else []
-    lines += [*filter(None, [run.gas_hint]), *run.mistakes]
-    count = len(orders) + len(replays)
-    orders += confirmed
-    is_complete = report["ending"] == "complete"
-    return Exploration(count, is_complete, "\n".join(lines), states=report["states"], outcomes=report["outcomes"])
-
-
-def _replay(run: OrderRun, moves: Sequence[dict[str, Any]]) -> Order:
-    start = run.save()
-    for move in moves:
-        if (name := _name_of(run, move)) in run.ready():
-            run.run(name)
-    order = run.follow((), frozenset())
-    run.restore(start)
-    return order
-
-
-def _name_of(run: OrderRun, move: dict[str, Any]) -> str:
-    """Return the name that a move of `dev` has at the present point of the order."""
-    if move["kind"] == "step":
-        return list(run.steps)[int(move["user"])]
-    if move["kind"] == "delivery":
-        name = f"{move['source']}>{move['destination']}"
+            raise first
+        return Exploration(len(orders), is_complete=False, summary=f"{_FAILED_FIRST}\n{first}.")
+    searches = [first]
+    if has_failed or first.confirmed:
+        lines = [*first.lines, _REAL_ONLY] if first.is_complete and not first.replays else first.lines
+    elif first.report["ending"] not in _LIMITS and (options.advance_clock or first.report.get("readsTime")):
+        second = find(ClosureRunner(shards, run, advances_clock=True), session, run, options, show)
+        lines = _judge_both(first, second, is_requested=options.advance_clock)
+        searches += [second] if isinstance(second, Findings) else []
     else:
-        names = {(job.shard, job.record.adapter, job.record.number): name for name, job in run.order.backlog.jobs.items()}
-        name = names.get((move["shard"], move["adapter"], move["number"]), "")
-    return f"{name}>{move['failure']}" if move["failure"] else name
+        _require_pass(first, first.lines)
+        lines = first.lines
+    count = len(orders) + sum(len(each.replays) for each in searches)
+    orders += searches[-1].confirmed
+    summary = "\n".join([*lines, *filter(None, [run.gas_hint]), *run.mistakes])
+    counted = searches[-1] if options.advance_clock else first
+    return Exploration(count, counted.is_complete, summary, states=counted.report["states"], outcomes=counted.report["outcomes"])
 
 
-def _futile_steps(run: OrderRun, closures: ClosureRunner, report: dict[str, Any]) -> list[str]:
-    """Return the cautions of the real orders about steps, as far as they hold in all states."""
-    succeeded = {closures.step_id(*step) for step in report["succeededSteps"]}
-    busy = {closures.step_id(*step) for step in report["busySteps"]}
-    reverting = [step for step, line in run.reverts.items() if line and step not in succeeded and step in closures.reasons]
-    lines: list[str | None] = [f"{run.words(step)}, which reverts: {', or '.join(closures.reasons[step])}" for step in reverting]
-    lines += [line for step, line in run.idle.items() if step not in busy]
-    return [f"In every order, {line}" for line in dict.fromkeys(lines) if line]
+def _judge_both(first: Findings, second: Findings | UserError, *, is_requested: bool) -> list[str]:
+    """Return the summary of both searches, of which the first has no real failure. Raise UserError if they prove too little."""
+    __tracebackhide__ = True
+    if isinstance(second, UserError):
+        if is_requested:
+            raise second
+        _require_pass(first, first.lines)
+        return [*first.lines, f"Caution: the search with one second per block did not finish. {second}."]
+    lines = [*first.lines, *(line for line in second.lines if line not in first.lines)]
+    if second.confirmed:
+        return lines
+    if is_requested:
+        _require_pass(second, lines)
+    if second.is_complete and not second.replays:
+        return [*lines, _NEEDS_EQUAL_TIMES, *numbered(first.replays[0])] if first.replays else lines
+    _require_pass(first, lines, *([] if second.replays else [_CLOCK_UNDECIDED]))
+    lines += [_NEEDS_EXACT_SECONDS, *numbered(second.replays[0])] if second.replays else []
+    return lines if second.is_complete else [*lines, _CLOCK_UNCOVERED]
 
 
-def _unrepeatable(subject: str) -> UserError:
-    return UserError(f"{subject} had two different results in the same state: let it use no variable, cache, clock or random value")
-
-
-def _too_large(option: str) -> str:
-    return (
-        "The scenario is too large, so nothing is proven: use fewer users, steps or forced failures, "
-        f'raise {option}, or sample it with search="delays".'
-    )
+def _require_pass(found: Findings, lines: list[str], *advice: str) -> None:
+    """Raise UserError if a search without a real failure has a failure in its model, or has reached a limit."""
+    __tracebackhide__ = True
+    if found.replays:
+        raise UserError("\n".join([*lines, _MODEL_ONLY, *numbered(found.replays[0]), *advice]))
+    if option := _LIMITS.get(found.report["ending"]):
+        remedy = f'use fewer users, steps or forced failures, raise {option}, or sample it with search="delays"'
+        raise UserError(f"{found.lines[0]}\nThe scenario is too large, so nothing is proven: {remedy}.")

@@ -18,7 +18,7 @@ from shardnet.testing.orders.run import OrderRun
 from shardnet.testing.orders.search import DelaySearch, RandomSearch
 from shardnet.testing.orders.session import exploring
 from shardnet.testing.orders.shrink import Shrinker
-from shardnet.testing.orders.states import MEGABYTES_MAX, SECONDS_MAX, StateOptions
+from shardnet.testing.orders.states import StateOptions
 from shardnet.testing.shards import Shard
 
 ORDERS_MAX = 100
@@ -36,30 +36,26 @@ def explore(
     shards: Sequence[Shard],
     users: Mapping[str, Sequence[Step]],
     invariant: Check | None,
+    options: StateOptions,
     *,
     search: str = "random",
     always: Check | None,
     orders_max: int,
     seed: int,
     replay: str | None,
-    fail_fast: bool,
     shrink: bool,
-    retries: bool,
     keep: bool,
     trace: Callable[[str], str],
     explorer: str | None,
     failures_max: int = 0,
     recover: Sequence[Step] = (),
-    delay_arrivals: bool = False,
-    seconds_max: float = SECONDS_MAX,
-    megabytes_max: float = MEGABYTES_MAX,
 ) -> Exploration:
     """Implement `Network.explore`. `trace` returns the call tree of a hash as text, and `explorer` is a URL for the report."""
     __tracebackhide__ = True
     _validate(len(shards), users, orders_max)
     _validate_options(search, invariant, always)
     _validate_failures(failures_max, recover)
-    _validate_limits(seconds_max=seconds_max, megabytes_max=megabytes_max)
+    _validate_limits(seconds_max=options.seconds_max, megabytes_max=options.megabytes_max)
     is_strict = search != "random"
     searches_states = search == "states" and replay is None
     orders: list[Order] = []
@@ -67,18 +63,18 @@ def explore(
     with _holding(shards[0], is_quiet=replay is None) as (snapshot, keep_state), ExitStack() as stack:
         session = stack.enter_context(exploring(shards[0], snapshot, searches_states=searches_states))
         show = stack.enter_context(progress_line())
+        retries = options.retries
         budget = failures_max if replay is None else failures_in(replay)
         run = OrderRun(
-            shards, users, invariant, always, retries=retries, failures_max=budget, recover=recover, delay_arrivals=delay_arrivals
+            shards, users, invariant, always, retries=retries, failures_max=budget, recover=recover, delay_arrivals=options.delay_arrivals
         )
         stack.enter_context(_noting_order(run, users, orders))
         run.mistakes |= dict.fromkeys(_missing_parts(run, users, has_check=invariant is not None or always is not None))
         if replay is None:
             orders_max = min(orders_max, FIRST_ORDERS_MAX) if searches_states else orders_max
-            exploration = _search_orders(run, users, orders, show, orders_max, seed, fail_fast=fail_fast, is_strict=is_strict)
-            if searches_states and session is not None and not run.mistakes and not (fail_fast and _by_assertion(orders)):
-                options = StateOptions(retries, delay_arrivals, fail_fast, seconds_max, megabytes_max)
-                exploration = search_states(shards[0], session, run, orders, options, show)
+            exploration = _search_orders(run, users, orders, show, orders_max, seed, fail_fast=options.fail_fast, is_strict=is_strict)
+            if searches_states and session is not None and not run.mistakes and not (options.fail_fast and _by_assertion(orders)):
+                exploration = search_states(shards, session, run, orders, options, show)
         else:
             order, cautions = run_replay(run, users, replay, may_end_early=always is not None)
             orders.append(order)

@@ -39,7 +39,8 @@ class Exploration:
     """After an incomplete `search="delays"`: every order ran that has the steps as listed, and at most this many delayed messages.
     That leaves out orders with forced failures, whose coverage is in the summary."""
     states: int | None = None
-    """After `search="states"`: the number of distinct states that the orders pass through."""
+    """After `search="states"`: the number of distinct states that the orders pass through.
+    Like `outcomes` and `is_complete`, it describes the search with equal timestamps, or with `advance_clock` the last search that ran."""
     outcomes: int | None = None
     """After `search="states"`: the number of distinct states in which they end."""
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,12 +12,14 @@ from shardnet.testing.orders.mistakes import unfinished_work
 from shardnet.testing.orders.progress import Show
 from shardnet.testing.orders.records import Failure, StepId, as_failure
 from shardnet.testing.orders.run import OrderRun
-from shardnet.testing.shards import Reverted, Shard
+from shardnet.testing.shards import Reverted, Shard, declared_name
 
 SECONDS_MAX = 120.0
 """Default time limit of a search over states."""
 MEGABYTES_MAX = 1000.0
 """Default limit of the memory that a search over states adds to `dev`."""
+CLOCK_STATES_MAX = 2000
+"""Number of states after which the search with one second per block stops, unless the test has asked for that search."""
 REASONS_MAX = 3
 """Maximum number of reasons that are named for a step that always reverts."""
 _PROGRESS_SECONDS = 0.2
@@ -25,20 +29,23 @@ _STOP = -1
 
 @dataclass(frozen=True, slots=True)
 class StateOptions:
-    """The options of `explore` that only `dev` needs."""
+    """The options of `explore` that `dev` needs for a search over states."""
 
     retries: bool
     delay_arrivals: bool
     fail_fast: bool
     seconds_max: float
     megabytes_max: float
+    advance_clock: bool
 
 
 class ClosureRunner:
     """Runs the tasks of one search."""
 
-    def __init__(self, shard: Shard, run: OrderRun) -> None:
-        self._shard = shard
+    def __init__(self, shards: Sequence[Shard], run: OrderRun, *, advances_clock: bool) -> None:
+        self._advances_clock = advances_clock
+        self._shards = shards
+        self._shard = shards[0]
         self._run = run
         self._users = list(run.steps)
         self._assertions: dict[object, int] = {}
@@ -63,15 +70,27 @@ class ClosureRunner:
     def step_id(self, user: int, step: int) -> StepId:
         return self._users[user], step
 
+    def user_steps(self) -> list[StepId]:
+        """Return all steps except those of the recovery."""
+        return [(user, index) for user in self._users[:-1] for index in range(len(self._run.steps[user]))]
+
     def describe(self, closure: dict[str, Any]) -> str:
         """Return the subject of a sentence about a closure."""
         if closure["kind"] == "step":
             return f'The step "{self._run.words(self.step_id(closure["user"], closure["step"]))}"'
         return "The check `always`" if closure["kind"] == "always" else "The invariant"
 
+    def with_names(self, line: str) -> str:
+        """Return a line of `dev`, with the names of the contracts whose artifacts only the test knows."""
+
+        def named(site: re.Match[str]) -> str:
+            return declared_name(self._shards[int(site[2])], site[1]) or site[0]
+
+        return re.sub(r"the contract(?= at (0x\w{40}) on shard (\d+))", named, line)
+
     def _plan(self, options: StateOptions) -> dict[str, object]:
         *steps, recovery = (len(own) for own in self._run.steps.values())
-        return {
+        plan: dict[str, object] = {
             "steps": steps,
             "recoverySteps": recovery,
             "hasAlways": self._run.always is not None,
@@ -84,6 +103,10 @@ class ClosureRunner:
             "secondsMax": options.seconds_max,
             "megabytesMax": options.megabytes_max,
         }
+        # An older `dev` rejects fields that it does not know, so these appear only when they are needed.
+        if self._advances_clock:
+            plan |= {"advanceClock": True, "statesMax": None if options.advance_clock else CLOCK_STATES_MAX}
+        return plan
 
     def _verdict(self, task: dict[str, Any]) -> dict[str, object]:
         try:

@@ -5,6 +5,7 @@ import { getContract, pad, parseEther } from "viem";
 const SINK = `0x${"a7".repeat(20)}`;
 const COUNTING_SINK = `0x${"a8".repeat(20)}`;
 const REJECTING_SINK = `0x${"a9".repeat(20)}`;
+const STAMP = `0x${"aa".repeat(20)}`;
 const OPTIONS = `0x000301001101${(200_000).toString(16).padStart(32, "0")}`;
 const ORDERED_OPTIONS = `${OPTIONS}01000104`;
 const TRANSFER = { address: OUTBOX, abi: outboxAbi, functionName: "transfer", args: [1, SINK] };
@@ -23,6 +24,7 @@ export async function openShop(network, artifact, address) {
     const pay = () => payOn(0);
     const send = (to, options) =>
       endpoint.on[0].write.send([[endpoint.ids[1], pad(to), "0x", options, false], account.address], { value: parseEther("1") });
+    const stamp = () => network.shards[0].sendTransaction({ to: STAMP, account });
     let calls = 0n;
     function* buyLater() {
       yield buy();
@@ -55,6 +57,8 @@ export async function openShop(network, artifact, address) {
       "buys again if bob has paid": [async () => (await network.shards[0].getTransactionCount(network.accounts[1])) && buyAgain()],
       "sends coins": [() => network.shards[0].writeContract({ ...TRANSFER, value: 1n, account }), 0],
       counts: [() => network.shards[0].sendTransaction({ to: account.address, value: calls++, account: network.accounts[9] }), 0],
+      stamps: [stamp, 0],
+      "stamps if bob has paid": [async () => (await network.shards[0].getTransactionCount(network.accounts[1])) && stamp(), 0],
       "lowers the gas limit": [() => network.shards[1].setBlockGasLimit({ gasLimit: 3_000_000n })],
     }[name];
     return { name, run, shard };
@@ -62,6 +66,7 @@ export async function openShop(network, artifact, address) {
 
   async function check(name, strays) {
     const aliceHasTickets = async () => (await on[1].read.ticketsOf([network.accounts[0].address])) === 2n;
+    const gap = async () => BigInt(await network.shards[0].getStorageAt({ address: STAMP, slot: "0x1" }));
     const snapshot = await network.snapshot();
     let calls = 0;
     const checks = {
@@ -71,6 +76,8 @@ export async function openShop(network, artifact, address) {
       "no job is left": async () => (await network.jobs()).length === 0,
       "nothing is sold": async () => (await on[1].read.sold()) === 0n,
       "a sale is logged": async () => (await on[0].getEvents.Completed({}, { fromBlock: 0n })).length > 0,
+      "time has passed": async () => (await gap()) > 0n,
+      "no short gap": () => gap().then((seconds) => seconds === 0n || seconds >= 1000n),
       "a value": true,
       "forgets to await": () => void strays.push(aliceHasTickets().catch(() => {})),
       "forgets to call": () => aliceHasTickets,

@@ -21,6 +21,8 @@ COUNTING_SINK = "0x" + "a8" * 20
 """An application that returns 1 from every call, including `nextNonce`."""
 REJECTING_SINK = "0x" + "a9" * 20
 ORDERED_OPTIONS = bytes.fromhex(f"000301001101{200_000:032x}01000104")
+STAMP = "0x" + "aa" * 20
+"""A contract that stores the time in slot 0, and the seconds since its previous call in slot 1."""
 _OUTBOX = "0x" + OUTBOX.hex()
 _TRANSFER = OUTBOX_CONTRACT.encode_call("transfer", 1, bytes.fromhex(SINK[2:]))
 
@@ -35,6 +37,7 @@ class Shop:
         self.eid = self.endpoint.ids[1]
         for address, code in {SINK: "0x60443614155f5260205ff3", COUNTING_SINK: "0x60015f5260205ff3", REJECTING_SINK: "0x5f5ffd"}.items():
             network.shards[1].rpc("anvil_setCode", address, code)
+        network.shards[0].rpc("anvil_setCode", STAMP, "0x5f544203600155425f55")
 
     def step(self, name: str, user: int) -> Step:
         network = self.network
@@ -81,6 +84,8 @@ class Shop:
             "buys again if bob has paid": (lambda: has_bob_paid() and buy_again(), None),
             "sends coins": (lambda: network.shards[0].send(_OUTBOX, _TRANSFER, value=1, sender=sender), 0),
             "counts": (lambda: network.shards[0].send(sender, value=next(calls), sender=network.accounts[9]), 0),
+            "stamps": (lambda: network.shards[0].send(STAMP, sender=sender), 0),
+            "stamps if bob has paid": (lambda: has_bob_paid() and network.shards[0].send(STAMP, sender=sender), 0),
             "lowers the gas limit": (lambda: network.shards[1].rpc("evm_setBlockGasLimit", hex(3_000_000)), None),
         }
         return Step(name, *actions[name])
@@ -91,6 +96,9 @@ class Shop:
 
         async def check_later():
             return alice_has_tickets()
+
+        def gap():
+            return int(self.network.shards[0].rpc("eth_getStorageAt", STAMP, "0x1", "latest"), 16)
 
         def fail_then_revert():
             if next(calls):
@@ -107,6 +115,8 @@ class Shop:
             "no job is left": lambda: not self.network.jobs(),
             "nothing is sold": lambda: self.on[1].read.sold() == 0,
             "a sale is logged": lambda: len(self.on[0].events("Completed")) > 0,
+            "time has passed": lambda: gap() > 0,
+            "no short gap": lambda: not 0 < gap() < 1000,
             "a value": True,
             "forgets to await": check_later,
             "forgets to call": lambda: alice_has_tickets,

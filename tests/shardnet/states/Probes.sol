@@ -76,6 +76,16 @@ contract Probe {
         if (mark != 0 && block.timestamp > mark) count++;
     }
 
+    /// Counts only once per second, as an oracle does that drops a price which is not newer.
+    function addIfNewer() external {
+        if (block.timestamp > mark) count++;
+        mark = block.timestamp;
+    }
+
+    function requireLater() external view {
+        require(block.timestamp > mark, "too early");
+    }
+
     function noteNumber() external {
         mark = block.number;
     }

@@ -27,9 +27,15 @@ def test_a_plain_pass_is_one_line(probes):
     assert (exploration.is_complete, exploration.orders) == (True, 4)
 
 
-def test_a_bug_that_needs_time_to_pass_is_named(probes):
+def test_a_deadline_in_blocks_is_named(probes):
+    _, number = probes.explore(users(bob=[probes.there.write.noteNumber])).summary.splitlines()
+    reader = f"Probe at {probes.there.address} on shard 1"
+    assert number == f"Assumption: only steps, deliveries and jobs add blocks. The block number is read by {reader}."
+
+
+def test_a_contract_that_reads_the_time_is_named(probes):
     scenario = users(alice=[probes.asks("addIfLater()")], bob=[probes.there.write.noteTime])
-    _, time, sharing = probes.explore(scenario, lambda: probes.there.read.count() == 0, **SERIAL).summary.splitlines()
+    _, time, sharing, _ = probes.explore(scenario, **SERIAL).summary.splitlines()
     probe = f"Probe at {probes.there.address} on shard 1"
     assert time == f"Assumption: only steps move the clock. The time is read by {probe}."
     assert sharing.startswith("Each message ran in a block of its own")

@@ -7,6 +7,7 @@ from typing import Any
 
 from shardnet.testing import Reverted, Step
 from shardnet.testing.orders import Exploration, explore
+from shardnet.testing.orders.states import MEGABYTES_MAX, SECONDS_MAX, StateOptions
 
 
 class Ledger:
@@ -44,6 +45,9 @@ class Ledger:
 
         return Step(f"sets {name}", run)
 
-    def explore(self, users: dict[str, list[Step]], invariant: Callable[[], object], **options: Any) -> Exploration:
-        defaults = {"always": None, "orders_max": 100, "seed": 0, "replay": None, "fail_fast": False, "shrink": True, "retries": True}
-        return explore([self], users, invariant, **defaults | {"keep": False, "trace": str, "explorer": None} | options)
+    def explore(
+        self, users: dict[str, list[Step]], invariant: Callable[[], object], fail_fast: bool = False, **options: Any
+    ) -> Exploration:
+        defaults = {"always": None, "orders_max": 100, "seed": 0, "replay": None, "shrink": True}
+        for_states = StateOptions(True, False, fail_fast, SECONDS_MAX, MEGABYTES_MAX, False)
+        return explore([self], users, invariant, for_states, **defaults | {"keep": False, "trace": str, "explorer": None} | options)

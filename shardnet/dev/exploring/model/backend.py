@@ -23,8 +23,9 @@ _WAITING = {TransactionReason.NONCE_TOO_HIGH: "its nonce is too high", Transacti
 class Network(Protocol):
     """The part of `ModelNetwork` that a shard's backend needs."""
 
-    clock: int
     impersonated: Impersonated
+
+    def next_timestamp(self, shard: int) -> int: ...
 
     async def append(self, shard: int, content: Content) -> object: ...
 
@@ -45,8 +46,8 @@ class ShardBackend:
 
     def next_block(self, sender: bytes | None = None, nonce: int | None = None) -> NextBlock:
         parent = self._shard.version.head.result.hash
-        clock = self._network.clock
-        return structs.replace(self._shard.origin.next_block, parent=parent, timestamp=clock, earliest_timestamp=clock)
+        timestamp = self._network.next_timestamp(self._shard.origin.number)
+        return structs.replace(self._shard.origin.next_block, parent=parent, timestamp=timestamp, earliest_timestamp=timestamp)
 
     async def request(self, request: Request[Result]) -> Result:
         if isinstance(request, calls.FeeHistory):

@@ -59,7 +59,16 @@ def require_supported(receipt: CrossShardReceipt, shard_count: int) -> None:
 class ModelNetwork:
     """Takes the place of the node's backend, and of its developer controls, for the methods that steps and checks may call."""
 
-    def __init__(self, origins: Sequence[Origin], observed: Sequence[Observed], spots: BlindSpots, impersonated: Impersonated) -> None:
+    def __init__(
+        self,
+        origins: Sequence[Origin],
+        observed: Sequence[Observed],
+        spots: BlindSpots,
+        impersonated: Impersonated,
+        *,
+        advances_clock: bool,
+    ) -> None:
+        self._advances_clock = advances_clock
         self.genesis = origins[0].genesis
         self.controls = self
         self.impersonated = impersonated
@@ -67,7 +76,7 @@ class ModelNetwork:
         self._backends = [ShardBackend(self, shard) for shard in self.shards]
         self._first_clock = max(origin.next_block.timestamp for origin in origins)
         self.clock = self._first_clock
-        """The timestamp of every new block."""
+        """The earliest timestamp of any new block."""
         self.sent: list[CrossShardReceipt] = []
         """The messages that were sent since the last `load`."""
 
@@ -79,15 +88,21 @@ class ModelNetwork:
             shard.load(version)
             backend.watch = ReadWatch(shard)
 
+    def next_timestamp(self, shard: int) -> int:
+        """Return the timestamp of a shard's next block. With an advancing clock, it is later than that of its parent, as in `dev`."""
+        return max(self.clock, self.shards[shard].version.header.timestamp + 1) if self._advances_clock else self.clock
+
     async def append(self, shard: int, content: Content) -> TransactionOutcome | None:
         """Mine a block on a shard, and return the outcome of its content."""
+        timestamp = self.next_timestamp(shard)
         try:
-            outcome, sent = await self.shards[shard].mine(content, self.clock)
+            outcome, sent = await self.shards[shard].mine(content, timestamp)
         except Interrupted as error:
             raise Unsupported("a transaction or delivery runs for several seconds") from error
         for receipt in sent:
             require_supported(receipt, len(self.shards))
         self.sent += sent
+        self.clock = timestamp
         return outcome
 
     # -- the backend

@@ -34,6 +34,9 @@ class Plan(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=Tr
     fail_fast: bool
     seconds_max: _Limit
     megabytes_max: _Limit
+    advance_clock: bool = False
+    """Whether each block takes one second. Otherwise only steps move the clock."""
+    states_max: _Count | None = None
 
 
 class Closure(NamedTuple):

@@ -59,7 +59,7 @@ class StateSearch:
 
     def _prepare(self) -> None:
         """Forget all states and effects."""
-        network = ModelNetwork(self._origins, self.observed, self._spots, self._impersonated)
+        network = ModelNetwork(self._origins, self.observed, self._spots, self._impersonated, advances_clock=self.plan.advance_clock)
         self._stage = Stage(network)
         self.server = ModelServer(network, self._methods, self._context)
         self.closures = Closures(self._stage, self.server, self._ask_kit)

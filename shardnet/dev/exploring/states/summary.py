@@ -21,6 +21,7 @@ _SCOPES = {
     "failure": "stopped at the first failure",
     "time": "stopped at the time limit",
     "memory": "stopped at the memory limit",
+    "states": "stopped at the limit of states",
 }
 _FEE_METHODS = {"eth_getBalance", "eth_gasPrice", "eth_baseFee"}
 
@@ -38,6 +39,8 @@ class Report(msgspec.Struct, rename="camel"):
     """The user and index of each step that did not always revert."""
     busy_steps: list[tuple[int, int]]
     """The same for the steps that have ever changed something, reverted or failed."""
+    reads_time: bool
+    """Whether a contract has read the time, in the model or on the real chains."""
 
 
 def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Mapping[Target, bytes], abis: Abis) -> Report:
@@ -45,7 +48,8 @@ def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Ma
     walk = search.walk
     tally = search.moves.tally
     counts = f"{_counted(len(walk.states), 'state')} ({_SCOPES[ending]}) with {_counted(len(walk.outcomes), 'outcome')}"
-    lines = [f"Searched {counts}, and {f'{walk.failed_outcomes:,}' if walk.failed_outcomes else 'none'} failed."]
+    opening = "With one second per block, searched" if search.plan.advance_clock else "Searched"
+    lines = [f"{opening} {counts}, and {f'{walk.failed_outcomes:,}' if walk.failed_outcomes else 'none'} failed."]
     lines += [f"Assumption: {each}" for each in _assumptions(search, readers, abis)]
     if ending == "complete":
         lines += _futile_work(search, codes, abis)
@@ -57,14 +61,17 @@ def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Ma
         failures=[order.path.moves() for order in sorted(walk.failures.values(), key=lambda order: order.size)[:FAILURES_MAX]],
         succeeded_steps=sorted((step.user, step.step) for step in tally.succeeded_steps),
         busy_steps=sorted((step.user, step.step) for step in tally.busy_steps),
+        reads_time=readers.has_time_readers,
     )
 
 
 def _assumptions(search: StateSearch, readers: BlockReaders, abis: Abis) -> Iterator[str]:
     """Yield a sentence for each simplification of the model that the scenario has touched."""
     methods = search.closures.methods
-    if names := readers.describe(Dependence.TIME, abis):
+    if not search.plan.advance_clock and (names := readers.describe(Dependence.TIME, abis)):
         yield f"only steps move the clock. The time is read by {names}."
+    if names := readers.describe(Dependence.NUMBER, abis):
+        yield f"only steps, deliveries and jobs add blocks. The block number is read by {names}."
     if names := readers.describe(Dependence.BASE_FEE, abis):
         yield f"base fees never change. A fee is read or quoted by {names}."
     if methods & _FEE_METHODS:

@@ -20,7 +20,7 @@ MOVES_MAX = 200
 STATE_BYTES = 650
 """Memory of one state with its path, besides the entries of its tuples."""
 ENTRY_BYTES = 8
-Ending = Literal["complete", "failure", "time", "memory"]
+Ending = Literal["complete", "failure", "time", "memory", "states"]
 
 
 class Path(NamedTuple):
@@ -51,7 +51,7 @@ class Walk:
         self._stage = stage
         self._closures = closures
         self._moves = moves
-        self._waiting = Frontier[tuple[State, Path]]()
+        self._waiting = Frontier[tuple[State, Path]](is_sample=plan.states_max is not None)
         self._states_bytes = 0
         self.states: set[State] = set()
         self.outcomes: set[object] = set()
@@ -68,6 +68,8 @@ class Walk:
         while self._waiting:
             if STOP in self.failures or (self.failures and self._plan.fail_fast):
                 return "failure"
+            if self._plan.states_max is not None and len(self.states) >= self._plan.states_max:
+                return "states"
             if time.monotonic() >= turn_end:
                 await trio.lowlevel.checkpoint()
                 turn_end = time.monotonic() + SLICE_SECONDS

@@ -1,0 +1,62 @@
+// Runs one search over states, and replays its failures on the real chains, as shardnet.testing.orders.findings does in Python.
+import { printable } from "./errors.js";
+import { allSteps } from "./order-run.js";
+import { refusal } from "./order-session.js";
+
+const ONLY_HERE = "In every order of this search, but not on the real chains";
+
+/**
+ * Run a search. Return the `error` that says why it could not run, or else its `report` and the `lines` of its summary.
+ * `replays` are the orders that fail in the model, as they have run on the real chains. Those that fail there too are `confirmed`.
+ */
+export async function find(closures, session, run, options, show) {
+  const start = await run.save();
+  const reply = await closures.search(session, options, show);
+  await run.restore(start); // A step that outlasts the time limit reaches the real chains.
+  const { report } = reply;
+  if (!report) return { error: reply.refusal ? refusal(reply.refusal) : unrepeatable(closures.describe(reply.unrepeatable)) };
+  show("explore: replaying on the real chains");
+  const replays = [];
+  for (const moves of report.failures) replays.push(await replay(run, moves));
+  const isComplete = report.ending === "complete";
+  const lines = [...report.summary.map(printable), ...(isComplete ? futileSteps(run, closures, report) : [])];
+  return { report, lines, isComplete, replays, confirmed: replays.filter(({ failure }) => failure) };
+}
+
+async function replay(run, moves) {
+  const start = await run.save();
+  for (const move of moves) {
+    const name = nameOf(run, move);
+    if (run.ready().has(name)) await run.run(name);
+  }
+  const order = await run.follow([], []);
+  await run.restore(start);
+  return order;
+}
+
+/** Return the name that a move of `dev` has at the present point of the order. */
+function nameOf(run, move) {
+  if (move.kind === "step") return [...run.steps.keys()][move.user];
+  const isJob = ({ shard, adapter, number }) =>
+    shard === move.shard && adapter.toLowerCase() === move.adapter && Number(number) === move.number;
+  const name = move.kind === "job" ? [...run.order.backlog.jobs.values()].find(isJob)?.origin.name : `${move.source}>${move.destination}`;
+  return move.failure ? `${name}>${move.failure}` : name;
+}
+
+/** Yield a line for each step that always reverts in the model, and then for each that never does anything there. */
+function* futileSteps(run, closures, { succeededSteps, busySteps }) {
+  const [succeeded, busy] = [succeededSteps, busySteps].map((steps) => steps.map(([user, step]) => closures.stepId(user, step)));
+  for (const { id, line } of allSteps(run.users)) {
+    if (!closures.reasons.has(id) || succeeded.includes(id)) continue;
+    const scope = run.reverts.get(id) === null ? ONLY_HERE : "In every order";
+    yield `${scope}, ${line}, which reverts: ${closures.reasons.get(id).join(", or ")}`;
+  }
+  for (const { id, line } of allSteps(run.users)) {
+    if (!succeeded.includes(id) || busy.includes(id)) continue;
+    yield run.idle.get(id) ? `In every order, ${run.idle.get(id)}` : `${ONLY_HERE}, ${line}, which sends no transaction`;
+  }
+}
+
+function unrepeatable(subject) {
+  return new Error(`${subject} had two different results in the same state: let it use no variable, cache, clock or random value.`);
+}
