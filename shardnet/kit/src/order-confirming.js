@@ -40,7 +40,7 @@ export async function searchStates(session, run, orders, options, show) {
   } else {
     requirePass(first, lines);
   }
-  const count = orders.length + searches.flatMap(({ replays }) => replays).length;
+  const count = orders.length + searches.flatMap(({ replays, asserts }) => [...replays, ...asserts]).length;
   orders.push(...searches.at(-1).confirmed);
   const summary = [...lines, ...(run.gasHint ? [run.gasHint] : []), ...run.mistakes].join("\n");
   const { isComplete, report } = options.advanceClock ? searches.at(-1) : first;

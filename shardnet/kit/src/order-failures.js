@@ -30,6 +30,9 @@ export function asError(thrown) {
   }
 }
 
+/** Return whether a text ends with the reason for a failed Solidity `assert`, in the node's or in viem's words. */
+export const isFailedAssert = (text) => text.endsWith("assert(false)") || text.endsWith("An `assert` condition failed.");
+
 /** Return the reason if viem's `error` reports a revert, otherwise null. `abi` decodes the errors that the called contract's ABI lacks. */
 export function revertReason(error, abi = []) {
   const revert = error?.walk?.((cause) => ["ContractFunctionRevertedError", "ExecutionRevertedError"].includes(cause?.name));

@@ -1,5 +1,7 @@
 // Runs one search over states, and replays its failures on the real chains, as shardnet.testing.orders.findings does in Python.
 import { printable } from "./errors.js";
+import { isFailedAssert } from "./order-failures.js";
+import { replayOf } from "./order-replays.js";
 import { allSteps } from "./order-run.js";
 import { refusal } from "./order-session.js";
 
@@ -7,7 +9,8 @@ const ONLY_HERE = "In every order of this search, but not on the real chains";
 
 /**
  * Run a search. Return the `error` that says why it could not run, or else its `report` and the `lines` of its summary.
- * `replays` are the orders that fail in the model, as they have run on the real chains. Those that fail there too are `confirmed`.
+ * `replays` are the orders that fail in the model, as they have run on the real chains.
+ * `asserts` are the same for failed Solidity asserts. Those of both that fail a check or step there are `confirmed`.
  */
 export async function find(closures, session, run, options, show) {
   const start = await run.save();
@@ -20,7 +23,22 @@ export async function find(closures, session, run, options, show) {
   for (const moves of report.failures) replays.push(await replay(run, moves));
   const isComplete = report.ending === "complete";
   const lines = [...report.summary.map(printable), ...(isComplete ? futileSteps(run, closures, report) : [])];
-  return { report, lines, isComplete, replays, confirmed: replays.filter(({ failure }) => failure) };
+  const asserts = [];
+  for (const moves of report.asserts ?? []) {
+    asserts.push(await replay(run, moves));
+    lines.push(assertCaution(run, asserts.at(-1), moves.length));
+  }
+  const confirmed = [...replays, ...asserts].filter(({ failure }) => failure);
+  return { report, lines: [...new Set(lines)], isComplete, replays, asserts, confirmed };
+}
+
+/** Return the caution for an order in which a Solidity `assert` has failed in the model, in move `moveCount` or later. */
+function assertCaution(run, order, moveCount) {
+  const option = `replay: ${JSON.stringify(replayOf(order, run.users))}`;
+  const at = order.lines.findIndex((line, index) => index + 1 >= moveCount && isFailedAssert(line));
+  if (at < 0) return `Caution: a Solidity assert fails in the search, but not on the real chains, with ${option}.`;
+  const line = order.lines[at];
+  return `Caution: a Solidity assert fails in line ${at + 1} of ${option}: ${line.slice(0, line.lastIndexOf(", which "))}.`;
 }
 
 async function replay(run, moves) {

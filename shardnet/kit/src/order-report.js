@@ -6,7 +6,7 @@ import { forcedIn } from "./order-forced.js";
 import { replayOf, skippedSteps } from "./order-replays.js";
 import { allSteps } from "./order-run.js";
 
-const RECOMMENDATION = 'A random sample can miss even the serial order: use search: "delays", which tries the likely bugs first.';
+const RECOMMENDATION = 'A random sample can miss even the serial order: use search: "states", which covers every order.';
 /** The claim for each bound. */
 const COVERAGE = [
   "Covered the serial order. Orders with delayed messages or other turns were at most sampled.",

@@ -1,5 +1,5 @@
 // Runs steps and checks for the search over states, which is in `shardnet dev`, as shardnet.testing.orders.states does in Python.
-import { asFailure, revertReason } from "./order-failures.js";
+import { asFailure, isFailedAssert, revertReason } from "./order-failures.js";
 import { unfinishedWork } from "./order-mistakes.js";
 import { recordRequests } from "./order-requests.js";
 import { allSteps, stepIds } from "./order-run.js";
@@ -86,7 +86,7 @@ export class ClosureRunner {
       if (reason === null) return this.#verdictOf(asFailure(error, "step"));
       const id = this.stepId(task.user, task.step);
       this.reasons.set(id, [...new Set([...(this.reasons.get(id) ?? []), reason])].slice(0, REASONS_MAX));
-      return { reverted: true };
+      return { reverted: true, asserted: isFailedAssert(reason) };
     }
   }
 

@@ -54,7 +54,7 @@ def search_states(
     else:
         _require_pass(first, first.lines)
         lines = first.lines
-    count = len(orders) + sum(len(each.replays) for each in searches)
+    count = len(orders) + sum(len(each.replays + each.asserts) for each in searches)
     orders += searches[-1].confirmed
     summary = "\n".join([*lines, *filter(None, [run.gas_hint]), *run.mistakes])
     counted = searches[-1] if options.advance_clock else first

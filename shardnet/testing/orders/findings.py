@@ -9,9 +9,10 @@ from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.testing.orders.progress import Show
 from shardnet.testing.orders.records import Order
+from shardnet.testing.orders.replays import replay_of
 from shardnet.testing.orders.run import OrderRun
 from shardnet.testing.orders.session import refusal
-from shardnet.testing.orders.states import ClosureRunner, StateOptions
+from shardnet.testing.orders.states import FAILED_ASSERT, ClosureRunner, StateOptions
 
 
 class Findings(NamedTuple):
@@ -22,6 +23,8 @@ class Findings(NamedTuple):
     """The summary. Its first line has the counts."""
     replays: list[Order]
     """The orders that fail in the model, as they have run on the real chains."""
+    asserts: list[Order]
+    """The same for the orders in which a Solidity `assert` fails."""
 
     @property
     def is_complete(self) -> bool:
@@ -30,7 +33,7 @@ class Findings(NamedTuple):
     @property
     def confirmed(self) -> list[Order]:
         """The orders that also fail on the real chains."""
-        return [order for order in self.replays if order.failure]
+        return [order for order in self.replays + self.asserts if order.failure]
 
 
 def find(closures: ClosureRunner, session: int, run: OrderRun, options: StateOptions, show: Show) -> Findings | UserError:
@@ -49,7 +52,20 @@ def find(closures: ClosureRunner, session: int, run: OrderRun, options: StateOpt
     lines = [printable(closures.with_names(line)) for line in report["summary"]]
     if report["ending"] == "complete":
         lines += _futile_steps(run, closures, report)
-    return Findings(report, lines, replays)
+    asserts = []
+    for moves in report.get("asserts", ()):
+        asserts.append(_replay(run, moves))
+        lines.append(_assert_caution(run, asserts[-1], len(moves)))
+    return Findings(report, list(dict.fromkeys(lines)), replays, asserts)
+
+
+def _assert_caution(run: OrderRun, order: Order, move_count: int) -> str:
+    """Return the caution for an order in which a Solidity `assert` has failed in the model, in move `move_count` or later."""
+    replay = f"replay={replay_of(order, run.steps)!r}"
+    for number, line in enumerate(order.lines, 1):
+        if number >= move_count and line.endswith(f": {FAILED_ASSERT}"):
+            return f"Caution: a Solidity assert fails in line {number} of {replay}: {line.rpartition(', which ')[0]}."
+    return f"Caution: a Solidity assert fails in the search, but not on the real chains, with {replay}."
 
 
 def _replay(run: OrderRun, moves: Sequence[dict[str, Any]]) -> Order:

@@ -13,7 +13,7 @@ from shardnet.testing.orders.replays import replay_of, skipped_steps
 from shardnet.testing.orders.run import OrderRun
 
 Ending = Literal["complete", "sample", "failure", "replay"]
-_RECOMMENDATION = 'A random sample can miss even the serial order: use search="delays", which tries the likely bugs first.'
+_RECOMMENDATION = 'A random sample can miss even the serial order: use search="states", which covers every order.'
 _COVERAGE = (
     "Covered the serial order. Orders with delayed messages or other turns were at most sampled.",
     "Covered every order with at most 1 delayed message and the steps in their listed sequence. Others were at most sampled.",

@@ -22,6 +22,8 @@ CLOCK_STATES_MAX = 2000
 """Number of states after which the search with one second per block stops, unless the test has asked for that search."""
 REASONS_MAX = 3
 """Maximum number of reasons that are named for a step that always reverts."""
+FAILED_ASSERT = "assert(false)"
+"""The reason of a revert that a Solidity `assert` has caused."""
 _PROGRESS_SECONDS = 0.2
 _STOP = -1
 """The failure that ends a search at once."""
@@ -115,7 +117,7 @@ class ClosureRunner:
             reasons = self.reasons.setdefault(self.step_id(task["user"], task["step"]), {})
             if len(reasons) < REASONS_MAX:
                 reasons[error.reason] = None
-            return {"reverted": True}
+            return {"reverted": True, "asserted": error.reason == FAILED_ASSERT}
         except BaseException as error:
             if isinstance(error, Exception | KeyboardInterrupt | SystemExit):
                 raise

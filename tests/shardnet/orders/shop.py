@@ -23,6 +23,8 @@ REJECTING_SINK = "0x" + "a9" * 20
 ORDERED_OPTIONS = bytes.fromhex(f"000301001101{200_000:032x}01000104")
 STAMP = "0x" + "aa" * 20
 """A contract that stores the time in slot 0, and the seconds since its previous call in slot 1."""
+ASSERTING = "0x" + "ab" * 20
+"""A contract that fails like a Solidity `assert`."""
 _OUTBOX = "0x" + OUTBOX.hex()
 _TRANSFER = OUTBOX_CONTRACT.encode_call("transfer", 1, bytes.fromhex(SINK[2:]))
 
@@ -38,6 +40,7 @@ class Shop:
         for address, code in {SINK: "0x60443614155f5260205ff3", COUNTING_SINK: "0x60015f5260205ff3", REJECTING_SINK: "0x5f5ffd"}.items():
             network.shards[1].rpc("anvil_setCode", address, code)
         network.shards[0].rpc("anvil_setCode", STAMP, "0x5f544203600155425f55")
+        network.shards[0].rpc("anvil_setCode", ASSERTING, "0x634e487b715f5260016020526024601cfd")
 
     def step(self, name: str, user: int) -> Step:
         network = self.network
@@ -84,6 +87,8 @@ class Shop:
             "buys again if bob has paid": (lambda: has_bob_paid() and buy_again(), None),
             "sends coins": (lambda: network.shards[0].send(_OUTBOX, _TRANSFER, value=1, sender=sender), 0),
             "counts": (lambda: network.shards[0].send(sender, value=next(calls), sender=network.accounts[9]), 0),
+            "asserts if bob has paid": (lambda: network.shards[0].send(ASSERTING, sender=sender) if has_bob_paid() else pay(), 0),
+            "deploys": (lambda: network.deploy(TICKETS, shard=0, salt=9, sender=sender), None),
             "stamps": (lambda: network.shards[0].send(STAMP, sender=sender), 0),
             "stamps if bob has paid": (lambda: has_bob_paid() and network.shards[0].send(STAMP, sender=sender), 0),
             "lowers the gas limit": (lambda: network.shards[1].rpc("evm_setBlockGasLimit", hex(3_000_000)), None),

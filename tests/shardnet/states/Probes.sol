@@ -46,6 +46,15 @@ contract Probe {
         count++;
     }
 
+    function assertClosed() external {
+        assert(!isOpen);
+        count++;
+    }
+
+    function handle(uint32, bytes32, bytes calldata) external payable {
+        assert(!isOpen);
+    }
+
     function pay() external {
         payable(address(uint160(isOpen ? 0xC0FFEF : 0xC0FFEE))).transfer(1);
     }

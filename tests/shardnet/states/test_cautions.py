@@ -1,9 +1,11 @@
 """Every search cautions about the blind spots that a scenario touches. The released ones do so outside their summary."""
 
+import re
 from functools import partial
 
 import pytest
 
+from shardnet.testing import OrderFailed
 from shardnet.testing.orders.cautions import unreported
 from tests.shardnet.adapters.support import send
 from tests.shardnet.states.support import call_data, users
@@ -70,3 +72,18 @@ def test_a_message_that_nothing_relays_gets_a_caution(probes, capsys, is_hyperla
     # In its serial order, this scenario sends nothing.
     rarely = users(alice=[probes.if_open(sends)], bob=[probes.opens])
     assert probes.explore(rarely, orders_max=1).summary.splitlines()[1].startswith(expected)
+
+
+@pytest.mark.parametrize("place", ["step", "call", "job", "recovery"])
+def test_a_failed_assert_is_a_caution_whose_replay_repeats_it(probes, place):
+    actions = {"call": probes.asks("assertClosed()")}
+    if place == "job":
+        actions["job"] = partial(send, probes.network.adapter("hyperlane"), 0, 1, probes.there.address, b"")
+    action = actions.get(place, probes.there.write.assertClosed)
+    scenario = users(alice=[probes.closes if place == "recovery" else action], bob=[probes.opens])
+    options = {"recover": users(all=[action])["all"]} if place == "recovery" else {}
+    summary = probes.explore(scenario, orders_max=1, **options).summary
+    ((number, replay),) = re.findall(r"Caution: a Solidity assert fails in line (\d) of replay='(.*)'", summary)
+    with pytest.raises(OrderFailed) as replayed:
+        probes.explore(scenario, lambda: False, replay=replay, **options)
+    assert replayed.value.lines[int(number) - 1].endswith(": assert(false)")

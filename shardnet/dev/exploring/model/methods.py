@@ -2,13 +2,16 @@
 
 READS = frozenset(
     """
-    eth_accounts eth_chainId net_version web3_clientVersion eth_sign personal_sign eth_signTypedData_v4 eth_signTransaction
+    eth_accounts eth_chainId net_version web3_clientVersion shard_getNetwork
+    eth_sign personal_sign eth_signTypedData_v4 eth_signTransaction
     eth_call eth_estimateGas eth_fillTransaction eth_gasPrice eth_maxPriorityFeePerGas eth_baseFee
     eth_getBalance eth_getCode eth_getStorageAt eth_getTransactionCount shard_getImplementations
     eth_blockNumber eth_getBlockByNumber eth_getBlockReceipts eth_getLogs
     eth_getTransactionByHash eth_getTransactionReceipt debug_traceTransaction
     """.split()
 )
+NETWORK_FIELDS = ("genesisRoot", "shardCount", "faucet", "testAccounts", "codeSizeLimit")
+"""The fields of `shard_getNetwork` that no order changes. The model leaves out the heads, fees and pools."""
 WRITES = frozenset(
     """
     eth_sendTransaction eth_sendTransactionSync eth_sendRawTransaction eth_sendRawTransactionSync eth_sendUnsignedTransaction

@@ -7,7 +7,7 @@ from shardnet.client.adapters.carriers import carried_id, is_part
 from shardnet.client.adapters.scheduling import immediate_messages
 from shardnet.dev.exploring.errors import Unsupported
 from shardnet.dev.exploring.states.effects import Stage
-from shardnet.dev.exploring.states.records import Effect, Message, Plan, Verdict, World
+from shardnet.dev.exploring.states.records import FAILED_ASSERT, Effect, Message, Plan, Verdict, World
 from shardnet.dev.failing import uses_gas
 
 IMMEDIATE_ROUNDS_MAX = 100
@@ -78,4 +78,5 @@ class Deliveries:
         assert outcome is not None, "a delivery has an outcome"
         if is_carrier and is_part(message.data) and not (outcome.status and outcome.calls):
             raise Unsupported(f"an adapter's message cannot be delivered to shard {receipt.destination}")
-        return self._stage.effect(Verdict(reverted=not outcome.status))
+        asserted = outcome.note is not None and outcome.note.revert_data == FAILED_ASSERT
+        return self._stage.effect(Verdict(reverted=not outcome.status, asserted=asserted))

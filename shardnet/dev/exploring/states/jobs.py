@@ -19,7 +19,7 @@ from shardnet.client.adapters.scheduling import PARKED, starving_code, sufficien
 from shardnet.dev.adapters.shard import read_pending_jobs
 from shardnet.dev.exploring.errors import Unsupported
 from shardnet.dev.exploring.states.effects import Stage
-from shardnet.dev.exploring.states.records import Effect, Plan, Verdict, World
+from shardnet.dev.exploring.states.records import FAILED_ASSERT, Effect, Plan, Verdict, World
 from shardnet.dev.failing import uses_gas
 
 JOB_BYTES = 700
@@ -59,7 +59,7 @@ class Jobs:
         if key not in self._effects:
             self._stage.enter(world)
             receipt = await (self._run(shard, job) if failure is None else self._run_without_gas(shard, job))
-            self._effects[key] = None if receipt is None else self._stage.effect(Verdict(reverted=not _is_done(receipt)))
+            self._effects[key] = None if receipt is None else self._stage.effect(_verdict(receipt))
         return self._effects[key]
 
     async def _may_run(self, shard: int, job: JobRecord) -> bool:
@@ -117,6 +117,9 @@ class Jobs:
         return default_gas(job, is_amsterdam=fork.prices.has_state_gas)
 
 
-def _is_done(receipt: ReceiptView) -> bool:
-    """Return whether a job's attempt has succeeded. The adapter logs the outcome last."""
-    return bool(receipt.logs) and receipt.logs[-1].topics[:1] != (adapter_interface().topics["JobFailed"],)
+def _verdict(receipt: ReceiptView) -> Verdict:
+    """Return the outcome of a job's attempt, which the adapter logs last."""
+    interface = adapter_interface()
+    if receipt.logs and receipt.logs[-1].topics[:1] == (interface.topics["JobFailed"],):
+        return Verdict(reverted=True, asserted=interface.decode_event("JobFailed", receipt.logs[-1].data)[0] == FAILED_ASSERT)
+    return Verdict(reverted=not receipt.logs)

@@ -7,8 +7,8 @@ from typing import NamedTuple
 from shardnet.dev.exploring.states.closures import Closures
 from shardnet.dev.exploring.states.deliveries import Deliveries
 from shardnet.dev.exploring.states.jobs import Jobs
-from shardnet.dev.exploring.states.records import Closure, DeliveryMove, JobMove, Move, Plan, State, StepMove, World
-from shardnet.dev.exploring.states.tally import Tally, target_of_job, target_of_message
+from shardnet.dev.exploring.states.records import Closure, DeliveryMove, Effect, JobMove, Move, Plan, State, StepMove
+from shardnet.dev.exploring.states.tally import Tally, Target, target_of_job, target_of_message
 
 _OUT_OF_GAS = "out-of-gas"
 
@@ -21,6 +21,8 @@ class Successor(NamedTuple):
     state: State
     failure: int | None = None
     """The failure of a step."""
+    asserting: Closure | Target | None = None
+    """The step, or the target of the message or job, if a Solidity `assert` has failed in it."""
 
 
 class Moves:
@@ -63,7 +65,8 @@ class Moves:
         self.tally.note_step(step, state.world, effect)
         world = await self._deliveries.after_immediate(state.world.after(effect))
         positions = (*state.positions[:user], step.step + 1, *state.positions[user + 1 :])
-        return Successor(StepMove(user), State(world, positions, state.forced_failures), effect.verdict.failure)
+        after = State(world, positions, state.forced_failures)
+        return Successor(StepMove(user), after, effect.verdict.failure, step if effect.verdict.asserted else None)
 
     async def _deliver(self, state: State, *, may_fail: bool) -> list[Successor]:
         found = []
@@ -71,10 +74,8 @@ class Moves:
             for failure in [None, *self._deliveries.failures_of(message)] if may_fail else [None]:
                 if (effect := await self._deliveries.effect(state.world, message, failure)) is None:
                     continue
-                if failure is None:
-                    self.tally.note_attempt(target_of_message(message), effect, follows_forced_failure=state.forced_failures > 0)
-                world = state.world.without(message).after(effect)
-                found.append(await self._successor(state, DeliveryMove(*message.channel, failure), world))
+                without = state._replace(world=state.world.without(message))
+                found.append(await self._attempt(without, DeliveryMove(*message.channel, failure), target_of_message(message), effect))
         return found
 
     async def _run_jobs(self, state: State, *, may_fail: bool) -> list[Successor]:
@@ -84,13 +85,16 @@ class Moves:
                 for failure in [None, _OUT_OF_GAS] if may_fail else [None]:
                     if (effect := await self._jobs.effect(state.world, shard, job, failure)) is None:
                         continue
-                    if failure is None:
-                        self.tally.note_attempt(target_of_job(shard, job), effect, follows_forced_failure=state.forced_failures > 0)
-                    found.append(await self._successor(state, JobMove(shard, job.adapter, job.number, failure), state.world.after(effect)))
+                    move = JobMove(shard, job.adapter, job.number, failure)
+                    found.append(await self._attempt(state, move, target_of_job(shard, job), effect))
         return found
 
-    async def _successor(self, state: State, move: Move, world: World) -> Successor:
+    async def _attempt(self, state: State, move: Move, target: Target, effect: Effect) -> Successor:
+        """Return the successor after a delivery or job."""
         is_forced = move.failure is not None
         self.tally.could_fail |= is_forced
-        world = await self._deliveries.after_immediate(world)
-        return Successor(move, State(world, state.positions, state.forced_failures + is_forced))
+        if not is_forced:
+            self.tally.note_attempt(target, effect, follows_forced_failure=state.forced_failures > 0)
+        world = await self._deliveries.after_immediate(state.world.after(effect))
+        after = State(world, state.positions, state.forced_failures + is_forced)
+        return Successor(move, after, asserting=target if effect.verdict.asserted else None)

@@ -14,6 +14,8 @@ _Count = Annotated[int, msgspec.Meta(ge=0)]
 _Limit = Annotated[float, msgspec.Meta(gt=0)]
 _Address = Annotated[str, msgspec.Meta(pattern="^0x[0-9a-f]{40}$")]
 STOP = -1
+FAILED_ASSERT = bytes.fromhex("4e487b71") + (1).to_bytes(32)
+"""The revert data of a failed Solidity `assert`, which is `Panic(1)`."""
 ADAPTERS_MAX = 256
 """Maximum number of adapters in a plan. The kits find fewer."""
 
@@ -53,6 +55,8 @@ class Verdict(msgspec.Struct, frozen=True):
     failure: int | None = None
     """A number that is equal for failures of one assertion, or None for a pass. `STOP` ends the search."""
     reverted: bool = False
+    asserted: bool = False
+    """Whether it has reverted because a Solidity `assert` failed."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

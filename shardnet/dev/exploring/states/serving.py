@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple, cast
+from typing import Any, NamedTuple, cast
 
 import msgspec
 import trio
@@ -14,7 +14,7 @@ from node.rpc.context import Context, Method, ShardCache
 from node.rpc.errors import SERVER, RpcError
 from primitives.errors import ShardnetError
 from shardnet.dev.exploring.errors import Unsupported
-from shardnet.dev.exploring.model.methods import READS, WRITES
+from shardnet.dev.exploring.model.methods import NETWORK_FIELDS, READS, WRITES
 from shardnet.dev.exploring.model.network import ModelNetwork
 
 
@@ -46,6 +46,7 @@ class ModelServer:
         backend = cast(NetworkBackend, network)
         shards = range(len(network.shards))
         self._contexts = [replace(context, backend=backend, chain=shard, cache=ShardCache(), methods=methods) for shard in shards]
+        self._real_context = context
         self._methods = methods
         self.lock = trio.StrictFIFOLock()
 
@@ -84,7 +85,11 @@ class ModelServer:
         if request.method not in READS and request.method not in WRITES:
             is_timing = request.method.endswith(("_setNextBlockTimestamp", "_setTime"))
             raise Unsupported(f"a step or check calls {request.method}{', instead of evm_increaseTime' if is_timing else ''}")
-        return await self._methods[request.method].handler(self._contexts[request.shard], arguments)
+        handler = self._methods[request.method].handler
+        if request.method == "shard_getNetwork":
+            network: Any = await handler(self._real_context, arguments)
+            return {name: network[name] for name in NETWORK_FIELDS if name in network} | {"minesOnDemand": True}
+        return await handler(self._contexts[request.shard], arguments)
 
 
 def _encode_error(error: RpcError | ShardnetError) -> bytes:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 import msgspec
 
@@ -12,7 +12,7 @@ from shardnet.dev.exploring.readers import BlockReaders, Dependence, Site
 from shardnet.dev.exploring.states.records import Move
 from shardnet.dev.exploring.states.search import StateSearch
 from shardnet.dev.exploring.states.tally import Target
-from shardnet.dev.exploring.states.walk import Ending
+from shardnet.dev.exploring.states.walk import Ending, FailingOrder
 
 FAILURES_MAX = 4
 """Maximum number of failed assertions for which a report has an order."""
@@ -35,6 +35,8 @@ class Report(msgspec.Struct, rename="camel"):
     summary: list[str]
     failures: list[list[Move]]
     """An order for each failed assertion, smallest first."""
+    asserts: list[list[Move]]
+    """Orders that lead to a failed Solidity `assert`, each in another step or function. They end with that move, or before the recovery."""
     succeeded_steps: list[tuple[int, int]]
     """The user and index of each step that did not always revert."""
     busy_steps: list[tuple[int, int]]
@@ -58,11 +60,16 @@ def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Ma
         states=len(walk.states),
         outcomes=len(walk.outcomes),
         summary=lines,
-        failures=[order.path.moves() for order in sorted(walk.failures.values(), key=lambda order: order.size)[:FAILURES_MAX]],
+        failures=_smallest(walk.failures.values()),
+        asserts=_smallest(walk.asserts.values()),
         succeeded_steps=sorted((step.user, step.step) for step in tally.succeeded_steps),
         busy_steps=sorted((step.user, step.step) for step in tally.busy_steps),
         reads_time=readers.has_time_readers,
     )
+
+
+def _smallest(orders: Iterable[FailingOrder]) -> list[list[Move]]:
+    return [order.path.moves() for order in sorted(orders, key=lambda order: order.size)[:FAILURES_MAX]]
 
 
 def _assumptions(search: StateSearch, readers: BlockReaders, abis: Abis) -> Iterator[str]:

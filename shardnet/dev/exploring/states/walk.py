@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, TypeVar
 
 import trio
 
@@ -21,6 +21,7 @@ STATE_BYTES = 650
 """Memory of one state with its path, besides the entries of its tuples."""
 ENTRY_BYTES = 8
 Ending = Literal["complete", "failure", "time", "memory", "states"]
+Key = TypeVar("Key")
 
 
 class Path(NamedTuple):
@@ -59,6 +60,8 @@ class Walk:
         self.failed_outcomes = 0
         self.failures: dict[int, FailingOrder] = {}
         """The smallest order for each assertion that has failed."""
+        self.asserts: dict[object, FailingOrder] = {}
+        """The smallest order for each step and each target in which a Solidity `assert` has failed."""
 
     async def run(self, start: State, deadline: float) -> Ending:
         """Search from `start` until the trio time `deadline` at most, and return why the search has ended."""
@@ -89,14 +92,16 @@ class Walk:
         elif path.length == MOVES_MAX:
             raise Unsupported(f"an order exceeds {MOVES_MAX} steps and deliveries, perhaps through a loop of messages")
         new = []
-        for move, after, failure in successors:
+        for move, after, failure, asserting in successors:
+            longer = Path(move, path, path.length + 1)
+            if asserting is not None:
+                _keep_smallest(self.asserts, asserting, after, longer)
             if failure is None:
                 if after in self.states:
                     continue
                 self.states.add(after)
                 self._states_bytes += STATE_BYTES + ENTRY_BYTES * sum(map(len, (after.world.shards, after.world.messages, after.positions)))
                 failure = await self._check(after, "always") if self._plan.has_always else None
-            longer = Path(move, path, path.length + 1)
             if failure is None:
                 new.append((after, longer))
             else:
@@ -116,6 +121,10 @@ class Walk:
             self.outcomes.add(outcome)
             self.failed_outcomes += failure is not None
         if failure is not None:
-            order = FailingOrder((state.forced_failures, path.length), path)
-            if failure not in self.failures or order.size < self.failures[failure].size:
-                self.failures[failure] = order
+            _keep_smallest(self.failures, failure, state, path)
+
+
+def _keep_smallest(orders: dict[Key, FailingOrder], key: Key, state: State, path: Path) -> None:
+    order = FailingOrder((state.forced_failures, path.length), path)
+    if key not in orders or order.size < orders[key].size:
+        orders[key] = order
