@@ -337,6 +337,7 @@ class Network:
         seconds_max: float = SECONDS_MAX,
         megabytes_max: float = MEGABYTES_MAX,
         advance_clock: bool = False,
+        merge_adapter_states: bool = False,
     ) -> Exploration:
         """Test interleavings of the users' steps and message deliveries. Print and return a summary, or raise OrderFailed.
 
@@ -361,6 +362,8 @@ class Network:
 
         The jobs of adapters run in every order that their standard allows. With `retries`, a failed job also runs again, at any point
         at which it would succeed. With `delay_arrivals`, the arrival of an adapter's message is a move of its own, before its job.
+        With `search="states"`, also pass `merge_adapter_states`. States then count as one if they differ only in the adapters' finished
+        jobs and sent messages, or in the coins paid for gas. If anything reads those, the search starts again and tells them apart.
 
         `failures_max` is the most forced failures per order: a call or callback is skipped or runs out of gas, or a job runs out of gas.
         The steps of `recover` run in sequence at the end of every order, before the invariant. Their messages arrive before the next
@@ -371,7 +374,7 @@ class Network:
             self.shards,
             users,
             invariant,
-            StateOptions(retries, delay_arrivals, fail_fast, seconds_max, megabytes_max, advance_clock),
+            StateOptions(retries, delay_arrivals, fail_fast, seconds_max, megabytes_max, advance_clock, merge_adapter_states),
             search=search,
             always=always,
             orders_max=orders_max,

@@ -51,7 +51,7 @@ class RunsNatively(ShardState):
     recorder: AccessRecorder | None = None
     """Receives the accounts and slots that each native message has accessed."""
     on_block_read: OnBlockRead | None = None
-    """Is called when a contract reads the time, number, base fee or random value of its block, once per native message and value."""
+    """Is called when a contract reads its block's time, number, base fee or random value, or uses BALANCE, once per message and value."""
 
     @functools.cached_property
     def _block(self) -> bytes:

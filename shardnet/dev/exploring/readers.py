@@ -70,8 +70,8 @@ class BlockReaders:
             self._busy_shards.add(shard)
 
     def note_read(self, shard: int, read: BlockRead) -> None:
-        """Record a contract's read. Outbox does not count, because every message depends on it."""
-        if read.address == OUTBOX:
+        """Record a contract's read of its block. Outbox does not count, because every message depends on it."""
+        if read.address == OUTBOX or read.opcode == Op.BALANCE:
             return
         for dependence in _dependences(read):
             if len(self._sites[dependence]) < READERS_MAX:

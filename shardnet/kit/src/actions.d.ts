@@ -198,6 +198,11 @@ export interface ExploreOptions extends DecodeOptions {
    * By default, it runs only if a contract reads the time, and stops after 2,000 states with a caution.
    */
   advanceClock?: boolean;
+  /**
+   * With `search: "states"`, count states as one if they differ only in the adapters' finished jobs and sent messages, or in the coins paid
+   * for gas. If anything reads those, the search starts again and tells them apart. Use it whenever a scenario has an adapter.
+   */
+  mergeAdapterStates?: boolean;
   /** Make the arrival of an adapter's message a move of its own, before its job. By default, it arrives as soon as it is sent. */
   delayArrivals?: boolean;
   /** The seed that chooses the sample. The default is 0. */

@@ -71,5 +71,5 @@ function requirePass(found, lines, advice = []) {
   const option = LIMITS[found.report.ending];
   if (!option) return;
   const remedy = `use fewer users, steps or forced failures, raise ${option}, or sample it with search: "delays"`;
-  throw new Error(`${found.lines[0]}\nThe scenario is too large, so nothing is proven: ${remedy}.`);
+  throw new Error([found.lines[0], `The scenario is too large, so nothing is proven: ${remedy}.`, ...found.mergingAdvice].join("\n"));
 }

@@ -29,7 +29,22 @@ export async function find(closures, session, run, options, show) {
     lines.push(assertCaution(run, asserts.at(-1), moves.length));
   }
   const confirmed = [...replays, ...asserts].filter(({ failure }) => failure);
-  return { report, lines: [...new Set(lines)], isComplete, replays, asserts, confirmed };
+  return {
+    report,
+    lines: [...new Set(lines)],
+    isComplete,
+    replays,
+    asserts,
+    confirmed,
+    mergingAdvice: mergingAdvice(run, options, report),
+  };
+}
+
+/** Return a list with a sentence for the error at a limit, if states with adapters could merge more. */
+function mergingAdvice(run, { mergeAdapterStates }, { unmergedBecause }) {
+  if (unmergedBecause) return [`States with adapters could not merge fully, because ${printable(unmergedBecause)}.`];
+  if (mergeAdapterStates || ![...run.order.backlog.adapters].length) return [];
+  return ["If the scenario uses an adapter, first pass mergeAdapterStates: true, which leaves far fewer states."];
 }
 
 /** Return the caution for an order in which a Solidity `assert` has failed in the model, in move `moveCount` or later. */

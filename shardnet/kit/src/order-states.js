@@ -70,6 +70,7 @@ export class ClosureRunner {
       megabytesMax,
       // An older `dev` rejects fields that it does not know, so these appear only when they are needed.
       ...(this.advancesClock && { advanceClock: true, statesMax: options.advanceClock ? null : CLOCK_STATES_MAX }),
+      ...(options.mergeAdapterStates && { mergeAdapterStates: true }),
     };
   }
 

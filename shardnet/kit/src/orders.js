@@ -40,6 +40,7 @@ const OPTIONS = [
   "secondsMax",
   "megabytesMax",
   "advanceClock",
+  "mergeAdapterStates",
 ];
 /** The options that a `Network` adds. `hasStrayCheck` is true if it got a function in place of the options. */
 const NETWORK_OPTIONS = ["trace", "explorer", "hasStrayCheck"];

@@ -88,4 +88,4 @@ def _require_pass(found: Findings, lines: list[str], *advice: str) -> None:
         raise UserError("\n".join([*lines, _MODEL_ONLY, *numbered(found.replays[0]), *advice]))
     if option := _LIMITS.get(found.report["ending"]):
         remedy = f'use fewer users, steps or forced failures, raise {option}, or sample it with search="delays"'
-        raise UserError(f"{found.lines[0]}\nThe scenario is too large, so nothing is proven: {remedy}.")
+        raise UserError("\n".join([found.lines[0], f"The scenario is too large, so nothing is proven: {remedy}.", *found.merging_advice]))

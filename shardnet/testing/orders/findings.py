@@ -25,6 +25,8 @@ class Findings(NamedTuple):
     """The orders that fail in the model, as they have run on the real chains."""
     asserts: list[Order]
     """The same for the orders in which a Solidity `assert` fails."""
+    merging_advice: list[str]
+    """A sentence for the error at a limit, if states with adapters could merge more."""
 
     @property
     def is_complete(self) -> bool:
@@ -56,7 +58,15 @@ def find(closures: ClosureRunner, session: int, run: OrderRun, options: StateOpt
     for moves in report.get("asserts", ()):
         asserts.append(_replay(run, moves))
         lines.append(_assert_caution(run, asserts[-1], len(moves)))
-    return Findings(report, list(dict.fromkeys(lines)), replays, asserts)
+    return Findings(report, list(dict.fromkeys(lines)), replays, asserts, _merging_advice(run, options, report))
+
+
+def _merging_advice(run: OrderRun, options: StateOptions, report: dict[str, Any]) -> list[str]:
+    if reason := report.get("unmergedBecause"):
+        return [f"States with adapters could not merge fully, because {printable(reason)}."]
+    if run.order.backlog.adapters and not options.merge_adapter_states:
+        return ["If the scenario uses an adapter, first pass merge_adapter_states=True, which leaves far fewer states."]
+    return []
 
 
 def _assert_caution(run: OrderRun, order: Order, move_count: int) -> str:

@@ -39,6 +39,7 @@ class StateOptions:
     seconds_max: float
     megabytes_max: float
     advance_clock: bool
+    merge_adapter_states: bool
 
 
 class ClosureRunner:
@@ -108,6 +109,8 @@ class ClosureRunner:
         # An older `dev` rejects fields that it does not know, so these appear only when they are needed.
         if self._advances_clock:
             plan |= {"advanceClock": True, "statesMax": None if options.advance_clock else CLOCK_STATES_MAX}
+        if options.merge_adapter_states:
+            plan["mergeAdapterStates"] = True
         return plan
 
     def _verdict(self, task: dict[str, Any]) -> dict[str, object]:

@@ -38,7 +38,7 @@ def test_the_guide_takes_an_oft_from_its_script_to_a_complete_search(tmp_path):
     (tmp_path / "test" / "test_token.py").write_text(blocks("python"))
     output = output_of(tmp_path, sys.executable, "-m", "pytest", "-rP", "test")
     assert "2 passed" in output, output
-    assert "(all that are distinct), and none failed" in output
+    assert re.search(r"Searched \d+ states \(every order\) with .*, and none failed", output), output
     assert "In every order" not in output
     (tmp_path / "guide.mjs").write_text(VIEM_HEADER + blocks("js") + "console.log(await token.read.symbol());\nawait network.stop();\n")
     assert output_of(tmp_path, "node", "guide.mjs") == "OMNI\n"

@@ -90,6 +90,7 @@ BUGS = {
         replay=f"{_JOINED_BY_JOBS},alice,alice,bob,bob,carol",
     ),
 }
+JOB_BUGS = [name for name, bug in BUGS.items() if bug.has_jobs]
 
 
 def compile_into(folder):
@@ -103,16 +104,17 @@ def compile_into(folder):
     command = ["node", KIT / "solc.cjs", "--standard-json"]
     output = json.loads(subprocess.check_output(command, input=json.dumps(request), cwd=ROOT, text=True))
     assert "contracts" in output, output
-    for name in BUGS | FAILURE_BUGS:
-        contract = output["contracts"]["Applications.sol" if name in BUGS else "Failures.sol"][name]
+    files = dict.fromkeys(BUGS, "Applications.sol") | dict.fromkeys(FAILURE_BUGS, "Failures.sol")
+    for name, file in (files | {f"Mended{name}": "Mended.sol" for name in JOB_BUGS}).items():
+        contract = output["contracts"][file][name]
         artifact = {"contractName": name, "abi": contract["abi"], "bytecode": "0x" + contract["evm"]["bytecode"]["object"]}
         (folder / f"{name}.json").write_text(json.dumps(artifact))
 
 
-def deploy(network, folder, name):
-    """Deploy an application, and return the users and the invariant for `explore`."""
+def deploy(network, folder, name, *, is_mended=False):
+    """Deploy an application, and return the users and the invariant for `explore`. Only those with jobs can be mended."""
     bug = BUGS[name]
-    application = network.deploy_everywhere(folder / f"{name}.json")
+    application = network.deploy_everywhere(folder / f"{'Mended' * is_mended}{name}.json")
     mailbox = network.adapter("hyperlane") if bug.has_jobs else "0x" + "00" * 20
     for contract in application.on:
         contract.write.setUp(mailbox, value=10**18)

@@ -44,12 +44,16 @@ def measure(label, folder, prepare, **options):
     return seconds
 
 
+def planted_search(network, folder, name, is_mended):
+    return partial(network.explore, *deploy(network, folder, name, is_mended=is_mended))
+
+
 def planted(folder):
     compile_into(folder)
     for name, bug in BUGS.items():
-        # With jobs, the search would not complete. One real order comes first, so that the model must find the bug.
-        options = {"fail_fast": True, "orders_max": 1} if bug.has_jobs else {}
-        measure(name, folder, lambda network, name=name: partial(network.explore, *deploy(network, folder, name)), **STATES | options)
+        for is_mended in (False, True) if bug.has_jobs else (False,):
+            prepare = partial(planted_search, folder=folder, name=name, is_mended=is_mended)
+            measure(name + ", mended" * is_mended, folder, prepare, merge_adapter_states=bug.has_jobs, **STATES)
     for name, bug in FAILURE_BUGS.items():
         for is_mended in (False, True):
             prepare = partial(deploy_mendable, folder=folder, name=name, is_mended=is_mended)

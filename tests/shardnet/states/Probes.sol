@@ -196,3 +196,78 @@ contract Foreign {
         else emit PacketDelivered(Origin(30101, bytes32(uint256(uint160(address(this)))), nonce), address(this));
     }
 }
+
+struct PacketOrigin {
+    uint32 source;
+    bytes32 sender;
+    uint64 nonce;
+}
+
+interface IComposing {
+    function sendCompose(address to, bytes32 guid, uint16 index, bytes calldata message) external;
+}
+
+/// A register that receives the messages of all three standards. Each payload is a call of `run`.
+contract Courier {
+    enum Operation { Add, Mix, Set, AddIfEven, KeepOutput, KeepBalance, Compose }
+
+    uint256 public value;
+    bytes32 public notes;
+    address public interchainSecurityModule;
+    uint8 public constant moduleType = 6;
+
+    event Ran(uint256 operand);
+
+    receive() external payable {}
+
+    /// Apply an operation, and then call `target`, which is usually an adapter.
+    function run(Operation operation, uint256 operand, address target, uint256 coins, bytes calldata data) external payable {
+        if (operation == Operation.Mix) value = 3 * value + operand;
+        else if (operation == Operation.Set) value = operand;
+        else if (operation == Operation.AddIfEven) require((value += operand) % 2 == 0, "odd");
+        else value += operand;
+        emit Ran(operand);
+        if (operation == Operation.KeepBalance) notes = keccak256(abi.encode(notes, target.balance));
+        if (data.length == 0) return;
+        (bool success, bytes memory output) = target.call{value: coins}(data);
+        require(success, "the call failed");
+        if (operation == Operation.KeepOutput) notes = keccak256(abi.encode(notes, output));
+    }
+
+    function becomeModule() external {
+        interchainSecurityModule = address(this);
+    }
+
+    /// Keeps a trace of which nonce came with which body.
+    function verify(bytes calldata, bytes calldata message) external returns (bool) {
+        notes ^= keccak256(message);
+        return true;
+    }
+
+    function handle(uint32, bytes32, bytes calldata body) external payable {
+        deliver(body);
+    }
+
+    function receiveMessage(bytes32, bytes calldata, bytes calldata payload) external payable returns (bytes4) {
+        deliver(payload);
+        return this.receiveMessage.selector;
+    }
+
+    function lzReceive(PacketOrigin calldata, bytes32 guid, bytes calldata message, address, bytes calldata) external payable {
+        if (abi.decode(message[4:], (Operation)) == Operation.Compose) IComposing(msg.sender).sendCompose(address(this), guid, 0, message);
+        else deliver(message);
+    }
+
+    function lzCompose(address, bytes32, bytes calldata message, address, bytes calldata) external payable {
+        deliver(message);
+    }
+
+    function allowInitializePath(PacketOrigin calldata) external pure returns (bool) {
+        return true;
+    }
+
+    function deliver(bytes calldata payload) private {
+        (bool success,) = address(this).call(payload);
+        require(success, "the operation failed");
+    }
+}

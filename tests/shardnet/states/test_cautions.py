@@ -74,7 +74,7 @@ def test_a_message_that_nothing_relays_gets_a_caution(probes, capsys, is_hyperla
     assert probes.explore(rarely, orders_max=1).summary.splitlines()[1].startswith(expected)
 
 
-@pytest.mark.parametrize("place", ["step", "call", "job", "recovery"])
+@pytest.mark.parametrize("place", ["call", *(pytest.param(each, marks=pytest.mark.release) for each in ("step", "job", "recovery"))])
 def test_a_failed_assert_is_a_caution_whose_replay_repeats_it(probes, place):
     actions = {"call": probes.asks("assertClosed()")}
     if place == "job":

@@ -36,7 +36,7 @@ def test_a_bug_that_needs_time_to_pass_fails_the_test(probes):
     assert raised.value.lines[-1] == "shard 1 receives the call from line 1"
 
 
-@pytest.mark.parametrize("fail_fast", [False, True])
+@pytest.mark.parametrize("fail_fast", [False, pytest.param(True, marks=pytest.mark.release)])
 def test_a_failure_that_needs_equal_timestamps_is_a_caution(probes, fail_fast):
     summary = two_updates(probes)(fail_fast=fail_fast).summary
     assert "\nCaution: this order fails only if blocks have equal timestamps" in summary
@@ -61,6 +61,7 @@ def test_an_incomplete_second_search_is_a_caution_that_names_the_option(probes):
         late_addition(probes)(advance_clock=True)
 
 
+@pytest.mark.release
 def test_the_option_counts_the_second_search(probes):
     scenario = users(alice=[probes.asks("add()")], bob=[probes.opens, probes.closes])
     assert SECOND not in probes.explore(scenario).summary
@@ -69,6 +70,7 @@ def test_the_option_counts_the_second_search(probes):
     assert exploration.states > probes.explore(scenario).states
 
 
+@pytest.mark.release
 def test_a_refusal_of_the_second_search_is_an_error_only_with_the_option(probes):
     def reads_later():
         return probes.there.read.count() and probes.there.write.noteRandom()

@@ -49,5 +49,5 @@ class Ledger:
         self, users: dict[str, list[Step]], invariant: Callable[[], object], fail_fast: bool = False, **options: Any
     ) -> Exploration:
         defaults = {"always": None, "orders_max": 100, "seed": 0, "replay": None, "shrink": True}
-        for_states = StateOptions(True, False, fail_fast, SECONDS_MAX, MEGABYTES_MAX, False)
+        for_states = StateOptions(True, False, fail_fast, SECONDS_MAX, MEGABYTES_MAX, False, False)
         return explore([self], users, invariant, for_states, **defaults | {"keep": False, "trace": str, "explorer": None} | options)

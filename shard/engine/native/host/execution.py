@@ -37,12 +37,12 @@ class Counts:
 
 
 class BlockRead(NamedTuple):
-    """A contract's read of a value that differs between blocks, such as the timestamp."""
+    """A contract's read of a value that differs between blocks, such as the timestamp or a balance."""
 
     state: ShardState
     opcode: int
     address: bytes
-    """The account on whose storage the code runs."""
+    """The account on whose storage the code runs. For BALANCE, the account whose balance was read."""
     origin: bytes
 
 

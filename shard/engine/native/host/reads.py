@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from struct import Struct
 
+from primitives.evm.opcodes import Op
 from shard.contracts import OUTBOX
 from shard.engine.native.host.arena import cell_of
 from shard.engine.native.host.execution import EPOCH, FRAME, SUBJECT, BlockRead, Execution
@@ -116,4 +117,14 @@ def note_block_read(execution: Execution) -> int:
     assert inputs.on_block_read is not None, "only an observer turns these requests on"
     address, opcode = _read_instruction(execution.memory, execution.cells[SUBJECT])
     inputs.on_block_read(BlockRead(inputs.state, opcode, address, inputs.context.origin))
+    return Step.INTERPRET
+
+
+def note_balance_read(execution: Execution) -> int:
+    """Tell the message's observer whose balance a contract has read."""
+    execution.meter()
+    inputs = execution.inputs
+    assert inputs.on_block_read is not None, "only an observer turns these requests on"
+    (address,) = read_address(execution.memory, execution.cells[SUBJECT])
+    inputs.on_block_read(BlockRead(inputs.state, Op.BALANCE, address, inputs.context.origin))
     return Step.INTERPRET

@@ -46,6 +46,7 @@ _HANDLERS: dict[int, Callable[[Execution], int]] = {
     int(Step.PRIVILEGED_INSTRUCTION): run_privileged,
     int(Step.UNDO): changes.undo,
     int(Step.NOTE_BLOCK_READ): reads.note_block_read,
+    int(Step.NOTE_BALANCE_READ): reads.note_balance_read,
 }
 
 

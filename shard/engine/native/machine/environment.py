@@ -13,6 +13,8 @@ from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import ask, find_accessed_account, find_slot, lacks_balance, lacks_code
 from shard.engine.native.subset import BIG_WORDS, Word
 
+_BALANCE_BIT = 1 << (Op.BALANCE & 63)
+
 
 def push_environment(frame: Frame) -> Step:
     """Run an instruction that has no operands and needs nothing from the host. Any other opcode is invalid here."""
@@ -119,7 +121,11 @@ def read_account(frame: Frame) -> Step:
         result = account.balance if frame.opcode == Op.BALANCE else account.code_hash
     frame.gas -= price
     warm_account(account)
-    return replace(frame, 1, result)
+    step = replace(frame, 1, result)
+    if START.reports_block_reads and frame.opcode == Op.BALANCE and not account.block_reads & _BALANCE_BIT:
+        account.block_reads |= _BALANCE_BIT
+        return ask(Step.NOTE_BALANCE_READ, account.at)
+    return step
 
 
 def copy_other_code(frame: Frame) -> Step:

@@ -214,7 +214,7 @@ class Account(Record):
     is_listed: bool
     """True if the account belongs in an access list. Like `is_accessed`, it stays true when a frame fails."""
     block_reads: int
-    """A bit for each value of the block that the account has read, once the host knows of it."""
+    """A bit for each value of the block that the account has read, and for a read of its balance, once the host knows of it."""
     bucket: int
     next: Account
 

@@ -57,3 +57,5 @@ class Step(IntEnum):
     """Undo the host's changes for a frame that has failed."""
     NOTE_BLOCK_READ = 35
     """Tell the host that the current frame has read a value of its block. The instruction has already run."""
+    NOTE_BALANCE_READ = 36
+    """Tell the host that BALANCE has read an account. The instruction has already run."""

@@ -14,6 +14,7 @@ from primitives.errors import InvalidTransaction, TransactionReason
 from shard.transactions import recover_sender
 from shard.views import AccountView, NextBlock, ReceiptView, TransactionView, small
 from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.merging.requests import note_simulation
 from shardnet.dev.exploring.model.reads import ReadWatch
 from shardnet.dev.exploring.model.shard import Content, ModelShard
 
@@ -38,6 +39,7 @@ class ShardBackend:
         self._shard = shard
         self.watch = ReadWatch(shard)
         self._fee_history: dict[object, Any] = {}
+        self._latest_estimate: tuple[object, Any] = (None, None)
 
     def heads(self) -> Heads:
         head = self._shard.version.head.result
@@ -56,6 +58,11 @@ class ShardBackend:
             await self.transaction(request.transaction_hash)
         else:
             self.watch.note(request)
+        if isinstance(request, calls.Call | calls.EstimateGas) and self._shard.ledger is not None:
+            balance = self._shard.accounts().get_balance(request.request.sender)
+            note_simulation(self._shard.ledger, request.request, balance, self._shard.version.header.gas_limit)
+        if isinstance(request, calls.EstimateGas):
+            return cast(Result, await self._estimate(request))
         return await self._shard.read(request)
 
     async def transaction(self, hash: bytes) -> TransactionView | None:
@@ -82,6 +89,9 @@ class ShardBackend:
             raise InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: 0x{sender.hex()} is not impersonated")
         if not transaction.is_impersonated and (await self._account(sender)).has_contract_code:
             raise Unsupported("a step signs a transaction for an account that has code")
+        if self._shard.ledger is not None:
+            spare = self._shard.accounts().get_balance(sender) - transaction.cost
+            self._shard.ledger.forgetting.note_spare((self._shard.origin.number, sender), spare)
         try:
             await self._network.append(self._shard.origin.number, (transaction, sender))
         except InvalidTransaction as error:
@@ -89,6 +99,14 @@ class ShardBackend:
                 raise Unsupported(f"a step sends a transaction that would wait in the pool, since {_WAITING[error.reason]}") from error
             raise
         return transaction.hash
+
+    async def _estimate(self, request: calls.EstimateGas) -> Any:
+        """Estimate gas. The search often does so to predict whether a step reverts, and the step then repeats the request."""
+        ledger = self._shard.ledger
+        inputs = (self._shard.version, request, ledger is not None and ledger.is_scheduling)
+        if inputs != self._latest_estimate[0]:
+            self._latest_estimate = (inputs, await self._shard.read(request))
+        return self._latest_estimate[1]
 
     async def _account(self, address: bytes) -> AccountView:
         account = await self._shard.read(reads.Account("latest", address))

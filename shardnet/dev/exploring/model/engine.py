@@ -7,7 +7,7 @@ stand-in. Code that reads one of them is refused.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any
 
@@ -21,17 +21,22 @@ from shard.engine.fast.accounts import FastAccounts
 from shard.engine.fast.block import FastBlock
 from shard.engine.fast.read_cache import CachedAccounts, ReadCache
 from shard.engine.fast.state import FastState
-from shard.engine.interface import BlockContext, NodeReader
+from shard.engine.interface import BlockContext, EditedState, NodeReader
 from shard.engine.native.host import BlockRead, OnBlockRead, Result
+from shard.engine.reference.operations import apply_edits
 from shard.engine.reference.tracing.tracer import FrameTracer
 from shard.engine.state.accounts import Accounts
 from shard.engines import replay_function
-from shard.operations import failure_slot
+from shard.operations import Operation, failure_slot
 from shard.system import receipt_of_log
 from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.merging.calls import CallWatch
+from shardnet.dev.exploring.merging.ledger import Ledger
 
 _STAND_IN = 1 << 64
 """Replaces every word but 0, so that the next store costs the same gas. As Outbox's counter, it belongs to no later block."""
+OnCommit = Callable[[Accounts], None]
+"""A function that sees the changes of a block or an edit before they are written."""
 
 
 @cache
@@ -57,6 +62,7 @@ class _BlockAccounts(CachedAccounts, FastAccounts):
     def __init__(self, reader: NodeReader, state_root: bytes, read_cache: ReadCache, shard_count: int) -> None:
         super().__init__(reader, state_root, read_cache)
         self._shard_count = shard_count
+        self.on_commit: OnCommit | None = None
 
     def preimages(self) -> dict[bytes, bytes]:
         return {}  # Only a dump needs them.
@@ -68,6 +74,8 @@ class _BlockAccounts(CachedAccounts, FastAccounts):
         for source in range(self._shard_count):
             # A mark for a forced failure is spent in the block that follows it.
             self.set_storage(DEVELOPER, failure_slot(source), 0)
+        if self.on_commit is not None:
+            self.on_commit(self)
         return super().commit(writes, meter)
 
 
@@ -84,11 +92,16 @@ class _GuardedState(FastState):
 
     shard_count: int
     real_height: int
+    ledger: Ledger | None
+    _calls: CallWatch | None = None
 
     def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: FrameTracer | None = None) -> Result:
         self.recorder = None if message.sender == SYSTEM_ADDRESS else self
         self._has_read_terms = False
-        result = super().run_natively(message, context, is_mandatory, tracer)
+        if self.ledger is None or self.recorder is None:
+            result = super().run_natively(message, context, is_mandatory, tracer)
+        else:
+            result = self._run_watched(self.ledger, message, context, is_mandatory)
         if result is None:
             # py-evm's interpreter does not report what a contract reads.
             raise Unsupported("the native interpreter does not run on this machine, or a call exceeds its limits")
@@ -97,8 +110,23 @@ class _GuardedState(FastState):
                 self.on_block_read(BlockRead(self, Op.BASEFEE, caller, context.origin))
         return result
 
+    def _run_watched(self, ledger: Ledger, message: Any, context: Any, is_mandatory: bool) -> Result | None:
+        """Run a message, and tell the ledger if it reads anything that the keys have forgotten."""
+        calls = CallWatch(ledger)
+        self._calls = calls
+        calls.open_frame(kind="CALL", sender=message.sender, to=message.storage_address, value=message.value, gas=0, data=message.data)
+        result = super().run_natively(message, context, is_mandatory, calls)
+        self._calls = None
+        if result is None:
+            ledger.forgetting.remember_all("a transaction makes too many calls to watch")
+            return super().run_natively(message, context, is_mandatory)
+        calls.close_frame(0, result.error, result.output)
+        calls.finish(self.accounts)
+        return result
+
     def note_address(self, address: bytes, *, is_listed: bool) -> None:
-        pass
+        if self._calls is not None:
+            self._calls.note_address(address)
 
     def note_slot(self, address: bytes, slot: int) -> None:
         if address == OUTBOX:  # It only extends its own hashes, and shows them to nobody.
@@ -128,10 +156,24 @@ class ModelEngine(FastEngine):
         super().__init__(parameters, shard, reader, replay_function(parameters))
         self._real_height = real_height
         self._observer = observer
+        self.ledger: Ledger | None = None
+        self.on_commit: OnCommit | None = None
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> FastBlock:
         accounts = _BlockAccounts(self._reader, parent_state_root, self._read_cache, self._parameters.shard_count)
+        accounts.on_commit = self.on_commit
         return _BlockWithoutHashes(self._guarded(accounts, context), accounts, self._parameters, self._shard)
+
+    def edit(self, state_root: bytes, number: int, operations: Sequence[Operation]) -> EditedState:
+        if self.on_commit is not None:
+            accounts = Accounts(self._reader, state_root)
+            apply_edits(accounts, operations, number, self._parameters.rules)
+            self.on_commit(accounts)
+        return super().edit(state_root, number, operations)
+
+    def accounts_at(self, state_root: bytes) -> Accounts:
+        """Return a state for reading."""
+        return self._read(state_root)
 
     def _call_state(self, state_root: bytes, context: BlockContext) -> FastState:
         return self._guarded(self._read(state_root), context)
@@ -143,10 +185,13 @@ class ModelEngine(FastEngine):
         state = _GuardedState(accounts, context, self._config, self._replay, self.counts)
         state.shard_count = self._parameters.shard_count
         state.real_height = self._real_height
+        state.ledger = self.ledger
         state.on_block_read = self._note_block_read
         return state
 
     def _note_block_read(self, read: BlockRead) -> None:
         if read.opcode == Op.PREVRANDAO:
             raise Unsupported("a contract reads block.prevrandao, whose random values cannot be searched")
+        if read.opcode == Op.BALANCE and self.ledger is not None:
+            self.ledger.forgetting.remember_balance((self._shard, read.address), "a contract reads the balance of")
         self._observer(read)

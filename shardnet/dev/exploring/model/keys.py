@@ -1,7 +1,7 @@
 """Decides when two states of a shard count as one.
 
-A key always has the state root, the height and the timestamp. Contracts can see nothing else. Steps and checks can also read logs and
-blocks, so a key gets those parts once one of them has done so.
+A key always has the state root (or the digest of `merging`), the height and the timestamp. Contracts can see nothing else. Steps and checks
+can also read logs and blocks, so a key gets those parts once one of them has done so.
 """
 
 from __future__ import annotations
@@ -41,8 +41,8 @@ class Observed:
         ]
         return blake2b(digest + msgspec.msgpack.encode(logs), digest_size=32).digest() if logs else digest
 
-    def key(self, state_root: bytes, head: ShardHeader, head_hash: bytes, logs_digest: bytes) -> tuple[object, ...]:
-        """Return a shard's key. `state_root` includes any edits after `head`."""
+    def key(self, state: object, head: ShardHeader, head_hash: bytes, logs_digest: bytes) -> tuple[object, ...]:
+        """Return a shard's key. `state` is the state root or what stands for it, and includes any edits after `head`."""
         contents = (head.transactions_root, head.receipts_root) if self.has_head else None
         history = head_hash if self.has_history else None
-        return state_root, head.number, head.timestamp, logs_digest, contents, history
+        return state, head.number, head.timestamp, logs_digest, contents, history

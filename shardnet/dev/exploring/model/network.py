@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import cast
 
@@ -22,6 +22,9 @@ from shard.engine.interface import TransactionOutcome
 from shard.operations import Operation
 from shardnet.dev.exploring.blind_spots import BlindSpots
 from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.merging.forgetting import Forgetting
+from shardnet.dev.exploring.merging.jobs import JobChange
+from shardnet.dev.exploring.merging.ledger import open_ledger
 from shardnet.dev.exploring.model.backend import ShardBackend
 from shardnet.dev.exploring.model.keys import Observed
 from shardnet.dev.exploring.model.reads import ReadWatch
@@ -80,13 +83,29 @@ class ModelNetwork:
         self.sent: list[CrossShardReceipt] = []
         """The messages that were sent since the last `load`."""
 
-    def load(self, versions: Sequence[Version], clock: int) -> None:
-        """Put all shards and the clock into a state."""
+    def forget_history(self, adapters: Collection[str], forgetting: Forgetting) -> None:
+        """Let the shards' keys forget the history of `adapters`, if that is possible. Call this before any other operation."""
+        ledgers = [
+            open_ledger(number, len(self.shards), adapters, shard.accounts(), shard.origin.next_block.coinbase, forgetting)
+            for number, shard in enumerate(self.shards)
+        ]
+        if forgetting.exact_reason is None:
+            for shard, ledger in zip(self.shards, ledgers, strict=True):
+                shard.merge_by(ledger)
+
+    def job_changes(self) -> tuple[JobChange, ...]:
+        """Return the changes of jobs since the last `load`, or before that the pending jobs. There are none with exact keys."""
+        return tuple(change for shard in self.shards for change in shard.job_changes)
+
+    def load(self, versions: Sequence[Version], clock: int, *, is_scheduling: bool = False) -> None:
+        """Put all shards and the clock into a state. `is_scheduling` says that the search itself will list or run jobs."""
         self.clock = clock
         self.sent = []
         for shard, backend, version in zip(self.shards, self._backends, versions, strict=True):
             shard.load(version)
             backend.watch = ReadWatch(shard)
+            if shard.ledger is not None:
+                shard.ledger.is_scheduling = is_scheduling
 
     def next_timestamp(self, shard: int) -> int:
         """Return the timestamp of a shard's next block. With an advancing clock, it is later than that of its parent, as in `dev`."""

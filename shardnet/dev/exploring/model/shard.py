@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import lru_cache, partial
 from typing import NamedTuple, TypeVar
 
 import trio
@@ -21,12 +21,13 @@ from primitives.receipts import CrossShardReceipt
 from shard.database import Database
 from shard.edits import encode_edit
 from shard.engine.interface import TransactionOutcome
+from shard.engine.state.accounts import Accounts
 from shard.executor.blocks.records import ExecutedBlock, records_of
 from shard.executor.blocks.rules import child_header
 from shard.executor.blocks.runner import BlockRunner
 from shard.executor.executor import ShardExecutor
 from shard.executor.store.schema import StateReader, StoredBlock
-from shard.operations import Operation
+from shard.operations import Operation, OperationKind
 from shard.results import EditStatus
 from shard.time_limits import CPU_LIMIT_MS
 from shard.transactions import Transaction
@@ -34,6 +35,9 @@ from shard.views import NextBlock, small
 from shardnet.dev.attempts import Attempts, GivenUp
 from shardnet.dev.exploring.blind_spots import BlindSpots
 from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.merging.jobs import JobChange, changes_between
+from shardnet.dev.exploring.merging.ledger import Digest, Ledger
+from shardnet.dev.exploring.merging.requests import note_edit
 from shardnet.dev.exploring.model.database import Branch, BranchingDatabase
 from shardnet.dev.exploring.model.engine import ModelEngine
 from shardnet.dev.exploring.model.keys import Observed
@@ -43,6 +47,11 @@ Content = CrossShardReceipt | tuple[Transaction, bytes] | None
 """The content of a block: a message, a transaction with its sender, or nothing."""
 VERSION_BYTES = 4000
 """Memory that a `Version` and its key take besides the branch."""
+SUMMARIES_MAX = 256
+"""Maximum number of states whose summary is cached. Several blocks start from each state."""
+DIGEST_BYTES = 1000
+"""Memory of a version's `Digest` besides its jobs."""
+JOB_BYTES = 150
 
 
 class Origin(NamedTuple):
@@ -64,6 +73,8 @@ class Version:
     head: StoredBlock
     header: ShardHeader
     logs_digest: bytes
+    digest: Digest | None = None
+    """The remembered part of the state, if the key forgets the adapters' history."""
 
 
 class ModelShard:
@@ -79,6 +90,13 @@ class ModelShard:
         engine = ModelEngine(parameters, origin.number, StateReader(self._database), origin.height, observer)
         executor = ShardExecutor(self._database, origin.genesis, origin.number, engine, time.monotonic, counts_lazily=True)
         self._executor = executor
+        self._engine = engine
+        self._summary_at = lru_cache(SUMMARIES_MAX)(engine.summary)
+        self.ledger: Ledger | None = None
+        self._committed: Digest | None = None
+        """The digest after the latest block or edit that the engine has executed."""
+        self.job_changes: list[JobChange] = []
+        """The changes of jobs since the last `load`. Only a ledger finds them."""
         self.runner = BlockRunner(
             executor.store, engine, parameters, origin.number, small(executor.head().genesis_supply), executor.crashes
         )
@@ -96,19 +114,33 @@ class ModelShard:
     def size_bytes(self) -> int:
         return self._database.nodes_bytes + self._versions_bytes
 
+    def accounts(self) -> Accounts:
+        """Return the present state for reading."""
+        return self._engine.accounts_at(self._state_root())
+
+    def merge_by(self, ledger: Ledger) -> None:
+        """Use a ledger's digests in place of state roots. Call this before any other operation."""
+        self.ledger = ledger
+        self._engine.ledger = ledger
+        self._engine.on_commit = partial(self._note_commit, ledger)
+        self._advance(self.version, ledger.first(self.accounts()))
+
     def load(self, version: Version) -> None:
         self.version = version
         self._loaded = version
+        self.job_changes = []
         self._database.branch = version.branch
         self._executor.chain.latest = version.head
 
     def settled(self) -> Version:
         """Return the first version that had the current key."""
         version = self.version
-        key = self.observed.key(self._state_root(), version.header, version.head.result.hash, version.logs_digest)
+        state = self._state_root() if self.ledger is None or version.digest is None else self.ledger.key(version.digest)
+        key = self.observed.key(state, version.header, version.head.result.hash, version.logs_digest)
         if key not in self._versions:
             self._versions[key] = version
             self._versions_bytes += VERSION_BYTES + version.branch.size_bytes - self._loaded.branch.size_bytes
+            self._versions_bytes += 0 if version.digest is None else DIGEST_BYTES + JOB_BYTES * len(version.digest.jobs)
         return self._versions[key]
 
     async def read(self, request: Request[Result]) -> Result:
@@ -116,12 +148,14 @@ class ModelShard:
 
     def edit(self, operation: Operation) -> None:
         """Apply a developer's edit. Raise InvalidControl if the real chain would reject it."""
+        if self.ledger is not None and operation.kind is not OperationKind.FAILURE:
+            note_edit(self.ledger, operation.address)
         edited = self._executor.edit([encode_edit(operation)])
         if edited.status is EditStatus.INVALID:
             raise InvalidControl(ControlReason.IMPOSSIBLE, edited.error)
         if edited.status is not EditStatus.APPLIED:
             raise Unsupported("a step makes more edits than one block holds")
-        self.version = replace(self.version, branch=self._database.branch)
+        self._advance(replace(self.version, branch=self._database.branch), self._committed)
 
     async def mine(self, content: Content, timestamp: int) -> tuple[TransactionOutcome | None, list[CrossShardReceipt]]:
         """Append a block. Return the outcome of its content, and the messages that it has sent. Raise InvalidTransaction."""
@@ -132,11 +166,26 @@ class ModelShard:
         executor.store.make_canonical([block])
         executor.chain.latest = block
         logs_digest = self.observed.logs_after(self.version.logs_digest, executed.header, transactions)
-        self.version = Version(self._database.branch, block, executed.header, logs_digest)
+        self._advance(Version(self._database.branch, block, executed.header, logs_digest), self._committed)
+        outcome = next(iter(executed.result.outcomes), None)
+        if self.ledger is not None and self.version.digest is not None and outcome is not None:
+            blocks = executed.header.number - self.origin.height
+            self.version = replace(
+                self.version, digest=self.ledger.without_gas(self.version.digest, content, outcome, self.accounts(), blocks)
+            )
         self._spots.readers.note_block(executor.shard, executed.header.number)
         for transaction in transactions:
             self._spots.unrelayed.note_transaction(executor.shard, transaction.logs)
-        return next(iter(executed.result.outcomes), None), [each.decoded() for each in outgoing]
+        return outcome, [each.decoded() for each in outgoing]
+
+    def _advance(self, version: Version, digest: Digest | None) -> None:
+        if digest is not None:
+            self.job_changes += changes_between(self.origin.number, self.version.digest.jobs if self.version.digest else {}, digest.jobs)
+        self.version = version if digest is None else replace(version, digest=digest)
+
+    def _note_commit(self, ledger: Ledger, accounts: Accounts) -> None:
+        assert self.version.digest is not None, "a shard with a ledger has digests"
+        self._committed = ledger.after(self.version.digest, accounts)
 
     def _state_root(self) -> bytes:
         return self._executor.edits.state_root(self.version.head.result, self.version.header)
@@ -147,7 +196,7 @@ class ModelShard:
         header = self.version.header
         root = self._state_root()
         # The parent's own summary has the running hashes that its state has replaced.
-        before = self._executor.engine.summary(root)
+        before = self._summary_at(root)
         terms = self.runner.terms(header, root, self._reference, self.origin.next_block.coinbase)
         extra = ExtraData(self.origin.next_block.version, 0, 0, 0, 0)
         execution = self.runner.begin(parent.hash, header, root, before, terms, timestamp, extra.version, self._executor.is_whole)

@@ -18,10 +18,6 @@ AskKit = Callable[[Closure], Awaitable[Verdict]]
 """A function that lets the kit run a closure, and returns its verdict."""
 
 
-class KeyGrew(Exception):
-    """Raised when a closure has read something that the shards' keys lacked. States that differ in it may have merged."""
-
-
 class NotRepeatable(Exception):
     """Raised when a closure has had two different effects in one state."""
 
@@ -50,7 +46,6 @@ class Closures:
         self._ask_kit = ask_kit
         self._memos: dict[Closure, _Memo] = defaultdict(_Memo)
         self._responses: dict[object, bytes] = {}
-        self._key_size = self._current_key_size()
         self.recording: Recording | None = None
         """The requests of the closure that the kit is running, if any."""
         self.methods: set[str] = set()
@@ -101,9 +96,9 @@ class Closures:
             self.recording = None
         async with self._server.lock:  # A request that the closure has not awaited may still be running.
             pass
+        self._stage.require_same_keys()
         if recording.refusal is not None:
             raise recording.refusal
-        self._require_same_keys()
         self.methods.update(request.method for request in recording.responses)
         return self._stage.effect(verdict), recording
 
@@ -113,15 +108,8 @@ class Closures:
             self._stage.enter(world)
             self._responses[key] = await self._server.response(request)
             self._stage.count_memo(len(self._responses[key]))
-            self._require_same_keys()
+            self._stage.require_same_keys()
         return self._responses[key]
-
-    def _require_same_keys(self) -> None:
-        if self._current_key_size() != self._key_size:
-            raise KeyGrew
-
-    def _current_key_size(self) -> int:
-        return sum(shard.observed.size for shard in self._stage.network.shards)
 
 
 def _inputs(world: World, shards: tuple[int, ...]) -> tuple[object, ...]:

@@ -6,6 +6,7 @@ from shard.failures import FAILURES, can_fail, failure_edit
 from shardnet.client.adapters.carriers import carried_id, is_part
 from shardnet.client.adapters.scheduling import immediate_messages
 from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.merging.jobs import JobChange
 from shardnet.dev.exploring.states.effects import Stage
 from shardnet.dev.exploring.states.records import FAILED_ASSERT, Effect, Message, Plan, Verdict, World
 from shardnet.dev.failing import uses_gas
@@ -35,18 +36,23 @@ class Deliveries:
             self._effects[key] = await self._deliver(world, message, failure)
         return self._effects[key]
 
-    async def after_immediate(self, world: World) -> World:
-        """Return the world after those of the adapters' own messages that are no moves, and that no other message precedes."""
+    async def after_immediate(self, world: World) -> tuple[World, tuple[JobChange, ...]]:
+        """Deliver those of the adapters' own messages that are no moves, and that no other message precedes.
+
+        Return the new world, and the changes of jobs.
+        """
+        jobs: tuple[JobChange, ...] = ()
         if not self._plan.adapters:
-            return world
+            return world, jobs
         for _ in range(IMMEDIATE_ROUNDS_MAX):
             if not (leading := self._leading(world)):
-                return world
+                return world, jobs
             for message in leading:
                 effect = await self.effect(world, message)
                 assert effect is not None, "only a forced failure can be impossible"
                 self.has_hurried_arrival |= self._is_carrier(message) and is_part(message.data)
                 world = world.without(message).after(effect)
+                jobs += effect.jobs
         raise Unsupported("the adapters send each other messages without end")
 
     def _leading(self, world: World) -> list[Message]:
@@ -77,6 +83,9 @@ class Deliveries:
         outcome = await network.append(receipt.destination, receipt)
         assert outcome is not None, "a delivery has an outcome"
         if is_carrier and is_part(message.data) and not (outcome.status and outcome.calls):
+            if network.shards[receipt.destination].ledger is not None:
+                self._stage.forgetting.remember_all("a message could not arrive in a merged state")
+                self._stage.require_same_keys()
             raise Unsupported(f"an adapter's message cannot be delivered to shard {receipt.destination}")
         asserted = outcome.note is not None and outcome.note.revert_data == FAILED_ASSERT
         return self._stage.effect(Verdict(reverted=not outcome.status, asserted=asserted))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import OUTBOX
+from shardnet.dev.exploring.merging.forgetting import Forgetting
 from shardnet.dev.exploring.model.network import ModelNetwork
 from shardnet.dev.exploring.states.records import Effect, Message, Verdict, World
 
@@ -13,11 +14,17 @@ MESSAGE_BYTES = 1000
 """Memory of a message besides its data."""
 
 
+class KeyGrew(Exception):
+    """Raised when something was read that the shards' keys lacked. States that differ in it may have merged."""
+
+
 class Stage:
     """Runs one action at a time on the model: call `enter`, act, and call `effect`."""
 
-    def __init__(self, network: ModelNetwork) -> None:
+    def __init__(self, network: ModelNetwork, forgetting: Forgetting) -> None:
         self.network = network
+        self.forgetting = forgetting
+        self._key_size = self._current_key_size()
         self._messages: dict[CrossShardReceipt, Message] = {}
         self._entered = World((), 0, ())
         self._memo_bytes = 0
@@ -30,18 +37,29 @@ class Stage:
         """Count the memory of something that the search will keep."""
         self._memo_bytes += MEMO_BYTES + further_bytes
 
-    def enter(self, world: World) -> None:
+    def enter(self, world: World, *, is_scheduling: bool = False) -> None:
+        """Load a world. `is_scheduling` says that the search itself will list or run jobs."""
         self._entered = world
-        self.network.load(world.shards, world.clock)
+        self.network.load(world.shards, world.clock, is_scheduling=is_scheduling)
+
+    def require_same_keys(self) -> None:
+        """Raise KeyGrew if the keys must have more than they had when this attempt began."""
+        if self._current_key_size() != self._key_size:
+            raise KeyGrew
+
+    def _current_key_size(self) -> int:
+        return self.forgetting.revision + sum(shard.observed.size for shard in self.network.shards)
 
     def effect(self, verdict: Verdict) -> Effect:
-        """Return the changes since `enter`."""
+        """Return the changes since `enter`. Raise KeyGrew."""
+        self.require_same_keys()
         changed = []
         for number, (shard, before) in enumerate(zip(self.network.shards, self._entered.shards, strict=True)):
             if shard.version is not before and (after := shard.settled()) is not before:
                 changed.append((number, after))
         self.count_memo()
-        return Effect(tuple(changed), self.network.clock, tuple(map(self.message, self.network.sent)), verdict)
+        sent = tuple(map(self.message, self.network.sent))
+        return Effect(tuple(changed), self.network.clock, sent, verdict, self.network.job_changes())
 
     def message(self, receipt: CrossShardReceipt) -> Message:
         """Return the one object for a receipt."""

@@ -18,6 +18,8 @@ from shardnet.client.adapters.pending import function_of
 from shardnet.client.adapters.scheduling import PARKED, starving_code, sufficient_gas
 from shardnet.dev.adapters.shard import read_pending_jobs
 from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.merging.jobs import JobLabel
+from shardnet.dev.exploring.merging.ledger import Digest
 from shardnet.dev.exploring.states.effects import Stage
 from shardnet.dev.exploring.states.records import FAILED_ASSERT, Effect, Plan, Verdict, World
 from shardnet.dev.failing import uses_gas
@@ -46,18 +48,25 @@ class Jobs:
     async def pending(self, world: World, shard: int) -> ShardJobs:
         key = (world.shards[shard], world.clock)
         if key not in self._pending:
-            self._stage.enter(world)
+            self._stage.enter(world, is_scheduling=True)
             jobs = [job for adapter in sorted(self._plan.adapters) for job in await read_pending_jobs(self._network.shard(shard), adapter)]
-            ready = tuple([job for job in jobs if await self._may_run(shard, job)])
+            ready = tuple([job for job in _distinct(jobs, world.shards[shard].digest) if await self._may_run(shard, job)])
+            self._stage.require_same_keys()
             self._pending[key] = ShardJobs(ready, any(job.is_blocked for job in jobs))
             self._stage.count_memo(JOB_BYTES * len(ready))
         return self._pending[key]
+
+    def require_order(self, world: World, shard: int) -> None:
+        """Raise KeyGrew if the keys have forgotten which of a shard's ready jobs is the oldest. Call `pending` first."""
+        if world.shards[shard].digest is not None and len(self._pending[world.shards[shard], world.clock].ready) > 1:
+            self._stage.forgetting.remember_identities("the recovery runs several jobs in their order of arrival")
+            self._stage.require_same_keys()
 
     async def effect(self, world: World, shard: int, job: JobRecord, failure: str | None = None) -> Effect | None:
         """Return the effect of a job's attempt, or None if it cannot be forced to run out of gas."""
         key = (job.adapter, job.id, failure, world.shards[shard], world.clock)
         if key not in self._effects:
-            self._stage.enter(world)
+            self._stage.enter(world, is_scheduling=True)
             receipt = await (self._run(shard, job) if failure is None else self._run_without_gas(shard, job))
             self._effects[key] = None if receipt is None else self._stage.effect(_verdict(receipt))
         return self._effects[key]
@@ -90,6 +99,8 @@ class Jobs:
         limit = sufficient_gas(self._gas_of(shard, job), self._network.shards[shard].version.header.gas_limit)
         if limit is not None and (receipt := await self._send(shard, call, limit)).status:
             return receipt
+        if self._network.shards[shard].ledger is not None and self._network.shards[shard].observed.emitters:
+            self._stage.forgetting.remember_all("a step or check reads logs, and the hash of a job's transaction depends on a gas estimate")
         estimate = await backend.request(EstimateGas("pending", call, backend.next_block()))
         if estimate.gas is None:
             raise Unsupported(f"a job on shard {shard} needs more gas than a block holds")
@@ -115,6 +126,16 @@ class Jobs:
         header = self._network.shards[shard].version.header
         fork = self._network.genesis.parameters.chain_config(shard).fork_at(header.timestamp, header.version)
         return default_gas(job, is_amsterdam=fork.prices.has_state_gas)
+
+
+def _distinct(jobs: list[JobRecord], digest: Digest | None) -> list[JobRecord]:
+    """Return the first of each group of jobs that behave the same."""
+    if digest is None:
+        return jobs
+    firsts: dict[JobLabel, JobRecord] = {}
+    for job in jobs:
+        firsts.setdefault(digest.jobs[bytes.fromhex(job.adapter[2:]), int(job.id, 16)].label, job)
+    return list(firsts.values())
 
 
 def _verdict(receipt: ReceiptView) -> Verdict:

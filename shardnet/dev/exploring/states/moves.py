@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from shardnet.dev.exploring.merging.jobs import JobChange
 from shardnet.dev.exploring.states.closures import Closures
 from shardnet.dev.exploring.states.deliveries import Deliveries
 from shardnet.dev.exploring.states.jobs import Jobs
@@ -23,6 +24,8 @@ class Successor(NamedTuple):
     """The failure of a step."""
     asserting: Closure | Target | None = None
     """The step, or the target of the message or job, if a Solidity `assert` has failed in it."""
+    jobs: tuple[JobChange, ...] = ()
+    """The changes of jobs, if states with adapters merge. A job's move changes that job first."""
 
 
 class Moves:
@@ -48,6 +51,8 @@ class Moves:
             found.append(await self._step(state, recovery))
             is_recovering = True
         if is_recovering:
+            if found and isinstance(found[0].move, JobMove):
+                self._jobs.require_order(state.world, found[0].move.shard)
             return [each._replace(move=None) for each in found[:1]]
         return found
 
@@ -63,10 +68,10 @@ class Moves:
         step = Closure("step", user, state.positions[user])
         effect = await self._closures.effect(state.world, step)
         self.tally.note_step(step, state.world, effect)
-        world = await self._deliveries.after_immediate(state.world.after(effect))
+        world, arrivals = await self._deliveries.after_immediate(state.world.after(effect))
         positions = (*state.positions[:user], step.step + 1, *state.positions[user + 1 :])
         after = State(world, positions, state.forced_failures)
-        return Successor(StepMove(user), after, effect.verdict.failure, step if effect.verdict.asserted else None)
+        return Successor(StepMove(user), after, effect.verdict.failure, step if effect.verdict.asserted else None, effect.jobs + arrivals)
 
     async def _deliver(self, state: State, *, may_fail: bool) -> list[Successor]:
         found = []
@@ -95,6 +100,6 @@ class Moves:
         self.tally.could_fail |= is_forced
         if not is_forced:
             self.tally.note_attempt(target, effect, follows_forced_failure=state.forced_failures > 0)
-        world = await self._deliveries.after_immediate(state.world.after(effect))
+        world, arrivals = await self._deliveries.after_immediate(state.world.after(effect))
         after = State(world, state.positions, state.forced_failures + is_forced)
-        return Successor(move, after, asserting=target if effect.verdict.asserted else None)
+        return Successor(move, after, None, target if effect.verdict.asserted else None, effect.jobs + arrivals)

@@ -8,6 +8,7 @@ from typing import Annotated, Literal, NamedTuple
 import msgspec
 
 from primitives.receipts import CrossShardReceipt
+from shardnet.dev.exploring.merging.jobs import JobChange
 from shardnet.dev.exploring.model.shard import Version
 
 _Count = Annotated[int, msgspec.Meta(ge=0)]
@@ -39,6 +40,7 @@ class Plan(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=Tr
     advance_clock: bool = False
     """Whether each block takes one second. Otherwise only steps move the clock."""
     states_max: _Count | None = None
+    merge_adapter_states: bool = False
 
 
 class Closure(NamedTuple):
@@ -113,6 +115,8 @@ class Effect(NamedTuple):
     sent: tuple[Message, ...]
     verdict: Verdict
     """A delivery or job that fails counts as reverted."""
+    jobs: tuple[JobChange, ...] = ()
+    """The changes of jobs, if states with adapters merge."""
 
 
 class StepMove(msgspec.Struct, frozen=True, tag="step", tag_field="kind"):

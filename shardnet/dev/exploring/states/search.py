@@ -1,4 +1,4 @@
-"""Runs a search over states within its limits, and starts it again whenever a closure reads more than the keys had."""
+"""Runs a search over states within its limits, and starts it again whenever something reads more than the keys had."""
 
 from __future__ import annotations
 
@@ -9,11 +9,13 @@ import trio
 from node.rpc.context import Context, Method
 from primitives.receipts import CrossShardReceipt
 from shardnet.dev.exploring.blind_spots import BlindSpots
+from shardnet.dev.exploring.merging.forgetting import Forgetting
+from shardnet.dev.exploring.merging.jobs import JobChange
 from shardnet.dev.exploring.model.keys import Observed
 from shardnet.dev.exploring.model.network import ModelNetwork, origins_of, require_supported
-from shardnet.dev.exploring.states.closures import AskKit, Closures, KeyGrew
+from shardnet.dev.exploring.states.closures import AskKit, Closures
 from shardnet.dev.exploring.states.deliveries import Deliveries
-from shardnet.dev.exploring.states.effects import Stage
+from shardnet.dev.exploring.states.effects import KeyGrew, Stage
 from shardnet.dev.exploring.states.jobs import Jobs
 from shardnet.dev.exploring.states.moves import Moves
 from shardnet.dev.exploring.states.records import Plan, State, World
@@ -40,6 +42,7 @@ class StateSearch:
         self._impersonated = network.backend.controls.impersonated
         self._origins = origins_of(network)
         self.observed = [Observed() for _ in self._origins]
+        self.forgetting = Forgetting()
         self.has_browser_read = False
         """Whether a browser has read the real chains while a closure ran."""
         self._prepare()
@@ -52,7 +55,7 @@ class StateSearch:
         with trio.move_on_at(deadline + OVERTIME_SECONDS_MAX):
             while True:
                 try:
-                    return await self.walk.run(await self._start(held), deadline)
+                    return await self.walk.run(*await self._start(held), deadline)
                 except KeyGrew:
                     self._prepare()
         return "time"
@@ -60,14 +63,19 @@ class StateSearch:
     def _prepare(self) -> None:
         """Forget all states and effects."""
         network = ModelNetwork(self._origins, self.observed, self._spots, self._impersonated, advances_clock=self.plan.advance_clock)
-        self._stage = Stage(network)
+        if self.plan.merge_adapter_states and self.plan.adapters:
+            self.forgetting.remember_observed(self.observed)
+            network.forget_history(self.plan.adapters, self.forgetting)
+        self._stage = Stage(network, self.forgetting)
         self.server = ModelServer(network, self._methods, self._context)
         self.closures = Closures(self._stage, self.server, self._ask_kit)
         self.deliveries = Deliveries(self._stage, self.plan)
         self.moves = Moves(self.plan, self.closures, self.deliveries, Jobs(self._stage, self.plan))
         self.walk = Walk(self.plan, self._stage, self.closures, self.moves)
 
-    async def _start(self, held: Sequence[CrossShardReceipt]) -> State:
+    async def _start(self, held: Sequence[CrossShardReceipt]) -> tuple[State, tuple[JobChange, ...]]:
         network = self._stage.network
+        pending = network.job_changes()
         world = World(tuple(shard.settled() for shard in network.shards), network.clock, tuple(map(self._stage.message, held)))
-        return State(await self.deliveries.after_immediate(world), (0,) * (len(self.plan.steps) + 1), 0)
+        world, arrivals = await self.deliveries.after_immediate(world)
+        return State(world, (0,) * (len(self.plan.steps) + 1), 0), pending + arrivals

@@ -14,6 +14,7 @@ from node.rpc.context import Context, Method, ShardCache
 from node.rpc.errors import SERVER, RpcError
 from primitives.errors import ShardnetError
 from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.merging.requests import note_request
 from shardnet.dev.exploring.model.methods import NETWORK_FIELDS, READS, WRITES
 from shardnet.dev.exploring.model.network import ModelNetwork
 
@@ -47,6 +48,7 @@ class ModelServer:
         shards = range(len(network.shards))
         self._contexts = [replace(context, backend=backend, chain=shard, cache=ShardCache(), methods=methods) for shard in shards]
         self._real_context = context
+        self._shards = network.shards
         self._methods = methods
         self.lock = trio.StrictFIFOLock()
 
@@ -85,6 +87,8 @@ class ModelServer:
         if request.method not in READS and request.method not in WRITES:
             is_timing = request.method.endswith(("_setNextBlockTimestamp", "_setTime"))
             raise Unsupported(f"a step or check calls {request.method}{', instead of evm_increaseTime' if is_timing else ''}")
+        if (ledger := self._shards[request.shard].ledger) is not None:
+            note_request(ledger, request.method, arguments)
         handler = self._methods[request.method].handler
         if request.method == "shard_getNetwork":
             network: Any = await handler(self._real_context, arguments)

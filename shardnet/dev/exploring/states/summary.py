@@ -43,6 +43,8 @@ class Report(msgspec.Struct, rename="camel"):
     """The same for the steps that have ever changed something, reverted or failed."""
     reads_time: bool
     """Whether a contract has read the time, in the model or on the real chains."""
+    unmerged_because: str | None
+    """Why the keys have forgotten less than the plan allows."""
 
 
 def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Mapping[Target, bytes], abis: Abis) -> Report:
@@ -65,6 +67,7 @@ def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Ma
         succeeded_steps=sorted((step.user, step.step) for step in tally.succeeded_steps),
         busy_steps=sorted((step.user, step.step) for step in tally.busy_steps),
         reads_time=readers.has_time_readers,
+        unmerged_because=search.forgetting.reason,
     )
 
 

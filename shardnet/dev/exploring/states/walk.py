@@ -6,13 +6,15 @@ import time
 from typing import Literal, NamedTuple, TypeVar
 
 import trio
+from msgspec import structs
 
 from shardnet.dev.exploring.errors import Unsupported
+from shardnet.dev.exploring.merging.jobs import JobChange, JobNumbers
 from shardnet.dev.exploring.states.closures import Closures
 from shardnet.dev.exploring.states.effects import Stage
 from shardnet.dev.exploring.states.frontier import Frontier
 from shardnet.dev.exploring.states.moves import Moves
-from shardnet.dev.exploring.states.records import STOP, Closure, Move, Plan, State
+from shardnet.dev.exploring.states.records import STOP, Closure, JobMove, Move, Plan, State
 from shardnet.dev.worker import SLICE_SECONDS
 
 MOVES_MAX = 200
@@ -30,10 +32,15 @@ class Path(NamedTuple):
     move: Move | None = None
     before: Path | None = None
     length: int = 0
+    jobs: tuple[JobChange, ...] = ()
 
-    def moves(self) -> list[Move]:
-        """Return the moves before the recovery, first to last."""
-        earlier = [] if self.before is None else self.before.moves()
+    def moves(self, numbers: JobNumbers | None = None) -> list[Move]:
+        """Return the moves before the recovery, first to last. Each job has the number that it gets in this very order."""
+        numbers = numbers or JobNumbers()
+        earlier = [] if self.before is None else self.before.moves(numbers)
+        changed = [numbers.apply(change) for change in self.jobs]
+        if isinstance(self.move, JobMove) and changed:
+            return [*earlier, structs.replace(self.move, number=changed[0])]
         return earlier if self.move is None else [*earlier, self.move]
 
 
@@ -63,10 +70,13 @@ class Walk:
         self.asserts: dict[object, FailingOrder] = {}
         """The smallest order for each step and each target in which a Solidity `assert` has failed."""
 
-    async def run(self, start: State, deadline: float) -> Ending:
-        """Search from `start` until the trio time `deadline` at most, and return why the search has ended."""
+    async def run(self, start: State, jobs: tuple[JobChange, ...], deadline: float) -> Ending:
+        """Search from `start` until the trio time `deadline` at most, and return why the search has ended.
+
+        `jobs` has the arrival of each job that is pending at the start, if states with adapters merge.
+        """
         self.states.add(start)
-        self._waiting.add(0, [(start, Path())])
+        self._waiting.add(0, [(start, Path(jobs=jobs))])
         turn_end = 0.0
         while self._waiting:
             if STOP in self.failures or (self.failures and self._plan.fail_fast):
@@ -92,8 +102,8 @@ class Walk:
         elif path.length == MOVES_MAX:
             raise Unsupported(f"an order exceeds {MOVES_MAX} steps and deliveries, perhaps through a loop of messages")
         new = []
-        for move, after, failure, asserting in successors:
-            longer = Path(move, path, path.length + 1)
+        for move, after, failure, asserting, jobs in successors:
+            longer = Path(move, path, path.length + 1, jobs)
             if asserting is not None:
                 _keep_smallest(self.asserts, asserting, after, longer)
             if failure is None:

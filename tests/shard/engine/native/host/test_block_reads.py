@@ -36,3 +36,12 @@ def test_exception_of_the_observer_ends_the_message_and_hides_no_later_read():
     reads = []
     assert run(code, reads.append) == run(code, None)
     assert [read.opcode for read in reads] == [Op.TIMESTAMP]
+
+
+def test_each_account_whose_balance_is_read_is_reported_once():
+    accesses = [(0x77, Op.EXTCODEHASH), (0x77, Op.BALANCE), (0x78, Op.EXTCODEHASH), (0x79, Op.BALANCE), (0x77, Op.BALANCE)]
+    sums = bytes(each for address, opcode in accesses for each in (Op.PUSH1, address, opcode, Op.ADD))
+    code = bytes([Op.SELFBALANCE]) + sums + bytes.fromhex("5f5260205ff3")
+    reads = []
+    assert run(code, reads.append) == run(code, None)
+    assert [(read.opcode, int.from_bytes(read.address)) for read in reads] == [(Op.BALANCE, 0x77), (Op.BALANCE, 0x79)]
