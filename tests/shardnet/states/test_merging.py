@@ -89,6 +89,16 @@ def test_so_does_a_request_that_shows_it(couriers, kind):
 
 
 @release
+def test_so_does_a_call_that_has_the_adapter_as_its_sender(couriers):
+    users = two_senders(couriers)
+    shard, adapter, data = couriers.reads(users["alice"][0])["delivered"]
+    call = {"from": adapter, "to": adapter, "data": "0x" + data.hex()}
+    outcomes, _, report = couriers.compare(users, partial(couriers.network.shards[shard].rpc, "eth_call", call, "latest"))
+    assert outcomes == 2
+    assert "calls delivered" in report["unmergedBecause"]
+
+
+@release
 def test_so_does_a_list_of_jobs_that_is_not_empty(couriers):
     users = two_senders(couriers)
     users["carol"] = [couriers.read_by_contract(*couriers.reads(users["alice"][0])["the pending jobs"])]

@@ -60,7 +60,8 @@ class CallWatch:
         owners = self._ledger.owners
         selector = bytes(data[:4])
         function = None
-        if to in owners and owners.get(sender) is not owners[to] and kind != "DELEGATECALL":
+        # An `eth_call` may name any sender, so the outermost call always comes from outside.
+        if to in owners and (not self._frames or owners.get(sender) is not owners[to]) and kind != "DELEGATECALL":
             if selector and (self._frames or not self._ledger.is_scheduling):
                 function = _function_names().get(selector, "an unknown function")
                 self._note_call(function)
