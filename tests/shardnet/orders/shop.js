@@ -7,6 +7,7 @@ const COUNTING_SINK = `0x${"a8".repeat(20)}`;
 const REJECTING_SINK = `0x${"a9".repeat(20)}`;
 const STAMP = `0x${"aa".repeat(20)}`;
 const ASSERTING = `0x${"ab".repeat(20)}`;
+const REVERTING = { abi: [], bytecode: "0x5f5ffd" };
 const OPTIONS = `0x000301001101${(200_000).toString(16).padStart(32, "0")}`;
 const ORDERED_OPTIONS = `${OPTIONS}01000104`;
 const TRANSFER = { address: OUTBOX, abi: outboxAbi, functionName: "transfer", args: [1, SINK] };
@@ -27,6 +28,7 @@ export async function openShop(network, artifact, address) {
       endpoint.on[0].write.send([[endpoint.ids[1], pad(to), "0x", options, false], account.address], { value: parseEther("1") });
     const asserts = () => network.shards[0].writeContract({ address: ASSERTING, abi, functionName: "buy", args: [2n], account });
     const stamp = () => network.shards[0].sendTransaction({ to: STAMP, account });
+    const hasBobPaid = () => network.shards[0].getTransactionCount(network.accounts[1]);
     let calls = 0n;
     function* buyLater() {
       yield buy();
@@ -61,6 +63,8 @@ export async function openShop(network, artifact, address) {
       counts: [() => network.shards[0].sendTransaction({ to: account.address, value: calls++, account: network.accounts[9] }), 0],
       "asserts if bob has paid": [async () => ((await network.shards[0].getTransactionCount(network.accounts[1])) ? asserts() : pay()), 0],
       deploys: [() => network.deploy(readArtifact(artifact), { shard: 0, salt: 9, account })],
+      "deploys badly if bob has paid": [async () => ((await hasBobPaid()) ? network.deploy(REVERTING, { shard: 0 }) : pay())],
+      "creates badly if bob has paid": [async () => ((await hasBobPaid()) ? network.create(REVERTING, { shard: 0 }) : pay())],
       stamps: [stamp, 0],
       "stamps if bob has paid": [async () => (await network.shards[0].getTransactionCount(network.accounts[1])) && stamp(), 0],
       "lowers the gas limit": [() => network.shards[1].setBlockGasLimit({ gasLimit: 3_000_000n })],

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.client.abis import Contract
 from shardnet.testing import Network, Step
 from tests.e2e.harness import ROOT
 
@@ -25,6 +26,8 @@ STAMP = "0x" + "aa" * 20
 """A contract that stores the time in slot 0, and the seconds since its previous call in slot 1."""
 ASSERTING = "0x" + "ab" * 20
 """A contract that fails like a Solidity `assert`."""
+REVERTING = Contract("Reverting", (), "5f5ffd")
+"""A contract whose constructor reverts."""
 _OUTBOX = "0x" + OUTBOX.hex()
 _TRANSFER = OUTBOX_CONTRACT.encode_call("transfer", 1, bytes.fromhex(SINK[2:]))
 
@@ -89,6 +92,8 @@ class Shop:
             "counts": (lambda: network.shards[0].send(sender, value=next(calls), sender=network.accounts[9]), 0),
             "asserts if bob has paid": (lambda: network.shards[0].send(ASSERTING, sender=sender) if has_bob_paid() else pay(), 0),
             "deploys": (lambda: network.deploy(TICKETS, shard=0, salt=9, sender=sender), None),
+            "deploys badly if bob has paid": (lambda: network.deploy(REVERTING, shard=0) if has_bob_paid() else pay(), None),
+            "creates badly if bob has paid": (lambda: network.create(REVERTING, shard=0) if has_bob_paid() else pay(), None),
             "stamps": (lambda: network.shards[0].send(STAMP, sender=sender), 0),
             "stamps if bob has paid": (lambda: has_bob_paid() and network.shards[0].send(STAMP, sender=sender), 0),
             "lowers the gas limit": (lambda: network.shards[1].rpc("evm_setBlockGasLimit", hex(3_000_000)), None),

@@ -71,6 +71,7 @@ def use_every_method(probes):
         ask(method, failed)
         ask(method, "0x" + "00" * 32)
     ask("debug_traceTransaction", failed, {"tracer": "callTracer"})
+    ask("debug_traceCall", {"data": "0x5f5ffd", "gas": hex(100_000)}, "latest", {"tracer": "callTracer"})
     for method in ("eth_call", "eth_estimateGas", "eth_fillTransaction"):
         ask(method, call("add()"))
         ask(method, call("addIfClosed()"))

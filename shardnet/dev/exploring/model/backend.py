@@ -61,6 +61,11 @@ class ShardBackend:
         if isinstance(request, calls.Call | calls.EstimateGas) and self._shard.ledger is not None:
             balance = self._shard.accounts().get_balance(request.request.sender)
             note_simulation(self._shard.ledger, request.request, balance, self._shard.version.header.gas_limit)
+        if isinstance(request, calls.TraceCall):
+            if self._shard.ledger is not None:
+                self._shard.ledger.forgetting.remember_all("a step or check traces a call, as `deploy` does if a constructor reverts")
+            # The model does not see what a traced contract reads, so the call also runs without a tracer.
+            await self._shard.read(calls.Call(request.selector, request.request, request.next_block))
         if isinstance(request, calls.EstimateGas):
             return cast(Result, await self._estimate(request))
         return await self._shard.read(request)

@@ -7,7 +7,7 @@ READS = frozenset(
     eth_call eth_estimateGas eth_fillTransaction eth_gasPrice eth_maxPriorityFeePerGas eth_baseFee
     eth_getBalance eth_getCode eth_getStorageAt eth_getTransactionCount shard_getImplementations
     eth_blockNumber eth_getBlockByNumber eth_getBlockReceipts eth_getLogs
-    eth_getTransactionByHash eth_getTransactionReceipt debug_traceTransaction
+    eth_getTransactionByHash eth_getTransactionReceipt debug_traceTransaction debug_traceCall
     """.split()
 )
 NETWORK_FIELDS = ("genesisRoot", "shardCount", "faucet", "testAccounts", "codeSizeLimit")
