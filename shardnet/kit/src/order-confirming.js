@@ -16,7 +16,8 @@ const CLOCK_UNCOVERED =
   "Caution: not every order was searched with an advancing clock, so a bug that needs time to pass may remain. " +
   "To search them all, pass advanceClock: true.";
 const CLOCK_UNDECIDED =
-  "The order may need equal timestamps. To find out, pass advanceClock: true, which searches with one second per block.";
+  "This order fails in the search, but passes on the real chains, so it may need equal timestamps. " +
+  "To find out, pass advanceClock: true, which completes the search with one second per block.";
 const LIMITS = { time: "secondsMax", memory: "megabytesMax" };
 
 /** Search, and append the replays that fail to `orders`. Throw if there is neither a complete pass nor a real failure. */
@@ -60,14 +61,17 @@ function judgeBoth(first, second, isRequested) {
   if (second.isComplete && !second.replays.length) {
     return first.replays.length ? [...lines, NEEDS_EQUAL_TIMES, ...numbered(first.replays[0])] : lines;
   }
-  requirePass(first, lines, second.replays.length ? [] : [CLOCK_UNDECIDED]);
+  if (first.replays.length && !second.replays.length) {
+    throw new Error([...lines, CLOCK_UNDECIDED, ...numbered(first.replays[0])].join("\n"));
+  }
+  requirePass(first, lines);
   if (second.replays.length) lines.push(NEEDS_EXACT_SECONDS, ...numbered(second.replays[0]));
   return second.isComplete ? lines : [...lines, CLOCK_UNCOVERED];
 }
 
 /** Throw if a search without a real failure has a failure in its model, or has reached a limit. */
-function requirePass(found, lines, advice = []) {
-  if (found.replays.length) throw new Error([...lines, MODEL_ONLY, ...numbered(found.replays[0]), ...advice].join("\n"));
+function requirePass(found, lines) {
+  if (found.replays.length) throw new Error([...lines, MODEL_ONLY, ...numbered(found.replays[0])].join("\n"));
   const option = LIMITS[found.report.ending];
   if (!option) return;
   const remedy = `use fewer users, steps or forced failures, raise ${option}, or sample it with search: "delays"`;

@@ -29,7 +29,10 @@ _CLOCK_UNCOVERED = (
     "Caution: not every order was searched with an advancing clock, so a bug that needs time to pass may remain. "
     "To search them all, pass advance_clock=True."
 )
-_CLOCK_UNDECIDED = "The order may need equal timestamps. To find out, pass advance_clock=True, which searches with one second per block."
+_CLOCK_UNDECIDED = (
+    "This order fails in the search, but passes on the real chains, so it may need equal timestamps. "
+    "To find out, pass advance_clock=True, which completes the search with one second per block."
+)
 _LIMITS = {"time": "seconds_max", "memory": "megabytes_max"}
 
 
@@ -76,16 +79,18 @@ def _judge_both(first: Findings, second: Findings | UserError, *, is_requested: 
         _require_pass(second, lines)
     if second.is_complete and not second.replays:
         return [*lines, _NEEDS_EQUAL_TIMES, *numbered(first.replays[0])] if first.replays else lines
-    _require_pass(first, lines, *([] if second.replays else [_CLOCK_UNDECIDED]))
+    if first.replays and not second.replays:
+        raise UserError("\n".join([*lines, _CLOCK_UNDECIDED, *numbered(first.replays[0])]))
+    _require_pass(first, lines)
     lines += [_NEEDS_EXACT_SECONDS, *numbered(second.replays[0])] if second.replays else []
     return lines if second.is_complete else [*lines, _CLOCK_UNCOVERED]
 
 
-def _require_pass(found: Findings, lines: list[str], *advice: str) -> None:
+def _require_pass(found: Findings, lines: list[str]) -> None:
     """Raise UserError if a search without a real failure has a failure in its model, or has reached a limit."""
     __tracebackhide__ = True
     if found.replays:
-        raise UserError("\n".join([*lines, _MODEL_ONLY, *numbered(found.replays[0]), *advice]))
+        raise UserError("\n".join([*lines, _MODEL_ONLY, *numbered(found.replays[0])]))
     if option := _LIMITS.get(found.report["ending"]):
         remedy = f'use fewer users, steps or forced failures, raise {option}, or sample it with search="delays"'
         raise UserError("\n".join([found.lines[0], f"The scenario is too large, so nothing is proven: {remedy}.", *found.merging_advice]))

@@ -45,8 +45,9 @@ def test_a_failure_that_needs_equal_timestamps_is_a_caution(probes, fail_fast):
 
 @pytest.mark.usefixtures("tiny_limit")
 def test_that_failure_is_an_error_until_the_second_search_is_complete(probes):
-    with pytest.raises(UserError, match=r"(?s)passes on the real chains.*pass advance_clock=True"):
+    with pytest.raises(UserError, match=r"(?s)passes on the real chains.*pass advance_clock=True") as raised:
         two_updates(probes)()
+    assert "make the checks independent" not in str(raised.value)
     assert "equal timestamps" in two_updates(probes)(advance_clock=True).summary
 
 
