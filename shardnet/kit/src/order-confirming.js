@@ -11,6 +11,8 @@ const MODEL_ONLY =
   'make the checks independent of those, or use search: "delays".';
 const NEEDS_EQUAL_TIMES =
   "Caution: this order fails only if blocks have equal timestamps, as when transactions share a block on a real network:";
+const REAL_RISK =
+  "This is a real risk, but it does not fail the test, because the order cannot be replayed with equal timestamps on shardnet dev.";
 const NEEDS_EXACT_SECONDS = "Caution: this order fails with exactly one second per block, but passes on the real chains:";
 const CLOCK_UNCOVERED =
   "Caution: not every order was searched with an advancing clock, so a bug that needs time to pass may remain. " +
@@ -59,14 +61,19 @@ function judgeBoth(first, second, isRequested) {
   if (second.confirmed.length) return lines;
   if (isRequested) requirePass(second, lines);
   if (second.isComplete && !second.replays.length) {
-    return first.replays.length ? [...lines, NEEDS_EQUAL_TIMES, ...numbered(first.replays[0])] : lines;
+    return first.replays.length ? [...lines, NEEDS_EQUAL_TIMES, ...modelFailure(first), REAL_RISK] : lines;
   }
   if (first.replays.length && !second.replays.length) {
-    throw new Error([...lines, CLOCK_UNDECIDED, ...numbered(first.replays[0])].join("\n"));
+    throw new Error([...lines, CLOCK_UNDECIDED, ...modelFailure(first)].join("\n"));
   }
   requirePass(first, lines);
-  if (second.replays.length) lines.push(NEEDS_EXACT_SECONDS, ...numbered(second.replays[0]));
+  if (second.replays.length) lines.push(NEEDS_EXACT_SECONDS, ...modelFailure(second));
   return second.isComplete ? lines : [...lines, CLOCK_UNCOVERED];
+}
+
+/** Return the lines of the smallest order that fails in the model, and its error. */
+function modelFailure({ replays, modelError }) {
+  return [...numbered(replays[0]), `Then, in this or a similar order: ${modelError}`];
 }
 
 /** Throw if a search without a real failure has a failure in its model, or has reached a limit. */

@@ -11,6 +11,7 @@ const ONLY_HERE = "In every order of this search, but not on the real chains";
  * Run a search. Return the `error` that says why it could not run, or else its `report` and the `lines` of its summary.
  * `replays` are the orders that fail in the model, as they have run on the real chains.
  * `asserts` are the same for failed Solidity asserts. Those of both that fail a check or step there are `confirmed`.
+ * `modelError` is the error of the assertion that fails in the first of `replays`. It may stem from another order.
  */
 export async function find(closures, session, run, options, show) {
   const start = await run.save();
@@ -37,6 +38,7 @@ export async function find(closures, session, run, options, show) {
     asserts,
     confirmed,
     mergingAdvice: mergingAdvice(run, options, report),
+    modelError: closures.errors.get(report.firstAssertion),
   };
 }
 

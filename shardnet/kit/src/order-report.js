@@ -41,7 +41,7 @@ export class OrderFailed extends Error {
 
 const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
-const errorLine = ({ failure: { error } }) => `${error.name}: ${error.message.trim().split("\n")[0]}`;
+export const errorLine = ({ failure: { error } }) => `${error.name}: ${error.message.trim().split("\n")[0]}`;
 
 /** Return an order's lines as a report shows them. */
 export function numbered({ lines, deliveries, activities }) {

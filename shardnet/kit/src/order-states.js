@@ -1,6 +1,7 @@
 // Runs steps and checks for the search over states, which is in `shardnet dev`, as shardnet.testing.orders.states does in Python.
 import { asFailure, isFailedAssert, revertReason } from "./order-failures.js";
 import { unfinishedWork } from "./order-mistakes.js";
+import { errorLine } from "./order-report.js";
 import { recordRequests } from "./order-requests.js";
 import { allSteps, stepIds } from "./order-run.js";
 import { rpc } from "./rpc.js";
@@ -19,6 +20,8 @@ const PROGRESS_MS = 200;
 export class ClosureRunner {
   /** The first distinct reasons for which each step has reverted, by its id. */
   reasons = new Map();
+  /** The first error of each assertion that has failed, by the assertion's number. */
+  errors = new Map();
   #assertions = new Map();
 
   constructor(run, { advancesClock }) {
@@ -94,6 +97,8 @@ export class ClosureRunner {
   #verdictOf(failure) {
     if (!failure) return {};
     if (!this.#assertions.has(failure.assertion)) this.#assertions.set(failure.assertion, this.#assertions.size);
-    return { failure: this.#assertions.get(failure.assertion) };
+    const number = this.#assertions.get(failure.assertion);
+    if (!this.errors.has(number)) this.errors.set(number, errorLine({ failure }));
+    return { failure: number };
   }
 }

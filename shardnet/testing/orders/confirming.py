@@ -24,6 +24,7 @@ _MODEL_ONLY = (
     'make the checks independent of those, or use search="delays".'
 )
 _NEEDS_EQUAL_TIMES = "Caution: this order fails only if blocks have equal timestamps, as when transactions share a block on a real network:"
+_REAL_RISK = "This is a real risk, but it does not fail the test, because the order cannot be replayed with equal timestamps on shardnet dev."
 _NEEDS_EXACT_SECONDS = "Caution: this order fails with exactly one second per block, but passes on the real chains:"
 _CLOCK_UNCOVERED = (
     "Caution: not every order was searched with an advancing clock, so a bug that needs time to pass may remain. "
@@ -78,12 +79,17 @@ def _judge_both(first: Findings, second: Findings | UserError, *, is_requested: 
     if is_requested:
         _require_pass(second, lines)
     if second.is_complete and not second.replays:
-        return [*lines, _NEEDS_EQUAL_TIMES, *numbered(first.replays[0])] if first.replays else lines
+        return [*lines, _NEEDS_EQUAL_TIMES, *_model_failure(first), _REAL_RISK] if first.replays else lines
     if first.replays and not second.replays:
-        raise UserError("\n".join([*lines, _CLOCK_UNDECIDED, *numbered(first.replays[0])]))
+        raise UserError("\n".join([*lines, _CLOCK_UNDECIDED, *_model_failure(first)]))
     _require_pass(first, lines)
-    lines += [_NEEDS_EXACT_SECONDS, *numbered(second.replays[0])] if second.replays else []
+    lines += [_NEEDS_EXACT_SECONDS, *_model_failure(second)] if second.replays else []
     return lines if second.is_complete else [*lines, _CLOCK_UNCOVERED]
+
+
+def _model_failure(found: Findings) -> list[str]:
+    """Return the lines of the smallest order that fails in the model, and its error."""
+    return [*numbered(found.replays[0]), f"Then, in this or a similar order: {found.model_error}"]
 
 
 def _require_pass(found: Findings, lines: list[str]) -> None:

@@ -27,6 +27,8 @@ class Findings(NamedTuple):
     """The same for the orders in which a Solidity `assert` fails."""
     merging_advice: list[str]
     """A sentence for the error at a limit, if states with adapters could merge more."""
+    model_error: str | None
+    """The error of the assertion that fails in the first of `replays`. It may stem from another order that fails the same assertion."""
 
     @property
     def is_complete(self) -> bool:
@@ -58,7 +60,8 @@ def find(closures: ClosureRunner, session: int, run: OrderRun, options: StateOpt
     for moves in report.get("asserts", ()):
         asserts.append(_replay(run, moves))
         lines.append(_assert_caution(run, asserts[-1], len(moves)))
-    return Findings(report, list(dict.fromkeys(lines)), replays, asserts, _merging_advice(run, options, report))
+    model_error = closures.errors.get(report.get("firstAssertion"))
+    return Findings(report, list(dict.fromkeys(lines)), replays, asserts, _merging_advice(run, options, report), model_error)
 
 
 def _merging_advice(run: OrderRun, options: StateOptions, report: dict[str, Any]) -> list[str]:

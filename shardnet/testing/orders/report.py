@@ -92,7 +92,11 @@ def describe_interruption(run: OrderRun, users: Mapping[str, Sequence[Step]], or
 
 
 def _error_line(order: Order) -> str:
-    error = order.failure.error if order.failure else None
+    return error_line(order.failure.error if order.failure else None)
+
+
+def error_line(error: Exception | None) -> str:
+    """Return the type of an error and the first line of its message."""
     return f"{type(error).__name__}: {error}".splitlines()[0].removesuffix(": ")
 
 

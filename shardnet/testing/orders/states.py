@@ -11,6 +11,7 @@ from typing import Any
 from shardnet.testing.orders.mistakes import unfinished_work
 from shardnet.testing.orders.progress import Show
 from shardnet.testing.orders.records import Failure, StepId, as_failure
+from shardnet.testing.orders.report import error_line
 from shardnet.testing.orders.run import OrderRun
 from shardnet.testing.shards import Reverted, Shard, declared_name
 
@@ -54,6 +55,8 @@ class ClosureRunner:
         self._assertions: dict[object, int] = {}
         self.reasons: dict[StepId, dict[str, None]] = {}
         """The first distinct reasons for which each step has reverted."""
+        self.errors: dict[int, str] = {}
+        """The first error of each assertion that has failed, by the assertion's number."""
         self.interruption: BaseException | None = None
         """An error such as that of `pytest.fail`, which must end the test."""
 
@@ -126,7 +129,11 @@ class ClosureRunner:
                 raise
             self.interruption = error
             return {"failure": _STOP}
-        return {} if failure is None else {"failure": self._assertions.setdefault(failure.assertion, len(self._assertions))}
+        if failure is None:
+            return {}
+        number = self._assertions.setdefault(failure.assertion, len(self._assertions))
+        self.errors.setdefault(number, error_line(failure.error))
+        return {"failure": number}
 
     def _run_step(self, task: dict[str, Any]) -> Failure | None:
         user, index = self.step_id(task["user"], task["step"])

@@ -40,7 +40,7 @@ def test_a_bug_that_needs_time_to_pass_fails_the_test(probes):
 def test_a_failure_that_needs_equal_timestamps_is_a_caution(probes, fail_fast):
     summary = two_updates(probes)(fail_fast=fail_fast).summary
     assert "\nCaution: this order fails only if blocks have equal timestamps" in summary
-    assert summary.endswith("4. shard 1 receives the call from line 3  [addIfNewer]")
+    assert "4. shard 1 receives the call from line 3  [addIfNewer]\nThen, in this or a similar order: AssertionError: " in summary
 
 
 @pytest.mark.usefixtures("tiny_limit")

@@ -35,6 +35,8 @@ class Report(msgspec.Struct, rename="camel"):
     summary: list[str]
     failures: list[list[Move]]
     """An order for each failed assertion, smallest first."""
+    first_assertion: int | None
+    """The kit's number for the assertion that fails in the first of those orders."""
     asserts: list[list[Move]]
     """Orders that lead to a failed Solidity `assert`, each in another step or function. They end with that move, or before the recovery."""
     succeeded_steps: list[tuple[int, int]]
@@ -63,6 +65,7 @@ def report(search: StateSearch, ending: Ending, readers: BlockReaders, codes: Ma
         outcomes=len(walk.outcomes),
         summary=lines,
         failures=_smallest(walk.failures.values()),
+        first_assertion=min(walk.failures, key=lambda number: walk.failures[number].size, default=None),
         asserts=_smallest(walk.asserts.values()),
         succeeded_steps=sorted((step.user, step.step) for step in tally.succeeded_steps),
         busy_steps=sorted((step.user, step.step) for step in tally.busy_steps),
