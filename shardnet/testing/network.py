@@ -347,7 +347,8 @@ class Network:
         `megabytes_max`, or if the scenario needs something that its model of the chains lacks.
 
         In that model, blocks have equal timestamps. If a contract reads the time, a second search takes one second per block. It stops
-        after 2,000 states, with a caution. With `advance_clock`, the second search always runs, and must complete within the same limits.
+        after about 2,000 states, with a caution. With `advance_clock`, the second search runs even if no contract reads the time, and must
+        complete within the same limits as the first. It is skipped if an interleaving has already failed on the real chains.
 
         The other searches run at most `orders_max` interleavings, and `seed` chooses their sample. `search="delays"` starts with the
         serial order, then delays one message, then two, and says which bound it has covered. The default search draws each move at random.

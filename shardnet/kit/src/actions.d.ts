@@ -194,8 +194,9 @@ export interface ExploreOptions extends DecodeOptions {
   /** About the most memory that `search: "states"` may add to `shardnet dev`. The default is 1000. */
   megabytesMax?: number;
   /**
-   * With `search: "states"`, always search a second time with one second per block, and throw unless that search completes too.
-   * By default, it runs only if a contract reads the time, and stops after 2,000 states with a caution.
+   * With `search: "states"`, search a second time with one second per block, and throw unless that search completes too.
+   * By default, it runs only if a contract reads the time, and stops after about 2,000 states with a caution.
+   * It is always skipped if an order has already failed on the real chains.
    */
   advanceClock?: boolean;
   /**

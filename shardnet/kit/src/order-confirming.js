@@ -6,6 +6,9 @@ import { ClosureRunner } from "./order-states.js";
 const FAILED_FIRST = "One of the first orders on the real chains failed, and the search over states did not finish:";
 const REAL_ONLY =
   "An order on the real chains failed all the same, so its failure depends on time, on fees, or on state outside the chains.";
+const REAL_ONLY_WITH_TIME =
+  "An order on the real chains failed all the same. The likely cause is that a contract reads the time, which advances there. " +
+  "Otherwise, the failure depends on fees or on state outside the chains.";
 const MODEL_ONLY =
   "This order fails in the search, but passes on the real chains, where time and base fees change: " +
   'make the checks independent of those, or use search: "delays".';
@@ -35,7 +38,7 @@ export async function searchStates(session, run, orders, options, show) {
   const searches = [first];
   let { lines } = first;
   if (hasFailed || first.confirmed.length) {
-    if (first.isComplete && !first.replays.length) lines.push(REAL_ONLY);
+    if (first.isComplete && !first.replays.length) lines.push(first.report.readsTime ? REAL_ONLY_WITH_TIME : REAL_ONLY);
   } else if (!LIMITS[first.report.ending] && (options.advanceClock || first.report.readsTime)) {
     const second = await search(true);
     lines = judgeBoth(first, second, options.advanceClock);

@@ -19,6 +19,10 @@ from shardnet.testing.shards import Shard
 
 _FAILED_FIRST = "One of the first orders on the real chains failed, and the search over states did not finish:"
 _REAL_ONLY = "An order on the real chains failed all the same, so its failure depends on time, on fees, or on state outside the chains."
+_REAL_ONLY_WITH_TIME = (
+    "An order on the real chains failed all the same. The likely cause is that a contract reads the time, which advances there. "
+    "Otherwise, the failure depends on fees or on state outside the chains."
+)
 _MODEL_ONLY = (
     "This order fails in the search, but passes on the real chains, where time and base fees change: "
     'make the checks independent of those, or use search="delays".'
@@ -50,7 +54,8 @@ def search_states(
         return Exploration(len(orders), is_complete=False, summary=f"{_FAILED_FIRST}\n{first}.")
     searches = [first]
     if has_failed or first.confirmed:
-        lines = [*first.lines, _REAL_ONLY] if first.is_complete and not first.replays else first.lines
+        cause = _REAL_ONLY_WITH_TIME if first.report.get("readsTime") else _REAL_ONLY
+        lines = [*first.lines, cause] if first.is_complete and not first.replays else first.lines
     elif first.report["ending"] not in _LIMITS and (options.advance_clock or first.report.get("readsTime")):
         second = find(ClosureRunner(shards, run, advances_clock=True), session, run, options, show)
         lines = _judge_both(first, second, is_requested=options.advance_clock)
