@@ -2,10 +2,13 @@
 import { printable } from "./errors.js";
 import { isFailedAssert } from "./order-failures.js";
 import { replayOf } from "./order-replays.js";
+import { numbered } from "./order-report.js";
 import { allSteps } from "./order-run.js";
 import { refusal } from "./order-session.js";
 
 const ONLY_HERE = "In every order of this search, but not on the real chains";
+const ASSERT_WITH_EQUAL_TIMES =
+  "Caution: a Solidity assert fails in this order of the search, but not on the real chains. It may need equal timestamps:";
 
 /**
  * Run a search. Return the `error` that says why it could not run, or else its `report` and the `lines` of its summary.
@@ -27,7 +30,7 @@ export async function find(closures, session, run, options, show) {
   const asserts = [];
   for (const moves of report.asserts ?? []) {
     asserts.push(await replay(run, moves));
-    lines.push(assertCaution(run, asserts.at(-1), moves.length));
+    lines.push(assertCaution(run, asserts.at(-1), moves.length, report.readsTime && !closures.advancesClock));
   }
   const confirmed = [...replays, ...asserts].filter(({ failure }) => failure);
   return {
@@ -50,9 +53,10 @@ function mergingAdvice(run, { mergeAdapterStates }, { unmergedBecause }) {
 }
 
 /** Return the caution for an order in which a Solidity `assert` has failed in the model, in move `moveCount` or later. */
-function assertCaution(run, order, moveCount) {
+function assertCaution(run, order, moveCount, mayNeedEqualTimes) {
   const option = `replay: ${JSON.stringify(replayOf(order, run.users))}`;
   const at = order.lines.findIndex((line, index) => index + 1 >= moveCount && isFailedAssert(line));
+  if (at < 0 && mayNeedEqualTimes) return [ASSERT_WITH_EQUAL_TIMES, ...numbered(order)].join("\n");
   if (at < 0) return `Caution: a Solidity assert fails in the search, but not on the real chains, with ${option}.`;
   const line = order.lines[at];
   return `Caution: a Solidity assert fails in line ${at + 1} of ${option}: ${line.slice(0, line.lastIndexOf(", which "))}.`;

@@ -10,9 +10,14 @@ from primitives.support.texts import printable
 from shardnet.testing.orders.progress import Show
 from shardnet.testing.orders.records import Order
 from shardnet.testing.orders.replays import replay_of
+from shardnet.testing.orders.report import numbered
 from shardnet.testing.orders.run import OrderRun
 from shardnet.testing.orders.session import refusal
 from shardnet.testing.orders.states import FAILED_ASSERT, ClosureRunner, StateOptions
+
+_ASSERT_WITH_EQUAL_TIMES = (
+    "Caution: a Solidity assert fails in this order of the search, but not on the real chains. It may need equal timestamps:"
+)
 
 
 class Findings(NamedTuple):
@@ -57,9 +62,10 @@ def find(closures: ClosureRunner, session: int, run: OrderRun, options: StateOpt
     if report["ending"] == "complete":
         lines += _futile_steps(run, closures, report)
     asserts = []
+    may_need_equal_times = bool(report.get("readsTime")) and not closures.advances_clock
     for moves in report.get("asserts", ()):
         asserts.append(_replay(run, moves))
-        lines.append(_assert_caution(run, asserts[-1], len(moves)))
+        lines.append(_assert_caution(run, asserts[-1], len(moves), may_need_equal_times=may_need_equal_times))
     model_error = closures.errors.get(report.get("firstAssertion"))
     return Findings(report, list(dict.fromkeys(lines)), replays, asserts, _merging_advice(run, options, report), model_error)
 
@@ -72,12 +78,14 @@ def _merging_advice(run: OrderRun, options: StateOptions, report: dict[str, Any]
     return []
 
 
-def _assert_caution(run: OrderRun, order: Order, move_count: int) -> str:
+def _assert_caution(run: OrderRun, order: Order, move_count: int, *, may_need_equal_times: bool) -> str:
     """Return the caution for an order in which a Solidity `assert` has failed in the model, in move `move_count` or later."""
     replay = f"replay={replay_of(order, run.steps)!r}"
     for number, line in enumerate(order.lines, 1):
         if number >= move_count and line.endswith(f": {FAILED_ASSERT}"):
             return f"Caution: a Solidity assert fails in line {number} of {replay}: {line.rpartition(', which ')[0]}."
+    if may_need_equal_times:
+        return "\n".join([_ASSERT_WITH_EQUAL_TIMES, *numbered(order)])
     return f"Caution: a Solidity assert fails in the search, but not on the real chains, with {replay}."
 
 

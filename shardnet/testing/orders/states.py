@@ -47,7 +47,7 @@ class ClosureRunner:
     """Runs the tasks of one search."""
 
     def __init__(self, shards: Sequence[Shard], run: OrderRun, *, advances_clock: bool) -> None:
-        self._advances_clock = advances_clock
+        self.advances_clock = advances_clock
         self._shards = shards
         self._shard = shards[0]
         self._run = run
@@ -110,7 +110,7 @@ class ClosureRunner:
             "megabytesMax": options.megabytes_max,
         }
         # An older `dev` rejects fields that it does not know, so these appear only when they are needed.
-        if self._advances_clock:
+        if self.advances_clock:
             plan |= {"advanceClock": True, "statesMax": None if options.advance_clock else CLOCK_STATES_MAX}
         if options.merge_adapter_states:
             plan["mergeAdapterStates"] = True

@@ -20,6 +20,8 @@ export async function openShop(network, artifact, address) {
   const on = network.shards.map((client) => getContract({ abi, address, client }));
   const endpoint = await network.adapter("layerzero");
 
+  const gap = async () => BigInt(await network.shards[0].getStorageAt({ address: STAMP, slot: "0x1" }));
+
   function step(name, account, strays) {
     const buy = () => on[0].write.buy([2n], { value: parseEther("3"), account });
     const payOn = (shard) => network.shards[shard].sendTransaction({ to: account.address, value: 1n, account });
@@ -62,6 +64,7 @@ export async function openShop(network, artifact, address) {
       "sends coins": [() => network.shards[0].writeContract({ ...TRANSFER, value: 1n, account }), 0],
       counts: [() => network.shards[0].sendTransaction({ to: account.address, value: calls++, account: network.accounts[9] }), 0],
       "asserts if bob has paid": [async () => ((await network.shards[0].getTransactionCount(network.accounts[1])) ? asserts() : pay()), 0],
+      "asserts that time has passed": [async () => ((await gap()) ? pay() : asserts()), 0],
       deploys: [() => network.deploy(readArtifact(artifact), { shard: 0, salt: 9, account })],
       "deploys badly if bob has paid": [async () => ((await hasBobPaid()) ? network.deploy(REVERTING, { shard: 0 }) : pay())],
       "creates badly if bob has paid": [async () => ((await hasBobPaid()) ? network.create(REVERTING, { shard: 0 }) : pay())],
@@ -74,7 +77,6 @@ export async function openShop(network, artifact, address) {
 
   async function check(name, strays) {
     const aliceHasTickets = async () => (await on[1].read.ticketsOf([network.accounts[0].address])) === 2n;
-    const gap = async () => BigInt(await network.shards[0].getStorageAt({ address: STAMP, slot: "0x1" }));
     const snapshot = await network.snapshot();
     let calls = 0;
     const checks = {

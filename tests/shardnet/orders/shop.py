@@ -45,6 +45,9 @@ class Shop:
         network.shards[0].rpc("anvil_setCode", STAMP, "0x5f544203600155425f55")
         network.shards[0].rpc("anvil_setCode", ASSERTING, "0x634e487b715f5260016020526024601cfd")
 
+    def gap(self) -> int:
+        return int(self.network.shards[0].rpc("eth_getStorageAt", STAMP, "0x1", "latest"), 16)
+
     def step(self, name: str, user: int) -> Step:
         network = self.network
         sender = network.accounts[user]
@@ -91,6 +94,7 @@ class Shop:
             "sends coins": (lambda: network.shards[0].send(_OUTBOX, _TRANSFER, value=1, sender=sender), 0),
             "counts": (lambda: network.shards[0].send(sender, value=next(calls), sender=network.accounts[9]), 0),
             "asserts if bob has paid": (lambda: network.shards[0].send(ASSERTING, sender=sender) if has_bob_paid() else pay(), 0),
+            "asserts that time has passed": (lambda: pay() if self.gap() else network.shards[0].send(ASSERTING, sender=sender), 0),
             "deploys": (lambda: network.deploy(TICKETS, shard=0, salt=9, sender=sender), None),
             "deploys badly if bob has paid": (lambda: network.deploy(REVERTING, shard=0) if has_bob_paid() else pay(), None),
             "creates badly if bob has paid": (lambda: network.create(REVERTING, shard=0) if has_bob_paid() else pay(), None),
@@ -107,9 +111,6 @@ class Shop:
         async def check_later():
             return alice_has_tickets()
 
-        def gap():
-            return int(self.network.shards[0].rpc("eth_getStorageAt", STAMP, "0x1", "latest"), 16)
-
         def fail_then_revert():
             if next(calls):
                 self.network.revert(snapshot)
@@ -125,8 +126,8 @@ class Shop:
             "no job is left": lambda: not self.network.jobs(),
             "nothing is sold": lambda: self.on[1].read.sold() == 0,
             "a sale is logged": lambda: len(self.on[0].events("Completed")) > 0,
-            "time has passed": lambda: gap() > 0,
-            "no short gap": lambda: not 0 < gap() < 1000,
+            "time has passed": lambda: self.gap() > 0,
+            "no short gap": lambda: not 0 < self.gap() < 1000,
             "a value": True,
             "forgets to await": check_later,
             "forgets to call": lambda: alice_has_tickets,
