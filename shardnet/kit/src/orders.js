@@ -49,6 +49,7 @@ export async function explore(clients, users, invariant, options = {}) {
   const { search = "random", ordersMax = 100, seed = 0, replay, failFast = false, shrink = true, keep = false, trace, explorer } = options;
   validate(clients, users, ordersMax);
   validateOptions(search, invariant, options.always);
+  validateStateOptions(search, options);
   validateFailures(options);
   validateLimits(options);
   const isStrict = search !== "random";
@@ -196,6 +197,14 @@ function validateOptions(search, invariant, always) {
   // Only null omits the invariant on purpose. A check that was called by mistake gives undefined.
   if (invariant === undefined || !(invariant || always))
     throw new TypeError(`The invariant is missing, so nothing was checked: ${remedy}.`);
+}
+
+function validateStateOptions(search, { advanceClock, mergeAdapterStates }) {
+  for (const [name, isOn] of Object.entries({ advanceClock, mergeAdapterStates })) {
+    if (isOn && search !== "states") {
+      throw new RangeError(`\`${name}\` works only with search: "states": use that search, or remove the option.`);
+    }
+  }
 }
 
 const areSteps = (steps) => Array.isArray(steps) && steps.every((step) => typeof step?.run === "function" && step.name);

@@ -54,6 +54,7 @@ def explore(
     __tracebackhide__ = True
     _validate(len(shards), users, orders_max)
     _validate_options(search, invariant, always)
+    _validate_state_options(search, advance_clock=options.advance_clock, merge_adapter_states=options.merge_adapter_states)
     _validate_failures(failures_max, recover)
     _validate_limits(seconds_max=options.seconds_max, megabytes_max=options.megabytes_max)
     is_strict = search != "random"
@@ -171,6 +172,12 @@ def _validate_options(search: str, invariant: object, always: object) -> None:
     for name, check in {"invariant": invariant, "always": always}.items():
         if check is not None and not callable(check):
             raise TypeError(f"`{name}` is not a function: pass the function itself, without calling it")
+
+
+def _validate_state_options(search: str, **options: bool) -> None:
+    for name, is_on in options.items():
+        if is_on and search != "states":
+            raise ValueError(f'`{name}` works only with search="states": use that search, or remove the option')
 
 
 def _validate_failures(failures_max: object, recover: object) -> None:
