@@ -28,7 +28,11 @@ const LIMITS = { time: "secondsMax", memory: "megabytesMax" };
 /** Search, and append the replays that fail to `orders`. Throw if there is neither a complete pass nor a real failure. */
 export async function searchStates(session, run, orders, options, show) {
   const hasFailed = orders.some(({ failure }) => failure);
-  const search = (advancesClock) => find(new ClosureRunner(run, { advancesClock }), session, run, options, show);
+  async function search(advancesClock) {
+    const found = await find(new ClosureRunner(run, { advancesClock }), session, run, options, show);
+    if (found.error || !hasStoppedTooEarly(found, options)) return found;
+    return find(new ClosureRunner(run, { advancesClock }), session, run, { ...options, failFast: false }, show);
+  }
   const unestimated = { ordersEstimate: null, delayBound: null };
   const first = await search(false);
   if (first.error) {
@@ -51,6 +55,11 @@ export async function searchStates(session, run, orders, options, show) {
   const summary = [...lines, ...(run.gasHint ? [run.gasHint] : []), ...run.mistakes].join("\n");
   const { isComplete, report } = options.advanceClock ? searches.at(-1) : first;
   return { orders: count, isComplete, summary, ...unestimated, states: report.states, outcomes: report.outcomes };
+}
+
+/** Return whether `failFast` has stopped at a failure that may become a mere caution. A real failure could lie behind it. */
+function hasStoppedTooEarly({ report, confirmed }, { advanceClock }) {
+  return report.ending === "failure" && !confirmed.length && Boolean(advanceClock || report.readsTime);
 }
 
 /** Return the summary of both searches, of which the first has no real failure. Throw if they prove too little. */

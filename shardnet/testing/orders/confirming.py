@@ -7,6 +7,7 @@ test has asked for that search, it is limited to a fixed number of states, and f
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from primitives.errors import UserError
 from shardnet.testing.orders.findings import Findings, find
@@ -46,8 +47,16 @@ def search_states(
 ) -> Exploration:
     """Search, and append the replays that fail to `orders`. Raise UserError if there is neither a complete pass nor a real failure."""
     __tracebackhide__ = True
+
+    def search(*, advances_clock: bool) -> Findings | UserError:
+        __tracebackhide__ = True
+        found = find(ClosureRunner(shards, run, advances_clock=advances_clock), session, run, options, show)
+        if isinstance(found, Findings) and _has_stopped_too_early(found, options):
+            return find(ClosureRunner(shards, run, advances_clock=advances_clock), session, run, replace(options, fail_fast=False), show)
+        return found
+
     has_failed = any(order.failure for order in orders)
-    first = find(ClosureRunner(shards, run, advances_clock=False), session, run, options, show)
+    first = search(advances_clock=False)
     if isinstance(first, UserError):
         if not has_failed:
             raise first
@@ -57,7 +66,7 @@ def search_states(
         cause = _REAL_ONLY_WITH_TIME if first.report.get("readsTime") else _REAL_ONLY
         lines = [*first.lines, cause] if first.is_complete and not first.replays else first.lines
     elif first.report["ending"] not in _LIMITS and (options.advance_clock or first.report.get("readsTime")):
-        second = find(ClosureRunner(shards, run, advances_clock=True), session, run, options, show)
+        second = search(advances_clock=True)
         lines = _judge_both(first, second, is_requested=options.advance_clock)
         searches += [second] if isinstance(second, Findings) else []
     else:
@@ -68,6 +77,12 @@ def search_states(
     summary = "\n".join([*lines, *filter(None, [run.gas_hint]), *run.mistakes])
     counted = searches[-1] if options.advance_clock else first
     return Exploration(count, counted.is_complete, summary, states=counted.report["states"], outcomes=counted.report["outcomes"])
+
+
+def _has_stopped_too_early(found: Findings, options: StateOptions) -> bool:
+    """Return whether `fail_fast` has stopped at a failure that may become a mere caution. A real failure could lie behind it."""
+    involves_time = options.advance_clock or bool(found.report.get("readsTime"))
+    return found.report["ending"] == "failure" and not found.confirmed and involves_time
 
 
 def _judge_both(first: Findings, second: Findings | UserError, *, is_requested: bool) -> list[str]:
