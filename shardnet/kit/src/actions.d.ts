@@ -244,7 +244,8 @@ export interface Exploration {
   delayBound?: number | null;
   /**
    * After `search: "states"`: the number of distinct states that the orders pass through.
-   * Like `outcomes` and `isComplete`, it describes the search with equal timestamps, or with `advanceClock` the last search that ran.
+   * Like `outcomes` and `isComplete`, it describes the first search, in which blocks have equal timestamps.
+   * If you pass `advanceClock`, all three describe the second search instead, unless a failure has ended the test before that search.
    */
   states?: number;
   /** After `search: "states"`: the number of distinct states in which they end. */

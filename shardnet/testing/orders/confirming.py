@@ -29,7 +29,9 @@ _MODEL_ONLY = (
     'make the checks independent of those, or use search="delays".'
 )
 _NEEDS_EQUAL_TIMES = "Caution: this order fails only if blocks have equal timestamps, as when transactions share a block on a real network:"
-_REAL_RISK = "This is a real risk, but it does not fail the test, because the order cannot be replayed with equal timestamps on shardnet dev."
+_REAL_RISK = (
+    "This is a real risk, but it does not fail the test, because the order cannot be replayed with equal timestamps on shardnet dev."
+)
 _NEEDS_EXACT_SECONDS = "Caution: this order fails with exactly one second per block, but passes on the real chains:"
 _CLOCK_UNCOVERED = (
     "Caution: not every order was searched with an advancing clock, so a bug that needs time to pass may remain. "

@@ -40,7 +40,8 @@ class Exploration:
     That leaves out orders with forced failures, whose coverage is in the summary."""
     states: int | None = None
     """After `search="states"`: the number of distinct states that the orders pass through.
-    Like `outcomes` and `is_complete`, it describes the search with equal timestamps, or with `advance_clock` the last search that ran."""
+    Like `outcomes` and `is_complete`, it describes the first search, in which blocks have equal timestamps.
+    If you pass `advance_clock`, all three describe the second search instead, unless a failure has ended the test before that search."""
     outcomes: int | None = None
     """After `search="states"`: the number of distinct states in which they end."""
 
