@@ -26,16 +26,17 @@ def test_each_value_is_reported_once_per_message_and_changes_no_result():
         assert [(read.opcode, read.address) for read in reads] == [(opcode, CONTRACT) for opcode in VARYING]
 
 
-def test_exception_of_the_observer_ends_the_message_and_hides_no_later_read():
+@pytest.mark.parametrize("opcode", [Op.TIMESTAMP, Op.BALANCE])
+def test_exception_of_the_observer_ends_the_message_and_hides_no_later_read(opcode):
     def interrupt(read):
         raise Interrupted("enough")
 
-    code = bytes([Op.TIMESTAMP])
+    code = bytes([Op.PUSH1, 0x77, opcode])
     with pytest.raises(Interrupted):
         run(code, interrupt)
     reads = []
     assert run(code, reads.append) == run(code, None)
-    assert [read.opcode for read in reads] == [Op.TIMESTAMP]
+    assert [read.opcode for read in reads] == [opcode]
 
 
 def test_each_account_whose_balance_is_read_is_reported_once():

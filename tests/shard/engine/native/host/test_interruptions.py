@@ -47,8 +47,8 @@ def test_exception_at_any_request_leaves_the_block_unchanged_and_the_arena_usabl
             assert len(served) == last
         else:
             break
-    # Only an observer gets reads of the block, which test_block_reads.py interrupts.
-    assert set(served) == set(runner._HANDLERS) - {Step.LIMIT, Step.NOTE_BLOCK_READ}
+    # Only an observer gets reads of the block and of balances, which test_block_reads.py interrupts.
+    assert set(served) == set(runner._HANDLERS) - {Step.LIMIT, Step.NOTE_BLOCK_READ, Step.NOTE_BALANCE_READ}
     assert list(pool.IDLE_ARENAS) == [arena]
     last = 0
     assert outcome == expected.apply(transaction, address(0))
