@@ -18,7 +18,11 @@ from tests.shardnet.apps.scenarios.network import PAYER, Network
 
 IMPORTED_PACKAGE = {"253bf59": "node.scenarios", "9587d5d": "shardnet.apps.scenarios"}
 CONTRACT_SCENARIOS = ("token", "holders", "lending", "dao", "art", "land", "storage", "data", "tools", "science")
-RUNS = [("253bf59", "art"), ("253bf59", "token"), *(("9587d5d", name) for name in CONTRACT_SCENARIOS)]
+RUNS = [
+    ("253bf59", "art"),
+    ("253bf59", "token"),
+    *(pytest.param("9587d5d", name, marks=() if name in ("art", "lending") else pytest.mark.release) for name in CONTRACT_SCENARIOS),
+]
 
 
 @pytest.fixture

@@ -57,6 +57,9 @@ ADDRESSES = {
 }
 
 
-@pytest.mark.parametrize("name", ADDRESSES)
+SLOW = ("token", "dao", "tools", "science")
+
+
+@pytest.mark.parametrize("name", [pytest.param(name, marks=pytest.mark.release if name in SLOW else ()) for name in ADDRESSES])
 def test_released_scenario_keeps_its_contracts_and_their_addresses(name):
     assert [(contract.name, contract.address) for contract in run_scenario(name).outcome.contracts] == ADDRESSES[name]

@@ -174,7 +174,7 @@ def test_comparison_of_lists_is_one_json_document(capsys, tmp_path):
     assert "90/10" in ElementTree.parse(chart).getroot().itertext()
 
 
-@pytest.mark.long
+@pytest.mark.release
 @pytest.mark.usefixtures("network")
 def test_net_incomes_of_a_comparison_include_contracts_and_add_up_to_zero(capsys):
     assert run("scenario", "run", "dao", "--from", PAYER, "--compare", "whale=40,42") == 0
