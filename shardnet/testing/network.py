@@ -358,8 +358,7 @@ class Network:
         `fail_fast` stops at the first failure. `shrink` leaves out of a failing order the steps that do not matter, which takes at most
         100 more runs. A terminal shows the progress. The reported order runs once more, for its call trees.
 
-        The network's state is restored afterwards. With `keep`, a failure leaves the chains as the reported order left them, and
-        messages stay held.
+        The chains are restored afterwards. With `keep`, a failure leaves them as the reported order left them, and messages stay held.
 
         The jobs of adapters run in every order that their standard allows. With `retries`, a failed job also runs again, at any point
         at which it would succeed. With `delay_arrivals`, the arrival of an adapter's message is a move of its own, before its job.
