@@ -6,9 +6,18 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum, IntEnum, auto
-from functools import partial
+from functools import partial, reduce
+from operator import or_
+from typing import Any, TypeVar, get_args, get_type_hints
+
+import msgspec
 
 from node.rpc.context import Context, Handler, ManyHandler, Method
+from primitives.api.forms import to_json
+
+OWN_PREFIXES = ("shard_", "beacon_")
+"""The prefixes of shardnet's own methods. Ethereum, anvil and Hardhat specify the results of the others."""
+TypedHandler = TypeVar("TypedHandler", bound=Handler)
 
 
 class Cost(IntEnum):
@@ -45,6 +54,8 @@ class Declaration:
     """Names of the positional arguments, with `?` after optional ones."""
     result: str
     """JSON types of the result, separated by `|`."""
+    returns: Any
+    """The type of the result, which is the handler's return annotation. It is None unless the method is one of shardnet's own."""
     summary: str
     """The first line of the handler's docstring."""
     cost: Cost
@@ -72,21 +83,28 @@ def shard_method(
     is_development: bool = False,
     is_control: bool = False,
     aliases: str = "",
-) -> Callable[[Handler], Handler]:
-    """Declare a shard RPC method. Example `signature`: `eth_getCode(address, block?) -> string`. `Declaration` explains most options."""
+) -> Callable[[TypedHandler], TypedHandler]:
+    """Declare a shard RPC method. Example `signature`: `eth_getCode(address, block?) -> string`. `Declaration` explains most options.
+
+    The handler of one of shardnet's own methods returns records from `primitives.api`. They are converted to plain JSON here, so the
+    code that wraps or forwards a method treats all results alike.
+    """
     name, listed, result = re.split(r"\(|\) -> ", signature)
     arguments = tuple(listed.replace(",", " ").split())
     optional = listed.count("?")
     others = tuple(aliases.split())
 
-    def declare(handler: Handler) -> Handler:
+    def declare(handler: TypedHandler) -> TypedHandler:
         assert name not in DECLARED, f"{name} is declared twice"
-        method = Method(handler, len(arguments) - optional, optional, many, joins, is_control=is_control, reads_history=reads_history)
+        returns = _result_type(handler) if name.startswith(OWN_PREFIXES) else None
+        serve = handler if returns is None else _returning_json(handler)
+        method = Method(serve, len(arguments) - optional, optional, many, joins, is_control=is_control, reads_history=reads_history)
         summary = (handler.__doc__ or "").partition("\n")[0]
         DECLARED[name] = Declaration(
             method=method,
             arguments=arguments,
             result=result,
+            returns=returns,
             summary=summary,
             cost=cost,
             forwarding=forwarding,
@@ -97,6 +115,24 @@ def shard_method(
         return handler
 
     return declare
+
+
+def _result_type(handler: Handler) -> Any:
+    """Return a handler's return annotation, without `msgspec.Raw`, which stands for a peer's result of the same type."""
+    annotation = get_type_hints(handler, include_extras=True)["return"]
+    if annotation is object:
+        return None
+    if msgspec.Raw not in get_args(annotation):
+        return annotation
+    return reduce(or_, (option for option in get_args(annotation) if option is not msgspec.Raw))
+
+
+def _returning_json(handler: Handler) -> Handler:
+    async def serve(context: Context, arguments: list[object]) -> object:
+        result = await handler(context, arguments)
+        return result if isinstance(result, msgspec.Raw) else to_json(result)
+
+    return serve
 
 
 network_method = partial(shard_method, is_everywhere=True, forwarding=Forwarding.NEVER)

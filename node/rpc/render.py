@@ -8,10 +8,11 @@ from dataclasses import dataclass
 import msgspec
 import trio
 
-from node.backend.values import PooledTransaction
+from node.backend.values import BlockRef, PooledTransaction
 from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.limits import ITEMS_PER_TURN, RENDERED_BYTES_PER_TURN
 from node.rpc.params.forms import data, quantity
+from primitives.api.forms import BlockId, Quantity
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, ReceiptKind
@@ -272,3 +273,8 @@ async def render_block(view: BlockView, form: DeliveryFormat) -> Json:
 def _block(block: BlockView | BlockOutline, transactions: list[object]) -> Json:
     fields = render_header(block.hash, ShardHeader.decode(block.header))
     return fields | {"size": hex(block.size), "uncles": [], "withdrawals": [], "transactions": transactions}
+
+
+def block_id(block: BlockRef) -> BlockId:
+    """Return a block's number and hash, as the results of shardnet's own methods give them."""
+    return BlockId(Quantity(block.number), data(block.hash))

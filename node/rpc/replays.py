@@ -3,17 +3,24 @@
 from __future__ import annotations
 
 from node.backend.interface import NetworkBackend
+from primitives.api.forms import Quantity, optional_quantity, to_json
+from primitives.api.network import Replay
+
+
+def replays_of(backend: NetworkBackend) -> list[Replay]:
+    """Return the progress of each chain that is replaying."""
+    return [
+        Replay(
+            chain=Quantity(replay.chain),
+            current_block=Quantity(replay.height),
+            highest_block=Quantity(replay.target),
+            seconds_left=optional_quantity(replay.seconds_left),
+        )
+        for replay in backend.replays()
+    ]
 
 
 def replay_fields(backend: NetworkBackend) -> dict[str, object]:
-    """Return the field `replaying`, or {} if no chain is replaying."""
-    entries = [
-        {
-            "chain": hex(replay.chain),
-            "currentBlock": hex(replay.height),
-            "highestBlock": hex(replay.target),
-            "secondsLeft": None if replay.seconds_left is None else hex(replay.seconds_left),
-        }
-        for replay in backend.replays()
-    ]
-    return {"replaying": entries} if entries else {}
+    """Return the field `replaying` of `eth_syncing`, or {} if no chain is replaying."""
+    replays = replays_of(backend)
+    return {"replaying": to_json(replays)} if replays else {}

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from tools.references import commands, javascript_api, limits, methods, metrics, providers, python_api, settings, wire
+from tools.references import commands, javascript_api, limits, methods, metrics, providers, python_api, results, settings, wire
 from tools.references.typescript import DeclarationError
 
 FOLDER = Path(__file__).parents[2] / "docs" / "reference"
@@ -16,6 +16,7 @@ PAGES = {
     "metrics.md": metrics.render,
     "limits.md": limits.render,
     "methods.md": methods.render,
+    "results.md": results.render,
     "providers.md": providers.render,
     "testing-api.md": python_api.render,
     "javascript-api.md": javascript_api.render,

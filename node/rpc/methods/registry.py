@@ -6,9 +6,12 @@ from collections.abc import Mapping
 from importlib import import_module
 from pkgutil import walk_packages
 
+import trio
+
 from node.rpc import methods
 from node.rpc.context import Context, Method
 from node.rpc.declarations import DECLARED, Cost, Declaration, network_method
+from node.rpc.methods.schemas import ResultSchemas, result_schemas
 from node.rpc.render import Json
 from primitives.parameters import Parameters
 from shard.failures import FAILURES
@@ -47,18 +50,23 @@ SCHEMAS: dict[str, Json] = {
 """Maps each argument name to its JSON schema. Arguments with the same name have the same schema in every method."""
 
 
-def _described(name: str, declaration: Declaration) -> Json:
+def _described(name: str, declaration: Declaration, schemas: ResultSchemas) -> Json:
     taken = [(argument.removesuffix("?"), not argument.endswith("?")) for argument in declaration.arguments]
     parameters = [{"name": argument, "required": required, "schema": SCHEMAS[argument]} for argument, required in taken]
     kinds = declaration.result.split("|")
-    result: Json = {"name": "result", "schema": {"type": kinds[0] if len(kinds) == 1 else kinds}}
+    schema: Json = {"type": kinds[0] if len(kinds) == 1 else kinds}
+    result: Json = {"name": "result", "schema": schema | schemas.by_method.get(name, {})}
     return {"name": name, "summary": declaration.summary, "paramStructure": "by-position", "params": parameters, "result": result}
 
 
-def describe(methods: Mapping[str, Declaration], version: str) -> Json:
+def describe(methods: Mapping[str, Declaration], version: str, schemas: ResultSchemas) -> Json:
     """Return the OpenRPC document for `methods`. `version` is the node's version string."""
-    described = [_described(name, methods[name]) for name in sorted(methods)]
-    return {"openrpc": OPENRPC_VERSION, "info": {"title": "shardnet JSON-RPC", "version": version}, "methods": described}
+    return {
+        "openrpc": OPENRPC_VERSION,
+        "info": {"title": "shardnet JSON-RPC", "version": version},
+        "methods": [_described(name, methods[name], schemas) for name in sorted(methods)],
+        "components": {"schemas": schemas.by_record},
+    }
 
 
 @network_method("rpc_modules() -> object")
@@ -70,7 +78,8 @@ async def modules(context: Context, arguments: list[object]) -> object:
 @network_method("rpc.discover() -> object")
 async def discover(context: Context, arguments: list[object]) -> object:
     """OpenRPC document of this endpoint's methods."""
-    return describe({name: DECLARED[ALIASES.get(name, name)] for name in _table(context)}, context.version)
+    schemas = await trio.to_thread.run_sync(result_schemas)
+    return describe({name: DECLARED[ALIASES.get(name, name)] for name in _table(context)}, context.version, schemas)
 
 
 def _table(context: Context) -> dict[str, Method]:

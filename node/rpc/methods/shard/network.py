@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 
 import msgspec
+from msgspec.structs import replace
 
 from node.backend.interface import ShardBackend
 from node.backend.values import BeaconHead
@@ -16,65 +17,66 @@ from node.rpc.errors import RpcError, invalid_params
 from node.rpc.limits import ACCOUNTS_PER_PAGE_MAX
 from node.rpc.methods.beacon.beacon import ref
 from node.rpc.params.forms import data, parse_address, parse_hash, parse_number_or_tag, parse_quantity, quantity
-from node.rpc.replays import replay_fields
+from node.rpc.render import block_id
+from node.rpc.replays import replays_of
+from primitives.api.forms import Quantity
+from primitives.api.network import BeaconOverview, Network, PoolSize, PublicAccount, ShardOverview
 
 
-def _shard_entry(context: Context, number: int, shard: ShardBackend | None, head: BeaconHead) -> dict[str, object]:
-    parameters = context.backend.genesis.parameters
-    entry: dict[str, object] = {
-        "shard": hex(number),
-        "chainId": hex(parameters.chain_id(number)),
-        "endpoint": f"/shard/{number}",
-        "hosted": shard is not None,
-        "committee": [hex(index) for index in context.backend.committee(number)],
-    }
+def _shard_overview(context: Context, number: int, shard: ShardBackend | None, head: BeaconHead) -> ShardOverview:
+    crosslink = head.crosslinks[number]
+    overview = ShardOverview(
+        shard=Quantity(number),
+        chain_id=Quantity(context.backend.genesis.parameters.chain_id(number)),
+        endpoint=f"/shard/{number}",
+        hosted=shard is not None,
+        committee=[Quantity(index) for index in context.backend.committee(number)],
+        latest=None,
+        safe=None,
+        finalized=block_id(crosslink.block),
+        base_fee_per_gas=Quantity(crosslink.base_fee),
+        pool=None,
+    )
     if shard is None:
-        crosslink = head.crosslinks[number]
         share = context.backend.joining(number)
-        if share is not None:
-            entry["joining"] = hex(int(100 * share))
-        return entry | {
-            "latest": None,
-            "safe": None,
-            "finalized": ref(crosslink.block),
-            "baseFeePerGas": hex(crosslink.base_fee),
-            "pool": None,
-        }
+        return overview if share is None else replace(overview, joining=Quantity(100 * share))
     heads = shard.heads()
     pool = shard.pool_counts()
-    return entry | {
-        "latest": ref(heads.latest),
-        "safe": ref(heads.safe),
-        "finalized": ref(heads.finalized),
-        "baseFeePerGas": hex(heads.base_fee),
-        "pool": {"pending": hex(pool.pending), "queued": hex(pool.queued)},
-    }
+    return replace(
+        overview,
+        latest=block_id(heads.latest),
+        safe=block_id(heads.safe),
+        finalized=block_id(heads.finalized),
+        base_fee_per_gas=Quantity(heads.base_fee),
+        pool=PoolSize(pending=Quantity(pool.pending), queued=Quantity(pool.queued)),
+    )
 
 
 @network_method("shard_getNetwork() -> object")
-async def get_network(context: Context, arguments: list[object]) -> object:
+async def get_network(context: Context, arguments: list[object]) -> Network:
     """Each shard's endpoint, head blocks, base fee, committee and pool status, plus the head of the beacon chain."""
     backend = context.backend
-    head = context.backend.beacon_head()
+    head = backend.beacon_head()
     parameters = backend.genesis.parameters
     faucet = context.faucet.payer if parameters.devnet else None
-    return {
-        "genesisRoot": data(backend.genesis.root),
-        "shardCount": hex(parameters.shard_count),
-        "ready": backend.is_ready(),
-        "peers": hex(backend.peers()),
-        "faucet": None if faucet is None else data(faucet),
-        "testAccounts": [{"index": hex(each.index), "address": data(each.address)} for each in context.public_accounts.offered],
-        "beacon": {
-            "chain": hex(parameters.beacon),
-            "chainId": hex(parameters.chain_id(parameters.beacon)),
-            "endpoint": "/beacon",
-            "head": ref(head.block),
-            "epoch": hex(head.epoch),
-            "committee": [hex(index) for index in backend.committee(parameters.beacon)],
-        },
-        "shards": [_shard_entry(context, number, shard, head) for number, shard in context.hosted()],
-    } | replay_fields(backend)
+    return Network(
+        genesis_root=data(backend.genesis.root),
+        shard_count=Quantity(parameters.shard_count),
+        ready=backend.is_ready(),
+        peers=Quantity(backend.peers()),
+        faucet=None if faucet is None else data(faucet),
+        test_accounts=[PublicAccount(Quantity(each.index), data(each.address)) for each in context.public_accounts.offered],
+        beacon=BeaconOverview(
+            chain=Quantity(parameters.beacon),
+            chain_id=Quantity(parameters.chain_id(parameters.beacon)),
+            endpoint="/beacon",
+            head=block_id(head.block),
+            epoch=Quantity(head.epoch),
+            committee=[Quantity(index) for index in backend.committee(parameters.beacon)],
+        ),
+        shards=[_shard_overview(context, number, shard, head) for number, shard in context.hosted()],
+        replaying=replays_of(backend) or msgspec.UNSET,
+    )
 
 
 async def _account(context: Context, number: int, shard: ShardBackend | None, address: bytes, tag: int | str) -> tuple[int, int] | None:

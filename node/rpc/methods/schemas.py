@@ -1,0 +1,83 @@
+"""Generates the JSON schemas of shardnet's own results from the records in `primitives.api`.
+
+msgspec provides the names and types. Python discards the docstrings of fields, so their descriptions are read from the source files.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import sys
+from collections.abc import Iterator
+from functools import cache
+from itertools import pairwise
+from typing import Any, NamedTuple
+
+import msgspec
+
+from node.rpc.declarations import DECLARED
+from primitives.api.forms import Quantity, Record
+
+REFERENCE_PREFIX = "#/components/schemas/"
+Schema = dict[str, Any]
+
+
+class ResultSchemas(NamedTuple):
+    """The schemas of all declared results."""
+
+    by_method: dict[str, Schema]
+    by_record: dict[str, Schema]
+    """The schemas to which the others refer, by the name of the record's class."""
+
+
+@cache
+def result_schemas() -> ResultSchemas:
+    """Return the schemas of all methods that declare a result. The first call reads source files, so run it outside the event loop."""
+    types = {name: declared.returns for name, declared in sorted(DECLARED.items()) if declared.returns is not None}
+    schemas, by_record = msgspec.json.schema_components(
+        types.values(), ref_template=REFERENCE_PREFIX + "{name}", schema_hook=_quantity_schema
+    )
+    for record in all_records():
+        if record.__name__ in by_record:
+            _add_descriptions(record, by_record[record.__name__])
+    return ResultSchemas(dict(zip(types, schemas, strict=True)), by_record)
+
+
+def all_records(base: type[Record] = Record) -> Iterator[type[Record]]:
+    """Yield the imported subclasses of `base`, at any depth."""
+    for record in base.__subclasses__():
+        yield record
+        yield from all_records(record)
+
+
+def _quantity_schema(kind: type[Quantity]) -> Schema:
+    return {"type": "string", "pattern": kind.PATTERN}
+
+
+def _add_descriptions(record: type[Record], schema: Schema) -> None:
+    """Describe a record and its fields in its schema. A field that a subclass declares again takes the subclass's docstring."""
+    docstrings: dict[str, str] = {}
+    for ancestor in reversed(record.__mro__):
+        if issubclass(ancestor, Record):
+            docstrings |= _field_docstrings(ancestor.__module__)[ancestor.__name__]
+    schema["description"] = _one_line(record.__doc__ or "")
+    for field in msgspec.structs.fields(record):
+        schema["properties"][field.encode_name]["description"] = docstrings.get(field.name, "")
+
+
+@cache
+def _field_docstrings(module: str) -> dict[str, dict[str, str]]:
+    """Return the docstrings of the fields of a module's classes, by class and field."""
+    found: dict[str, dict[str, str]] = {}
+    for definition in ast.parse(inspect.getsource(sys.modules[module])).body:
+        if isinstance(definition, ast.ClassDef):
+            found[definition.name] = {
+                ast.unparse(field.target): _one_line(ast.literal_eval(following.value))
+                for field, following in pairwise(definition.body)
+                if isinstance(field, ast.AnnAssign) and isinstance(following, ast.Expr)
+            }
+    return found
+
+
+def _one_line(text: str) -> str:
+    return " ".join(text.split())

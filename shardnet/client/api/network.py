@@ -1,0 +1,16 @@
+"""Readers for the methods that describe the whole network."""
+
+from __future__ import annotations
+
+from primitives.api.network import Network, NetworkSize
+from shardnet.client.api.reading import Caller, read
+
+
+def get_network(rpc: Caller) -> Network:
+    """Return the network's chains, as the node sees them."""
+    return read(rpc, "shard_getNetwork", Network)
+
+
+def get_shard_count(rpc: Caller) -> int:
+    """Return the number of shards."""
+    return int(read(rpc, "shard_getNetwork", NetworkSize).shard_count)
