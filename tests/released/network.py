@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 from collections import defaultdict
 from pathlib import Path
@@ -52,11 +51,10 @@ def _methods(network: Network, path: str) -> dict[str, Any]:
 
 
 def _answers(story: Story) -> dict[str, dict[str, str]]:
-    """Return the result fields of each query. Refused queries are left out."""
+    """Return the result fields of each query. A rejected query raises `Refused`."""
     examples: dict[str, list[Any]] = defaultdict(list)
     for question in questions(story):
-        with contextlib.suppress(Refused):
-            examples[question.name].append(story.network.call(question.path, question.method, *question.params))
+        examples[question.name].append(story.network.call(question.path, question.method, *question.params))
     return {name: shape_of(given, name) for name, given in examples.items()}
 
 

@@ -95,6 +95,13 @@ def _record_dev(tree: Path, folder: Path) -> None:
         write(folder, kind, value)
 
 
+def _record_results(tree: Path, folder: Path) -> None:
+    from tests.released.results import methods
+
+    with tempfile.TemporaryDirectory() as empty:
+        write(folder, "results", methods.describe(methods.run_on_dev(Path(empty)).results))
+
+
 def _record_nodes(tree: Path, folder: Path) -> None:
     from tests.released import fork, network, slashing, zk
     from tests.released.kinds import KINDS
@@ -120,6 +127,7 @@ PARTS = {
     "abis": _record_abis,
     "reports": _record_reports,
     "dev": _record_dev,
+    "results": _record_results,
     "nodes": _record_nodes,
 }
 

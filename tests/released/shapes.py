@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Any
 
 from tests.released.kept import differs
@@ -16,7 +16,7 @@ _BYTES = frozenset({
     "accountProof", "code", "data", "error", "extraData", "input", "memory", "output", "proof", "publicKey", "randaoReveal", "returnData",
     "returnValue", "signature", "debug_getRawBlock", "debug_getRawHeader", "debug_getRawReceipts", "debug_getRawTransaction", "eth_call",
     "eth_getCode", "eth_getRawTransactionByHash", "eth_getRawTransactionByBlockHashAndIndex", "eth_getRawTransactionByBlockNumberAndIndex",
-    "ots_getTransactionError",
+    "ots_getTransactionError", "header", "load", "raw", "successor",
 })  # fmt: skip
 """Fields and methods that give bytes of any length; their digits alone do not tell them from a number."""
 _WORDS = frozenset({"event", "method", "outcome", "state", "status", "step", "type"})
@@ -29,14 +29,15 @@ ABSENT = "absent"
 class Shape:
     """The common structure of several examples of one response."""
 
-    def __init__(self) -> None:
+    def __init__(self, words: Collection[str] = ()) -> None:
+        self._words = _WORDS.union(words)
         self._kinds: dict[str, set[str]] = defaultdict(set)
         self._seen: Counter[str] = Counter()
         self._parents: dict[str, str] = {}
 
     def add(self, value: Any, place: str = "result", name: str = "") -> None:
         """Add an example."""
-        self._kinds[place].add(_kind(value, name))
+        self._kinds[place].add(_kind(value, name, self._words))
         self._seen[place] += 1
         if isinstance(value, dict):
             self._seen[place + ".*"] += 1
@@ -61,16 +62,16 @@ class Shape:
         return kinds
 
 
-def _kind(value: Any, name: str) -> str:
+def _kind(value: Any, name: str, words: Collection[str]) -> str:
     if isinstance(value, str):
-        return _text_kind(value, name)
+        return _text_kind(value, name, words)
     kinds = {bool: "boolean", int: "integer", float: "number", dict: "object", list: "array", type(None): "null"}
     return kinds[type(value)]
 
 
-def _text_kind(text: str, name: str) -> str:
+def _text_kind(text: str, name: str, words: Collection[str]) -> str:
     if not re.fullmatch(r"0x[0-9a-fA-F]*", text):
-        return f"'{text}'" if name in _WORDS else "text"
+        return f"'{text}'" if name in words else "text"
     digits = text[2:]
     if name in _BYTES:
         return "bytes"
@@ -79,9 +80,9 @@ def _text_kind(text: str, name: str) -> str:
     return "bytes" if not digits or (digits[0] == "0" and len(digits) > 1) else "quantity"
 
 
-def shape_of(examples: Iterable[Any], name: str = "") -> dict[str, str]:
-    """Return the fields of the examples. `name` is the method that returned them."""
-    shape = Shape()
+def shape_of(examples: Iterable[Any], name: str = "", words: Collection[str] = ()) -> dict[str, str]:
+    """Return the fields of the examples. `name` is the method that returned them, and `words` lists further fields like `_WORDS`."""
+    shape = Shape(words)
     for example in examples:
         shape.add(example, name=name.partition(" ")[0])
     return shape.fields()

@@ -7,7 +7,7 @@ import tomllib
 import pytest
 
 from tests.released import changes, frozen
-from tests.released.kept import CHANGES, RECORDS, RELEASES, ROOT, SINCE_0_2, SINCE_0_3, SINCE_0_5, VERSIONS
+from tests.released.kept import CHANGES, RECORDS, RELEASES, ROOT, SINCE_0_2, SINCE_0_3, SINCE_0_5, SINCE_0_8, VERSIONS
 
 GATE = (
     "test_frozen.py",
@@ -16,6 +16,7 @@ GATE = (
     "test_kit.py",
     "test_messages.py",
     "test_network.py",
+    "results/test_methods.py",
     "programs/test_catalog.py",
     "programs/test_last.py",
 )
@@ -46,7 +47,9 @@ def test_every_earlier_version_of_the_changelog_is_recorded():
     assert sorted(VERSIONS) == RELEASES
 
 
-@pytest.mark.parametrize(("kind", "releases"), [("exports", SINCE_0_2), ("dev", SINCE_0_3), ("dialects", SINCE_0_5)])
+@pytest.mark.parametrize(
+    ("kind", "releases"), [("exports", SINCE_0_2), ("dev", SINCE_0_3), ("dialects", SINCE_0_5), ("results", SINCE_0_8)]
+)
 def test_no_release_is_left_out_of_a_comparison(kind, releases):
     assert sorted(path.parent.name for path in RECORDS.glob(f"*/{kind}.json")) == releases
 
