@@ -15,6 +15,7 @@ from node.rpc.errors import PeerBusy, RpcError
 from node.rpc.history import has_pruned_history
 from node.rpc.params.forms import data
 from node.rpc.remote_shards import RemoteShards, request_remote
+from primitives.api.placement import MoveWarning
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, Unavailable
 from shard.moving.stubs import decode_stub
 from shard.placement.advice import Move
@@ -109,9 +110,9 @@ async def has_left(context: Context, move: Move) -> bool:
     return False
 
 
-async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLoad]) -> list[dict[str, object]]:
+async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLoad]) -> list[MoveWarning]:
     """Return warnings about what would break if `move` were carried out. Each warning names the contract that it concerns."""
-    found: list[dict[str, object]] = []
+    found: list[MoveWarning] = []
     group = set(move.contracts)
     parameters = context.backend.genesis.parameters
     senders = {
@@ -130,7 +131,7 @@ async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLo
         owner = await _owner(context, shard, address) if has_owner(code) else None
         if owner is not None and name[:1] + owner not in group and await read_code(context, shard, owner):
             texts.append(f"Its owner {data(owner)} is a contract, so the move is refused unless the owner moves too.")
-        found += [{"contract": data(address), "message": text} for text in texts]
+        found += [MoveWarning(data(address), text) for text in texts]
     return found
 
 

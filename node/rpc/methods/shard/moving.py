@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import trio
+from msgspec import UNSET
+from msgspec.structs import asdict
 
 from node.executors.requests.calls import FindUsers
 from node.rpc.context import Context
@@ -13,8 +15,9 @@ from node.rpc.declarations import Cost, network_method, shard_method
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.moving import Record, find_derivation, read_events, read_record
 from node.rpc.params.forms import data, parse_address, parse_hash, parse_quantity
-from node.rpc.render import Json
 from node.rpc.shard_reads import on_each_shard, view
+from primitives.api.forms import Quantity
+from primitives.api.moves import ContractUsers, Invitation, MovePlan, MoverCall, MoveStatus, MoveStep, MoveTransaction, NextMoveStep
 from primitives.hashing import keccak256
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.moving.records import ASSETS_MAX, GROUP_MAX, Stage
@@ -47,10 +50,13 @@ ERRORS = {
 _BALANCE_OF, _QUOTE_TO = (keccak256(signature)[:4] for signature in (b"balanceOf(address)", b"quoteTo(uint32)"))
 
 
-def _transaction(context: Context, shard: int, call: bytes, value: int = 0, sender: bytes | None = None) -> Json:
+def _mover_call(context: Context, shard: int, call: bytes, value: int = 0) -> MoverCall:
     chain_id = context.backend.genesis.parameters.chain_id(shard)
-    unsigned: Json = {"shard": hex(shard), "chainId": hex(chain_id), "to": data(MOVER), "value": hex(value), "data": data(call)}
-    return unsigned if sender is None else {"from": data(sender)} | unsigned
+    return MoverCall(shard=Quantity(shard), chain_id=Quantity(chain_id), to=data(MOVER), value=Quantity(value), data=data(call))
+
+
+def _sent_by(sender: bytes | None, call: MoverCall) -> MoveTransaction:
+    return MoveTransaction(sender=UNSET if sender is None else data(sender), **asdict(call))
 
 
 def _addresses(value: object, where: str, least: int, most: int) -> tuple[bytes, ...]:
@@ -80,7 +86,7 @@ async def _home_of(context: Context, contract: bytes) -> int:
 
 
 @network_method("shard_buildMove(group, assets, shard) -> object")
-async def build_move(context: Context, arguments: list[object]) -> object:
+async def build_move(context: Context, arguments: list[object]) -> MovePlan:
     """Unsigned transactions that move contracts to another shard: the move request, and the consent of each contract's creator."""
     group = _addresses(arguments[0], "argument 0", 1, GROUP_MAX)
     assets = _addresses(arguments[1], "argument 1", 0, ASSETS_MAX)
@@ -97,26 +103,26 @@ async def build_move(context: Context, arguments: list[object]) -> object:
     owner = await view(context, source, group[0], OWNER)
     sender = owner[12:] if owner is not None and len(owner) == 32 and any(owner) else None
     request = MOVER_CONTRACT.encode_call("request", group, assets, target)
-    return {
-        "source": hex(source),
-        "target": hex(target),
-        "request": _transaction(context, source, request, DEPOSIT_WEI, sender),
-        "invitations": [await _invitation(context, contract, source, target) for contract in group],
-    }
+    return MovePlan(
+        source=Quantity(source),
+        target=Quantity(target),
+        request=_sent_by(sender, _mover_call(context, source, request, DEPOSIT_WEI)),
+        invitations=[await _invitation(context, contract, source, target) for contract in group],
+    )
 
 
-async def _invitation(context: Context, contract: bytes, source: int, target: int) -> Json:
+async def _invitation(context: Context, contract: bytes, source: int, target: int) -> Invitation:
     others = [shard for shard, _ in context.hosted() if shard != source]
     found = await find_derivation(context, [source, *others], contract)
     if found is None:
-        return {"contract": data(contract), "transaction": None}
+        return Invitation(data(contract), None)
     creator, derivation = found
     call = MOVER_CONTRACT.encode_call("invite", contract, source, derivation)
-    return {"contract": data(contract), "transaction": _transaction(context, target, call, sender=creator)}
+    return Invitation(data(contract), _sent_by(creator, _mover_call(context, target, call)))
 
 
 @network_method("shard_getMove(hash) -> object|null")
-async def get_move(context: Context, arguments: list[object]) -> object:
+async def get_move(context: Context, arguments: list[object]) -> MoveStatus | None:
     """Completed steps of a contract's move between shards, and the transactions for the next step; null for an unknown move."""
     move_id = parse_hash(arguments[0], "argument 0")
 
@@ -139,18 +145,19 @@ async def get_move(context: Context, arguments: list[object]) -> object:
             context.observe.limit_hit("old_steps_timeout_seconds")
     there = records.get(origin.shard)
     newest = there if there is not None and origin.stage in (Stage.LEFT, Stage.ACCEPTED) else origin
-    return {
-        "id": data(move_id),
-        "source": hex(source),
-        "target": hex(origin.shard),
-        "sender": data(origin.sender),
-        "state": STAGES[newest.stage],
-        "group": [data(one) for one in origin.group],
-        "assets": [data(one) for one in origin.assets],
-        "due": hex(origin.due),
-        "steps": list(_steps(logs, source)),
-        "next": await _next(context, move_id, source, records),
-    } | ({} if _has_first_steps(logs, source, records) else {"pruned": True})
+    return MoveStatus(
+        id=data(move_id),
+        source=Quantity(source),
+        target=Quantity(origin.shard),
+        sender=data(origin.sender),
+        state=STAGES[newest.stage],
+        group=[data(one) for one in origin.group],
+        assets=[data(one) for one in origin.assets],
+        due=Quantity(origin.due),
+        steps=list(_steps(logs, source)),
+        next=await _next(context, move_id, source, records),
+        pruned=UNSET if _has_first_steps(logs, source, records) else True,
+    )
 
 
 def _has_first_steps(logs: list[tuple[int, LogView]], source: int, records: dict[int, Record]) -> bool:
@@ -160,21 +167,22 @@ def _has_first_steps(logs: list[tuple[int, LogView]], source: int, records: dict
     return (True, "requested") in found and (not has_arrived or (False, "arrived") in found)
 
 
-def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:
-    """Yield a JSON entry for each logged event of a contract's move between shards, in chronological order."""
+def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[MoveStep]:
+    """Yield a step for each logged event of a contract's move between shards, in chronological order."""
     # Timestamps cannot give the order, because blocks of two shards may have the same timestamp.
     ordered = sorted(logs, key=lambda one: (one[1].block_number, one[1].log_index))
     here, there = ([one for one in ordered if (one[0] == source) is is_source] for is_source in (True, False))
     gone = next((place + 1 for place, (_, log) in enumerate(here) if EVENTS[log.topics[0]] == "left"), 0)  # it may be pruned
     for shard, log in (*here[:gone], *there, *here[gone:]):
         name = EVENTS[log.topics[0]]
-        yield {
-            "step": name,
-            "shard": hex(shard),
-            "blockNumber": hex(log.block_number),
-            "timestamp": hex(log.block_timestamp),
-            "transactionHash": data(log.transaction_hash),
-        } | ({"reason": _reason(log.data)} if name == "cancelled" else {})
+        yield MoveStep(
+            step=name,
+            shard=Quantity(shard),
+            block_number=Quantity(log.block_number),
+            timestamp=Quantity(log.block_timestamp),
+            transaction_hash=data(log.transaction_hash),
+            reason=_reason(log.data) if name == "cancelled" else UNSET,
+        )
 
 
 def _reason(logged: bytes) -> str | None:
@@ -183,7 +191,7 @@ def _reason(logged: bytes) -> str | None:
     return ERRORS.get(logged[64:68]) if size >= 4 else None
 
 
-async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[Json]:
+async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[NextMoveStep]:
     """Return the unsigned transactions for the next step of a contract move. `records` holds each shard's record of the move.
 
     A moving group of contracts is disabled until the last step, `open`. That step is offered once the tokens that the group holds arrive.
@@ -191,8 +199,8 @@ async def _next(context: Context, move_id: bytes, source: int, records: dict[int
     origin = records[source]
     there = records.get(origin.shard)
     if origin.stage == Stage.REQUESTED:
-        leave = _transaction(context, source, MOVER_CONTRACT.encode_call("leave", move_id))
-        return [{"step": "leave", "fromBlock": hex(origin.due)} | leave]
+        leave = _mover_call(context, source, MOVER_CONTRACT.encode_call("leave", move_id))
+        return [NextMoveStep(step="leave", from_block=Quantity(origin.due), **asdict(leave))]
     if origin.stage == Stage.ACCEPTED and there is not None and there.stage == Stage.ARRIVED:
         at = origin.shard
         left = source
@@ -212,10 +220,12 @@ async def _next(context: Context, move_id: bytes, source: int, records: dict[int
         if await _balance(context, left, asset, contract):
             price = await _quote(context, left, asset, at)
             call = MOVER_CONTRACT.encode_call("follow", contract, asset)
-            found.append({"step": "follow"} | _transaction(context, left, call, FEE_MULTIPLE * price))
+            follow = _mover_call(context, left, call, FEE_MULTIPLE * price)
+            found.append(NextMoveStep(step="follow", **asdict(follow)))
     if missing:
         return found
-    return [{"step": "open"} | _transaction(context, at, MOVER_CONTRACT.encode_call("open", move_id))]
+    opening = _mover_call(context, at, MOVER_CONTRACT.encode_call("open", move_id))
+    return [NextMoveStep(step="open", **asdict(opening))]
 
 
 async def _quote(context: Context, shard: int, asset: bytes, destination: int) -> int:
@@ -230,13 +240,13 @@ async def _balance(context: Context, shard: int, asset: bytes, account: bytes) -
 
 
 @shard_method("shard_findUsers(group, after?) -> object", cost=Cost.QUEUED)
-async def find_users(context: Context, arguments: list[object]) -> object:
+async def find_users(context: Context, arguments: list[object]) -> ContractUsers:
     """Finds the contracts on this shard whose code or storage refers to any of the given addresses. Paginated."""
     group = _addresses(arguments[0], "argument 0", 1, GROUP_MAX)
     after = None if arguments[1] is None else parse_hash(arguments[1], "argument 1")
     page = await context.execute(FindUsers(group, after))
-    return {
-        "delegated": [data(one) for one in page.delegated],
-        "mentioned": [data(one) for one in page.mentioned],
-        "next": None if page.last is None else data(page.last),
-    }
+    return ContractUsers(
+        delegated=[data(one) for one in page.delegated],
+        mentioned=[data(one) for one in page.mentioned],
+        next=None if page.last is None else data(page.last),
+    )

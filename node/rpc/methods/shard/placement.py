@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import trio
+from msgspec import UNSET
 
 from node.executors.requests.reads import RecordedLoad
 from node.rpc.context import Context
@@ -11,8 +12,20 @@ from node.rpc.declarations import network_method, shard_method
 from node.rpc.errors import RpcError, invalid_params
 from node.rpc.params.forms import data, parse_address, parse_quantity
 from node.rpc.placement import has_left, read_loads, shared_contracts, warnings_for
-from node.rpc.render import Json
 from node.rpc.shard_reads import on_each_shard
+from primitives.api.forms import Quantity, optional_quantity
+from primitives.api.load import EpochLoad, FullestLimit, NetworkLoad, RecordedBlock, RecordedLoadPage, ShardLoadEntry
+from primitives.api.placement import (
+    ContractLocation,
+    ContractPair,
+    MoveWarning,
+    PairMember,
+    PlacedContract,
+    PlacementAdvice,
+    PlacementEstimate,
+    ShardChoice,
+    SuggestedMove,
+)
 from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
 from shard.placement.advice import Move, State, advise, graph_of
@@ -37,42 +50,48 @@ def _limits(context: Context) -> Limits:
     return Limits.of(context.backend.genesis.parameters, GENESIS_VERSION if versions is None else versions.active.number)
 
 
-def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
+def _rounded(value: float) -> Quantity:
+    return Quantity(round(value))
+
+
+def _epoch_load(load: ShardLoad, limits: Limits, seconds: list[float]) -> EpochLoad:
     totals = load.totals
     limit = fullest(load.totals, limits)
-    return {
-        "block": hex(load.height),
-        "gas": hex(round(gas_of(totals))),
-        "usersGas": hex(round(totals.users_gas)),
-        "creditsGas": hex(round(totals.credits_gas)),
-        "callsGas": hex(round(totals.calls_gas)),
-        "fullest": {"limit": limit.limit, "gas": hex(round(limit.used)), "max": hex(limit.most)},
-        "transactions": hex(round(totals.transactions)),
-        "crossing": hex(round(totals.crossing)),
-        "split": hex(round(totals.split)),
-        "latencyMs": hex(round(1000 * sum(seconds) / len(seconds))) if seconds else None,
-    }
+    return EpochLoad(
+        block=Quantity(load.height),
+        gas=_rounded(gas_of(totals)),
+        users_gas=_rounded(totals.users_gas),
+        credits_gas=_rounded(totals.credits_gas),
+        calls_gas=_rounded(totals.calls_gas),
+        fullest=FullestLimit(limit=limit.limit, gas=_rounded(limit.used), max=Quantity(limit.most)),
+        transactions=_rounded(totals.transactions),
+        crossing=_rounded(totals.crossing),
+        split=_rounded(totals.split),
+        latency_ms=_rounded(1000 * sum(seconds) / len(seconds)) if seconds else None,
+    )
 
 
 @network_method("shard_getLoad() -> object")
-async def get_load(context: Context, arguments: list[object]) -> object:
+async def get_load(context: Context, arguments: list[object]) -> NetworkLoad:
     """Each shard's gas used and cross-shard transactions over one epoch, and which block limit the shard is closest to reaching."""
     loads = await read_loads(context)
     limits = _limits(context)
     delays = latencies(loads)
-    entries: list[Json] = []
+    entries: list[ShardLoadEntry] = []
     for number, _ in context.hosted():
         seconds = [delay for (source, _), delay in delays.items() if source == number]
-        entries.append({"shard": hex(number), "load": _entry(loads[number], limits, seconds) if number in loads else None})
-    return {"shards": entries}
+        load = _epoch_load(loads[number], limits, seconds) if number in loads else None
+        entries.append(ShardLoadEntry(Quantity(number), load))
+    return NetworkLoad(entries)
 
 
-def _end(name: bytes) -> Json:
-    return {"shard": hex(shard_of(name)), "address": None if is_users_name(name) else data(address_of(name))}
+def _pair_member(name: bytes, shared: set[bytes]) -> PairMember:
+    address = address_of(name)
+    return PairMember(shard=Quantity(shard_of(name)), address=None if is_users_name(name) else data(address), everywhere=address in shared)
 
 
 @network_method("shard_getAffinity(address?) -> array")
-async def get_affinity(context: Context, arguments: list[object]) -> object:
+async def get_affinity(context: Context, arguments: list[object]) -> list[ContractPair]:
     """Pairs of contracts that call each other, highest gas cost first; optionally only the pairs of one contract."""
     wanted = None if arguments[0] is None else parse_address(arguments[0], "argument 0")
     loads = await read_loads(context)
@@ -84,29 +103,43 @@ async def get_affinity(context: Context, arguments: list[object]) -> object:
         return (limits.price_of_calls(edge.calls, edge.gas) if apart else edge.gas) + edge.changes * limits.switch_gas
 
     edges = [edge for load in loads.values() for edge in load.edges if wanted is None or wanted in (address_of(edge.a), address_of(edge.b))]
-    found: list[Json] = []
+    found: list[ContractPair] = []
     shared = await shared_contracts(context, loads)
     for edge in sorted(edges, key=price, reverse=True)[:AFFINITY_MAX]:
         ends = shard_of(edge.a), shard_of(edge.b)
         delay = 0.0 if ends[0] == ends[1] else delays.get(ends, delays.get(ends[::-1]))
         found.append(
-            {
-                "contracts": [_end(name) | {"everywhere": address_of(name) in shared} for name in (edge.a, edge.b)],
-                "calls": hex(edge.calls),
-                "gas": hex(edge.gas),
-                "changes": hex(edge.changes),
-                "milliseconds": None if delay is None else hex(round(1000 * delay)),
-            }
+            ContractPair(
+                contracts=[_pair_member(name, shared) for name in (edge.a, edge.b)],
+                calls=Quantity(edge.calls),
+                gas=Quantity(edge.gas),
+                changes=Quantity(edge.changes),
+                milliseconds=None if delay is None else _rounded(1000 * delay),
+            )
         )
     return found
 
 
-def _state(state: State) -> Json:
-    return {"transactions": hex(state.transactions), "crossing": hex(state.crossing), "gas": [hex(gas) for gas in state.gas]}
+def _estimate(state: State) -> PlacementEstimate:
+    gas = [Quantity(used) for used in state.gas]
+    return PlacementEstimate(transactions=Quantity(state.transactions), crossing=Quantity(state.crossing), gas=gas)
+
+
+def _suggestion(move: Move, warnings: list[MoveWarning]) -> SuggestedMove:
+    return SuggestedMove(
+        contracts=[PlacedContract(Quantity(shard_of(name)), data(address_of(name))) for name in move.contracts],
+        target=Quantity(move.target),
+        cost=Quantity(move.cost),
+        saving=Quantity(move.saving),
+        epochs=Quantity(move.epochs),
+        before=_estimate(move.before),
+        after=_estimate(move.after),
+        warnings=warnings,
+    )
 
 
 @network_method("shard_advisePlacement() -> object")
-async def advise_placement(context: Context, arguments: list[object]) -> object:
+async def advise_placement(context: Context, arguments: list[object]) -> PlacementAdvice:
     """Suggested moves of contracts to other shards, each with its cost, savings and warnings. No contract is moved."""
     parameters = context.backend.genesis.parameters
     loads = await read_loads(context)
@@ -118,22 +151,10 @@ async def advise_placement(context: Context, arguments: list[object]) -> object:
 
     # A contract's counts remain for some epochs after it has left.
     moves = [move for move in await trio.to_thread.run_sync(work) if not await has_left(context, move)]
-    return {
-        "unknown": [hex(number) for number, _ in context.hosted() if number not in loads],
-        "moves": [
-            {
-                "contracts": [_end(name) for name in move.contracts],
-                "target": hex(move.target),
-                "cost": hex(move.cost),
-                "saving": hex(move.saving),
-                "epochs": hex(move.epochs),
-                "before": _state(move.before),
-                "after": _state(move.after),
-                "warnings": await warnings_for(context, move, loads),
-            }
-            for move in moves
-        ],
-    }
+    return PlacementAdvice(
+        unknown=[Quantity(number) for number, _ in context.hosted() if number not in loads],
+        moves=[_suggestion(move, await warnings_for(context, move, loads)) for move in moves],
+    )
 
 
 async def _homes(context: Context, address: bytes) -> list[Home]:
@@ -142,26 +163,26 @@ async def _homes(context: Context, address: bytes) -> list[Home]:
 
 
 @network_method("shard_locate(address) -> array")
-async def locate(context: Context, arguments: list[object]) -> object:
+async def locate(context: Context, arguments: list[object]) -> list[ContractLocation]:
     """The shards that a contract is or was on, with the block numbers of its arrival and departure."""
     address = parse_address(arguments[0], "argument 0")
     parameters = context.backend.genesis.parameters
     homes = await _homes(context, address)
     code = next((home.code for home in homes if home.until is None), b"")
     return [
-        {
-            "shard": hex(home.shard),
-            "chainId": hex(parameters.chain_id(home.shard)),
-            "from": None if home.since is None else hex(home.since),
-            "to": None if home.until is None else hex(home.until),
-            "codeHash": data(keccak256(home.code or code)),
-        }
+        ContractLocation(
+            shard=Quantity(home.shard),
+            chain_id=Quantity(parameters.chain_id(home.shard)),
+            from_block=optional_quantity(home.since),
+            to_block=optional_quantity(home.until),
+            code_hash=data(keccak256(home.code or code)),
+        )
         for home in homes
     ]
 
 
 @network_method("shard_chooseShard(address, uses?) -> object")
-async def choose_shard(context: Context, arguments: list[object]) -> object:
+async def choose_shard(context: Context, arguments: list[object]) -> ShardChoice:
     """Recommended shard for a new contract, with its chain id, its endpoint and the reasons for the choice."""
     deployer = parse_address(arguments[0], "argument 0")
     uses = arguments[1]
@@ -180,29 +201,29 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
     if not loads:
         raise RpcError(-32000, "this node cannot get the load of any shard: try again, or use another node")
     chosen = choose(await count_created(context, deployer), known, loads, parameters.shard_count, _limits(context))
-    return {
-        "shard": hex(chosen.shard),
-        "chainId": hex(parameters.chain_id(chosen.shard)),
-        "endpoint": f"/shard/{chosen.shard}",
-        "reasons": list(chosen.reasons),
-    }
+    return ShardChoice(
+        shard=Quantity(chosen.shard),
+        chain_id=Quantity(parameters.chain_id(chosen.shard)),
+        endpoint=f"/shard/{chosen.shard}",
+        reasons=list(chosen.reasons),
+    )
 
 
-def _recorded(context: Context, number: int, encoded: bytes, version: int | None) -> Json:
+def _recorded(context: Context, number: int, encoded: bytes, version: int | None) -> RecordedBlock:
     load, deployments = split_deployments(encoded)
-    block: Json = {"number": hex(number), "load": data(load)}
-    if deployments:
-        block["deployments"] = [hex(index) for index in deployments]
-    if version is not None:
-        block["rules"] = hex(context.backend.genesis.parameters.rules_version_of(version))
-    return block
+    return RecordedBlock(
+        number=Quantity(number),
+        load=data(load),
+        deployments=[Quantity(index) for index in deployments] or UNSET,
+        rules=UNSET if version is None else Quantity(context.backend.genesis.parameters.rules_version_of(version)),
+    )
 
 
 @shard_method("shard_getRecordedLoad(from, count?) -> object")
-async def get_recorded_load(context: Context, arguments: list[object]) -> object:
+async def get_recorded_load(context: Context, arguments: list[object]) -> RecordedLoadPage:
     """Load measurements for up to `count` of this shard's confirmed blocks, starting at `from`, as input for simulations."""
     first = parse_quantity(arguments[0], "argument 0", 64)
     count = RECORDS_MAX if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 64)
     page = await context.shard().request(RecordedLoad(first, min(count, RECORDS_MAX)))
     blocks = [_recorded(context, number, load, page.versions.get(number)) for number, load in page.blocks]
-    return {"blocks": blocks, "next": None if page.next is None else hex(page.next)}
+    return RecordedLoadPage(blocks, optional_quantity(page.next))

@@ -140,6 +140,6 @@ def test_move_steps_are_in_causal_order_regardless_of_shard_timestamps():
     away = [log(1, 9, "Requested", 1), log(1, 20, "Closed"), log(1, 21, "Left")]
     back = [log(1, 30, "Cancelled", 8)]
     there = [log(0, 5, "Arrived", 6), log(0, 6, "Cancelled")]
-    told = [step["step"] for step in _steps([*there, *back, *away], 1)]
+    told = [step.step for step in _steps([*there, *back, *away], 1)]
     assert told == ["requested", "closed", "left", "arrived", "cancelled", "cancelled"]
-    assert [step["step"] for step in _steps([*there[:1], *away], 1)] == told[:4]
+    assert [step.step for step in _steps([*there[:1], *away], 1)] == told[:4]
