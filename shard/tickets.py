@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from primitives.api.forms import Quantity
+from primitives.api.staking import DelegationTicket
 from primitives.hashing import keccak256
 from shard.contracts import STAKING_CONTRACT
 
@@ -29,9 +31,9 @@ class Ticket(NamedTuple):
     def is_open(self) -> bool:
         return bool(self.delegated or self.undelegated)
 
-    def to_json(self, order: int, is_ready: bool) -> dict[str, object]:
+    def to_record(self, order: int, is_ready: bool) -> DelegationTicket:
         """Return the request as `beacon_getDelegations` lists it. `order` is its batch number, and `is_ready` means it has a result."""
-        return {"order": hex(order), "delegated": hex(self.delegated), "undelegated": hex(self.undelegated), "ready": is_ready}
+        return DelegationTicket(Quantity(order), Quantity(self.delegated), Quantity(self.undelegated), is_ready)
 
 
 def decode_position(word: int) -> tuple[int, int]:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from itertools import chain
 from typing import Any
 
+from primitives.api.forms import to_json
 from primitives.economy import STAKING
 from shard.contracts import STAKING_CONTRACT
 from shard.tickets import Ticket, decode_position, has_result, staking_slot
@@ -94,7 +95,7 @@ def _add_unlisted(tickets: Tickets, shard: int, entries: dict[int, Json]) -> Non
         seen.add(validator)
         blank = {"shard": hex(shard), "validator": hex(validator), "shares": "0x0", "value": "0x0"}
         entries.setdefault(validator, blank)["tickets"] = [
-            ticket.to_json(order, tickets.ready_part(validator, order).is_open) for order, ticket in tickets.unsettled(validator)
+            to_json(ticket.to_record(order, tickets.ready_part(validator, order).is_open)) for order, ticket in tickets.unsettled(validator)
         ]
         if seen >= entries.keys() and _claims(entries) >= tickets.claims():
             return

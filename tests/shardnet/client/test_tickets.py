@@ -2,10 +2,12 @@
 
 import pytest
 
+from shard.tickets import Ticket
 from shardnet.client.staking import tickets
 from shardnet.client.staking.tickets import Tickets, all_delegations
 
 HEAD = 6_000_000
+OPEN = Ticket(delegated=10**18, undelegated=0, previous=0)
 
 
 class Node:
@@ -23,20 +25,13 @@ class Node:
         return [{"topics": [None, None, hex(validator)]} for block, validator in self.delegations.items() if first <= block <= last]
 
 
-class Open:
-    is_open = True
-
-    def to_json(self, order, is_ready):
-        return order
-
-
 @pytest.mark.parametrize("age", [100, 500_000])
 def test_search_reads_back_only_to_the_oldest_unlisted_request(monkeypatch, age):
     node = Node({5: 1, HEAD - age: 7, HEAD - 50: 2, HEAD - 2: 9})
     monkeypatch.setattr(tickets, "ShardClient", lambda *_: node)
     monkeypatch.setattr(Tickets, "claims", lambda _: 2)
-    monkeypatch.setattr(Tickets, "unsettled", lambda _, validator: [(1, Open())] if validator in (7, 9) else [])
-    monkeypatch.setattr(Tickets, "ready_part", lambda *_: Open())
+    monkeypatch.setattr(Tickets, "unsettled", lambda _, validator: [(1, OPEN)] if validator in (7, 9) else [])
+    monkeypatch.setattr(Tickets, "ready_part", lambda *_: OPEN)
     found, missing = all_delegations(node, "0x" + "11" * 20)
     assert ([entry["validator"] for entry in found], missing) == (["0x7", "0x9"], {})
     assert node.oldest >= HEAD - age - 10_000

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Sequence
 from functools import partial
 
 import msgspec
@@ -10,7 +11,7 @@ import msgspec
 from consensus.beacon.economy import open_ledger
 from consensus.beacon.staked import Accounts, StakedState
 from consensus.economy.decisions import votes_for
-from consensus.economy.flows import FLOW_INDEX, FLOWS, PARTS, Term, closing_balances
+from consensus.economy.flows import FLOW_INDEX, FLOWS, Term, closing_balances
 from consensus.economy.ledger import Ledger
 from consensus.economy.messages import Outcome
 from consensus.economy.records import PARAMETERS, PAYMENT, Proposal, Validator
@@ -21,7 +22,18 @@ from node.rpc.declarations import Forwarding, network_method
 from node.rpc.errors import BUSY, SERVER, RpcError, invalid_params, require_block
 from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data, parse_address, parse_data, parse_hash, parse_quantity
-from node.rpc.render import Json
+from primitives.api.economy import EpochEconomy, RewardParts, SupplyBalances, SupplyFlow, ValidatorRewards
+from primitives.api.forms import Data, Quantity, from_json
+from primitives.api.staking import (
+    Delegation,
+    DelegationTicket,
+    GovernanceProposal,
+    Stakes,
+    StakingOutcome,
+    TreasuryPayee,
+    UnbondingStake,
+    ValidatorStake,
+)
 from primitives.blocks import Evidence
 from primitives.economy import STAKING
 from primitives.errors import InvalidBlock, InvalidEncoding, InvalidQuery, QueryReason
@@ -34,7 +46,8 @@ EPOCHS_MAX = 1000
 """Maximum number of epochs in one response. beacon_getStakes also uses it as the maximum length of its list of unbonding stake."""
 TICKETS_READ_MAX = 4096
 """Maximum number of an account's delegation and undelegation requests ("tickets"), settled or not, that one call reads per shard."""
-_TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "unclaimed", "feePool", "treasury")
+_TERMS = SupplyBalances.__struct_encode_fields__
+"""The JSON name of each balance, indexed by `Term`."""
 
 
 def _state(context: Context) -> StakedState:
@@ -44,39 +57,43 @@ def _state(context: Context) -> StakedState:
     return state
 
 
-def _accounts(accounts: Accounts) -> Json:
-    flows = {name: hex(accounts.flows[place]) for name, place in FLOW_INDEX.items()}
-    return {
-        "epoch": hex(accounts.epoch),
-        "opening": dict(zip(_TERMS, map(hex, accounts.opening), strict=True)),
-        "flows": [
-            {
-                "name": flow.name,
-                "value": flows[flow.name],
-                "from": None if flow.source is None else _TERMS[flow.source],
-                "to": None if flow.target is None else _TERMS[flow.target],
-            }
+def _epoch_economy(accounts: Accounts) -> EpochEconomy:
+    totals = {name: Quantity(accounts.flows[place]) for name, place in FLOW_INDEX.items()}
+    return EpochEconomy(
+        epoch=Quantity(accounts.epoch),
+        opening=_balances(accounts.opening),
+        flows=[
+            SupplyFlow(
+                name=flow.name,
+                value=totals[flow.name],
+                source=None if flow.source is None else _TERMS[flow.source],
+                target=None if flow.target is None else _TERMS[flow.target],
+            )
             for flow in FLOWS
         ],
-        "parts": {name: flows[name] for name in PARTS},
-        "closing": dict(zip(_TERMS, map(hex, closing_balances(accounts.opening, accounts.flows)), strict=True)),
-    }
+        parts=RewardParts(commission=totals["commission"], proposers=totals["proposers"], evidence_rewards=totals["evidenceRewards"]),
+        closing=_balances(closing_balances(accounts.opening, accounts.flows)),
+    )
+
+
+def _balances(terms: Sequence[int]) -> SupplyBalances:
+    return SupplyBalances(*map(Quantity, terms))
 
 
 @network_method("beacon_getEconomy(epoch?) -> object|null", forwarding=Forwarding.IF_PRUNED)
-async def get_economy(context: Context, arguments: list[object]) -> object:
+async def get_economy(context: Context, arguments: list[object]) -> EpochEconomy | None:
     """How many coins are in stakes, the treasury and other holdings in an epoch, and how many moved between them."""
     state = _state(context)
     epoch = state.economy.accounts.epoch if arguments[0] is None else parse_quantity(arguments[0], "argument 0", 64)
     found = context.backend.beacon.accounts(epoch)
-    return None if found is None else _accounts(found)
+    return None if found is None else _epoch_economy(found)
 
 
 @network_method("beacon_getEconomyHistory(from?, count?) -> array", forwarding=Forwarding.IF_PRUNED)
-async def get_history(context: Context, arguments: list[object]) -> object:
+async def get_history(context: Context, arguments: list[object]) -> list[EpochEconomy]:
     """The result of `beacon_getEconomy` for each of several past epochs."""
     current = _state(context).economy.accounts.epoch
-    return [_accounts(accounts) for accounts in _past(context, current, arguments[0], arguments[1], 0)]
+    return [_epoch_economy(accounts) for accounts in _past(context, current, arguments[0], arguments[1], 0)]
 
 
 def _past(context: Context, current: int, start: object, number: object, place: int) -> list[Accounts]:
@@ -99,7 +116,7 @@ def _past(context: Context, current: int, start: object, number: object, place: 
 
 
 @network_method("beacon_getValidatorRewards(validator, from?, count?) -> array", forwarding=Forwarding.IF_PRUNED)
-async def get_rewards(context: Context, arguments: list[object]) -> object:
+async def get_rewards(context: Context, arguments: list[object]) -> list[ValidatorRewards]:
     """Rewards that a validator's owner and its delegators earned in past epochs. `commission` includes the part on the owner's stake."""
     validator = parse_quantity(arguments[0], "argument 0", 32)
     current = _state(context).economy.accounts.epoch
@@ -108,72 +125,74 @@ async def get_rewards(context: Context, arguments: list[object]) -> object:
         if validator < len(accounts.earned):
             earned = accounts.earned[validator]
             found.append(
-                {
-                    "epoch": hex(accounts.epoch),
-                    "owner": hex(earned.owner),
-                    "delegators": hex(earned.delegators),
-                    "commission": hex(earned.commission),
-                }
+                ValidatorRewards(
+                    epoch=Quantity(accounts.epoch),
+                    owner=Quantity(earned.owner),
+                    delegators=Quantity(earned.delegators),
+                    commission=Quantity(earned.commission),
+                )
             )
     return found
 
 
-def _validator(index: int, v: Validator, state: StakedState) -> Json:
-    return {
-        "index": hex(index),
-        "publicKey": data(v.public_key),
-        "home": hex(v.home),
-        "owner": data(v.owner),
-        "feeAddress": data(v.fee_address),
-        "stake": hex(v.stake),
-        "delegated": hex(v.pool),
-        "shares": hex(v.shares),
-        "commission": hex(v.commission),
-        "nextCommission": hex(v.next_commission) if v.commission_from else None,
-        "nextCommissionEpoch": hex(v.commission_from) if v.commission_from else None,
-        "votes": hex(next((member.stake for member in state.epoch_sets[-2].members if member.index == index), 0)),
-        "trust": hex(v.trust),
-        "seated": bool(v.seated),
-        "leaving": bool(v.leaving),
-        "slashed": bool(v.slashed_at),
-        "instructions": hex(v.operations),
-    }
+def _validator(index: int, validator: Validator, state: StakedState) -> ValidatorStake:
+    has_increase = validator.commission_from > 0
+    weight = next((member.stake for member in state.epoch_sets[-2].members if member.index == index), 0)
+    return ValidatorStake(
+        index=Quantity(index),
+        public_key=data(validator.public_key),
+        home=Quantity(validator.home),
+        owner=data(validator.owner),
+        fee_address=data(validator.fee_address),
+        stake=Quantity(validator.stake),
+        delegated=Quantity(validator.pool),
+        shares=Quantity(validator.shares),
+        commission=Quantity(validator.commission),
+        next_commission=Quantity(validator.next_commission) if has_increase else None,
+        next_commission_epoch=Quantity(validator.commission_from) if has_increase else None,
+        votes=Quantity(weight),
+        trust=Quantity(validator.trust),
+        seated=bool(validator.seated),
+        leaving=bool(validator.leaving),
+        slashed=bool(validator.slashed_at),
+        instructions=Quantity(validator.operations),
+    )
 
 
 @network_method("beacon_getStakes() -> object")
-async def get_stakes(context: Context, arguments: list[object]) -> object:
+async def get_stakes(context: Context, arguments: list[object]) -> Stakes:
     """Each validator's stake, commission and votes, plus the stake that is unbonding."""
     state = _state(context)
     economy = state.economy
     rules = context.backend.genesis.parameters.economy
-    return {
-        "epoch": hex(economy.accounts.epoch),
-        "validators": [_validator(index, v, state) for index, v in enumerate(state.validators)],
-        "unbonding": [
-            {
-                "validator": hex(lot.validator),
-                "shard": hex(lot.shard),
-                "order": hex(lot.order),
-                "value": hex(lot.wei),
-                "epoch": hex(lot.release),
-            }
+    return Stakes(
+        epoch=Quantity(economy.accounts.epoch),
+        validators=[_validator(index, validator, state) for index, validator in enumerate(state.validators)],
+        unbonding=[
+            UnbondingStake(
+                validator=Quantity(lot.validator),
+                shard=Quantity(lot.shard),
+                order=Quantity(lot.order),
+                value=Quantity(lot.wei),
+                epoch=Quantity(lot.release),
+            )
             for lot in economy.lots[:EPOCHS_MAX]
         ],
-        "policy": {name: hex(value) for name, value in zip(PARAMETERS, economy.policy, strict=True)},
-        "bond": hex(open_ledger(state, context.backend.genesis.parameters).bond()),
-        "callFee": hex(rules.call_fee),
-        "year": hex(rules.year),
-        "noticeEpochs": hex(rules.notice),
-        "unbondingEpochs": hex(rules.unbonding),
-    }
+        policy={name: Quantity(value) for name, value in zip(PARAMETERS, economy.policy, strict=True)},
+        bond=Quantity(open_ledger(state, context.backend.genesis.parameters).bond()),
+        call_fee=Quantity(rules.call_fee),
+        year=Quantity(rules.year),
+        notice_epochs=Quantity(rules.notice),
+        unbonding_epochs=Quantity(rules.unbonding),
+    )
 
 
 @network_method("beacon_getDelegations(address) -> array", forwarding=Forwarding.FROM_PEERS)
-async def get_delegations(context: Context, arguments: list[object]) -> object:
+async def get_delegations(context: Context, arguments: list[object]) -> list[Delegation]:
     """An account's delegated stake on all shards, and its pending requests to delegate or undelegate (`tickets`)."""
     account = parse_address(arguments[0], "argument 0")
     state = _state(context)
-    found: list[Json] = []
+    found: list[Delegation] = []
     for number, shard in context.hosted():
         if shard is not None:
             found += await _delegations(context, number, shard, state, account)
@@ -183,13 +202,13 @@ async def get_delegations(context: Context, arguments: list[object]) -> object:
     return found
 
 
-async def _delegations(context: Context, number: int, shard: ShardBackend, state: StakedState, account: bytes) -> list[Json]:
+async def _delegations(context: Context, number: int, shard: ShardBackend, state: StakedState, account: bytes) -> list[Delegation]:
     word = partial(_word, shard, shard.heads().latest.number)
     claims = await word("claimsOf", account)
     if not claims:
         return []
     positions = [decode_position(await word("positions", index, account)) for index in range(len(state.validators))]
-    tickets: list[list[Json]] = [[] for _ in positions]
+    tickets: list[list[DelegationTicket]] = [[] for _ in positions]
     # Each validator's tickets form a list from the newest back, which keeps settled ones. The count of claims says when to stop.
     unsettled = claims - sum(shares > 0 for shares, _ in positions)
     unread = deque((index, order) for index, (_, order) in enumerate(positions) if order)
@@ -200,31 +219,31 @@ async def _delegations(context: Context, number: int, shard: ShardBackend, state
         ticket = Ticket.decode(await word("tickets", order, index, account))
         if ticket.is_open:
             parts = ["joining"] * bool(ticket.delegated) + ["leaving"] * bool(ticket.undelegated)
-            tickets[index].append(ticket.to_json(order, any([has_result(await word(part, order, index)) for part in parts])))
+            tickets[index].append(ticket.to_record(order, any([has_result(await word(part, order, index)) for part in parts])))
             unsettled -= 1
         if ticket.previous:
             unread.append((index, ticket.previous))
     else:
         context.observe.limit_hit("tickets_read_max")
     return [
-        {
-            "shard": hex(number),
-            "validator": hex(index),
-            "shares": hex(shares),
-            "value": hex(shares * v.pool // v.shares if v.shares else 0),
-            "tickets": tickets[index],
-        }
+        Delegation(
+            shard=Quantity(number),
+            validator=Quantity(index),
+            shares=Quantity(shares),
+            value=Quantity(shares * v.pool // v.shares if v.shares else 0),
+            tickets=tickets[index],
+        )
         for index, (v, (shares, _)) in enumerate(zip(state.validators, positions, strict=True))
         if shares or tickets[index]
     ]
 
 
-def _of_shard(number: int, response: object) -> list[Json]:
+def _of_shard(number: int, response: object) -> list[Delegation]:
     """Return the delegations on shard `number` from a peer's response. Raise `RpcError` if the response is an error or malformed."""
     if isinstance(response, RpcError):
         raise response
     try:
-        return [one for one in decode_result(response, list[Json]) if one.get("shard") == hex(number)]  # type: ignore[arg-type]
+        return [each for each in from_json(decode_result(response), list[Delegation]) if each.shard == number]  # type: ignore[arg-type]
     except (msgspec.MsgspecError, TypeError) as error:
         raise RpcError(BUSY, f"busy: a peer sent an invalid response for shard {number}, try again") from error
 
@@ -235,45 +254,45 @@ async def _word(shard: ShardBackend, height: int, variable: str, *keys: int | by
 
 
 @network_method("beacon_getStakingOperation(hash) -> object|null")
-async def get_operation(context: Context, arguments: list[object]) -> object:
-    """Outcome of a validator's staking operation: whether it succeeded, and the validator's index."""
+async def get_operation(context: Context, arguments: list[object]) -> StakingOutcome | None:
+    """The outcome of a staking or governance request: whether the beacon chain accepted it, and for which validator."""
     _state(context)
     answer = context.backend.beacon.answer(parse_hash(arguments[0], "argument 0"))
     if answer is None:
         return None
     outcome = Outcome(answer.outcome)
-    return {"done": outcome is Outcome.DONE, "outcome": outcome.name.lower(), "validator": hex(answer.validator)}
+    return StakingOutcome(done=outcome is Outcome.DONE, outcome=outcome.name.lower(), validator=Quantity(answer.validator))
 
 
-def _proposal(proposal: Proposal, ledger: Ledger) -> Json:
+def _proposal(proposal: Proposal, ledger: Ledger) -> GovernanceProposal:
     voting = ledger.rules.voting
     notice = ledger.rules.notice
     is_payment = proposal.subject == PAYMENT
-    return {
-        "number": hex(proposal.number),
-        "validator": hex(proposal.validator),
-        "opened": hex(proposal.opened),
-        "closes": hex(proposal.opened + voting),
-        "takesEffect": hex(proposal.opened + voting + notice),
-        "passed": bool(proposal.passed),
-        "parameter": None if is_payment else PARAMETERS[proposal.subject],
-        "value": hex(proposal.value),
-        "payment": {"shard": hex(proposal.shard), "to": data(proposal.to)} if is_payment else None,
-        "inFavour": [hex(index) for index in proposal.in_favour],
-        "votes": hex(votes_for(ledger, proposal)),
-        "allVotes": hex(sum(ledger.weights.values())),
-    }
+    return GovernanceProposal(
+        number=Quantity(proposal.number),
+        validator=Quantity(proposal.validator),
+        opened=Quantity(proposal.opened),
+        closes=Quantity(proposal.opened + voting),
+        takes_effect=Quantity(proposal.opened + voting + notice),
+        passed=bool(proposal.passed),
+        parameter=None if is_payment else PARAMETERS[proposal.subject],
+        value=Quantity(proposal.value),
+        payment=TreasuryPayee(shard=Quantity(proposal.shard), to=data(proposal.to)) if is_payment else None,
+        in_favour=[Quantity(index) for index in proposal.in_favour],
+        votes=Quantity(votes_for(ledger, proposal)),
+        all_votes=Quantity(sum(ledger.weights.values())),
+    )
 
 
 @network_method("beacon_getProposals() -> array")
-async def get_proposals(context: Context, arguments: list[object]) -> object:
+async def get_proposals(context: Context, arguments: list[object]) -> list[GovernanceProposal]:
     """Governance proposals that are open, or passed but not yet in effect."""
     ledger = open_ledger(_state(context), context.backend.genesis.parameters)
     return [_proposal(proposal, ledger) for proposal in ledger.proposals]
 
 
 @network_method("beacon_sendOperation(data) -> string")
-async def send_operation(context: Context, arguments: list[object]) -> object:
+async def send_operation(context: Context, arguments: list[object]) -> Data:
     """Submits a staking or governance request that a validator signed, and returns its id."""
     _state(context)
     try:
@@ -290,7 +309,7 @@ async def send_operation(context: Context, arguments: list[object]) -> object:
 
 
 @network_method("beacon_sendEvidence(data) -> boolean")
-async def send_evidence(context: Context, arguments: list[object]) -> object:
+async def send_evidence(context: Context, arguments: list[object]) -> bool:
     """Submits two conflicting votes as evidence, so that the validator who signed them is slashed."""
     try:
         evidence = Evidence.decode(parse_data(arguments[0], "argument 0"))
@@ -303,4 +322,4 @@ async def send_evidence(context: Context, arguments: list[object]) -> object:
     return True
 
 
-assert len(_TERMS) == len(Term)
+assert SupplyBalances.__struct_fields__ == tuple(term.name.lower() for term in Term)

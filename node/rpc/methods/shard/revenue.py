@@ -9,6 +9,8 @@ from node.rpc.declarations import Cost, Forwarding, network_method
 from node.rpc.errors import invalid_params
 from node.rpc.params.forms import data, parse_quantity
 from node.rpc.revenue import STREAMS_MAX, read_incomes
+from primitives.api.economy import Revenue, RevenueStream
+from primitives.api.forms import Quantity
 
 _WORD_BYTES = 32
 _HASH = re.compile(r"0x[0-9a-fA-F]{64}", re.ASCII)
@@ -35,25 +37,25 @@ def _name(stream: bytes) -> str | None:
 
 
 @network_method("shard_getRevenue(stream?, epoch?) -> object", cost=Cost.QUEUED, forwarding=Forwarding.IF_PRUNED)
-async def get_revenue(context: Context, arguments: list[object]) -> object:
-    """Income of contracts by revenue stream, summed from the `Paid` events in an epoch's final blocks."""
+async def get_revenue(context: Context, arguments: list[object]) -> Revenue:
+    """Income of contracts by revenue stream, summed from the `Paid` events in an epoch's finalized blocks."""
     stream = None if arguments[0] is None else _stream(arguments[0])
     head = context.backend.beacon_head()
     epoch = head.epoch if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 32)
     found, missing = await read_incomes(context, epoch, stream)
     listed = sorted(found.items(), key=lambda entry: (-entry[1].payments, entry[0]))[:STREAMS_MAX]
-    return {
-        "epoch": hex(epoch),
-        "missing": [hex(number) for number in missing],
-        "streams": [
-            {
-                "stream": data(name),
-                "name": _name(name),
-                "contract": data(contract),
-                "token": data(token) if any(token) else None,
-                "amount": hex(income.amount),
-                "payments": hex(income.payments),
-            }
+    return Revenue(
+        epoch=Quantity(epoch),
+        missing=[Quantity(number) for number in missing],
+        streams=[
+            RevenueStream(
+                stream=data(name),
+                name=_name(name),
+                contract=data(contract),
+                token=data(token) if any(token) else None,
+                amount=Quantity(income.amount),
+                payments=Quantity(income.payments),
+            )
             for (contract, name, token), income in listed
         ],
-    }
+    )

@@ -5,9 +5,11 @@ from dataclasses import replace
 import msgspec
 import pytest
 
-from consensus.economy.flows import FLOWS, Term
+from consensus.economy.flows import FLOWS, PARTS, Term
+from consensus.economy.messages import Outcome
 from consensus.economy.records import Proposal
 from node.monitoring.collectors import economy_families
+from node.rpc.methods.schemas import result_schemas
 from node.rpc.transport.app import RpcRouter
 from primitives.blocks import Evidence
 from primitives.instructions import Instruction, InstructionKind
@@ -84,7 +86,7 @@ async def test_delegations_on_shards_that_this_node_does_not_run_come_from_peers
     client.app = RpcRouter(client.node, version="test", allowed_hosts=["node.example"], observe=client.observer, remote=Peers())
     assert await client.result("beacon_getDelegations", account) == [mine]
     assert asked == [(shard, "beacon_getDelegations", [[account]]) for shard in (0, 1)]
-    for nonsense in (b"7", b"[7]", b"{"):
+    for nonsense in (b"7", b"[7]", b"{", msgspec.json.encode([mine | {"shares": 5}])):
         told = nonsense
         assert (await client.error("beacon_getDelegations", account))[0] == -32005
 
@@ -118,3 +120,12 @@ async def test_economy_metrics_match_the_economy_history_of_the_last_epoch(clien
     assert found["shardnet_treasury_wei",] == int(last["closing"]["treasury"], 16) > 0
     assert found["shardnet_shard_stake_wei", "0"] == int(last["closing"]["stakes"], 16)
     assert found["shardnet_settlement_age_epochs", "0"] == 1
+
+
+def test_schemas_list_every_flow_reward_part_and_outcome():
+    fields = {name: schema["properties"] for name, schema in result_schemas().by_record.items()}
+    assert tuple(fields["RewardParts"]) == PARTS
+    for flow in FLOWS:
+        assert f"`{flow.name}`" in fields["SupplyFlow"]["name"]["description"]
+    for outcome in Outcome:
+        assert f"`{outcome.name.lower()}`" in fields["StakingOutcome"]["outcome"]["description"]
