@@ -41,6 +41,7 @@ class Policy(BaseModel):
     issuance_min_bp: Annotated[int, Field(ge=0, le=2000)] = 200
     """Minimum new coins issued per year, in basis points of the supply. Reached when `issuance_target_bp` of all coins are staked."""
     issuance_target_bp: Annotated[int, Field(ge=1000, le=9000)] = 5000
+    """Share of all coins that must be staked for the issuance to fall to `issuance_min_bp`, in basis points."""
     proposer_bp: Annotated[int, Field(ge=0, le=5000)] = 1250
     """Share of all staking rewards, in basis points, that beacon block proposers earn for including other validators' votes."""
     commission_max_bp: Annotated[int, Field(ge=500, le=BP)] = 3000
@@ -61,6 +62,7 @@ class EconomyRules(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", strict=True)
 
     policy: Policy = Policy()
+    """The initial values of the parameters that governance votes can change."""
     year: Epochs = 365
     """Number of epochs per year, for computing the issuance."""
     yield_max_bp: BasisPoints = 2000

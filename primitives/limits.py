@@ -23,8 +23,11 @@ class BlockLimits(NamedTuple):
     """The limits of a block's messages and of a channel's backlog. Each field overrides the genesis parameter of the same name."""
 
     receipts_per_block_max: int
+    """Maximum number of cross-shard messages that one block may send."""
     outbox_bytes_per_block_max: int
+    """Size limit of the messages that one block may send, in bytes. Each counts as 384 bytes plus its data."""
     channel_backlog_max: int
+    """Maximum number of undelivered messages from one chain to another."""
 
     @classmethod
     def for_messages(cls, count: int) -> BlockLimits:

@@ -34,6 +34,10 @@ class Committees(StrEnum):
 
 Milliseconds = Annotated[int, Field(ge=1, le=3_600_000)]
 Gas = Annotated[int, Field(ge=21_000, le=2**40)]
+_ForkTime = Annotated[
+    Annotated[int, Field(ge=0, lt=2**63)] | None,
+    Field(description="Unix time in seconds at which the shards switch to this hard fork: 0 for genesis, null or missing if unscheduled."),
+]
 _TIME_FIELDS = {fork: fork.time_field for fork in LATER_FORKS}
 
 
@@ -43,14 +47,18 @@ class Parameters(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", strict=True)
 
     rules_version: Annotated[int, Field(ge=1, le=max(VERSIONS))] = 1
-    """Version of the protocol rules (`primitives.rules`). A genesis file without this field has version 1."""
+    """The protocol version at genesis, as in `--rules`. If it is missing, the version is 1.
+
+    See `primitives.rules`.
+    """
     rules_draft: Annotated[int, Field(ge=0, lt=2**32)] = 0
     """Revision number within `rules_version`. It is final for every released version. A node accepts only the revision it knows."""
     fork_version: Annotated[int, Field(ge=0, lt=2**32)] = 1
     """Version number that is part of every signed message. It is increased whenever a wire or storage format changes."""
     shard_count: Annotated[int, Field(ge=1, le=SHARDS_MAX)] = 2
+    """Number of shards. Shards are numbered from 0."""
     chain_id_base: Annotated[int, Field(ge=1, lt=2**32)] = 735_700
-    """Shard s has chain id `chain_id_base + s`."""
+    """Chain ID of shard 0. Each other chain adds its own number to this value."""
     devnet: bool = True
     """True if the network may have a faucet and test accounts whose keys are public."""
     developer_controls: bool = False
@@ -60,25 +68,30 @@ class Parameters(BaseModel):
     """
 
     block_time_ms: Milliseconds = 1000
+    """Time between blocks while a chain has work, in milliseconds."""
     idle_block_time_ms: Milliseconds = 5000
+    """Time between blocks while a chain has no work, in milliseconds."""
     delta_ms: Milliseconds = 250
-    """Initial estimate of the network delay Δ, from which consensus timeouts are derived. The estimate grows while views keep failing."""
+    """Initial estimate of the network delay Δ, in milliseconds. Consensus timeouts derive from it, and it grows while views fail."""
     execution_budget_ms: Milliseconds = 500
-    """Time allowed for executing a proposed block. It is added to the timeout of each consensus view."""
+    """Time allowed for executing a proposed block, in milliseconds. It is added to the timeout of each consensus view."""
     build_budget_ms: Milliseconds = 250
-    """A proposer spends at most this much wall-clock time on executing user transactions when it builds a block."""
+    """Maximum wall-clock time that a proposer spends on executing user transactions when it builds a block, in milliseconds."""
     skip_views: Annotated[int, Field(ge=1, le=64)] = 8
+    """A leader that has not voted in this many views is skipped, without waiting for its proposal."""
     clock_drift_max_ms: Milliseconds = 500
+    """How far a block's timestamp may be ahead of a validator's clock, in milliseconds, before the validator withholds its vote."""
 
     epoch_length: Annotated[int, Field(ge=4, le=100_000)] = 60
     """Number of beacon blocks per epoch."""
     committees: Committees = Committees.EVERYONE
+    """How shard committees are selected: `everyone`, `sampled` or `wide`."""
     handover_blocks: Annotated[int, Field(ge=1, le=1000)] = 10
     """Timeout of a shard's committee change, in beacon blocks. After it, the new committee takes over even if the old has not finished."""
     slash_percent: Annotated[int, Field(ge=1, le=100)] = 50
-    """Share of its stake that a validator loses when it is slashed."""
+    """Percentage of its stake that a validator loses when it is slashed."""
     evidence_reward_percent: Annotated[int, Field(ge=0, le=100)] = 10
-    """Share of the slashed stake that goes to the proposer who includes the evidence. The rest is burned."""
+    """Percentage of the slashed stake that goes to the proposer who includes the evidence. The rest is burned."""
     reference_lag_max: Annotated[int, Field(ge=1, le=1000)] = 8
     """How many blocks a shard block's beacon reference may lag behind the finalized beacon head.
 
@@ -90,19 +103,25 @@ class Parameters(BaseModel):
     base_fee_initial: Annotated[int, Field(ge=7, lt=2**64)] = 1_000_000_000
     """Base fee of the shards' genesis blocks, in wei per gas."""
     block_bytes_max: Annotated[int, Field(ge=65_536, le=BLOCK_BYTES_MAX)] = 2 * 1024 * 1024
+    """Size limit of a shard block, in bytes."""
     inbound_gas_share_percent: Annotated[int, Field(ge=1, le=90)] = 50
-    """Share of a shard block's gas limit that may be spent on delivering receipts from other chains."""
+    """Percentage of a shard block's gas limit that may be spent on delivering receipts from other chains."""
     inbound_call_gas_max: Gas = 1_000_000
     """Total gas that calls from other shards may use in one block. It bounds the block's worst-case execution time.
 
     See docs/decisions/slow-transactions.md.
     """
     inbound_bytes_max: Annotated[int, Field(ge=RECEIPT_FIXED_BYTES + RECEIPT_DATA_BYTES_MAX, le=BLOCK_BYTES_MAX)] = INBOUND_BYTES
-    """Size limit of the receipts that one block must deliver, and before rules 4 of all. Each counts as 384 bytes plus its data."""
+    """Size limit of the receipts that one block must deliver, in bytes. Each counts as 384 bytes plus its data.
+
+    Before protocol version 4, the limit also covers the receipts that a block delivers voluntarily.
+    """
     receipt_gas_max: Gas = 1_000_000
     """Highest gas limit of one cross-shard call."""
     receipts_per_block_max: Annotated[int, Field(ge=1, le=10_000)] = MESSAGES_PER_BLOCK
+    """Maximum number of cross-shard messages that one block may send."""
     outbox_bytes_per_block_max: Annotated[int, Field(ge=1024, le=BLOCK_BYTES_MAX)] = 200_000
+    """Size limit of the messages that one block may send, in bytes. Each counts as 384 bytes plus its data."""
     data_max: Annotated[int, Field(ge=0, le=RECEIPT_DATA_BYTES_MAX)] = RECEIPT_DATA_BYTES_MAX
     """Size limit of a cross-shard call's data, in bytes."""
     callback_data_max: Annotated[int, Field(ge=32, le=RECEIPT_DATA_BYTES_MAX - OUTCOME_HEAD_BYTES)] = 1024
@@ -112,17 +131,22 @@ class Parameters(BaseModel):
     crosslink_gap_max: Annotated[int, Field(ge=1, le=2**32)] = 1_000_000
     """Maximum number of shard blocks between two consecutive crosslinks of a shard."""
     beacon_receipts_max: Annotated[int, Field(ge=1, le=4096)] = 64
+    """Maximum number of staking messages that one beacon block may include."""
     beacon_receipt_bytes_max: Annotated[int, Field(ge=1024, le=BLOCK_BYTES_MAX)] = 65_536
+    """Size limit of the staking messages in one beacon block, in bytes."""
     economy: EconomyRules = EconomyRules()
-    """Parameters of staking and rewards. Genesis files of version 1 do not have them."""
+    """Parameters of staking and rewards. Protocol version 1 does not have them."""
     replay_gas: Annotated[int, Field(ge=100_000, le=2**32)] = 400_000  # not in version 1 of the rules
-    """Gas limit of a rollup block (docs/decisions/rollups.md). It is low, since a shard may have to re-execute the block."""
+    """Gas limit of a rollup block. It is low, since a shard may have to re-execute the block.
 
-    # One field per fork after Prague, such as `osaka_time`: the Unix time in seconds at which the shards switch to it. 0 means at genesis,
-    # and None that it is not scheduled. Read them through `chain_config`, because rules versions 1 and 2 ignore them and stay on Prague.
-    declare_fields(vars(), Annotated[int, Field(ge=0, lt=2**63)] | None, genesis_times(OSAKA))
+    See docs/decisions/rollups.md.
+    """
+
+    # One field per fork after Prague, such as `osaka_time`.
+    # Read them through `chain_config`, because rules versions 1 and 2 ignore them and stay on Prague.
+    declare_fields(vars(), _ForkTime, genesis_times(OSAKA))
     transaction_gas_cap: bool = False
-    """True to cap each transaction's gas limit at 16,777,216 (EIP-7825) once Osaka is active. Requires rules version 3 or later."""
+    """True to cap each transaction's gas limit at 16,777,216 (EIP-7825) once Osaka is active. Requires protocol version 3 or later."""
 
     @property
     def beacon(self) -> int:

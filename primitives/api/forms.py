@@ -13,6 +13,8 @@ import msgspec
 Result = TypeVar("Result")
 Data = Annotated[str, msgspec.Meta(pattern=r"^0x[0-9a-fA-F]*$")]
 """Bytes in hex, such as an address or a hash."""
+REFERENCE_PREFIX = "#/components/schemas/"
+"""The place of the records' schemas in the result of `rpc.discover`."""
 
 
 class Quantity(int):
@@ -39,6 +41,11 @@ class BlockId(Record):
     """The block number."""
     hash: Data
     """The block hash. For a beacon block, this is its SSZ root."""
+
+
+def described_by(record: type[Record]) -> msgspec.Meta:
+    """Return the annotation for a dictionary whose keys come from a table. `node.rpc.methods.tables` pairs `record` with that table."""
+    return msgspec.Meta(extra_json_schema={"$ref": REFERENCE_PREFIX + record.__name__})
 
 
 def optional_quantity(value: int | None) -> Quantity | None:

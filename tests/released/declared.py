@@ -8,8 +8,8 @@ from typing import Any
 
 from node.rpc.declarations import OWN_PREFIXES
 from node.rpc.methods import registry  # noqa: F401  (it imports every handler)
-from node.rpc.methods.schemas import REFERENCE_PREFIX, Schema, result_schemas
-from primitives.api.forms import Quantity, Signed
+from node.rpc.methods.schemas import Schema, result_schemas
+from primitives.api.forms import REFERENCE_PREFIX, Quantity, Signed
 from tests.released.kept import RECORDS
 from tests.released.shapes import ABSENT
 

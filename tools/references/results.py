@@ -9,8 +9,8 @@ from itertools import groupby
 
 from node.rpc.declarations import DECLARED
 from node.rpc.methods import registry  # noqa: F401  (it imports every handler)
-from node.rpc.methods.schemas import REFERENCE_PREFIX, Schema, all_records, result_schemas
-from primitives.api.forms import Quantity, Record, Signed
+from node.rpc.methods.schemas import Schema, all_records, result_schemas
+from primitives.api.forms import REFERENCE_PREFIX, Quantity, Record, Signed
 from tools.references.markdown import page, table
 
 INTRO = """This page describes the results of the `shard_*` and `beacon_*` methods, field by field. `rpc.discover` returns the same

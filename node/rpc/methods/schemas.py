@@ -1,25 +1,30 @@
 """Generates the JSON schemas of shardnet's own results from the records in `primitives.api`.
 
 msgspec provides the names and types. Python discards the docstrings of fields, so their descriptions are read from the source files.
+The schemas of some records also get the fields of a table of parameters (`node.rpc.methods.tables`).
 """
 
 from __future__ import annotations
 
 import ast
 import inspect
+import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cache
 from itertools import pairwise
 from typing import Any, NamedTuple
 
 import msgspec
+from pydantic.alias_generators import to_camel
 
 from node.rpc.declarations import DECLARED
-from primitives.api.forms import Quantity, Record
+from node.rpc.methods.tables import TABLES, table_fields
+from primitives.api.forms import REFERENCE_PREFIX, Quantity, Record
 
-REFERENCE_PREFIX = "#/components/schemas/"
 Schema = dict[str, Any]
+_CITATION = re.compile(r"\n\n *See .*", re.DOTALL)
+"""A final paragraph that points contributors to a file of the repository."""
 
 
 class ResultSchemas(NamedTuple):
@@ -34,12 +39,13 @@ class ResultSchemas(NamedTuple):
 def result_schemas() -> ResultSchemas:
     """Return the schemas of all methods that declare a result. The first call reads source files, so run it outside the event loop."""
     types = {name: declared.returns for name, declared in sorted(DECLARED.items()) if declared.returns is not None}
-    schemas, by_record = msgspec.json.schema_components(
-        types.values(), ref_template=REFERENCE_PREFIX + "{name}", schema_hook=_quantity_schema
-    )
+    schemas, by_record = _generate(types.values())
+    by_record |= _generate(TABLES)[1]
     for record in all_records():
         if record.__name__ in by_record:
             _add_descriptions(record, by_record[record.__name__])
+    for record, table in TABLES.items():
+        _add_table(table, by_record[record.__name__])
     return ResultSchemas(dict(zip(types, schemas, strict=True)), by_record)
 
 
@@ -48,6 +54,10 @@ def all_records(base: type[Record] = Record) -> Iterator[type[Record]]:
     for record in base.__subclasses__():
         yield record
         yield from all_records(record)
+
+
+def _generate(types: Iterable[Any]) -> tuple[tuple[Schema, ...], dict[str, Schema]]:
+    return msgspec.json.schema_components(types, ref_template=REFERENCE_PREFIX + "{name}", schema_hook=_quantity_schema)
 
 
 def _quantity_schema(kind: type[Quantity]) -> Schema:
@@ -65,6 +75,24 @@ def _add_descriptions(record: type[Record], schema: Schema) -> None:
         schema["properties"][field.encode_name]["description"] = docstrings.get(field.name, "")
 
 
+def _add_table(table: type, schema: Schema) -> None:
+    """Add a table's fields to a record's schema. They replace the fields of the same names that the record declares."""
+    fields = list(table_fields(table))
+    docstrings = _field_docstrings(table.__module__)[table.__name__]
+    kinds, _ = _generate([field.kind for field in fields])
+    for field, kind in zip(fields, kinds, strict=True):
+        name = to_camel(field.name)
+        description = field.description or docstrings.get(field.name, "")
+        schema["properties"].pop(name, None)
+        schema["properties"][name] = kind | {"description": _with_json_names(description)}
+        if field.is_required and name not in schema["required"]:
+            schema["required"].append(name)
+
+
+def _with_json_names(description: str) -> str:
+    return re.sub(r"`[a-z]+(_[a-z]+)+`", lambda name: f"`{to_camel(name[0].strip('`'))}`", description)
+
+
 @cache
 def _field_docstrings(module: str) -> dict[str, dict[str, str]]:
     """Return the docstrings of the fields of a module's classes, by class and field."""
@@ -72,9 +100,9 @@ def _field_docstrings(module: str) -> dict[str, dict[str, str]]:
     for definition in ast.parse(inspect.getsource(sys.modules[module])).body:
         if isinstance(definition, ast.ClassDef):
             found[definition.name] = {
-                ast.unparse(field.target): _one_line(ast.literal_eval(following.value))
+                ast.unparse(field.target): _one_line(_CITATION.sub("", ast.literal_eval(following.value)))
                 for field, following in pairwise(definition.body)
-                if isinstance(field, ast.AnnAssign) and isinstance(following, ast.Expr)
+                if isinstance(field, ast.AnnAssign) and isinstance(following, ast.Expr) and isinstance(following.value, ast.Constant)
             }
     return found
 

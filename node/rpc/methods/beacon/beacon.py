@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterable
-from typing import Any
+from typing import Annotated, Any
 
 import trio
-from pydantic.alias_generators import to_camel
+from msgspec.structs import asdict, replace
 
 from node.backend.beacon_interface import BeaconBlockView, VersionView
 from node.backend.values import BlockRef
@@ -14,12 +14,36 @@ from node.rpc.context import Context
 from node.rpc.declarations import Cost, Forwarding, network_method
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.limits import BEACON_BLOCKS_DEFAULT, BEACON_BLOCKS_MAX
+from node.rpc.methods.tables import table_json
 from node.rpc.params.forms import data, parse_block, parse_quantity
-from node.rpc.render import Json
-from primitives.blocks import Crosslink, Evidence
+from node.rpc.render import Json, block_id
+from primitives import blocks, votes
+from primitives.api.beacon import (
+    BeaconBlock,
+    BeaconHead,
+    Certificate,
+    Crosslink,
+    CrosslinkedBlock,
+    Evidence,
+    RecordedCrosslink,
+    RecordedEvidence,
+    TimedBlockId,
+    Vote,
+)
+from primitives.api.committees import (
+    ChainCommittee,
+    CommitteeMember,
+    EpochCommittees,
+    FinalityProof,
+    KnownMember,
+    ProvenBlock,
+    RegisteredValidator,
+    SignedCertificate,
+)
+from primitives.api.forms import Quantity, described_by, optional_quantity, to_json
+from primitives.api.parameters import BlockVersion, NetworkParameters, UpgradeState
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
-from primitives.votes import Certificate, Vote, VoteKind
 
 
 def ref(block: BlockRef) -> Json:
@@ -28,109 +52,116 @@ def ref(block: BlockRef) -> Json:
 
 
 @network_method("beacon_getHead() -> object")
-async def get_head(context: Context, arguments: list[object]) -> object:
+async def get_head(context: Context, arguments: list[object]) -> BeaconHead:
     """Newest final beacon block."""
     head = context.backend.beacon_head()
-    return ref(head.block) | {
-        "epoch": hex(head.epoch),
-        "view": hex(head.view),
-        "timestamp": hex(head.timestamp),
-        "proposer": hex(head.proposer),
-        "parentRoot": data(head.parent_root),
-        "stateRoot": data(head.state_root),
-        "crosslinks": [
-            {"shard": hex(shard)} | ref(crosslink.block) | {"baseFeePerGas": hex(crosslink.base_fee)}
+    return BeaconHead(
+        number=Quantity(head.block.number),
+        hash=data(head.block.hash),
+        epoch=Quantity(head.epoch),
+        view=Quantity(head.view),
+        timestamp=Quantity(head.timestamp),
+        proposer=Quantity(head.proposer),
+        parent_root=data(head.parent_root),
+        state_root=data(head.state_root),
+        crosslinks=[
+            CrosslinkedBlock(
+                shard=Quantity(shard),
+                number=Quantity(crosslink.block.number),
+                hash=data(crosslink.block.hash),
+                base_fee_per_gas=Quantity(crosslink.base_fee),
+            )
             for shard, crosslink in enumerate(head.crosslinks)
         ],
-    }
+    )
 
 
-def _crosslink(link: Crosslink) -> Json:
+def _crosslink(link: blocks.Crosslink) -> Crosslink:
     header = ShardHeader.decode(link.header)
-    return {
-        "shard": hex(link.shard),
-        "number": hex(header.number),
-        "hash": data(keccak256(link.header)),
-        "timestamp": hex(header.timestamp),
-        "baseFeePerGas": hex(header.base_fee_per_gas),
-        "gasUsed": hex(header.gas_used),
-        "burned": hex(link.burned),
-        "fees": hex(link.fees),
-        "finalization": _certificate(link.finalization),
-    }
+    return Crosslink(
+        shard=Quantity(link.shard),
+        number=Quantity(header.number),
+        hash=data(keccak256(link.header)),
+        base_fee_per_gas=Quantity(header.base_fee_per_gas),
+        timestamp=Quantity(header.timestamp),
+        gas_used=Quantity(header.gas_used),
+        burned=Quantity(link.burned),
+        fees=Quantity(link.fees),
+        finalization=_certificate(link.finalization),
+    )
 
 
-def _certificate(certificate: Certificate) -> Json:
-    return {
-        "chain": hex(certificate.instance.chain),
-        "epoch": hex(certificate.instance.epoch),
-        "view": hex(certificate.view),
-        "kind": VoteKind(certificate.kind).name.lower(),
-        "root": data(certificate.root),
-        "positions": [hex(position) for position, is_in in enumerate(certificate.participation) if is_in],
-    }
+def _certificate(certificate: votes.Certificate) -> Certificate:
+    return Certificate(
+        chain=Quantity(certificate.instance.chain),
+        epoch=Quantity(certificate.instance.epoch),
+        view=Quantity(certificate.view),
+        kind=votes.VoteKind(certificate.kind).name.lower(),
+        root=data(certificate.root),
+        positions=[Quantity(position) for position, is_in in enumerate(certificate.participation) if is_in],
+    )
 
 
-def _vote(vote: Vote) -> Json:
-    return {
-        "chain": hex(vote.instance.chain),
-        "epoch": hex(vote.instance.epoch),
-        "view": hex(vote.view),
-        "kind": VoteKind(vote.kind).name.lower(),
-        "root": data(vote.root),
-        "validator": hex(vote.validator),
-        "signature": data(vote.signature),
-    }
+def _vote(vote: votes.Vote) -> Vote:
+    return Vote(
+        chain=Quantity(vote.instance.chain),
+        epoch=Quantity(vote.instance.epoch),
+        view=Quantity(vote.view),
+        kind=votes.VoteKind(vote.kind).name.lower(),
+        root=data(vote.root),
+        validator=Quantity(vote.validator),
+        signature=data(vote.signature),
+    )
 
 
-def _evidence(evidence: Evidence) -> Json:
-    return {"validator": hex(evidence.first.validator), "votes": [_vote(evidence.first), _vote(evidence.second)]}
+def _evidence(evidence: blocks.Evidence) -> Evidence:
+    return Evidence(validator=Quantity(evidence.first.validator), votes=[_vote(evidence.first), _vote(evidence.second)])
 
 
 @network_method("beacon_getBlock(beaconBlock) -> object|null", cost=Cost.HEAVY, forwarding=Forwarding.IF_PRUNED)
-async def get_block(context: Context, arguments: list[object]) -> object:
+async def get_block(context: Context, arguments: list[object]) -> BeaconBlock | None:
     """Final beacon block by number, tag or root, with crosslinks and evidence."""
     view = context.backend.beacon.block(parse_block(arguments[0], "argument 0"))
     if view is None:
         return None
     block = view.block
-    return {
-        "number": hex(block.height),
-        "hash": data(view.root),
-        "epoch": hex(block.epoch),
-        "view": hex(block.view),
-        "timestamp": hex(block.timestamp),
-        "proposer": hex(block.proposer),
-        "parentRoot": data(block.parent_root),
-        "stateRoot": data(block.state_root),
-        "randaoReveal": data(block.randao_reveal),
-        "parentCertificate": _certificate(block.parent_certificate),
-        "crosslinks": [_crosslink(link) for link in block.crosslinks],
-        "evidence": [_evidence(evidence) for evidence in block.evidence],
-        "size": hex(view.size),
-    }
+    return BeaconBlock(
+        number=Quantity(block.height),
+        hash=data(view.root),
+        epoch=Quantity(block.epoch),
+        view=Quantity(block.view),
+        timestamp=Quantity(block.timestamp),
+        proposer=Quantity(block.proposer),
+        parent_root=data(block.parent_root),
+        state_root=data(block.state_root),
+        randao_reveal=data(block.randao_reveal),
+        parent_certificate=_certificate(block.parent_certificate),
+        crosslinks=[_crosslink(link) for link in block.crosslinks],
+        evidence=[_evidence(evidence) for evidence in block.evidence],
+        size=Quantity(view.size),
+    )
 
 
 @network_method("beacon_getValidators() -> array")
-async def get_validators(context: Context, arguments: list[object]) -> object:
+async def get_validators(context: Context, arguments: list[object]) -> list[RegisteredValidator]:
     """All registered validators, each with its stake and its vote counts in the current epoch."""
     return [
-        {
-            "index": hex(index),
-            "publicKey": data(validator.public_key),
-            "stake": hex(validator.stake),
-            "feeAddress": data(validator.fee_address),
-            "active": validator.is_active,
-            "slashedAt": hex(validator.slashed_at) if validator.slashed_at else None,
-            "votesDue": hex(validator.votes_due),
-            "votesSeen": hex(validator.votes_seen),
-        }
+        RegisteredValidator(
+            index=Quantity(index),
+            public_key=data(validator.public_key),
+            stake=Quantity(validator.stake),
+            fee_address=data(validator.fee_address),
+            active=validator.is_active,
+            slashed_at=optional_quantity(validator.slashed_at or None),
+            votes_due=Quantity(validator.votes_due),
+            votes_seen=Quantity(validator.votes_seen),
+        )
         for index, validator in enumerate(context.backend.beacon.validators())
     ]
 
 
 @network_method("beacon_getCommittees(epoch?) -> object|null")
-async def get_committees(context: Context, arguments: list[object]) -> object:
+async def get_committees(context: Context, arguments: list[object]) -> EpochCommittees:
     """Committee of each chain in an epoch."""
     epoch = None if arguments[0] is None else parse_quantity(arguments[0], "argument 0", 64)
     found = context.backend.beacon.committees(epoch)
@@ -138,19 +169,16 @@ async def get_committees(context: Context, arguments: list[object]) -> object:
         known_epochs = ", ".join(str(held) for held in context.backend.beacon.epochs_known())
         raise RpcError(SERVER, f"the committees of epoch {epoch} are not available: this node has only epochs {known_epochs}")
     parameters = context.backend.genesis.parameters
-    return {
-        "epoch": hex(found.epoch),
-        "seed": data(found.seed),
-        "committees": [
-            {
-                "chain": hex(chain),
-                "chainId": hex(parameters.chain_id(chain)),
-                "instanceEpoch": hex(committee.instance_epoch),
-                "members": [{"validator": hex(index), "stake": hex(stake)} for index, stake in committee.members],
-            }
-            for chain, committee in enumerate(found.committees)
-        ],
-    }
+    committees = [
+        ChainCommittee(
+            chain=Quantity(chain),
+            chain_id=Quantity(parameters.chain_id(chain)),
+            instance_epoch=Quantity(committee.instance_epoch),
+            members=[CommitteeMember(validator=Quantity(index), stake=Quantity(stake)) for index, stake in committee.members],
+        )
+        for chain, committee in enumerate(found.committees)
+    ]
+    return EpochCommittees(epoch=Quantity(found.epoch), seed=data(found.seed), committees=committees)
 
 
 def _count(count: object, at: int) -> int:
@@ -186,34 +214,37 @@ def _shard(context: Context, argument: object) -> int:
 
 
 @network_method("beacon_getFinality(shard, epoch?) -> object|null", cost=Cost.HEAVY, forwarding=Forwarding.IF_PRUNED)
-async def get_finality(context: Context, arguments: list[object]) -> object:
+async def get_finality(context: Context, arguments: list[object]) -> FinalityProof | None:
     """Newest final beacon block, with the data that a light client needs to verify it."""
     epoch = None if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 64)
     found = await context.backend.finality(_shard(context, arguments[0]), epoch)
     if found is None:
         return None
-    return {
-        "number": hex(found.header.height),
-        "hash": data(found.header.hash_tree_root()),
-        "header": data(found.header.encode()),
-        "finalization": _certificate(found.finalization) | {"signature": data(found.finalization.signature)},
-        "members": [
-            {"validator": hex(member.index), "publicKey": data(member.public_key), "stake": hex(member.stake), "signed": has_signed}
-            for member, has_signed in zip(found.members, found.signers, strict=True)
+    shard = None
+    if found.shard is not None:
+        shard = ProvenBlock(number=Quantity(found.shard.number), hash=data(found.shard.hash), branch=[data(node) for node in found.branch])
+    return FinalityProof(
+        number=Quantity(found.header.height),
+        hash=data(found.header.hash_tree_root()),
+        header=data(found.header.encode()),
+        finalization=SignedCertificate(**asdict(_certificate(found.finalization)), signature=data(found.finalization.signature)),
+        members=[
+            KnownMember(validator=Quantity(member.index), public_key=data(member.public_key), stake=Quantity(member.stake), signed=signed)
+            for member, signed in zip(found.members, found.signers, strict=True)
         ],
-        "shard": None if found.shard is None else ref(found.shard) | {"branch": [data(node) for node in found.branch]},
-        "successor": None if found.successor is None else data(found.successor.encode()),
-    }
+        shard=shard,
+        successor=None if found.successor is None else data(found.successor.encode()),
+    )
 
 
 @network_method("beacon_getCrosslinks(shard, from?, count?) -> array", cost=Cost.HEAVY, forwarding=Forwarding.IF_PRUNED)
-async def get_crosslinks(context: Context, arguments: list[object]) -> object:
+async def get_crosslinks(context: Context, arguments: list[object]) -> list[RecordedCrosslink]:
     """Crosslinks of one shard that are recorded in a range of beacon blocks."""
     shard = _shard(context, arguments[0])
-    found: list[Json] = []
+    found: list[RecordedCrosslink] = []
     async for view in _blocks(context, _range(context, arguments[1], arguments[2], 1)):
-        place: Json = {"beacon": ref(BlockRef(view.block.height, view.root)) | {"timestamp": hex(view.block.timestamp)}}
-        found += [_crosslink(link) | place for link in view.block.crosslinks if link.shard == shard]
+        beacon = TimedBlockId(number=Quantity(view.block.height), hash=data(view.root), timestamp=Quantity(view.block.timestamp))
+        found += [RecordedCrosslink(**asdict(_crosslink(link)), beacon=beacon) for link in view.block.crosslinks if link.shard == shard]
     return found
 
 
@@ -225,42 +256,32 @@ def _slashings(context: Context, count: int) -> list[int]:
 
 
 @network_method("beacon_getEvidence(from?, count?) -> array", cost=Cost.HEAVY, forwarding=Forwarding.IF_PRUNED)
-async def get_evidence(context: Context, arguments: list[object]) -> object:
+async def get_evidence(context: Context, arguments: list[object]) -> list[RecordedEvidence]:
     """Conflicting votes of slashed validators."""
-    found: list[Json] = []
+    found: list[RecordedEvidence] = []
     first, count = arguments
     async for view in _blocks(context, _slashings(context, _count(count, 1)) if first is None else _range(context, first, count, 0)):
-        place: Json = {"beacon": ref(BlockRef(view.block.height, view.root))}
-        found += [_evidence(evidence) | place for evidence in view.block.evidence]
+        beacon = block_id(BlockRef(view.block.height, view.root))
+        found += [RecordedEvidence(**asdict(_evidence(evidence)), beacon=beacon) for evidence in view.block.evidence]
     return found
 
 
 @network_method("beacon_getParameters() -> object")
-async def get_parameters(context: Context, arguments: list[object]) -> object:
+async def get_parameters(context: Context, arguments: list[object]) -> Annotated[dict[str, Any], described_by(NetworkParameters)]:
     """Network parameters from genesis, the active, accepted and available versions of the rules, and the active limits on messages."""
     genesis = context.backend.genesis
-    answer: Json = {"genesisRoot": data(genesis.root), "genesisTimestamp": hex(genesis.timestamp)}
-    answer |= _shown(genesis.parameters.model_dump())
+    state = UpgradeState(genesis_root=data(genesis.root), genesis_timestamp=Quantity(genesis.timestamp))
     if (versions := context.backend.versions()) is not None:
-        answer["activeVersion"] = _version(versions.active)
-        answer["acceptedVersion"] = None if versions.accepted is None else _version(versions.accepted)
-        answer["availableVersions"] = [_version(each) for each in versions.available]
-        answer["activeLimits"] = _shown(genesis.parameters.limits(versions.active.number)._asdict())
-    return answer
+        state = replace(
+            state,
+            active_version=_version(versions.active),
+            accepted_version=None if versions.accepted is None else _version(versions.accepted),
+            available_versions=[_version(each) for each in versions.available],
+            active_limits=table_json(genesis.parameters.limits(versions.active.number)._asdict()),
+        )
+    return {**to_json(state), **table_json(genesis.parameters.model_dump())}
 
 
-def _version(version: VersionView) -> Json:
+def _version(version: VersionView) -> BlockVersion:
     rules_version, fork = version.meaning
-    return {"number": hex(version.number), "rules": hex(rules_version), "hardfork": fork.name, "provisional": fork.is_provisional}
-
-
-def _shown(values: dict[str, Any]) -> Json:
-    """Return parameters as JSON, recursively, with camelCase keys and integers in hex."""
-    return {
-        to_camel(name): _shown(value)
-        if isinstance(value, dict)
-        else hex(value)
-        if isinstance(value, int) and not isinstance(value, bool)
-        else value
-        for name, value in values.items()
-    }
+    return BlockVersion(number=Quantity(version.number), rules=Quantity(rules_version), hardfork=fork.name, provisional=fork.is_provisional)

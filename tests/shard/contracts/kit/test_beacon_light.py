@@ -12,6 +12,7 @@ from node.backend.finality import FinalityView
 from node.backend.values import BlockRef
 from node.rpc.methods.beacon import beacon
 from primitives import bls
+from primitives.api.forms import to_json
 from primitives.blocks import SHARDS_MAX
 from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
@@ -65,7 +66,7 @@ class Beacon:
         branch = (*field_branch(record, "hash"), *element_branch(self.state.shards, SHARDS_MAX, shard), *field_branch(self.state, "shards"))
         next_set = None if successor is None else prove_set(self.state, successor)
         self.view = FinalityView(header, certificate, members, signers, BlockRef(record.height, record.hash), branch, next_set)
-        return Finality(await beacon.get_finality(self, [hex(shard), None]))
+        return Finality(to_json(await beacon.get_finality(self, [hex(shard), None])))
 
     # the context attributes that the RPC method uses
     @property

@@ -2,6 +2,7 @@
 
 from node.hosting.predeployed import DETERMINISTIC_DEPLOYER
 from node.rpc.methods.beacon.beacon import get_finality, get_parameters
+from primitives.api.forms import to_json
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.apps.bridge.chain import BridgedChain
 from shardnet.client.rpc import CallRefused
@@ -99,7 +100,7 @@ class LocalChain(BridgedChain):
         members = self.beacon.members(4, first=known)
         successor = self.committee if self.committee > known else None
         finished(self.beacon.final(self.height, members, epoch=known, shard=self.shard, successor=successor))
-        return finished(get_finality(self.beacon, [shard, None]))
+        return to_json(finished(get_finality(self.beacon, [shard, None])))
 
     def send(self, key, to, data, value, what):
         self.before(what, data)
