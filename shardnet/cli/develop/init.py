@@ -14,6 +14,7 @@ import click
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
+from shardnet.cli.develop import strict_invariants
 from shardnet.cli.options import as_json, print_json
 from shardnet.client.hints import NAME, shell_word
 
@@ -25,7 +26,6 @@ _WORKFLOW = Path(".github/workflows/shardnet.yml")
 _HIDDEN = ("github", "gitignore", "npmrc")
 """Templates name these files and folders without the dot, because packaging leaves out hidden ones."""
 _NAME_CLASHES = "docs/reference/versions.md#clashes-of-names"
-_STRICT_INVARIANTS = "docs/guide/developing.md#strict-invariants"
 _MERGE_ADVICE = {
     "foundry.toml": f'add "shardnet-kit/={KIT_FOLDER}/" to its remappings',
     "package.json": f"run npm install --save-dev ./{KIT_FOLDER} viem solc@0.8.30",
@@ -59,10 +59,8 @@ def init(folder: Path, template: str, as_json: bool) -> None:
         files = {name: source for name, source in files.items() if not name.is_relative_to(KIT_FOLDER)}
         kept = [*(name for name in kept if name in files), KIT_FOLDER]
     written = [name for name, source in files.items() if not os.path.lexists(folder / name) and _create(folder / name, source)]
-    if _updates_kit(folder, written):
-        click.echo(f"note: if your Solidity no longer compiles with this kit, see shardnet's {_NAME_CLASHES}", err=True)
-    if Path("foundry.toml") in kept and KIT_FOLDER not in kept and _lacks_strict_invariants(folder / "foundry.toml"):
-        click.echo(f"note: with your foundry.toml, a false invariant can pass: see shardnet's {_STRICT_INVARIANTS}", err=True)
+    for note in _kit_notes(folder, written, kept):
+        click.echo(f"note: {printable(note)}", err=True)
     commands = list(_next_commands(folder))
     if as_json:
         print_json({"folder": str(folder.absolute()), "written": [*map(str, written)], "kept": [*map(str, kept)], "next": commands})
@@ -88,14 +86,21 @@ def _project_files(folder: Path, template: Path) -> Iterator[tuple[Path, Path]]:
                 yield target / (f".{name}" if name.partition("/")[0] in _HIDDEN else name), source
 
 
+def _kit_notes(folder: Path, written: list[Path], kept: list[Path]) -> Iterator[str]:
+    """Yield the problems that an existing project may have with the kit."""
+    if _updates_kit(folder, written):
+        yield f"if your Solidity no longer compiles with this kit, see shardnet's {_NAME_CLASHES}"
+    settings = folder / "foundry.toml"
+    if KIT_FOLDER not in kept and strict_invariants.is_unset(settings):
+        yield strict_invariants.UNSET_NOTE
+    if note := strict_invariants.permission_note(settings):
+        yield note
+
+
 def _updates_kit(folder: Path, written: list[Path]) -> bool:
     """Return whether the kit is among the `written` files of a project whose settings already named it."""
     settings = [folder / name for name in ("foundry.toml", "remappings.txt", "package.json") if Path(name) not in written]
     return KIT_FOLDER / "package.json" in written and any(path.is_file() and b"shardnet-kit" in path.read_bytes() for path in settings)
-
-
-def _lacks_strict_invariants(settings: Path) -> bool:
-    return settings.is_file() and b"strict_invariants" not in settings.read_bytes()
 
 
 def _is_copy(path: Path, source: Path) -> bool:
