@@ -27,6 +27,7 @@ x-node: &node
   environment:
     COMPOSE_WORKSPACE: /opt/shardnet/workspace
     EMULATE_SHARDNET:
+    EMULATE_WITH_HELPERS:
     PRIVATE_NETWORK:
     # The settings that all nodes can share, except two that could halt or upgrade a network that they were not meant for.
     SHARDNET_ABI:
@@ -101,6 +102,7 @@ services:
       GENESIS_MESSAGES_PER_BLOCK:
       PRIVATE_NETWORK:
       EMULATE_SHARDNET:
+      EMULATE_WITH_HELPERS:
       # Saved in each node's configuration.
       SHARDNET_STORAGE:
       # Only to refuse an image that lacks these settings.

@@ -9,9 +9,8 @@ import os
 from enum import Enum, unique
 
 from primitives.errors import StartupRefused
+from primitives.support.emulated import emulation_variable, requested_release
 
-VARIABLE = "EMULATE_SHARDNET"
-"""The name does not start with `SHARDNET_`, because released nodes refuse to start with an unknown variable of that form."""
 RELEASES = ("0.1.0", "0.1.1", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0")
 
 
@@ -44,10 +43,10 @@ class Earlier(Enum):
 
 
 def emulated_release() -> str:
-    """Return the release that the variable names, or else this one. Raise StartupRefused for an unknown release."""
-    release = os.environ.get(VARIABLE, "").strip() or RELEASES[-1]
+    """Return the release that the environment selects, or else this one. Raise StartupRefused for an unknown release."""
+    release = requested_release(os.environ) or RELEASES[-1]
     if release not in RELEASES:
-        raise StartupRefused(f"{VARIABLE} names no release: unset it, or set it to one of {', '.join(RELEASES)}")
+        raise StartupRefused(f"{emulation_variable(os.environ)} names no release: unset it, or set it to one of {', '.join(RELEASES)}")
     return release
 
 

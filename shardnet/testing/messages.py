@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 from primitives.callbacks import CALLBACK_GAS_BYTES, Outcome
 from primitives.receipts import ReceiptKind
+from primitives.support.emulated import requested_release
 from shard.callbacks import callback_data
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.adapters.carriers import carried_id
@@ -108,7 +109,7 @@ def held_messages(shards: Sequence[Shard], *, keeps_encoding: bool = False) -> l
 
 def wants_encoded_data() -> bool:
     """Return whether the user has selected a release that left a held message's `data` in the protocol's encoding."""
-    if not os.environ.get("EMULATE_SHARDNET"):
+    if not requested_release(os.environ):
         return False
     # The library otherwise imports nothing from `node`, which a project's own module of that name would hide.
     from node.emulation import Earlier, emulates

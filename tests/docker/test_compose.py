@@ -206,7 +206,7 @@ def test_manual_says_when_each_variable_is_read(compose: dict[str, Any]) -> None
 
 
 def test_services_get_every_variable_that_they_read_and_no_per_node_setting(compose: dict[str, Any], nodes: dict[str, Any]) -> None:
-    common = "PRIVATE_NETWORK", "EMULATE_SHARDNET"
+    common = "PRIVATE_NETWORK", "EMULATE_SHARDNET", "EMULATE_WITH_HELPERS"
     settings = {f"SHARDNET_{name.upper()}" for name in SHARED}.difference(WITHHELD)
     shared_with_nodes = "SHARDNET_FAUCET", *NEWER_SETTINGS
     assert compose["services"]["genesis"]["environment"].keys() == {*common, *shared_with_nodes, *WITHHELD, *VARIABLES.values()}

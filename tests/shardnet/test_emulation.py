@@ -15,8 +15,10 @@ import trio.testing
 
 from benchmarks.load.command import load
 from node.config import ENVIRONMENT_PREFIX
-from node.emulation import RELEASES, VARIABLE, Earlier, emulates
+from node.emulation import RELEASES, Earlier, emulated_release, emulates
+from primitives.errors import StartupRefused
 from primitives.hashing import keccak256
+from primitives.support.emulated import VARIABLE, WITH_HELPERS
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.cli.develop.abi_arguments import encode_arguments
 from shardnet.client.abis import Abis
@@ -177,6 +179,25 @@ def test_behaviour_ends_after_its_last_release(behaviour, dev_of, monkeypatch):
     assert seen == expected
 
 
+@pytest.mark.release
+@pytest.mark.parametrize("behaviour", [Earlier.HARDHAT_2_FAILURES, Earlier.UNNAMED_ADAPTER_ERRORS, Earlier.ENCODED_HELD_DATA], ids=str)
+def test_emulation_with_helpers_reaches_the_node_and_both_clients(behaviour, monkeypatch):
+    observe, earlier, _ = CASES[behaviour]
+    monkeypatch.setenv(WITH_HELPERS, behaviour.last_release)
+    with running() as dev:
+        assert observe(dev) == earlier
+
+
+def test_emulation_with_helpers_is_validated_and_yields_to_the_other_variable(monkeypatch):
+    monkeypatch.setenv(WITH_HELPERS, "true")
+    with pytest.raises(StartupRefused, match=f"^{WITH_HELPERS} names no release"):
+        emulated_release()
+    monkeypatch.setenv(WITH_HELPERS, "0.4.0\r")
+    for value, expected in (("", "0.4.0"), (" ", "0.4.0"), ("0.6.0", "0.6.0")):
+        monkeypatch.setenv(VARIABLE, value)
+        assert emulated_release() == expected
+
+
 def test_no_behaviour_differs_from_0_8_0_and_the_first_release_selects_all(monkeypatch):
     assert not any(map(emulates, Earlier))
     for release, expected in (("", False), ("0.10.0", False), ("0.9.0", False), ("0.8.0", False), ("0.1.0\r", True)):
@@ -198,6 +219,7 @@ def test_unknown_release_is_refused_before_a_command_starts(monkeypatch, tmp_pat
 
 def test_released_nodes_do_not_take_the_variable_for_a_setting():
     assert not VARIABLE.startswith(ENVIRONMENT_PREFIX)
+    assert not WITH_HELPERS.startswith(ENVIRONMENT_PREFIX)
 
 
 def test_manual_lists_the_same_releases_and_behaviours():

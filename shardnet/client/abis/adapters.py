@@ -10,6 +10,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from primitives.support.emulated import requested_release
 from shardnet.client.abis.contracts import Contract
 
 ADAPTER_NAMES = {"layerzero": "LayerZeroEndpoint", "hyperlane": "HyperlaneMailbox", "erc7786": "Erc7786Gateway"}
@@ -85,7 +86,7 @@ def unnamed_contracts() -> set[Contract]:
     These are the strict adapters and their parts if the user has selected a release without them, and otherwise none. This repeats a row
     of node/emulation.py, which the client may not import.
     """
-    if not re.match(r"\s*0\.[1-5]\.", os.environ.get("EMULATE_SHARDNET", "")):
+    if not re.match(r"0\.[1-5]\.", requested_release(os.environ)):
         return set()
     return {*(build.contract for build in adapter_builds() if build.is_strict), *adapter_parts()}
 

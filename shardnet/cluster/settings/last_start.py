@@ -12,9 +12,10 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from primitives.errors import InvalidConfig
+from primitives.support.emulated import requested_release
 from primitives.support.texts import read_text
 from shardnet.cluster.layout import Layout, Options, replace_file
-from shardnet.cluster.settings.names import EMULATION, EMULATION_VARIABLE, PERSONA, TRACKED, Value
+from shardnet.cluster.settings.names import EMULATION, PERSONA, TRACKED, Value
 from shardnet.cluster.settings.values import read_configured, resolve, set_by_variables
 
 LAST_START_FILE = "last-start.json"
@@ -92,7 +93,7 @@ def record_start(
 
 def outside_settings(environment: Mapping[str, str], personas: Mapping[int, str]) -> Settings:
     """Return the values that a start records although `resolve` does not know them: the personas and the emulated release."""
-    return {PERSONA: [f"{name}@{node}" for node, name in sorted(personas.items())], EMULATION: environment.get(EMULATION_VARIABLE, "")}
+    return {PERSONA: [f"{name}@{node}" for node, name in sorted(personas.items())], EMULATION: requested_release(environment)}
 
 
 def _add_missing(missing: Settings, before: Settings, now: Settings, given: Collection[str]) -> None:

@@ -8,6 +8,7 @@ import relayerGasMailbox from "./compiled/RelayerGasMailbox.js";
 import strictErc7786 from "./compiled/StrictErc7786Gateway.js";
 import strictHyperlane from "./compiled/StrictHyperlaneMailbox.js";
 import strictLayerzero from "./compiled/StrictLayerZeroEndpoint.js";
+import { requestedRelease } from "./emulated.js";
 import { DEPLOYER } from "./system.js";
 
 /** The artifact of each standard's basic adapter. */
@@ -20,7 +21,7 @@ export const directoryArtifact = directory;
 export const adapterAbi = erc7786.abi;
 
 // The kit of 0.5.0, which EMULATE_SHARDNET may select, had no strict adapters, and so left their errors in hex.
-const named = /^\s*0\.[1-5]\./.test(globalThis.process?.env?.EMULATE_SHARDNET ?? "") ? [...ADAPTERS.values()] : adapterArtifacts;
+const named = /^0\.[1-5]\./.test(requestedRelease()) ? [...ADAPTERS.values()] : adapterArtifacts;
 const errors = named.flatMap(({ abi }) => abi).filter(({ type }) => type === "error");
 /** The distinct errors of all adapters. */
 export const adapterErrors = [...new Map(errors.map((entry) => [JSON.stringify(entry), entry])).values()];

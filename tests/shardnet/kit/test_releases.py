@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from node.emulation import VARIABLE
+from primitives.support.emulated import VARIABLE, WITH_HELPERS
 from shardnet.cli.develop.init import TEMPLATES
 from tests.e2e.harness import ROOT
 from tests.shardnet.adapters.forge_projects import link_project
@@ -47,7 +47,15 @@ def test_only_contradictory_tests_depend_on_the_variable(
     assert failures
     assert failures.keys() == {name for name in results if name.startswith(failing)}, failures
     if "test_later_relay" in failures:
-        assert "EMULATE_SHARDNET turns helpers off" in failures["test_later_relay"]
+        assert f"{VARIABLE} turns helpers off: rename it to {WITH_HELPERS}" in failures["test_later_relay"]
+
+
+def test_emulation_with_helpers_changes_neither_results_nor_gas(project: Path) -> None:
+    options = ("--no-match-contract", "Fuzzed")
+    plain, emulated = forge_test(project, *options), forge_test(project, *options, **{WITH_HELPERS: "0.4.0"})
+    assert emulated["test_later_relay"]["status"] == "Success"
+    for part in ("status", "kind"):
+        assert {name: result[part] for name, result in emulated.items()} == {name: result[part] for name, result in plain.items()}
 
 
 def test_an_invariant_whose_handler_is_turned_off_fails(project: Path) -> None:

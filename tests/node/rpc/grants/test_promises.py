@@ -5,10 +5,10 @@ from functools import partial
 import pytest
 import trio
 
-from node.emulation import VARIABLE
 from node.rpc.grants import promises, waiting
 from node.rpc.limits import FAUCET_REPLACED_SECONDS
 from primitives.errors import ExecutorLost
+from primitives.support.emulated import VARIABLE
 from shard.pool import DropReason
 from shard.transactions import decode_transaction
 from tests.node.rpc.grants.network import ANN, BEN, SLOW, USERS, PoolShard

@@ -2,7 +2,7 @@
 
 from eth_abi import encode
 
-from node.emulation import VARIABLE
+from primitives.support.emulated import VARIABLE
 from tests.shardnet.cli.develop.test_arguments import AS_IN_CAST, BEYOND_CAST, by_command
 
 AS_MEANT = [

@@ -28,7 +28,7 @@ library RelayHelpers {
     /// This key in `RelayMemo` holds 1 for no and 2 for yes, once the setting is read.
     bytes32 private constant STRICT = "strict";
     string private constant STORE = "store(address,bytes32,bytes32)";
-    string private constant HELPERS_OFF = "EMULATE_SHARDNET turns helpers off: unset it, or use the relay only in the test contract";
+    string private constant HELPERS_OFF = "EMULATE_SHARDNET turns helpers off: rename it to EMULATE_WITH_HELPERS and avoid conflict";
     string internal constant ADDRESS_TAKEN =
         "another shard has a different contract at the address of a helper: create the helper with a salt, as in new Helper{salt: 0}()";
 
