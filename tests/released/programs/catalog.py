@@ -104,7 +104,12 @@ def _project_runs(project: Project, archived: Files) -> Iterator[Run]:
 
 
 def _inputs(files: Files, kit: Files, runner: str) -> tuple[Files, Files]:
-    """Return the files of a project and of its kit that can change a runner's result. Only node loads the kit's JavaScript."""
+    """Return the files of a project and of its kit that can change a runner's result.
+
+    Only node loads the kit's JavaScript, and only forge runs the Solidity in its `testing` folders.
+    """
+    if runner != "forge":
+        kit = {name: content for name, content in kit.items() if not re.match(r"contracts/(.*/)?testing/", name)}
     return (
         {name: content for name, content in files.items() if name.startswith(("src/", "test/", *SETTINGS))},
         {name: content for name, content in kit.items() if runner == "node" or name.startswith(("contracts/", "solc.cjs"))},
