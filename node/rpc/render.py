@@ -13,6 +13,7 @@ from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.limits import ITEMS_PER_TURN, RENDERED_BYTES_PER_TURN
 from node.rpc.params.forms import data, quantity
 from primitives.api.forms import BlockId, Quantity
+from primitives.api.message_status import Moment
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, ReceiptKind
@@ -278,3 +279,8 @@ def _block(block: BlockView | BlockOutline, transactions: list[object]) -> Json:
 def block_id(block: BlockRef) -> BlockId:
     """Return a block's number and hash, as the results of shardnet's own methods give them."""
     return BlockId(Quantity(block.number), data(block.hash))
+
+
+def moment(at_ms: int | None) -> Moment | None:
+    """Return a time on this node's clock in both seconds and milliseconds, or None if it is unknown."""
+    return None if at_ms is None else Moment(Quantity(at_ms // 1000), Quantity(at_ms))

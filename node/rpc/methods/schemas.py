@@ -21,6 +21,7 @@ from pydantic.alias_generators import to_camel
 from node.rpc.declarations import DECLARED
 from node.rpc.methods.tables import TABLES, table_fields
 from primitives.api.forms import REFERENCE_PREFIX, Quantity, Record
+from primitives.api.notifications import NOTIFICATIONS
 
 Schema = dict[str, Any]
 _CITATION = re.compile(r"\n\n *See .*", re.DOTALL)
@@ -32,21 +33,21 @@ class ResultSchemas(NamedTuple):
 
     by_method: dict[str, Schema]
     by_record: dict[str, Schema]
-    """The schemas to which the others refer, by the name of the record's class."""
+    """The schemas to which the others refer, and those of the notifications of `shard_subscribe`, by the name of the class."""
 
 
 @cache
 def result_schemas() -> ResultSchemas:
     """Return the schemas of all methods that declare a result. The first call reads source files, so run it outside the event loop."""
     types = {name: declared.returns for name, declared in sorted(DECLARED.items()) if declared.returns is not None}
-    schemas, by_record = _generate(types.values())
+    schemas, by_record = _generate([*types.values(), *NOTIFICATIONS.values()])
     by_record |= _generate(TABLES)[1]
     for record in all_records():
         if record.__name__ in by_record:
             _add_descriptions(record, by_record[record.__name__])
     for record, table in TABLES.items():
         _add_table(table, by_record[record.__name__])
-    return ResultSchemas(dict(zip(types, schemas, strict=True)), by_record)
+    return ResultSchemas(dict(zip(types, schemas[: len(types)], strict=True)), by_record)
 
 
 def all_records(base: type[Record] = Record) -> Iterator[type[Record]]:

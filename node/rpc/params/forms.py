@@ -193,11 +193,6 @@ def parse_filter(value: object, where: str) -> LogFilter:
     )
 
 
-def moment(at_ms: int | None) -> dict[str, object] | None:
-    """Format a time from this node's clock as JSON, in both seconds and milliseconds. Return None if it is unknown."""
-    return None if at_ms is None else {"timestamp": hex(at_ms // 1000), "timestampMs": hex(at_ms)}
-
-
 def _topic(value: object, where: str) -> tuple[bytes, ...]:
     if value is None:
         return ()

@@ -8,19 +8,22 @@ from itertools import product
 from typing import NamedTuple
 
 import msgspec
+from msgspec.structs import asdict, replace
 
 from consensus.economy.messages import Outcome
 from node.backend.interface import NetworkBackend, RpcObserver
 from node.backend.values import BlockRef
 from node.rpc.limits import ITEMS_PER_TURN, RECEIPTS_REMEMBERED_MAX, SUBSCRIBERS_PER_TURN
-from node.rpc.params.forms import data, moment, quantity
-from node.rpc.render import Json
+from node.rpc.params.forms import data
+from node.rpc.render import block_id, moment
 from node.rpc.subscriptions.pacing import NotificationPacer
 from node.rpc.subscriptions.session import Subscription, Topic
+from primitives.api.forms import Quantity, optional_quantity, to_json
+from primitives.api.notifications import FinalizedNotification, MessageNotification, MessageStep
 from primitives.headers import ShardHeader
 from primitives.receipts import CrossShardReceipt
 from primitives.rules import RECEIPT_TYPES
-from shard.views import BlockView, OutgoingReceipt, big
+from shard.views import BlockView, OutgoingReceipt, small
 
 _encode = msgspec.json.Encoder().encode
 _ITEM_COUNT = SUBSCRIBERS_PER_TURN // ITEMS_PER_TURN
@@ -108,9 +111,14 @@ class CrossShardEvents:
                 continue
             self._notified[shard] = crosslink.block.number
             if self.finalized:
-                place = {"shard": hex(shard), **_place(crosslink.block)}
-                result = _encode({**place, "beacon": _place(head.block), "timestamp": hex(head.timestamp)})
-                await pacer.notify((s for s in self.finalized if s.criteria in (None, shard)), result)
+                notification = FinalizedNotification(
+                    shard=Quantity(shard),
+                    number=Quantity(crosslink.block.number),
+                    hash=data(crosslink.block.hash),
+                    beacon=block_id(head.block),
+                    timestamp=Quantity(head.timestamp),
+                )
+                await pacer.notify((s for s in self.finalized if s.criteria in (None, shard)), _encode(to_json(notification)))
             await self._notify_crosslinked(shard, pacer)
         for shard in self._awaited:
             await self._notify_received(shard, pacer)
@@ -135,23 +143,25 @@ class CrossShardEvents:
         header = ShardHeader.decode(view.header)
         width = self._backend.genesis.parameters.limits(header.version).width
         self._remembered_max = max(self._remembered_max, width * RECEIPTS_REMEMBERED_MAX)
-        place: Json = {"block": _place(BlockRef(header.number, view.hash)), "timestamp": hex(header.timestamp)}
+        block = BlockRef(header.number, view.hash)
+        step = self._step("sent", number, block, header.timestamp)
         for receipt in sent:
             queued = moment(self._backend.queued_at(receipt.transaction_hash))
-            details = place | {"transactionHash": data(receipt.transaction_hash), "queued": queued}
-            await self._notify("sent", receipt, receipt.id, details | self._final(receipt.source, header.number), pacer)
+            await self._notify(replace(step, transaction_hash=data(receipt.transaction_hash), queued=queued), receipt, receipt.id, pacer)
             self._remember(self._sent[receipt.source], receipt)
         if sent:
             await self._notify_crosslinked(sent[0].source, pacer)
             await self._notify_processed(pacer)
         await self._notify_received(number, pacer)
+        step = self._step("delivered", number, block, header.timestamp)
         for each in delivered:
-            status = None if each.status is None else hex(each.status)
-            details = place | {"transactionHash": data(each.hash), "status": status} | self._final(number, header.number)
-            await self._notify("delivered", each.receipt, each.hash, details, pacer)
+            delivery = replace(step, transaction_hash=data(each.hash), status=optional_quantity(each.status))
+            await self._notify(delivery, each.receipt, each.hash, pacer)
 
-    def _final(self, chain: int, height: int) -> Json:
-        return {"final": moment(self._backend.final_at(chain, height))}
+    def _step(self, event: str, chain: int, block: BlockRef, timestamp: int) -> MessageStep:
+        """Return the fields that all messages with this event in one block share."""
+        final = moment(self._backend.final_at(chain, block.number))
+        return MessageStep(event=event, block=block_id(block), timestamp=Quantity(timestamp), final=final)
 
     def _remember(self, remembered: deque[OutgoingReceipt], receipt: OutgoingReceipt) -> None:
         if len(remembered) >= self._remembered_max:
@@ -164,10 +174,10 @@ class CrossShardEvents:
         head = self._backend.beacon_head()
         while remembered and remembered[0].block_number <= self._notified[source]:
             receipt = remembered.popleft()
-            details = {"block": _place(head.block), "timestamp": hex(head.timestamp)} | self._final(self._beacon, head.block.number)
+            step = self._step("crosslinked", self._beacon, head.block, head.timestamp)
             if receipt.destination in self._awaited and self._backend.shard(receipt.destination) is not None:
                 self._remember(self._awaited[receipt.destination], receipt)
-            await self._notify("crosslinked", receipt, receipt.id, details, pacer)
+            await self._notify(step, receipt, receipt.id, pacer)
             if receipt.destination == self._beacon:
                 self._remember(self._for_beacon, receipt)
 
@@ -182,9 +192,9 @@ class CrossShardEvents:
                 self._for_beacon.append(receipt)
                 await pacer.spend(count=_ITEM_COUNT)
                 continue
-            details = {"block": _place(head.block), "timestamp": hex(head.timestamp)} | self._final(self._beacon, head.block.number)
-            details |= {"transactionHash": data(receipt.id), "status": hex(answer.outcome == Outcome.DONE)}
-            await self._notify("delivered", receipt, receipt.id, details, pacer)
+            step = self._step("delivered", self._beacon, head.block, head.timestamp)
+            status = Quantity(1 if answer.outcome == Outcome.DONE else 0)
+            await self._notify(replace(step, transaction_hash=data(receipt.id), status=status), receipt, receipt.id, pacer)
 
     async def _notify_received(self, destination: int, pacer: NotificationPacer) -> None:
         """Send a "received" notification for each awaited receipt to `destination` that this node now has. Stop awaiting delivered ones."""
@@ -199,36 +209,27 @@ class CrossShardEvents:
                 continue
             at = moment(self._backend.arrived_at(receipt.source, destination, receipt.nonce))
             if at is not None:
-                await self._notify("received", receipt, receipt.id, at, pacer)
+                step = MessageStep(event="received", timestamp=at.timestamp, timestamp_ms=at.timestamp_ms)
+                await self._notify(step, receipt, receipt.id, pacer)
             elif self._backend.channels.view(receipt.source, destination).delivered <= receipt.nonce:
                 missing[receipt.source] += 1
                 self._awaited[destination].append(receipt)
                 await pacer.spend(count=_ITEM_COUNT)
 
-    async def _notify(
-        self, event: str, receipt: CrossShardReceipt | OutgoingReceipt, id: bytes, place: Json, pacer: NotificationPacer
-    ) -> None:
+    async def _notify(self, step: MessageStep, receipt: CrossShardReceipt | OutgoingReceipt, id: bytes, pacer: NotificationPacer) -> None:
         matching = self.receipts.matching(receipt, id)
         await pacer.spend(count=_ITEM_COUNT)
         if not matching:
             return
-        amount = receipt.amount if isinstance(receipt.amount, bytes) else big(receipt.amount)
-        result = _encode(
-            {
-                "event": event,
-                "id": data(id),
-                "source": hex(receipt.source),
-                "destination": hex(receipt.destination),
-                "nonce": hex(receipt.nonce),
-                "kind": hex(receipt.kind),
-                "sender": data(receipt.sender),
-                "to": data(receipt.to),
-                "amount": quantity(amount),
-                **place,
-            }
+        notification = MessageNotification(
+            **asdict(step),
+            id=data(id),
+            source=Quantity(receipt.source),
+            destination=Quantity(receipt.destination),
+            nonce=Quantity(receipt.nonce),
+            kind=Quantity(receipt.kind),
+            sender=data(receipt.sender),
+            to=data(receipt.to),
+            amount=Quantity(small(receipt.amount) if isinstance(receipt.amount, bytes) else receipt.amount),
         )
-        await pacer.notify(matching, result)
-
-
-def _place(block: BlockRef) -> Json:
-    return {"number": hex(block.number), "hash": data(block.hash)}
+        await pacer.notify(matching, _encode(to_json(notification)))

@@ -6,15 +6,15 @@ from node.rpc.context import Context
 from node.rpc.declarations import dev_method
 from node.rpc.errors import invalid_params
 from node.rpc.methods.dev.control_helpers import controls_of, parse_number
-from node.rpc.methods.shard.messages import render_message
+from node.rpc.methods.shard.messages import message_of
 from node.rpc.params.forms import parse_bool
-from node.rpc.render import Json
+from primitives.api.forms import to_json
 from primitives.receipts import CrossShardReceipt
 from shard.failures import FAILURES
 
 
-def _render(context: Context, receipt: CrossShardReceipt) -> Json:
-    return {"source": hex(receipt.source), "destination": hex(receipt.destination), **render_message(context, receipt)}
+def _render(context: Context, receipt: CrossShardReceipt) -> object:
+    return to_json(message_of(context, receipt))
 
 
 @dev_method("dev_holdMessages(enabled) -> boolean", is_everywhere=True)

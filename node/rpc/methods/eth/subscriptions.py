@@ -49,7 +49,7 @@ async def subscribe(context: Context, arguments: list[object]) -> object:
 
 
 @network_method("shard_subscribe(topic, options?) -> string")
-async def shard_subscribe(context: Context, arguments: list[object]) -> object:
+async def shard_subscribe(context: Context, arguments: list[object]) -> str:
     """Id of a subscription to finalized shard blocks or cross-shard messages (WebSocket)."""
     notifier = _notifier(context)
     name = arguments[0]
@@ -96,7 +96,7 @@ def _no_such(name: object, namespace: str) -> RpcError:
 
 @network_method("shard_unsubscribe(id) -> boolean")
 @shard_method("eth_unsubscribe(id) -> boolean", forwarding=Forwarding.NEVER)
-async def unsubscribe(context: Context, arguments: list[object]) -> object:
+async def unsubscribe(context: Context, arguments: list[object]) -> bool:
     """Ends a subscription (WebSocket)."""
     notifier = _notifier(context)
     id = arguments[0]

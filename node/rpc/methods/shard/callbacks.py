@@ -1,42 +1,64 @@
-"""Renders two parts of a cross-shard message's status: its callback, and the reason why its delivery failed."""
+"""Builds two parts of a cross-shard message's status: its callback, and the outcome of its delivery."""
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from node.rpc.params.forms import data
-from node.rpc.render import Json
+from primitives.api.forms import Quantity
+from primitives.api.message_status import Callback, Delivery, Execution, MessageStatus
 from primitives.callbacks import Outcome, callback_gas_in
 from primitives.receipts import RECEIPT_DATA_BYTES_MAX, ReceiptKind
 from shard.reverts import revert_reason
 from shard.views import DeliveryNote, OutgoingReceipt
 
 
-def render_note(note: DeliveryNote | None) -> Json:
-    """Return the JSON fields that explain why a cross-shard delivery failed, or report that its target had no code."""
+def execution_of(status: int, gas_used: int, note: DeliveryNote | None) -> Execution:
+    """Return the outcome of a delivery. `note` says why it failed, or that its target had no code."""
     note = note or DeliveryNote("")
-    return {
-        "error": note.error or None,
-        "revertData": data(note.revert_data) if note.error else None,
-        "revertReason": revert_reason(note.revert_data),
-        "noCode": note.has_no_code,
-    }
+    return Execution(
+        status=Quantity(status),
+        gas_used=Quantity(gas_used),
+        error=note.error or None,
+        revert_data=data(note.revert_data) if note.error else None,
+        revert_reason=revert_reason(note.revert_data),
+        no_code=note.has_no_code,
+    )
 
 
-def callback_of(receipt: OutgoingReceipt, delivery: Json | None, returned: Json | None) -> object:
+def callback_of(receipt: OutgoingReceipt, delivery: Delivery | None, returned: MessageStatus | None) -> Callback | None:
     """Return the `callback` field of a cross-shard message's status. `delivery` describes its delivery, and `returned` its reply.
 
     Only a call that requests a callback has this field, as does its reply. Return None for other messages and for malformed replies.
     """
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
-        awaited = {"gas": hex(callback_gas_in(receipt.data)), "callSucceeded": None, "returnData": None}
-        return returned["callback"] if returned is not None else awaited | _ran(None)
+        return _awaited(callback_gas_in(receipt.data), None) if returned is None else returned.callback
     result = Outcome.decode(receipt.data, RECEIPT_DATA_BYTES_MAX) if receipt.kind == ReceiptKind.RESULT else None
     if result is None:
         return None
-    return {"gas": hex(receipt.gas_limit), "callSucceeded": result.success, "returnData": data(result.returned)} | _ran(delivery)
-
-
-def _ran(delivery: Json | None) -> Json:
+    callback = _awaited(receipt.gas_limit, result)
     if delivery is None:
-        return {"outcome": None, "block": None, "transactionHash": None} | render_note(None)
-    outcome = "success" if delivery["status"] == "0x1" else "failed"
-    return {"outcome": outcome} | {name: delivery[name] for name in ("block", "transactionHash", *render_note(None))}
+        return callback
+    return replace(
+        callback,
+        outcome="success" if delivery.has_succeeded else "failed",
+        block=delivery.block,
+        transaction_hash=delivery.transaction_hash,
+        error=delivery.error,
+        revert_data=delivery.revert_data,
+        revert_reason=delivery.revert_reason,
+        no_code=delivery.no_code,
+    )
+
+
+def _awaited(gas: int, result: Outcome | None) -> Callback:
+    """Return a callback that has not run yet. `result` is the outcome of the call, if that has been delivered."""
+    return Callback(
+        gas=Quantity(gas),
+        call_succeeded=None if result is None else result.success,
+        return_data=None if result is None else data(result.returned),
+        outcome=None,
+        block=None,
+        transaction_hash=None,
+        no_code=False,
+    )

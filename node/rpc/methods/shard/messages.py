@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any
 
 import msgspec
 import trio
+from msgspec.structs import asdict
 
 from node.backend.interface import ShardBackend
 from node.executors.requests.reads import Storage
@@ -16,9 +16,12 @@ from node.rpc.errors import SERVER, PeerBusy, RpcError, Unhosted, invalid_params
 from node.rpc.history import has_pruned_history
 from node.rpc.limits import MESSAGES_PER_TRANSACTION_MAX
 from node.rpc.methods.shard.message_status import complete_status, message_status, time_of
-from node.rpc.params.forms import data, moment, parse_address, parse_data, parse_hash, parse_quantity
-from node.rpc.render import Json
+from node.rpc.params.forms import data, parse_address, parse_data, parse_hash, parse_quantity
+from node.rpc.render import moment
 from node.rpc.shard_reads import view
+from primitives.api.forms import Quantity
+from primitives.api.message_status import CrossShardTransaction
+from primitives.api.messages import CrossShardMessage, MessageContent, PendingMessage, PendingMessages, UnsignedCall, UnsignedTransfer
 from primitives.callbacks import CALLBACK_GAS_BYTES
 from primitives.prices import OSAKA_PRICES
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, CrossShardReceipt
@@ -38,7 +41,7 @@ _DATA_BYTE_GAS = OSAKA_PRICES.floor_nonzero_byte
 
 
 @network_method("shard_getCrossShardTransaction(hash) -> object|null")
-async def get_cross_shard_transaction(context: Context, arguments: list[object]) -> object:
+async def get_cross_shard_transaction(context: Context, arguments: list[object]) -> CrossShardTransaction | msgspec.Raw | None:
     """Progress of the cross-shard messages that a transaction sent, or of one message by its id."""
     wanted = parse_hash(arguments[0], "argument 0")
     found = await _local_status(context, wanted)
@@ -57,14 +60,14 @@ async def get_cross_shard_transaction(context: Context, arguments: list[object])
     return None
 
 
-async def _local_status(context: Context, wanted: bytes) -> dict[str, Any] | None:
+async def _local_status(context: Context, wanted: bytes) -> CrossShardTransaction | None:
     shards = [shard for _, shard in context.hosted() if shard is not None]
     # Try message ids first: a delivery's transaction hash is the message's id, and that transaction may have sent other messages.
     for shard in shards:
         outgoing = await shard.outgoing_receipt(wanted)
         if outgoing is not None:
             statuses = [await message_status(context, outgoing, await time_of(shard, outgoing.block_hash))]
-            return {"transactionHash": data(outgoing.transaction_hash), "receipts": statuses}
+            return CrossShardTransaction(transaction_hash=data(outgoing.transaction_hash), receipts=statuses)
     for shard in shards:
         sent = await shard.outgoing_of(wanted)
         if sent:
@@ -73,16 +76,16 @@ async def _local_status(context: Context, wanted: bytes) -> dict[str, Any] | Non
                 return None  # the hash is the id of a message whose source shard is not hosted here
             sent_at = await time_of(shard, sent[0].block_hash)
             statuses = [await message_status(context, receipt, sent_at) for receipt in sent[:MESSAGES_PER_TRANSACTION_MAX]]
-            return {"transactionHash": data(wanted), "receipts": statuses}
+            return CrossShardTransaction(transaction_hash=data(wanted), receipts=statuses)
     return await _waiting(context, shards, wanted)
 
 
-async def _waiting(context: Context, shards: list[ShardBackend], wanted: bytes) -> dict[str, Any] | None:
+async def _waiting(context: Context, shards: list[ShardBackend], wanted: bytes) -> CrossShardTransaction | None:
     """Return the status of the cross-shard transaction with hash `wanted` if it is still in a pool, otherwise None."""
     for shard in shards:
         pooled = await shard.pooled_transaction(wanted)
         if pooled is not None and read_transaction(pooled.raw).to == OUTBOX:
-            return {"transactionHash": data(wanted), "queued": moment(context.backend.queued_at(wanted)), "receipts": []}
+            return CrossShardTransaction(transaction_hash=data(wanted), queued=moment(context.backend.queued_at(wanted)), receipts=[])
     return None
 
 
@@ -98,24 +101,30 @@ def _channel(context: Context, arguments: list[object]) -> tuple[int, int]:
     return source, destination
 
 
-def render_message(context: Context, receipt: CrossShardReceipt) -> Json:
-    """Return a message's id and content as JSON."""
-    return {
-        "id": data(receipt.identity(context.backend.genesis.parameters.receipt_form)),
-        "nonce": hex(receipt.nonce),
-        "kind": hex(receipt.kind),
-        "sender": data(receipt.sender),
-        "to": data(receipt.to),
-        "amount": hex(receipt.amount),
-        "gasLimit": hex(receipt.gas_limit),
-        "fee": hex(receipt.fee),
-        "refundTo": data(receipt.refund_to),
-        "data": data(receipt.data),
-    }
+def _content(context: Context, receipt: CrossShardReceipt) -> MessageContent:
+    return MessageContent(
+        id=data(receipt.identity(context.backend.genesis.parameters.receipt_form)),
+        nonce=Quantity(receipt.nonce),
+        kind=Quantity(receipt.kind),
+        sender=data(receipt.sender),
+        to=data(receipt.to),
+        amount=Quantity(receipt.amount),
+        gas_limit=Quantity(receipt.gas_limit),
+        fee=Quantity(receipt.fee),
+        refund_to=data(receipt.refund_to),
+        data=data(receipt.data),
+    )
+
+
+def message_of(context: Context, receipt: CrossShardReceipt) -> CrossShardMessage:
+    """Return a message's id, content and channel."""
+    return CrossShardMessage(
+        **asdict(_content(context, receipt)), source=Quantity(receipt.source), destination=Quantity(receipt.destination)
+    )
 
 
 @network_method("shard_getPendingReceipts(source, destination, nonce?) -> object")
-async def get_pending_receipts(context: Context, arguments: list[object]) -> object:
+async def get_pending_receipts(context: Context, arguments: list[object]) -> PendingMessages:
     """Messages from one shard to another that are not delivered yet."""
     source, destination = _channel(context, arguments)
     channel = context.backend.channels.view(source, destination)
@@ -126,16 +135,19 @@ async def get_pending_receipts(context: Context, arguments: list[object]) -> obj
     if found is None:
         raise RpcError(SERVER, f"neither shard {source} nor shard {destination} is hosted by this node: use a node that hosts one")
     end = first + len(found)
-    return {
-        "source": hex(source),
-        "destination": hex(destination),
-        "sent": hex(channel.sent),
-        "crosslinked": hex(channel.recorded),
-        "delivered": hex(channel.delivered),
-        "closed": channel.is_closed,
-        "receipts": [render_message(context, one) | {"state": "crosslinked" if one.nonce < channel.recorded else "sent"} for one in found],
-        "next": hex(end) if found and end < channel.sent else None,
-    }
+    messages = [
+        PendingMessage(**asdict(_content(context, one)), state="crosslinked" if one.nonce < channel.recorded else "sent") for one in found
+    ]
+    return PendingMessages(
+        source=Quantity(source),
+        destination=Quantity(destination),
+        sent=Quantity(channel.sent),
+        crosslinked=Quantity(channel.recorded),
+        delivered=Quantity(channel.delivered),
+        closed=channel.is_closed,
+        receipts=messages,
+        next=Quantity(end) if found and end < channel.sent else None,
+    )
 
 
 async def _stored_base_fee(context: Context, source: int, destination: int, *, returns: bool = False) -> int:
@@ -177,25 +189,26 @@ def _with_margin(quote: int) -> int:
     return quote + quote * FEE_MARGIN_PERCENT // 100
 
 
-def _call(context: Context, source: int, payload: bytes, value: int) -> Json:
+def _outbox_transaction(context: Context, source: int, payload: bytes, amount: int, fee: int) -> UnsignedTransfer:
+    value = amount + fee
     if value >= 2**256:
         raise invalid_params("invalid argument 3: amount and fee together exceed 256 bits")
     chain_id = context.backend.genesis.parameters.chain_id(source)
-    return {"chainId": hex(chain_id), "to": data(OUTBOX), "data": data(payload), "value": hex(value)}
+    return UnsignedTransfer(chain_id=Quantity(chain_id), to=data(OUTBOX), data=data(payload), value=Quantity(value), fee=Quantity(fee))
 
 
 @network_method("shard_buildTransfer(source, destination, to, amount) -> object")
-async def build_transfer(context: Context, arguments: list[object]) -> object:
+async def build_transfer(context: Context, arguments: list[object]) -> UnsignedTransfer:
     """Unsigned transaction that sends coins to another shard."""
     source, destination = _channel(context, arguments)
     to = parse_address(arguments[2], "argument 2")
     amount = parse_quantity(arguments[3], "argument 3")
     await _stored_base_fee(context, source, destination)
-    return _call(context, source, OUTBOX_CONTRACT.encode_call("transfer", destination, to), amount) | {"fee": "0x0"}
+    return _outbox_transaction(context, source, OUTBOX_CONTRACT.encode_call("transfer", destination, to), amount, fee=0)
 
 
 @network_method("shard_buildCall(source, destination, to, amount, data, gas, refundTo, callbackGas?) -> object")
-async def build_call(context: Context, arguments: list[object]) -> object:
+async def build_call(context: Context, arguments: list[object]) -> UnsignedCall:
     """Unsigned transaction that calls a contract on another shard."""
     source, destination = _channel(context, arguments)
     to = parse_address(arguments[2], "argument 2")
@@ -241,4 +254,4 @@ async def build_call(context: Context, arguments: list[object]) -> object:
         quote = max(quote, FEE_FACTOR * (gas * stored_fee + (callback_gas or 0) * shard.heads().base_fee))
     if fee < quote:
         fee = _with_margin(quote)
-    return _call(context, source, sent, amount + fee) | {"fee": hex(fee), "quote": hex(quote)}
+    return UnsignedCall(**asdict(_outbox_transaction(context, source, sent, amount, fee)), quote=Quantity(quote))

@@ -13,13 +13,14 @@ from node.rpc.errors import SERVER, RpcError, Unhosted, invalid_params
 from node.rpc.history import has_pruned_history
 from node.rpc.params.forms import data, parse_hash
 from node.rpc.remote_shards import SEARCH_PROOF
-from node.rpc.render import Json
+from primitives.api.forms import Quantity
+from primitives.api.messages import MessageProof
 from primitives.errors import InvalidProof, InvalidQuery
 from shard.views import OutgoingReceipt
 
 
 @network_method("shard_getReceiptProof(hash) -> object|null", forwarding=Forwarding.FROM_PEERS)
-async def get_receipt_proof(context: Context, arguments: list[object]) -> object:
+async def get_receipt_proof(context: Context, arguments: list[object]) -> MessageProof | msgspec.Raw | None:
     """Offline-verifiable proof of a cross-shard message, found by message id or transaction hash; null until the message is final."""
     wanted = parse_hash(arguments[0], "argument 0")
     for number, shard in context.hosted():
@@ -58,7 +59,7 @@ async def _search(context: Context, shard: int, wanted: bytes) -> msgspec.Raw | 
     return response if isinstance(response, msgspec.Raw) and bytes(response) != b"null" else None
 
 
-async def _prove(context: Context, receipt: OutgoingReceipt) -> Json | None:
+async def _prove(context: Context, receipt: OutgoingReceipt) -> MessageProof | None:
     try:
         proof = await context.backend.receipt_proof(receipt)
     except InvalidProof as error:
@@ -67,10 +68,10 @@ async def _prove(context: Context, receipt: OutgoingReceipt) -> Json | None:
         raise RpcError(SERVER, f"this receipt cannot be proved: {error.message}; {advice}") from error
     if proof is None:
         return None
-    return {
-        "id": data(receipt.id),
-        "source": hex(receipt.source),
-        "destination": hex(receipt.destination),
-        "nonce": hex(receipt.nonce),
-        "proof": data(proof),
-    }
+    return MessageProof(
+        id=data(receipt.id),
+        source=Quantity(receipt.source),
+        destination=Quantity(receipt.destination),
+        nonce=Quantity(receipt.nonce),
+        proof=data(proof),
+    )

@@ -6,16 +6,19 @@ from collections import deque
 from dataclasses import dataclass
 
 import trio
+from msgspec import UNSET
+from msgspec.structs import asdict, replace
 
 from node.executors.requests.calls import SimulateDelivery, SimulateTransaction
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
 from node.rpc.limits import SIMULATED_BYTES_MAX, SIMULATED_MESSAGES_MAX, SIMULATION_SECONDS_MAX
-from node.rpc.methods.shard.callbacks import render_note
-from node.rpc.methods.shard.messages import render_message
+from node.rpc.methods.shard.callbacks import execution_of
+from node.rpc.methods.shard.messages import message_of
 from node.rpc.params.forms import data
 from node.rpc.pending import parse_call_at
-from node.rpc.render import Json
+from primitives.api.forms import optional_quantity
+from primitives.api.message_simulation import SimulatedExecution, SimulatedLog, SimulatedMessage, Simulation
 from primitives.errors import Interrupted
 from primitives.receipts import CrossShardReceipt
 from shard.contracts import OUTBOX
@@ -34,7 +37,7 @@ class _Message:
     receipt: CrossShardReceipt
     parent: bytes | None
     skipped: str | None = None
-    delivery: Json | None = None
+    delivery: SimulatedExecution | None = None
     gas_needed: int | None = None
 
 
@@ -70,7 +73,7 @@ class _Simulation:
                     message.skipped = "limit"
                     self._deadline = 0.0
                 else:
-                    message.delivery = _render_step(step)
+                    message.delivery = _execution(step)
                     message.gas_needed = step.gas_needed
                     overlays[destination] = step.overlay
                     size += len(step.outcome.output) + sum(len(content) for _, _, content in step.logs)
@@ -108,7 +111,7 @@ class _Simulation:
 
 
 @shard_method("shard_simulateTransaction(call) -> object", cost=Cost.QUEUED)
-async def simulate_transaction(context: Context, arguments: list[object]) -> object:
+async def simulate_transaction(context: Context, arguments: list[object]) -> Simulation:
     """Simulated outcome and required gas of a transaction and of every cross-shard message that it triggers. Nothing is sent."""
     _, request, block = await parse_call_at(context, arguments[0], "pending", None, None)
     assert block is not None, "`pending` names the next block"
@@ -122,36 +125,29 @@ async def simulate_transaction(context: Context, arguments: list[object]) -> obj
             for place, funded in (await simulation.run(is_funded=True)).items():
                 if place in messages and funded.skipped is None:
                     messages[place].gas_needed = funded.gas_needed and max(funded.gas_needed, messages[place].gas_needed or 0)
-    return {
-        "transaction": _render_step(first) | {"gasNeeded": _gas(first.gas_needed)},
-        "messages": [_render(context, message) for message in messages.values()],
-        "complete": simulation.is_complete,
-    }
+    return Simulation(
+        transaction=_execution(first),
+        messages=[_simulated(context, message) for message in messages.values()],
+        complete=simulation.is_complete,
+    )
 
 
-def _gas(gas: int | None) -> str | None:
-    return None if gas is None else hex(gas)
+def _simulated(context: Context, message: _Message) -> SimulatedMessage:
+    return SimulatedMessage(
+        **asdict(message_of(context, message.receipt)),
+        parent=None if message.parent is None else data(message.parent),
+        skipped=message.skipped,
+        delivery=None if message.delivery is None else replace(message.delivery, gas_needed=optional_quantity(message.gas_needed)),
+    )
 
 
-def _render(context: Context, message: _Message) -> Json:
-    receipt = message.receipt
-    return render_message(context, receipt) | {
-        "parent": None if message.parent is None else data(message.parent),
-        "source": hex(receipt.source),
-        "destination": hex(receipt.destination),
-        "skipped": message.skipped,
-        "delivery": None if message.delivery is None else message.delivery | {"gasNeeded": _gas(message.gas_needed)},
-    }
-
-
-def _render_step(step: SimulatedStep) -> Json:
+def _execution(step: SimulatedStep) -> SimulatedExecution:
     outcome = step.outcome
     note = DeliveryNote(outcome.error, b"" if outcome.success else outcome.output[:REVERT_BYTES_MAX], step.has_no_code)
-    return {
-        "status": hex(outcome.success),
-        "gasUsed": hex(outcome.gas_used),
-        "output": data(outcome.output),
-        "logs": [{"address": data(to), "topics": list(map(data, topics)), "data": data(content)} for to, topics, content in step.logs],
-        **render_note(note),
-        **({"innerOutOfGas": True} if outcome.is_inner_out_of_gas else {}),
-    }
+    return SimulatedExecution(
+        **asdict(execution_of(1 if outcome.success else 0, outcome.gas_used, note)),
+        output=data(outcome.output),
+        logs=[SimulatedLog(data(address), list(map(data, topics)), data(content)) for address, topics, content in step.logs],
+        inner_out_of_gas=True if outcome.is_inner_out_of_gas else UNSET,
+        gas_needed=optional_quantity(step.gas_needed),
+    )
