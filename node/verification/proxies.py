@@ -6,15 +6,21 @@ from node.verification.chain import Chain
 from node.verification.form import ADDRESS, Form
 from node.verification.messages import VerificationError
 from node.verification.responses import Body, success
+from primitives.api.accounts import ProxyImplementation
+from primitives.api.forms import from_json
 
 _ANY = "0x" + "00" * 20
 
 
+async def _implementations(chain: Chain, address: str) -> list[ProxyImplementation]:
+    return from_json(await chain.call("shard_getImplementations", address, "latest"), list[ProxyImplementation])
+
+
 async def implementation_of(chain: Chain, address: str) -> str:
     """Return the implementation whose ABI applies to a proxy, or an empty text. The slot of ERC-1967 counts even if it names a proxy."""
-    found = await chain.call("shard_getImplementations", address, "latest")
-    stored = [each for each in found if each["kind"] == "erc1967"]
-    return str((stored or found)[-1]["address"]) if found else ""
+    found = await _implementations(chain, address)
+    stored = [each for each in found if each.kind == "erc1967"]
+    return (stored or found)[-1].address if found else ""
 
 
 async def submit_proxy(form: Form, chain: Chain) -> Body:
@@ -29,7 +35,7 @@ async def check_proxy(form: Form, chain: Chain) -> Body:
     guid = form.matching("guid", ADDRESS.removeprefix("0x") * 2, "the result of verifyproxycontract").lower()
     address = f"0x{guid[:40]}"
     expected = f"0x{guid[40:]}"
-    found = [each["address"] for each in await chain.call("shard_getImplementations", address, "latest")]
+    found = [each.address for each in await _implementations(chain, address)]
     if not found:
         raise VerificationError(f"{address} is no proxy of a known kind: correct the address, or the URL's shard")
     if expected not in (_ANY, *found):

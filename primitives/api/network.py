@@ -14,7 +14,20 @@ class NetworkSize(Record, kw_only=True):
     """The number of shards. Shards are numbered from 0."""
 
 
-class Network(NetworkSize, kw_only=True):
+class NetworkSettings(NetworkSize, kw_only=True):
+    """The part of `Network` that no block changes. It is all that a step of `explore` can read during a search of states."""
+
+    faucet: Data | UnsetType | None = UNSET
+    """The account from which `dev_faucet` pays, or null if the node has no faucet."""
+    test_accounts: list[PublicAccount] = field(default_factory=list)
+    """The accounts that `dev_sendTestTransaction` can send from."""
+    mines_on_demand: bool | UnsetType = UNSET
+    """True for `shardnet dev`, where blocks and epochs do not come automatically. It is missing on other networks."""
+    code_size_limit: Quantity | UnsetType = UNSET
+    """The maximum size of a contract's code, in bytes. It is present only if a flag of `shardnet dev` has changed that limit."""
+
+
+class Network(NetworkSettings, kw_only=True):
     """The chains of a network, as one node sees them."""
 
     genesis_root: Data
@@ -23,20 +36,12 @@ class Network(NetworkSize, kw_only=True):
     """Whether the node has caught up with the network and can serve clients."""
     peers: Quantity
     """The number of peers that the node is connected to."""
-    faucet: Data | None = None
-    """The account from which `dev_faucet` pays, or null if the node has no faucet."""
-    test_accounts: list[PublicAccount] = field(default_factory=list)
-    """The accounts that `dev_sendTestTransaction` can send from."""
     beacon: BeaconOverview
     """The beacon chain."""
     shards: list[ShardOverview]
     """The shards, in the order of their numbers."""
     replaying: list[Replay] | UnsetType = UNSET
     """The chains that are replaying missed blocks. It is missing if there are none."""
-    mines_on_demand: bool | UnsetType = UNSET
-    """True for `shardnet dev`, where blocks and epochs do not come automatically. It is missing on other networks."""
-    code_size_limit: Quantity | UnsetType = UNSET
-    """The maximum size of a contract's code, in bytes. It is present only if a flag of `shardnet dev` has changed that limit."""
 
 
 class PublicAccount(Record):

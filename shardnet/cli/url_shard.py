@@ -12,7 +12,9 @@ from contextlib import closing, suppress
 import click
 from click.core import ParameterSource
 
+from primitives.api.network import Network
 from primitives.errors import UserError
+from shardnet.client.api.reading import InvalidResult, parse
 from shardnet.client.endpoints import chain_path
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.client.sent.failures import UNSUPPORTED_CODES
@@ -75,10 +77,11 @@ def _find_shard(url: str) -> int | None:
             return int(digits)
         try:
             network, chain_id = client.batch([("shard_getNetwork", ()), ("eth_chainId", ())])
-            return next((int(each["shard"], 16) for each in network["shards"] if each["chainId"] == chain_id), None)
+            shards = parse("shard_getNetwork", network, Network).shards
+            return next((int(each.shard) for each in shards if hex(each.chain_id) == chain_id), None)
         except CallRefused as error:
             if error.code not in UNSUPPORTED_CODES:
                 raise
             return None
-        except (KeyError, TypeError, ValueError):
+        except InvalidResult:
             raise Unreachable(f"{client.url} does not say which shard it serves: name one with --shard") from None

@@ -5,10 +5,13 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
+from msgspec import UNSET
+
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, GRANT_WEI
 from primitives.errors import UserError
 from primitives.settings.message_limit import LIMIT_HINT
 from primitives.settings.public_phrases import is_public
+from shardnet.client.api.network import get_network_settings
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sent.guard import handling
@@ -71,8 +74,9 @@ def funding_advice(client: Client, address: str, shard: int) -> str:
     is_open = False
     can_pay = False
     with suppress(UserError), handling(UserError):
+        faucet = get_network_settings(client).faucet
         # A node without this field cannot turn its faucet off.
-        payer = client.call("shard_getNetwork").get("faucet", FAUCET_ACCOUNT.address)
+        payer = FAUCET_ACCOUNT.address if faucet is UNSET else faucet
         balance = ShardClient(client, shard).call("eth_getBalance", payer or FAUCET_ACCOUNT.address, "latest")
         can_pay = int(balance, 16) > GRANT_WEI
         is_open = can_pay and (payer is None or payer.lower() == FAUCET_ACCOUNT.address.lower())

@@ -11,6 +11,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, NamedTuple
 
+from msgspec import UNSET
+
 from primitives.errors import UserError
 from primitives.support.code_size import CODE_SIZE_ADVICE, CODE_SIZE_ERRORS
 from primitives.support.texts import printable
@@ -19,6 +21,7 @@ from shardnet.client.abis import Abis, Contract
 from shardnet.client.abis.lookup import NotDeployable, read_library
 from shardnet.client.abis.tokens import token_contract
 from shardnet.client.advice import funding_advice, unit_advice
+from shardnet.client.api.network import get_network_settings, get_shard_count
 from shardnet.client.calls import CALL_TRACER, call_object, cause_of, failure_of, submit
 from shardnet.client.format import show_coins, with_checksum
 from shardnet.client.gas import latest_rules
@@ -105,7 +108,7 @@ def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis:
     """
     name = deployment.contract.name
     address = deployment.address
-    count = int(client.call("shard_getNetwork")["shardCount"], 16)
+    count = get_shard_count(client)
     shards = {shard: ShardClient(client, shard) for shard in range(count) if deployment.shard in (None, shard)}
     if not shards:
         raise NotDeployable(f"there is no shard {deployment.shard}: choose one from 0 to {count - 1}")
@@ -144,10 +147,10 @@ class _SizeLimit(NamedTuple):
 
 
 def _size_limit(rpc: ShardClient) -> _SizeLimit:
-    network = rpc.call("shard_getNetwork")
-    own = network.get("codeSizeLimit")
-    remedy = f"{_SIZE_REMEDY}; {CODE_SIZE_ADVICE}" if network.get("minesOnDemand") else _SIZE_REMEDY
-    return _SizeLimit(latest_rules(rpc).prices.code_bytes_max if own is None else int(own, 16), remedy)
+    network = get_network_settings(rpc)
+    own = network.code_size_limit
+    remedy = f"{_SIZE_REMEDY}; {CODE_SIZE_ADVICE}" if network.mines_on_demand else _SIZE_REMEDY
+    return _SizeLimit(latest_rules(rpc).prices.code_bytes_max if own is UNSET else own, remedy)
 
 
 def _exists(rpc: ShardClient, address: str, block: str) -> bool:

@@ -5,6 +5,9 @@ from __future__ import annotations
 import time
 from typing import Any, Protocol
 
+from primitives.api.network import NetworkSettings
+from shardnet.client.api.reading import parse
+
 TICK_SECONDS = 1.0
 """Interval of a `Ticker`'s blocks. Each block adds at least a second to the chain's clock, so more would make it run ahead."""
 
@@ -17,7 +20,7 @@ class Caller(Protocol):
 
 def is_idle(call: Caller) -> bool:
     """Return whether the network makes blocks only on demand."""
-    return bool(call("shard_getNetwork").get("minesOnDemand"))
+    return bool(parse("shard_getNetwork", call("shard_getNetwork"), NetworkSettings).mines_on_demand)
 
 
 def end_epoch_if_idle(call: Caller) -> None:

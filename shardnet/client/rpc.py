@@ -19,6 +19,7 @@ from typing import Any, Protocol
 from primitives.errors import InvalidConfig, UserError
 from primitives.support.json_depth import count_values, measure_json
 from primitives.support.texts import printable
+from shardnet.client.api.network import get_shard_count
 from shardnet.client.endpoints import Endpoint, advise_path, public_url
 from shardnet.client.hints import CommandTarget
 from shardnet.client.responses import limit_responses, read_body
@@ -347,7 +348,7 @@ class ShardClient:
 
 def check_shards(client: Client, by_option: dict[str, int]) -> int:
     """Return the number of shards. Raise InvalidConfig if an option names a shard that does not exist."""
-    count = int(client.call("shard_getNetwork")["shardCount"], 16)
+    count = get_shard_count(client)
     for option, shard in by_option.items():
         if shard >= count:
             raise InvalidConfig(option, f"there is no shard {shard}, this network has shards 0 to {count - 1}")

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
+from primitives.api.accounts import DroppedTransaction
 from primitives.errors import UserError
 from primitives.support.texts import printable
+from shardnet.client.api.reading import InvalidResult, parse
 from shardnet.client.rpc import BatchClient, CallRefused, Calls, Client, RateLimited, ShardClient, Unreachable
 from shardnet.client.sent.failures import NOT_MINED_CODE, UNSUPPORTED_CODES
 from shardnet.client.sent.guard import handling, waiting_until
@@ -55,7 +57,7 @@ def load_account(key: str | bytes) -> LocalAccount:
 class TransactionDropped(NotCompleted):
     """Raised when a transaction has left the node's pool. `record` is the result of `shard_getDroppedTransaction`."""
 
-    def __init__(self, message: str, record: dict[str, Any]) -> None:
+    def __init__(self, message: str, record: DroppedTransaction) -> None:
         super().__init__(message)
         self.record = record
 
@@ -149,9 +151,12 @@ class TransactionSender:
         except CallRefused as error:
             self._reports_drops = error.code not in UNSUPPORTED_CODES
             return
-        for hash, dropped in zip(hashes, results, strict=True):
-            if isinstance(dropped, dict) and "message" in dropped:
-                raise TransactionDropped(f"{hash} was dropped because {printable(str(dropped['message']))}", dropped)
+        for hash, result in zip(hashes, results, strict=True):
+            # An invalid result must not end the wait, because the transaction may still be mined.
+            with suppress(InvalidResult):
+                if result is not None:
+                    dropped = parse("shard_getDroppedTransaction", result, DroppedTransaction)
+                    raise TransactionDropped(f"{hash} was dropped because {printable(dropped.message)}", dropped)
 
     def send_with_rising_tip(
         self,
@@ -263,9 +268,8 @@ def wait_for_grant(rpc: ShardClient, hash: str, deadline: float, on_timeout: Cal
         return TransactionSender(rpc).wait_for_receipts([hash], deadline, on_timeout)[0]
     except TransactionDropped as error:
         record = error.record
-        if record.get("reason") not in ("nonce_used", "replaced"):
+        if record.reason not in ("nonce_used", "replaced"):
             raise
-    nonce = int(record["nonce"], 16)
-    poll(lambda: int(rpc.call("eth_getTransactionCount", record["from"], "latest"), 16) > nonce or None, deadline, on_timeout)
+    poll(lambda: int(rpc.call("eth_getTransactionCount", record.sender, "latest"), 16) > record.nonce or None, deadline, on_timeout)
     receipt: dict[str, Any] | None = rpc.call("eth_getTransactionReceipt", hash)
     return receipt

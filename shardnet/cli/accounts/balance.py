@@ -6,10 +6,11 @@ from pathlib import Path
 
 import click
 
+from primitives.api.accounts import ShardBalance
 from shardnet.cli.options import ADDRESS, on_network, open_client, print_json
+from shardnet.client.api.accounts import get_balances
 from shardnet.client.format import show_coins
 
-_FIELDS = {"shard": "shard", "chain_id": "chainId", "wei": "balance", "nonce": "nonce"}
 _UNHOSTED = "not hosted by this node or its connected peers"
 
 
@@ -19,21 +20,18 @@ _UNHOSTED = "not hosted by this node or its connected peers"
 @on_network
 def balance(address: str, tag: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Show the balance of an account on every shard. ADDRESS may be the number of a test account."""
-    response = open_client(data_dir, node, rpc).call("shard_getBalances", address, tag)
-    entries = [{name: _number(entry[key]) for name, key in _FIELDS.items()} for entry in response["shards"]]
-    total = int(response["total"], 16)
+    balances = get_balances(open_client(data_dir, node, rpc), address, tag)
     if as_json:
-        # Wei amounts are strings, because most JSON parsers keep only 53 bits of a number.
-        texts = [None if entry["wei"] is None else str(entry["wei"]) for entry in entries]
-        shown = [{**entry, "wei": text} for entry, text in zip(entries, texts, strict=True)]
-        print_json({"address": address, "shards": shown, "total": str(total)})
+        print_json({"address": address, "shards": [_as_json(entry) for entry in balances.shards], "total": str(balances.total)})
         return
-    for entry in entries:
-        amount = _UNHOSTED if entry["wei"] is None else f"{show_coins(entry['wei'])} coins, nonce {entry['nonce']}"
-        click.echo(f"shard {entry['shard']} (chain id {entry['chain_id']}): {amount}")
-    is_partial = any(entry["wei"] is None for entry in entries)
-    click.echo(f"total: {show_coins(total)} coins" + (", on the other shards only" if is_partial else ""))
+    for entry in balances.shards:
+        amount = _UNHOSTED if entry.balance is None else f"{show_coins(entry.balance)} coins, nonce {entry.nonce}"
+        click.echo(f"shard {entry.shard} (chain id {entry.chain_id}): {amount}")
+    is_partial = any(entry.balance is None for entry in balances.shards)
+    click.echo(f"total: {show_coins(balances.total)} coins" + (", on the other shards only" if is_partial else ""))
 
 
-def _number(value: str | None) -> int | None:
-    return None if value is None else int(value, 16)
+def _as_json(entry: ShardBalance) -> dict[str, object]:
+    # Wei amounts are strings, because most JSON parsers keep only 53 bits of a number.
+    wei = None if entry.balance is None else str(entry.balance)
+    return {"shard": entry.shard, "chain_id": entry.chain_id, "wei": wei, "nonce": entry.nonce}

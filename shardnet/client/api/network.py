@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-from primitives.api.network import Network, NetworkSize
+from primitives.api.network import Network, NetworkSettings, NetworkSize
 from shardnet.client.api.reading import Caller, read
 
 
 def get_network(rpc: Caller) -> Network:
     """Return the network's chains, as the node sees them."""
     return read(rpc, "shard_getNetwork", Network)
+
+
+def get_network_settings(rpc: Caller) -> NetworkSettings:
+    """Return the facts about the network that no block changes."""
+    return read(rpc, "shard_getNetwork", NetworkSettings)
 
 
 def get_shard_count(rpc: Caller) -> int:

@@ -9,6 +9,8 @@ from node.rpc.declarations import shard_method
 from node.rpc.errors import RpcError
 from node.rpc.params.forms import data, parse_hash
 from node.rpc.remote_shards import UNDECODABLE
+from primitives.api.accounts import DroppedTransaction
+from primitives.api.forms import Quantity
 from primitives.types import Address
 from shard.pool import Dropped, DropReason
 from shard.transactions import read_transaction
@@ -34,7 +36,7 @@ class _PeerResult(msgspec.Struct):
 
 
 @shard_method("shard_getDroppedTransaction(hash) -> object|null", reads_history=False)
-async def get_dropped_transaction(context: Context, arguments: list[object]) -> object:
+async def get_dropped_transaction(context: Context, arguments: list[object]) -> DroppedTransaction | None:
     """Why a transaction left the pool without being mined, and what to do next."""
     transaction_hash = parse_hash(arguments[0], "argument 0")
     shard = context.shard()
@@ -65,12 +67,12 @@ async def _reason_of_peer(context: Context, transaction_hash: bytes) -> DropReas
     return None
 
 
-def _render(transaction_hash: bytes, dropped: Dropped) -> dict[str, object]:
-    return {
-        "hash": data(transaction_hash),
-        "from": data(dropped.sender),
-        "nonce": hex(dropped.nonce),
-        "reason": dropped.reason.value,
-        "message": dropped.explain(),
-        "replacedBy": None if dropped.replaced_by is None else data(dropped.replaced_by),
-    }
+def _render(transaction_hash: bytes, dropped: Dropped) -> DroppedTransaction:
+    return DroppedTransaction(
+        hash=data(transaction_hash),
+        sender=data(dropped.sender),
+        nonce=Quantity(dropped.nonce),
+        reason=dropped.reason.value,
+        message=dropped.explain(),
+        replaced_by=None if dropped.replaced_by is None else data(dropped.replaced_by),
+    )

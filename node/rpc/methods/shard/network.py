@@ -15,12 +15,13 @@ from node.rpc.declarations import Cost, Forwarding, network_method
 from node.rpc.earliest import EARLIEST, at_earliest
 from node.rpc.errors import RpcError, invalid_params
 from node.rpc.limits import ACCOUNTS_PER_PAGE_MAX
-from node.rpc.methods.beacon.beacon import ref
-from node.rpc.params.forms import data, parse_address, parse_hash, parse_number_or_tag, parse_quantity, quantity
+from node.rpc.params.forms import data, parse_address, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.render import block_id
 from node.rpc.replays import replays_of
-from primitives.api.forms import Quantity
+from primitives.api.accounts import AccountPage, Balances, CoinsInFlight, ShardBalance, Supply
+from primitives.api.forms import Quantity, Signed
 from primitives.api.network import BeaconOverview, Network, PoolSize, PublicAccount, ShardOverview
+from shard.views import small
 
 
 def _shard_overview(context: Context, number: int, shard: ShardBackend | None, head: BeaconHead) -> ShardOverview:
@@ -97,7 +98,7 @@ async def _account(context: Context, number: int, shard: ShardBackend | None, ad
 
 
 @network_method("shard_getBalances(address, block?) -> object")
-async def get_balances(context: Context, arguments: list[object]) -> object:
+async def get_balances(context: Context, arguments: list[object]) -> Balances:
     """Balance and nonce of an account on every shard, and the total."""
     address = parse_address(arguments[0], "argument 0")
     tag = "latest" if arguments[1] is None else parse_number_or_tag(arguments[1], "argument 1")
@@ -111,38 +112,38 @@ async def get_balances(context: Context, arguments: list[object]) -> object:
         if account is not None:
             total += account[0]
         entries.append(
-            {
-                "shard": hex(number),
-                "chainId": hex(context.backend.genesis.parameters.chain_id(number)),
-                "balance": None if account is None else hex(account[0]),
-                "nonce": None if account is None else hex(account[1]),
-            }
+            ShardBalance(
+                shard=Quantity(number),
+                chain_id=Quantity(context.backend.genesis.parameters.chain_id(number)),
+                balance=None if account is None else Quantity(account[0]),
+                nonce=None if account is None else Quantity(account[1]),
+            )
         )
-    return {"address": data(address), "shards": entries, "total": hex(total)}
+    return Balances(address=data(address), shards=entries, total=Quantity(total))
 
 
 @network_method("shard_getSupply() -> object")
-async def get_supply(context: Context, arguments: list[object]) -> object:
+async def get_supply(context: Context, arguments: list[object]) -> Supply:
     """Breakdown of the coin supply in wei: the amounts in shards, messages, stakes and treasury, and those issued and burned."""
     terms = context.backend.supply()
-    return {
-        "beacon": ref(terms.block),
-        "crosslinks": [ref(crosslink) for crosslink in terms.crosslinks],
-        "shards": [hex(value) for value in terms.shards],
-        "inFlight": [{"source": hex(s), "destination": hex(d), "value": hex(value)} for s, d, value in terms.in_flight],
-        "stakes": hex(terms.stakes),
-        "unclaimed": hex(terms.unclaimed),
-        "feePool": hex(terms.fee_pool),
-        "treasury": hex(terms.treasury),
-        "genesis": hex(terms.genesis),
-        "issued": hex(terms.issued),
-        "burned": hex(terms.burned),
-        "imbalance": hex(terms.imbalance),
-    }
+    return Supply(
+        beacon=block_id(terms.block),
+        crosslinks=[block_id(crosslink) for crosslink in terms.crosslinks],
+        shards=[Quantity(value) for value in terms.shards],
+        in_flight=[CoinsInFlight(*map(Quantity, channel)) for channel in terms.in_flight],
+        stakes=Quantity(terms.stakes),
+        unclaimed=Quantity(terms.unclaimed),
+        fee_pool=Quantity(terms.fee_pool),
+        treasury=Quantity(terms.treasury),
+        genesis=Quantity(terms.genesis),
+        issued=Quantity(terms.issued),
+        burned=Quantity(terms.burned),
+        imbalance=Signed(terms.imbalance),
+    )
 
 
 @network_method("shard_getAccountsPage(blockNumber, after?, count?) -> object", cost=Cost.HEAVY, forwarding=Forwarding.TO_HOST)
-async def get_accounts_page(context: Context, arguments: list[object]) -> object:
+async def get_accounts_page(context: Context, arguments: list[object]) -> AccountPage:
     """Total balance of one page of the shard's accounts at a block, for auditing the coin supply."""
     number = parse_number_or_tag(arguments[0], "argument 0")
     if not isinstance(number, int):
@@ -152,4 +153,6 @@ async def get_accounts_page(context: Context, arguments: list[object]) -> object
     if not isinstance(count, int) or not 1 <= count <= ACCOUNTS_PER_PAGE_MAX:
         raise invalid_params(f"invalid argument 2: want 1 to {ACCOUNTS_PER_PAGE_MAX} accounts per page")
     page = await context.shard().request(AccountsPage(number, after, count))
-    return {"accounts": hex(page.accounts), "sum": quantity(page.balance), "next": None if page.last is None else data(page.last)}
+    return AccountPage(
+        accounts=Quantity(page.accounts), sum=Quantity(small(page.balance)), next=None if page.last is None else data(page.last)
+    )

@@ -13,14 +13,21 @@ import trio
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, Forwarding, shard_method
 from node.rpc.errors import REVERTED, SERVER, RpcError
-from node.rpc.history import outcome_of, unwrap
+from node.rpc.history import outcome_of
 from node.rpc.params.forms import data, parse_address
+from primitives.api.accounts import ProxyImplementation
+from primitives.api.forms import to_json
 from primitives.evm.proxies import Read, Resolution, resolve
 
 
 async def get_many_implementations(context: Context, calls: list[list[object]]) -> list[object]:
+    """Serve a batch of calls. Return each call's result as JSON, or its error."""
+    return [outcome if isinstance(outcome, Exception) else to_json(outcome) for outcome in await _resolve_all(context, calls)]
+
+
+async def _resolve_all(context: Context, calls: list[list[object]]) -> list[list[ProxyImplementation] | Exception]:
     """Resolve several addresses in lockstep, so that a forwarded shard needs no more round trips for a batch than for one call."""
-    outcomes: list[object] = [None] * len(calls)
+    outcomes: list[list[ProxyImplementation] | Exception] = [[] for _ in calls]
     pending: dict[int, tuple[Resolution, Sequence[Read]]] = {}
     for i, arguments in enumerate(calls):
         try:
@@ -40,7 +47,7 @@ async def get_many_implementations(context: Context, calls: list[list[object]]) 
             try:
                 pending[i] = resolution, resolution.send([each if isinstance(each, str) else None for each in own])
             except StopIteration as end:
-                outcomes[i] = [each._asdict() for each in end.value]
+                outcomes[i] = [ProxyImplementation(each.address, each.kind) for each in end.value]
     return outcomes
 
 
@@ -57,9 +64,12 @@ def _is_forwarded(context: Context) -> bool:
     many=get_many_implementations,
     joins=_is_forwarded,
 )
-async def get_implementations(context: Context, arguments: list[object]) -> object:
+async def get_implementations(context: Context, arguments: list[object]) -> list[ProxyImplementation]:
     """Implementations behind a proxy, nearest first; empty for other accounts."""
-    return unwrap((await get_many_implementations(context, [arguments]))[0])
+    (outcome,) = await _resolve_all(context, [arguments])
+    if isinstance(outcome, Exception):
+        raise outcome
+    return outcome
 
 
 async def _read_all(context: Context, reads: list[tuple[Read, object]]) -> list[object]:
