@@ -12,6 +12,7 @@ from collections.abc import Callable
 import msgspec
 
 from primitives.errors import UserError
+from shardnet.client.api.parameters import get_genesis_root
 from shardnet.client.blocks import Block, block_at
 from shardnet.client.rpc import ShardClient, suppress_pruned, suppress_unless_busy
 
@@ -105,5 +106,5 @@ class ChainBinding:
     def _identity(self) -> tuple[int, str]:
         chain_id = int(self._rpc.call("eth_chainId"), 16)
         with suppress_unless_busy():
-            return chain_id, str(self._rpc.call("beacon_getParameters")["genesisRoot"])
+            return chain_id, get_genesis_root(self._rpc)
         return chain_id, ""

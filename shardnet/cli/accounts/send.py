@@ -22,6 +22,7 @@ from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis import Abis
 from shardnet.client.abis.examples import with_example_last
 from shardnet.client.abis.signatures import BadCall
+from shardnet.client.api.parameters import get_parameters
 from shardnet.client.hints import own_command
 from shardnet.client.outbox import GAS_MIN, Call
 from shardnet.client.rpc import Client
@@ -138,7 +139,7 @@ def send(
         data = _call_data(client, contract, words, value, abis(), may_read=dry_run or target != shard)
         call = call and replace(call, data=data)
     if call is not None and finds_gas:
-        call = replace(call, gas=int(client.call("beacon_getParameters")["receiptGasMax"], 16))
+        call = replace(call, gas=int(get_parameters(client).receipt_gas_max))
     request = TransactionRequest(key=key, to=to, value=value, shard=shard, to_shard=target, data=data, wait=wait, call=call, nonce=nonce)
     decodes_example = not as_json and (trace or dry_run or is_by_name(words))
     output_abis = cache(lambda: with_example_last(abis())) if decodes_example else abis

@@ -9,10 +9,12 @@ from typing import Any
 
 import click
 
+from primitives.api.accounts import AccountPage, Supply
 from primitives.errors import UserError
 from shardnet.cli.options import on_network, open_client, print_json
+from shardnet.client.api.accounts import get_accounts_page, get_supply
 from shardnet.client.format import show_coins
-from shardnet.client.rpc import CallRefused, Client
+from shardnet.client.rpc import CallRefused, Client, ShardClient
 
 PAGE_ACCOUNTS = 1000
 BUSY = -32005
@@ -23,9 +25,6 @@ BUSY_PAUSE_SECONDS = 0.5
 """Pause between retries of a request to a busy node."""
 NO_BLOCK = "header not found"
 """A node's error message for a block that it has yet to execute. Its beacon chain may be ahead of its shards."""
-SUPPLY_TRIES_MAX = 10
-"""Maximum number of attempts to read the supply and the crosslinks from the same beacon block. A new block in between spoils an attempt."""
-_BEACON_TERMS = ("stakes", "unclaimed", "feePool", "treasury")
 
 
 @click.command(epilog="Example: shardnet audit --json")
@@ -33,24 +32,16 @@ _BEACON_TERMS = ("stakes", "unclaimed", "feePool", "treasury")
 def audit(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
     """Add up all accounts of all shards and compare them with the recorded supply."""
     client = open_client(data_dir, node, rpc)
-    supply, crosslinks = _fetch_supply(client)
+    supply = get_supply(client)
     shards = []
-    for number, (recorded, crosslink) in enumerate(zip(supply["shards"], crosslinks, strict=True)):
-        height = int(crosslink["number"], 16)
-        accounts, total = _sum_accounts(client, number, height, show_progress=not as_json)
+    for number, (recorded, block) in enumerate(zip(supply.shards, supply.crosslinks, strict=True)):
+        accounts, total = _sum_accounts(client, number, block.number, show_progress=not as_json)
         shards.append(
-            {
-                "shard": number,
-                "block": height,
-                "accounts": accounts,
-                "sum": total,
-                "supply": int(recorded, 16),
-                "ok": total == int(recorded, 16),
-            }
+            {"shard": number, "block": block.number, "accounts": accounts, "sum": total, "supply": recorded, "ok": total == recorded}
         )
     terms = _add_up(supply)
     is_sound = terms["imbalance"] == 0 and all(shard["ok"] for shard in shards)
-    beacon = {"number": int(supply["beacon"]["number"], 16), "root": supply["beacon"]["hash"]}
+    beacon = {"number": supply.beacon.number, "root": supply.beacon.hash}
     if as_json:
         print_json({"ok": is_sound, "beacon": beacon, "shards": [_texts(shard) for shard in shards], "terms": _texts(terms)})
     else:
@@ -58,20 +49,11 @@ def audit(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> int:
     return 0 if is_sound else 1
 
 
-def _fetch_supply(client: Client) -> tuple[dict[str, Any], list[dict[str, Any]]]:
-    """Return the recorded supply and the crosslinks, both from the same beacon block."""
-    for _ in range(SUPPLY_TRIES_MAX):
-        supply, head = client.batch([("shard_getSupply", ()), ("beacon_getHead", ())])
-        if supply["beacon"]["hash"] == head["hash"]:
-            return supply, head["crosslinks"]
-    raise UserError("the beacon chain advanced during each attempt to read it: try again")
-
-
-def _page(client: Client, shard: int, height: int, after: str | None) -> dict[str, Any]:
+def _page(client: Client, shard: int, height: int, after: str | None) -> AccountPage:
     """Fetch one page of a shard's accounts, retrying while the node is busy or has not reached the block."""
     for attempt in range(BUSY_RETRIES_MAX + 1):
         try:
-            page: dict[str, Any] = client.batch([("shard_getAccountsPage", (hex(height), after, hex(PAGE_ACCOUNTS)))], f"/shard/{shard}")[0]
+            page = get_accounts_page(ShardClient(client, shard), height, after, PAGE_ACCOUNTS)
         except CallRefused as error:
             is_behind = error.message == NO_BLOCK
             if is_behind and attempt == BUSY_RETRIES_MAX:
@@ -92,40 +74,34 @@ def _sum_accounts(client: Client, shard: int, height: int, show_progress: bool) 
     is_terminal = show_progress and sys.stderr.isatty()
     while True:
         page = _page(client, shard, height, after)
-        accounts += _number(page["accounts"])
-        total += _number(page["sum"])
+        accounts += page.accounts
+        total += page.sum
         if is_terminal:
             click.echo(f"\rshard {shard}: {accounts} accounts", nl=False, err=True)
-        if page["next"] is None:
+        if page.next is None:
             break
-        if page["next"] == after:
+        if page.next == after:
             raise UserError(
                 f"the node returned the same pagination cursor {after} twice for shard {shard}'s accounts: choose another node with --node"
             )
-        after = page["next"]
+        after = page.next
     if is_terminal:
         click.echo("\r\033[K", nl=False, err=True)
     return accounts, total
 
 
-def _number(value: int | str) -> int:
-    return value if isinstance(value, int) else int(value, 16)
-
-
-def _add_up(supply: dict[str, Any]) -> dict[str, int]:
+def _add_up(supply: Supply) -> dict[str, int]:
     """Itemize the coin supply in wei. The result's `imbalance` is all holdings minus (genesis + issued - burned), and should be 0."""
-    terms = {
-        "shards": sum(int(value, 16) for value in supply["shards"]),
-        "in_flight": sum(int(channel["value"], 16) for channel in supply["inFlight"]),
-        **{_snake(name): int(supply[name], 16) for name in _BEACON_TERMS},
+    holdings = {
+        "shards": sum(supply.shards),
+        "in_flight": sum(channel.value for channel in supply.in_flight),
+        "stakes": supply.stakes,
+        "unclaimed": supply.unclaimed,
+        "fee_pool": supply.fee_pool,
+        "treasury": supply.treasury,
     }
-    total = sum(terms.values())
-    sources = {name: int(supply[name], 16) for name in ("genesis", "issued", "burned")}
-    return terms | sources | {"imbalance": total - (sources["genesis"] + sources["issued"] - sources["burned"])}
-
-
-def _snake(name: str) -> str:
-    return "".join("_" + letter.lower() if letter.isupper() else letter for letter in name)
+    imbalance = sum(holdings.values()) - (supply.genesis + supply.issued - supply.burned)
+    return holdings | {"genesis": supply.genesis, "issued": supply.issued, "burned": supply.burned, "imbalance": imbalance}
 
 
 def _texts(values: dict[str, Any]) -> dict[str, Any]:

@@ -10,6 +10,7 @@ from shardnet.client.rpc import Client
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.cli.test_conventions import commands
 from tests.shardnet.dev.support import RECEIVER, running
+from tests.shardnet.network_results import network_result
 
 TAKING = ("send", "call", "faucet", "token send")
 SECOND_SHARDS = ("to_shard", "home")
@@ -18,7 +19,7 @@ NEEDED = {"gov propose": ["--pay", "1"], "stake leave": ["--from", "0"]}
 REQUIRED = {"key|index": "0", "address": "0x" + "11" * 20, "contract": "0x" + "11" * 20}
 NODE = "http://127.0.0.1:1"
 SHARD_1_PORT = "http://127.0.0.1:2"
-NETWORK = {"shardCount": "0x2", "shards": [{"shard": "0x0", "chainId": "0x1"}, {"shard": "0x1", "chainId": "0x2"}]}
+NETWORK = network_result(chain_ids=(1, 2))
 COMMANDS = {
     " ".join(words): (command, option)
     for words, command in commands()

@@ -9,6 +9,7 @@ from shardnet.client import tracker
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.client.sender import request_grant
 from tests.shardnet.client.test_tracker import client, wanted
+from tests.shardnet.network_results import dropped_result
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 NOT_MINED = {"error": {"code": 4, "message": "in no block"}}
@@ -58,7 +59,7 @@ def test_command_repeats_its_request_only_after_the_transfer_has_lost_its_nonce(
     monkeypatch.setattr(tracker, "request_grant", grant)
     receipt = {"blockNumber": "0x5", "blockHash": "0xcc", "status": "0x1", "gasUsed": "0x5208"}
     fake = client(
-        shard_getDroppedTransaction=lambda hash: {"from": "0x01", "nonce": "0x7", "reason": reason, "message": "of a rival"},
+        shard_getDroppedTransaction=lambda hash: dropped_result(nonce="0x7", reason=reason, message="of a rival"),
         eth_getTransactionCount=lambda *arguments: nonces.pop(0),
         eth_getTransactionReceipt=lambda hash: receipt if hash == mined and not nonces else None,
     )

@@ -12,7 +12,10 @@ SECRET = "0x" + "17" * 20
 
 
 def advice(address, faucet, funded):
-    answers = {"shard_getNetwork": lambda: {"faucet": faucet}, "eth_getBalance": lambda who, _: hex(10**24 * (who.lower() == funded))}
+    answers = {
+        "shard_getNetwork": lambda: {"shardCount": "0x2", "faucet": faucet},
+        "eth_getBalance": lambda who, _: hex(10**24 * (who.lower() == funded)),
+    }
     return funding_advice(FakeClient(answers), address, 1)
 
 

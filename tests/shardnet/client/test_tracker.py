@@ -17,6 +17,7 @@ from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import ADVICE, TransactionRequest, TransactionTracker
 from tests.shardnet.cli.fake_rpc import FakeClient
+from tests.shardnet.network_results import dropped_result
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 HASH, DELIVERED = "0x" + "aa" * 32, "0x" + "bb" * 32
@@ -127,7 +128,7 @@ def test_tracker_raises_not_completed_error_for_a_failed_transaction() -> None:
 
 
 def test_tracker_stops_waiting_for_a_dropped_transaction_and_reports_the_reason() -> None:
-    drops = iter([None, None, {"reason": "evicted", "message": "the pool was full: send it again"}])
+    drops = iter([None, {"message": 1}, dropped_result(message="the pool was full: send it again")])
     fake = client(eth_getTransactionReceipt=lambda hash: None, shard_getDroppedTransaction=lambda hash: next(drops))
     with pytest.raises(NotCompleted, match=f"^{HASH} was dropped because the pool was full: send it again$"):
         names(fake, wanted())
@@ -135,7 +136,7 @@ def test_tracker_stops_waiting_for_a_dropped_transaction_and_reports_the_reason(
 
 def test_text_from_a_node_cannot_control_the_terminal() -> None:
     text = "é\x1b[2J\r\n\x9b\u202e."
-    fake = client(eth_getTransactionReceipt=lambda hash: None, shard_getDroppedTransaction=lambda hash: {"message": text})
+    fake = client(eth_getTransactionReceipt=lambda hash: None, shard_getDroppedTransaction=lambda hash: dropped_result(message=text))
     with pytest.raises(NotCompleted) as dropped:
         names(fake, wanted())
     refused = CallRefused("eth_estimateGas", 3, text)

@@ -11,6 +11,7 @@ import click
 from shardnet.cli.accounts.token.shared import incomplete_notice, nft_contract
 from shardnet.cli.accounts.token.twins import warn_of_different_copies
 from shardnet.cli.options import ADDRESS, CONTRACT, on_network, open_client, print_json
+from shardnet.client.api.beacon import get_head
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
 
@@ -32,7 +33,7 @@ def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | N
     from shardnet.client.traces.token_advice import reclaim_command
 
     client = open_client(data_dir, node, rpc)
-    blocks = [int(crosslink["number"], 16) for crosslink in client.call("beacon_getHead")["crosslinks"]]
+    blocks = [int(crosslink.number) for crosslink in get_head(client).crosslinks]
     asset, shards = _open_everywhere(client, contract, len(blocks))
     warn_of_different_copies(client, contract, shards)
     zeros = (0,) * len(blocks)

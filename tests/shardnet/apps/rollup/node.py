@@ -63,7 +63,7 @@ class Node:
         return getattr(self, name)(*arguments)
 
     def shard_get_network(self):
-        return {}
+        return {"shardCount": "0x1"}
 
     def chain_id(self):
         return hex(self.world.shard.parameters.chain_id(0))

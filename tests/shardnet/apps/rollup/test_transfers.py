@@ -15,6 +15,7 @@ from shardnet.client.sender import NotCompleted
 from tests.shardnet.apps.rollup.lab import USER
 from tests.shardnet.apps.rollup.node import DirectSettlement
 from tests.shardnet.client.test_tracker import client
+from tests.shardnet.network_results import dropped_result
 
 
 @pytest.fixture
@@ -71,7 +72,8 @@ def test_withdrawal_mines_blocks_to_pass_its_challenge_window_on_an_idle_shard(l
     monkeypatch.setattr(transfers, "POLL_SECONDS", 0)
     monkeypatch.setattr("shardnet.client.idle_chains.TICK_SECONDS", 0)
     monkeypatch.setattr("shardnet.apps.settling.PROGRESS_SECONDS", 0)
-    lab.node.shard_get_network, lab.node.dev_mine = lambda: {"minesOnDemand": True}, lambda count: lab.wait(int(count, 16))
+    lab.node.shard_get_network = lambda: {"shardCount": "0x1", "minesOnDemand": True}
+    lab.node.dev_mine = lambda count: lab.wait(int(count, 16))
     assert lab.post(lab.block(lab.withdrawal(USER, 10**18), deposits=lab.queue)).status == 1
     receipt = {"blockNumber": "0x1", "logs": [{"topics": ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex(), "", "", "0x0"]}]}
     steps = transfers.await_payment(DirectSettlement(lab.node, lab.contract), SimpleNamespace(call=lambda *_: receipt), "0x")
@@ -91,7 +93,7 @@ def receipts(*statuses):
     ("responses", "can_return"),
     [
         (lambda: {"eth_sendRawTransaction": refuse}, True),
-        (lambda: {"eth_getTransactionReceipt": receipts(), "shard_getDroppedTransaction": lambda _: {"message": "no"}}, True),
+        (lambda: {"eth_getTransactionReceipt": receipts(), "shard_getDroppedTransaction": lambda _: dropped_result()}, True),
         (lambda: {"eth_getTransactionReceipt": receipts("0x1")}, True),
         (lambda: {"eth_getTransactionReceipt": receipts("0x0")}, False),
         (lambda: {"eth_getBalance": lambda *_: "0x0"}, False),

@@ -19,6 +19,7 @@ PAGES = {
 def supply(**changes: Any) -> dict[str, Any]:
     terms = {
         "beacon": BEACON,
+        "crosslinks": [BEACON | {"number": "0x4"}, BEACON | {"number": "0x6"}],
         "shards": [hex(100), hex(100)],
         "inFlight": [{"source": "0x0", "destination": "0x1", "value": hex(5)}],
         "stakes": hex(40),
@@ -28,13 +29,13 @@ def supply(**changes: Any) -> dict[str, Any]:
         "genesis": hex(260),
         "issued": "0x0",
         "burned": hex(9),
+        "imbalance": "0x0",
     }
     return terms | changes
 
 
 def audit(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], **answers: Any) -> tuple[int, dict[str, Any], FakeClient]:
-    heads = BEACON | {"crosslinks": [{"number": "0x4"}, {"number": "0x6"}]}
-    usual = {"shard_getSupply": supply, "beacon_getHead": lambda: heads, "shard_getAccountsPage": lambda number, after, count: PAGES[after]}
+    usual = {"shard_getSupply": supply, "shard_getAccountsPage": lambda number, after, count: PAGES[after]}
     fake = FakeClient(usual | answers)
     monkeypatch.setattr(module, "open_client", lambda *a: fake)
     code = run("audit", "--json")
@@ -71,13 +72,11 @@ def test_audit_fails_when_the_supply_omits_coins_in_flight(monkeypatch: pytest.M
     assert audit(monkeypatch, capsys, shard_getSupply=lambda: supply(inFlight=[]))[0] == 1
 
 
-def test_audit_retries_until_supply_and_crosslinks_come_from_the_same_beacon_block(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    older = iter([supply(beacon={"number": "0x8", "hash": "0x00"}), supply()])
-    code, _, fake = audit(monkeypatch, capsys, shard_getSupply=lambda: next(older))
-    assert code == 0
-    assert [method for method, _, _ in fake.asked].count("shard_getSupply") == 2
+def test_invalid_result_ends_in_one_sentence_that_names_the_field(monkeypatch, capsys):
+    monkeypatch.setattr(module, "open_client", lambda *a: FakeClient({"shard_getSupply": lambda: supply(feePool=2)}))
+    assert run("audit") == 1
+    (line,) = capsys.readouterr().err.splitlines()
+    assert "invalid result for shard_getSupply (Expected a hex quantity - at `$.feePool`): check that the URL" in line
 
 
 def test_audit_waits_for_a_shard_that_lags_behind_its_crosslink(
