@@ -12,7 +12,7 @@ from benchmarks.load.request import Request
 from primitives.errors import UserError
 from primitives.settings.message_limit import SendingLimit
 from shardnet.client.rpc import Client
-from shardnet.cluster.pools import parse_message_limit
+from shardnet.cluster.pools import fetch_message_limit
 
 
 def find_outbox_warning(requests: Sequence[Request], result: Outcome | Comparison | ShardComparison) -> str | None:
@@ -28,5 +28,5 @@ def find_outbox_warning(requests: Sequence[Request], result: Outcome | Compariso
         return outbox_warning(sent, SendingLimit.chosen(first.settings.rules, first.settings.messages_per_block))
     if sent:
         with suppress(UserError), closing(Client(first.rpc[0])) as client:
-            return outbox_warning(sent, parse_message_limit(client.batch([("beacon_getParameters", ())], "/beacon")[0]), is_fresh=False)
+            return outbox_warning(sent, fetch_message_limit(client), is_fresh=False)
     return None

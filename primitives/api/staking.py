@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
-from primitives.api.forms import Data, Quantity, Record
+from typing import Annotated
+
+from primitives.api.forms import Data, Quantity, Record, described_by
+
+
+class CurrentPolicy(Record):
+    """The current values of `PolicyParameters`. The keys are in snake case, as governance proposals name them."""
 
 
 class Stakes(Record):
@@ -14,7 +20,7 @@ class Stakes(Record):
     """Every validator that has ever registered, including those that have left, in the order of their indices."""
     unbonding: list[UnbondingStake]
     """The stake that has been withdrawn but not yet released, oldest first. Only the first 1,000 entries are listed."""
-    policy: dict[str, Quantity]
+    policy: Annotated[dict[str, Quantity], described_by(CurrentPolicy)]
     """The current values of the parameters that governance can change. `beacon_getParameters` has their values at genesis."""
     bond: Quantity
     """The minimum deposit of a new validator, in wei. An owner who withdraws part of a stake must also leave this much. It is half the

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from primitives.errors import UserError
 from shardnet.apps.settling import NoRollup
+from shardnet.client.api.network import get_shard_count
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 
 _ENTRY = re.compile(r"(0x[0-9a-f]{40})(\.url)?")
@@ -40,7 +41,7 @@ def find_stored(client: Client, folder: Path, read: Callable[[int, str], StoredR
     """
     addresses = sorted({match[1] for path in folder.glob("0x*") if (match := _ENTRY.fullmatch(path.name))})
     shards: dict[str, int] = {}
-    unsure = set(range(len(client.call("shard_getNetwork")["shards"]) if addresses else 0))
+    unsure = set(range(get_shard_count(client) if addresses else 0))
     for shard in sorted(unsure):
         with suppress(UserError):  # Trouble on one shard must not stop the rollups of the others.
             rpc = ShardClient(client, shard)

@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 from primitives.errors import InvalidConfig
 from primitives.hashing import sha256
+from shardnet.client.api.network import get_network
 from shardnet.client.hints import shell_word, start_command
 from shardnet.client.rpc import CallRefused, Client
 from shardnet.cluster.layout import Layout
@@ -38,7 +39,7 @@ def require_same_network(layout: Layout, url: str, genesis_root: str | None, opt
 def fetch_genesis_root(client: Client) -> str | None:
     """Return a node's genesis root, or None if it is not a shardnet node. Other client errors propagate."""
     try:
-        return str(client.call("shard_getNetwork")["genesisRoot"])
+        return get_network(client).genesis_root
     except CallRefused as error:
         if error.code != METHOD_UNKNOWN:
             raise

@@ -11,20 +11,23 @@ from node.rpc.limits import POOL_LISTED_MAX
 from p2p.node_key import operator_secret
 from primitives.errors import UserError
 from primitives.settings.message_limit import SendingLimit
+from shardnet.client.api.beacon import BeaconEndpoint
+from shardnet.client.api.parameters import get_parameters
 from shardnet.client.rpc import CallRefused, Client
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.ownership import METHOD_UNKNOWN, fetch_genesis_root, require_same_network
-from shardnet.cluster.upgrading.versions import parse_versions
+from shardnet.cluster.upgrading.versions import reported_versions
 
 ROUNDS_MAX = 16
 """Maximum number of times that `Pools.drop` lists and drops. Each round covers `POOL_LISTED_MAX` transactions per shard."""
 Listed = list[dict[str, Any]]
 
 
-def parse_message_limit(parameters: Mapping[str, Any]) -> SendingLimit:
-    """Return the present limit on messages in a response of `beacon_getParameters`."""
-    created = SendingLimit(int(parameters.get("rulesVersion", "0x1"), 16), int(parameters["receiptsPerBlockMax"], 16))
-    versions = parse_versions(parameters)
+def fetch_message_limit(client: Client) -> SendingLimit:
+    """Return the network's present limit on messages."""
+    parameters = get_parameters(BeaconEndpoint(client))
+    created = SendingLimit(int(parameters.rules_version), int(parameters.receipts_per_block_max))
+    versions = reported_versions(parameters)
     return created if versions is None else created.under(versions.active.rules)
 
 
@@ -74,8 +77,8 @@ class Pools:
         """Return the network's present limit on messages, or None if no node reports it."""
         for name, (client, _) in self._nodes.items():
             if name not in self.failures:
-                with suppress(UserError, KeyError):
-                    return parse_message_limit(client.batch([("beacon_getParameters", ())], "/beacon")[0])
+                with suppress(UserError):
+                    return fetch_message_limit(client)
         return None
 
     def drop(self, selection: Mapping[str, object]) -> Sequence[str]:

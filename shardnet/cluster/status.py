@@ -4,11 +4,18 @@ from __future__ import annotations
 
 from contextlib import closing, suppress
 from dataclasses import dataclass
-from typing import Any
 
+from msgspec import UNSET
+
+from primitives.api.beacon import BeaconHead
+from primitives.api.forms import BlockId
+from primitives.api.network import BeaconOverview, Network, ShardOverview
+from shardnet.client.api.beacon import BeaconEndpoint
+from shardnet.client.api.committees import get_validators
+from shardnet.client.api.reading import InvalidResult, parse
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.layout import Options
-from shardnet.cluster.upgrading.versions import Versions, parse_versions
+from shardnet.cluster.upgrading.versions import Versions, fetch_versions
 
 STATUS_TIMEOUT_SECONDS = 2.0
 """Timeout of a status request. A node that takes longer counts as down."""
@@ -84,7 +91,10 @@ class StatusPoller:
 
     def poll(self, node: int, with_views: bool = False) -> NodeStatus | None:
         """Return a node's status, or None if it does not respond. Pass `with_views` for more detail, such as consensus views."""
-        return _fetch_status(self._clients[node], node, with_views)
+        try:
+            return _fetch_status(self._clients[node], node, with_views)
+        except InvalidResult:
+            return None  # Another program has taken the node's port.
 
     def poll_all(self, with_views: bool = False) -> list[NodeStatus | None]:
         """Return the status of each node in the network's folder, or None for a node that does not respond. See `poll` for `with_views`."""
@@ -103,28 +113,29 @@ def fetch_status_at(url: str, option: str) -> NodeStatus | None:
 
 def _fetch_status(client: Client, index: int, with_views: bool) -> NodeStatus | None:
     try:
-        network, beacon = client.batch([("shard_getNetwork", ()), ("beacon_getHead", ())], "/beacon")
-        shards = network["shards"]
+        raw_network, raw_head = client.batch([("shard_getNetwork", ()), ("beacon_getHead", ())], "/beacon")
+        network = parse("shard_getNetwork", raw_network, Network)
+        beacon_head = parse("beacon_getHead", raw_head, BeaconHead)
         slashed = _fetch_slashed(client) if with_views else ()
-        version = str(client.batch([("web3_clientVersion", ())], "/beacon")[0]).rpartition("shardnet/v")[2] if with_views else None
+        version = str(BeaconEndpoint(client).call("web3_clientVersion")).rpartition("shardnet/v")[2] if with_views else None
         versions = _fetch_versions(client) if with_views else None
     except (CallRefused, Unreachable):
         return None
-    heads: list[bytes | None] = [None] * len(shards)
+    heads: list[bytes | None] = [None] * len(network.shards)
     # Only these requests need an executor. If one is hung, the node still responds, and its health report says why.
-    for number, entry in enumerate(shards if with_views else ()):
+    for number, shard in enumerate(network.shards if with_views else ()):
         with suppress(CallRefused, Unreachable):
-            heads[number] = _fetch_extra_data(client, number, entry)
-    chains = [_shard_status(number, entry, head) for number, (entry, head) in enumerate(zip(shards, heads, strict=True))]
-    chains.append(_beacon_status(network["beacon"], beacon))
-    is_ready = network["ready"] and ("minesOnDemand" in network or all(chain.finalized.number >= 1 for chain in chains))
+            heads[number] = _fetch_extra_data(client, shard)
+    chains = [_shard_status(shard, head) for shard, head in zip(network.shards, heads, strict=True)]
+    chains.append(_beacon_status(network.beacon, beacon_head))
+    is_ready = network.ready and (network.mines_on_demand is not UNSET or all(chain.finalized.number >= 1 for chain in chains))
     return NodeStatus(
         index=index,
         is_ready=is_ready,
-        peers=int(network["peers"], 16),
+        peers=int(network.peers),
         chains=tuple(chains),
         slashed=slashed,
-        genesis_root=network["genesisRoot"],
+        genesis_root=network.genesis_root,
         version=version,
         versions=versions,
     )
@@ -132,56 +143,56 @@ def _fetch_status(client: Client, index: int, with_views: bool) -> NodeStatus | 
 
 def _fetch_versions(client: Client) -> Versions | None:
     with suppress(CallRefused):
-        return parse_versions(client.batch([("beacon_getParameters", ())], "/beacon")[0])
+        return fetch_versions(client)
     return None
 
 
 def _fetch_slashed(client: Client) -> tuple[Slashed, ...]:
     return tuple(
-        Slashed(int(one["index"], 16), int(one["slashedAt"], 16), int(one["stake"], 16))
-        for one in client.batch([("beacon_getValidators", ())], "/beacon")[0]
-        if one["slashedAt"] is not None
+        Slashed(int(validator.index), int(validator.slashed_at), int(validator.stake))
+        for validator in get_validators(BeaconEndpoint(client))
+        if validator.slashed_at is not None
     )
 
 
-def _fetch_extra_data(client: Client, shard: int, entry: dict[str, Any]) -> bytes | None:
+def _fetch_extra_data(client: Client, shard: ShardOverview) -> bytes | None:
     """Return the extra data of a shard's latest block. Return None for genesis, or if the node does not run the shard."""
-    if entry["latest"] is None:
+    if shard.latest is None:
         return None
-    block = client.batch([("eth_getBlockByHash", (entry["latest"]["hash"], False))], f"/shard/{shard}")[0]
+    block = client.batch([("eth_getBlockByHash", (shard.latest.hash, False))], f"/shard/{shard.shard}")[0]
     extra = bytes.fromhex(block["extraData"][2:]) if block is not None else b""
     return extra if len(extra) == _EXTRA_DATA_BYTES else None
 
 
-def _block(reference: dict[str, str]) -> Block:
-    return Block(int(reference["number"], 16), reference["hash"])
+def _block(block: BlockId) -> Block:
+    return Block(int(block.number), block.hash)
 
 
-def _shard_status(number: int, entry: dict[str, Any], extra: bytes | None) -> ChainStatus:
+def _shard_status(shard: ShardOverview, extra: bytes | None) -> ChainStatus:
     return ChainStatus(
-        name=f"shard {number}",
-        chain_id=int(entry["chainId"], 16),
-        head=_block(entry["latest"] or entry["finalized"]),
-        safe=_block(entry["safe"] or entry["finalized"]),
-        finalized=_block(entry["finalized"]),
+        name=f"shard {shard.shard}",
+        chain_id=int(shard.chain_id),
+        head=_block(shard.latest or shard.finalized),
+        safe=_block(shard.safe or shard.finalized),
+        finalized=_block(shard.finalized),
         epoch=None if extra is None else int.from_bytes(extra[1:9], "little"),
         view=None if extra is None else int.from_bytes(extra[9:17], "little"),
-        base_fee=int(entry["baseFeePerGas"], 16),
-        pending=None if entry["pool"] is None else int(entry["pool"]["pending"], 16),
-        is_here=entry["latest"] is not None,
+        base_fee=int(shard.base_fee_per_gas),
+        pending=None if shard.pool is None else int(shard.pool.pending),
+        is_here=shard.latest is not None,
     )
 
 
-def _beacon_status(entry: dict[str, Any], head: dict[str, Any]) -> ChainStatus:
+def _beacon_status(beacon: BeaconOverview, head: BeaconHead) -> ChainStatus:
     block = _block(head)
     return ChainStatus(
         name="beacon",
-        chain_id=int(entry["chainId"], 16),
+        chain_id=int(beacon.chain_id),
         head=block,
         safe=block,
         finalized=block,
-        epoch=int(head["epoch"], 16),
-        view=int(head["view"], 16),
+        epoch=int(head.epoch),
+        view=int(head.view),
         base_fee=None,
         pending=None,
     )

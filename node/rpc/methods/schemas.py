@@ -16,14 +16,14 @@ from itertools import pairwise
 from typing import Any, NamedTuple
 
 import msgspec
-from pydantic.alias_generators import to_camel
 
 from node.rpc.declarations import DECLARED
-from node.rpc.methods.tables import TABLES, table_fields
+from node.rpc.methods.tables import TABLES, Table, table_fields
 from primitives.api.forms import REFERENCE_PREFIX, Quantity, Record
 from primitives.api.notifications import NOTIFICATIONS
 
 Schema = dict[str, Any]
+_QUOTED_FIELD = re.compile(r"(?<=`)[a-z]+(_[a-z]+)+(?=`)")
 _CITATION = re.compile(r"\n\n *See .*", re.DOTALL)
 """A final paragraph that points contributors to a file of the repository."""
 
@@ -76,22 +76,19 @@ def _add_descriptions(record: type[Record], schema: Schema) -> None:
         schema["properties"][field.encode_name]["description"] = docstrings.get(field.name, "")
 
 
-def _add_table(table: type, schema: Schema) -> None:
+def _add_table(table: Table, schema: Schema) -> None:
     """Add a table's fields to a record's schema. They replace the fields of the same names that the record declares."""
-    fields = list(table_fields(table))
-    docstrings = _field_docstrings(table.__module__)[table.__name__]
+    fields = list(table_fields(table.source))
+    docstrings = _field_docstrings(table.source.__module__)[table.source.__name__]
     kinds, _ = _generate([field.kind for field in fields])
     for field, kind in zip(fields, kinds, strict=True):
-        name = to_camel(field.name)
+        name = table.json_name(field.name)
         description = field.description or docstrings.get(field.name, "")
+        description = _QUOTED_FIELD.sub(lambda quoted: table.json_name(quoted[0]), description)
         schema["properties"].pop(name, None)
-        schema["properties"][name] = kind | {"description": _with_json_names(description)}
+        schema["properties"][name] = kind | {"description": description}
         if field.is_required and name not in schema["required"]:
             schema["required"].append(name)
-
-
-def _with_json_names(description: str) -> str:
-    return re.sub(r"`[a-z]+(_[a-z]+)+`", lambda name: f"`{to_camel(name[0].strip('`'))}`", description)
 
 
 @cache

@@ -7,7 +7,7 @@ It declares only the fields that the commands read, and any fields that the hand
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from types import NoneType
 from typing import Annotated, Any, NamedTuple, get_args, get_origin
 
@@ -16,17 +16,29 @@ from pydantic.alias_generators import to_camel
 
 from primitives.api.forms import Quantity, Record
 from primitives.api.parameters import EconomyParameters, MessageLimits, NetworkParameters, PolicyParameters
+from primitives.api.staking import CurrentPolicy
 from primitives.economy import EconomyRules, Policy
 from primitives.limits import BlockLimits
 from primitives.parameters import Parameters
 
-TABLES: dict[type[Record], type] = {
-    NetworkParameters: Parameters,
-    EconomyParameters: EconomyRules,
-    PolicyParameters: Policy,
-    MessageLimits: BlockLimits,
+
+class Table(NamedTuple):
+    """A table of parameters, as a result shows it."""
+
+    source: Any
+    """The class of the table. A subclass may change the bounds of fields, but must not add any."""
+    json_name: Callable[[str], str] = to_camel
+    """Returns the key that a field has in the result."""
+
+
+TABLES: dict[type[Record], Table] = {
+    NetworkParameters: Table(Parameters),
+    EconomyParameters: Table(EconomyRules),
+    PolicyParameters: Table(Policy),
+    CurrentPolicy: Table(Policy, json_name=str),
+    MessageLimits: Table(BlockLimits),
 }
-"""The table that completes each record. A subclass of a table may change the bounds of fields, but must not add any."""
+"""The table that completes each record's schema."""
 
 
 class TableField(NamedTuple):
@@ -41,14 +53,14 @@ class TableField(NamedTuple):
     """The description of a generated field, which has no docstring."""
 
 
-def table_fields(table: Any) -> Iterator[TableField]:
-    """Yield the fields of a table."""
-    if not issubclass(table, BaseModel):
-        yield from (TableField(name, Quantity, True, None) for name in table._fields)
+def table_fields(source: Any) -> Iterator[TableField]:
+    """Yield the fields of a table's class."""
+    if not issubclass(source, BaseModel):
+        yield from (TableField(name, Quantity, True, None) for name in source._fields)
         return
     # The defaults describe a network of protocol version 1, which has the fewest parameters.
-    required = table().model_dump()
-    for name, field in table.model_fields.items():
+    required = source().model_dump()
+    for name, field in source.model_fields.items():
         yield TableField(name, _result_type(field.annotation), name in required, field.description)
 
 
@@ -60,7 +72,8 @@ def _result_type(annotation: Any) -> Any:
         return _result_type(get_args(annotation)[0]) | None
     if issubclass(annotation, str):
         return str
-    return {int: Quantity, bool: bool, **{table: record for record, table in TABLES.items()}}[annotation]
+    nested = {table: record for record, table in TABLES.items()}.get(Table(annotation))
+    return nested or {int: Quantity, bool: bool}[annotation]
 
 
 def table_json(values: Mapping[str, Any]) -> dict[str, Any]:

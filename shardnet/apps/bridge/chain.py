@@ -6,12 +6,14 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+from primitives.api.parameters import NetworkParameters
 from primitives.errors import UserError
 from primitives.settings.public_phrases import is_public
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.apps.bridge.foreign import is_shardnet, require_suitable
 from shardnet.client import outbox
 from shardnet.client.advice import OWN_KEY_ADVICE
+from shardnet.client.api.reading import read_optional
 from shardnet.client.calls import CALL_TRACER, OUT_OF_GAS, call_object
 from shardnet.client.format import show_coins
 from shardnet.client.gas import latest_rules
@@ -59,7 +61,8 @@ class BridgedChain:
         self.id = int(self.rpc.call("eth_chainId"), 16)
         self._submitters: dict[str, Submitter] = {}
         try:
-            self.parameters: dict[str, Any] | None = self.rpc.call("beacon_getParameters")
+            # A foreign chain may respond to an unknown method with null.
+            self.parameters: NetworkParameters | None = read_optional(self.rpc, "beacon_getParameters", NetworkParameters)
         except CallRefused as error:
             if error.is_busy or (error.code not in UNSUPPORTED_CODES and is_shardnet(self.rpc)):
                 raise  # a busy or failing shard must not be mistaken for a foreign chain
@@ -69,7 +72,7 @@ class BridgedChain:
     @property
     def shard(self) -> int:
         assert self.parameters is not None, "it is a shard"
-        return self.id - int(self.parameters["chainIdBase"], 16)
+        return self.id - self.parameters.chain_id_base
 
     @property
     def name(self) -> str:
@@ -170,7 +173,7 @@ class BridgedChain:
     @property
     def _has_gas_cap(self) -> bool:
         """Whether the chain caps a transaction's execution gas. A foreign chain is assumed to do so, like Ethereum."""
-        return self.parameters is None or bool(self.parameters.get("transactionGasCap"))
+        return self.parameters is None or self.parameters.transaction_gas_cap
 
     @property
     def _next_shard(self) -> int:
@@ -179,11 +182,11 @@ class BridgedChain:
     @property
     def _shards(self) -> int:
         """The number of shards in the chain's network, or 1 for a foreign chain."""
-        return 1 if self.parameters is None else int(self.parameters["shardCount"], 16)
+        return 1 if self.parameters is None else int(self.parameters.shard_count)
 
     def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, action: str) -> dict[str, Any]:
         """Send a call as a message from another shard, which has no time limit and no state gas. Return the delivery's receipt."""
-        gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
+        gas_max = 0 if self.parameters is None else int(self.parameters.receipt_gas_max)
         if self._shards == 1 or gas > gas_max or action not in PERMISSIONLESS:
             raise NotCompleted(f"the call of {action} is too slow for a transaction on {self.name}, and cannot use a cross-shard call")
         call = outbox.Call(gas_max, load_account(key).address.lower(), data)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from eth_abi import encode
 
 from consensus.beacon.lineage import BeaconHeader, SetProof
+from primitives.api.committees import FinalityProof
+from primitives.api.parameters import NetworkParameters
 from primitives.hashing import keccak256, sha256
 from primitives.merkle import field_roots
 from primitives.votes import VOTE_DOMAIN
@@ -38,32 +38,31 @@ def _signature(signature: bytes) -> bytes:
 class Finality:
     """A final beacon block with the signatures and Merkle proofs that a light client needs to verify it."""
 
-    def __init__(self, result: dict[str, Any]) -> None:
-        """Parse the result of `beacon_getFinality`."""
-        self._result = result
-        self.header = BeaconHeader.decode(bytes.fromhex(result["header"][2:]))
+    def __init__(self, proof: FinalityProof) -> None:
+        self._proof = proof
+        self.header = BeaconHeader.decode(bytes.fromhex(proof.header[2:]))
         self.height = self.header.height
-        self.instance = int(result["finalization"]["epoch"], 16)
-        self.stakes = [int(member["stake"], 16) for member in result["members"]]
-        self.committee = b"".join(point(bytes.fromhex(member["publicKey"][2:])) for member in result["members"]), self.stakes
+        self.instance = int(proof.finalization.epoch)
+        self.stakes = [int(member.stake) for member in proof.members]
+        self.committee = b"".join(point(bytes.fromhex(member.public_key[2:])) for member in proof.members), self.stakes
         """The committee's public keys and stakes, in the light client contract's argument format."""
-        successor = result["successor"]
+        successor = proof.successor
         self.successor = None if successor is None else SetProof.decode(bytes.fromhex(successor[2:]))
-        self.shard: dict[str, Any] | None = result["shard"]
+        self.shard = proof.shard
 
     @property
     def final(self) -> tuple[object, ...]:
         """The block's header fields, signers and signature, in the light client contract's argument format."""
-        finalization = self._result["finalization"]
-        signers = sum(1 << place for place, member in enumerate(self._result["members"]) if member["signed"])
-        signature = _signature(bytes.fromhex(finalization["signature"][2:]))
-        return list(field_roots(self.header).values()), self.instance, int(finalization["view"], 16), signers, signature
+        finalization = self._proof.finalization
+        signers = sum(1 << place for place, member in enumerate(self._proof.members) if member.signed)
+        signature = _signature(bytes.fromhex(finalization.signature[2:]))
+        return list(field_roots(self.header).values()), self.instance, int(finalization.view), signers, signature
 
     @property
     def branch(self) -> list[bytes]:
         """The Merkle branch from the shard block's hash to the beacon state root."""
         assert self.shard is not None
-        return [bytes.fromhex(node[2:]) for node in self.shard["branch"]]
+        return [bytes.fromhex(node[2:]) for node in self.shard.branch]
 
 
 def change_arguments(proof: SetProof) -> tuple[object, ...]:
@@ -74,10 +73,10 @@ def change_arguments(proof: SetProof) -> tuple[object, ...]:
     return committee, indices, proof.members.epoch, proof.members.seed, list(proof.members.runs), proof.position, list(proof.branch)
 
 
-def creation_arguments(parameters: dict[str, Any], epoch: int, committee: tuple[bytes, list[int]]) -> tuple[object, ...]:
-    """Return the constructor arguments of a light client that starts with `committee`. `parameters` comes from `beacon_getParameters`."""
+def creation_arguments(parameters: NetworkParameters, epoch: int, committee: tuple[bytes, list[int]]) -> tuple[object, ...]:
+    """Return the constructor arguments of a light client that starts with `committee`."""
     keys, stakes = committee
-    version = int(parameters["forkVersion"], 16).to_bytes(4, "little").ljust(32, b"\0")
+    version = parameters.fork_version.to_bytes(4, "little").ljust(32, b"\0")
     named = keccak256(keccak256(keys) + keccak256(encode(["uint256[]"], [stakes])))
-    numbers = [int(parameters[name], 16) for name in ("shardCount", "epochLength", "chainIdBase")]
-    return sha256(VOTE_DOMAIN + version), bytes.fromhex(parameters["genesisRoot"][2:]), *numbers, epoch, named, sum(stakes)
+    numbers = [int(parameters.shard_count), int(parameters.epoch_length), int(parameters.chain_id_base)]
+    return sha256(VOTE_DOMAIN + version), bytes.fromhex(parameters.genesis_root[2:]), *numbers, epoch, named, sum(stakes)

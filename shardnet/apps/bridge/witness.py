@@ -15,6 +15,8 @@ from shard.contracts.artefacts import artefact, created_address
 from shardnet.apps.bridge.chain import SALT, TRANSACTION_TIMEOUT_SECONDS, BridgedChain, Reverted
 from shardnet.apps.bridge.light import MEMBERS_MAX, MEMBERS_ON_SHARDS_MAX, Finality, change_arguments, creation_arguments
 from shardnet.apps.bridge.side import GATEWAY, Side, accumulator_slot
+from shardnet.client.api.beacon import get_head
+from shardnet.client.api.committees import get_finality
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
 from shardnet.client.sender import load_account
@@ -62,10 +64,8 @@ def create_witness(key: str, source: BridgedChain, there: BridgedChain, holders:
     if source.parameters is None:
         return there.create(key, HOLDERS, (list(holders), needed))
     problem = f"the network of {source.name} has no final beacon block"
-    found: dict[str, Any] = wait_for_value(
-        lambda: source.rpc.call("beacon_getFinality", hex(source.shard)), problem, TRANSACTION_TIMEOUT_SECONDS
-    )
-    count = len(found["members"])
+    found = wait_for_value(lambda: get_finality(source.rpc, source.shard), problem, TRANSACTION_TIMEOUT_SECONDS)
+    count = len(found.members)
     limit = MEMBERS_MAX if there.parameters is None else MEMBERS_ON_SHARDS_MAX
     if count > limit:
         raise UserError(f"{source.name} has {count} beacon validators, but a light client on {there.name} can verify at most {limit}")
@@ -114,10 +114,10 @@ class LightClientWitness:
         self._there = there
         self._address = address
         assert source.chain.parameters is not None
-        self._parameters: dict[str, Any] = source.chain.parameters
-        self._length = int(self._parameters["epochLength"], 16)
-        economy = self._parameters.get("economy")
-        self._unbonding = None if economy is None else int(economy["unbonding"], 16)
+        self._parameters = source.chain.parameters
+        self._length = int(self._parameters.epoch_length)
+        economy = self._parameters.economy
+        self._unbonding = None if economy is None else int(economy.unbonding)
         self._refresh_epochs = max(1, (self._unbonding or 0) // 2)
         """The relayer updates the light client after this many epochs, even if there are no messages to relay."""
 
@@ -132,15 +132,13 @@ class LightClientWitness:
         chain = self._source.chain
         problem = f"{chain.name} does not know the committee of epoch {epoch}, and may belong to a different network than this bridge,"
         # For a moment, the newest block may be final without having a signature of its own.
-        return Finality(
-            wait_for_value(lambda: chain.rpc.call("beacon_getFinality", hex(chain.shard), hex(epoch)), problem, FINALITY_TIMEOUT_SECONDS)
-        )
+        return Finality(wait_for_value(lambda: get_finality(chain.rpc, chain.shard, epoch), problem, FINALITY_TIMEOUT_SECONDS))
 
     def _age(self) -> int:
         """Return how many epochs the light client contract lags behind the beacon chain."""
-        head = self._source.chain.rpc.call("beacon_getHead")
+        head = get_head(self._source.chain.rpc)
         known: int = max(self._read("epoch"), self._read("height") // self._length)
-        return int(head["epoch"], 16) - known
+        return head.epoch - known
 
     def creation(self) -> bytes:
         """Return the init code of a genuine light client. Callers use it to verify the deployed contract's address."""
@@ -190,7 +188,7 @@ class LightClientWitness:
         assert finality.shard is not None
         if last < first:
             return first - 1
-        number = finality.shard["number"]
+        number = hex(finality.shard.number)
         slot = accumulator_slot(last)
         chain = self._source.chain
         shard = self._source.chain.shard
@@ -202,7 +200,7 @@ class LightClientWitness:
 
     def _sent_at(self, finality: Finality) -> int:
         assert finality.shard is not None
-        return self._source.read("sent", block=finality.shard["number"]) or 0
+        return self._source.read("sent", block=hex(finality.shard.number)) or 0
 
     def trust(self) -> str:
         return f"the validators of its beacon chain (committee of epoch {self._read('epoch')}) and the committee of its shard"

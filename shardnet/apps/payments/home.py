@@ -14,6 +14,7 @@ from primitives.prices import OSAKA_PRICES, Prices
 from primitives.settings.public_phrases import is_public
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.apps.payments.terms import Lock, Signed, Terms, close_digest, hash_locks, sign, split
+from shardnet.client.api.network import get_network
 from shardnet.client.binding import ChainBinding, OtherChain
 from shardnet.client.blocks import Block, final_block
 from shardnet.client.clock import ChainClock
@@ -79,10 +80,10 @@ class Home:
         self.shard = shard
         self._rpc = ShardClient(client, shard)
         self.clock = ChainClock(self._rpc)
-        shards = client.call("shard_getNetwork")["shards"]
+        shards = get_network(client).shards
         if not 0 <= shard < len(shards):
             raise UserError(f"there is no shard {shard}, this network has shards 0 to {len(shards) - 1}")
-        first = int(shards[0]["chainId"], 16)
+        first = int(shards[0].chain_id)
         self.chain_id = first + shard
         self._creation = artefact(CONTRACT).creation((first,))
         self.address = bytes.fromhex(created_address(SALT, self._creation)[2:])

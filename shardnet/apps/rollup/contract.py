@@ -19,6 +19,7 @@ from shard.rollup.rules import CONTRACT, DATA_MAX, ROLLUP, Output
 from shard.system import REPLAY_GAS_SLOT
 from shardnet.apps.rollup.posted import Batch, read_post
 from shardnet.apps.settling import POST_TIP_WEI, NoRollup, RollupContract
+from shardnet.client.api.parameters import get_parameters
 from shardnet.client.blocks import Block, block_at, final_block
 from shardnet.client.gas import rules_of
 from shardnet.client.logs import creation_block, read_logs
@@ -293,7 +294,7 @@ class Settlement(RollupContract):
     @cached_property
     def rules(self) -> Rules:
         """The genesis rules of the shard that holds the rollup's contract."""
-        return VERSIONS.get(int(self.rpc.call("beacon_getParameters").get("rulesVersion", "0x1"), 16), VERSIONS[NEWEST])
+        return VERSIONS.get(get_parameters(self.rpc).rules_version, VERSIONS[NEWEST])
 
     def _batch(self, index: int, transaction: str) -> Batch:
         call = self.rpc.call("eth_getTransactionByHash", transaction)

@@ -15,6 +15,7 @@ from shard.database import Database, LevelDatabase
 from shard.executor.store.schema import FINALIZED_KEY
 from shardnet.apps.rollup.contract import Settlement
 from shardnet.apps.rollup.ledger import Ledger
+from shardnet.client.api.parameters import get_genesis_root
 from shardnet.client.binding import ChainBinding, Mark, OtherChain
 from shardnet.client.blocks import block_at
 from shardnet.client.logs import start_block
@@ -47,7 +48,7 @@ def open_storage(settlement: Settlement, folder: Path, report: Callable[[str], N
         except OtherChain:
             settlement.require_synced()
             stored = msgspec.json.decode(database.get(CHAIN_KEY) or b"", type=Mark).genesis
-            present = str(settlement.rpc.call("beacon_getParameters")["genesisRoot"])
+            present = get_genesis_root(settlement.rpc)
             database.close()
             _replace(folder, stored, present)
             report(f"the blocks in {folder} belonged to a chain that was reset or replaced: starting without them")

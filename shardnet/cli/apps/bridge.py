@@ -180,8 +180,8 @@ def up(
     here, there = _chains(settings, data_dir, node, rpc)
     settings = replace(settings, version=gateway_version(here, there, settings))
     home, away = _sides(settings, here, there)
-    networks = [(side.chain.parameters or {}).get("genesisRoot") for side in (home, away)]
-    if networks[0] is not None and networks[0] == networks[1]:
+    networks = [side.chain.parameters.genesis_root for side in (home, away) if side.chain.parameters is not None]
+    if len(networks) == 2 and networks[0] == networks[1]:
         problem = f"{away.chain.name} belongs to this network, and needs no bridge"
         raise InvalidConfig("--to", f"{problem}: use {own_command('send', data_dir)} instead")
     for side, other in ((home, away), (away, home)):

@@ -2,8 +2,21 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from primitives.api.beacon import BeaconHead, RecordedCrosslink
 from shardnet.client.api.reading import Caller, read
+from shardnet.client.rpc import Client
+
+
+class BeaconEndpoint:
+    """Sends calls to a node's `/beacon` endpoint, whichever path the client's URL has."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+
+    def call(self, method: str, /, *arguments: object) -> Any:
+        return self._client.batch([(method, arguments)], "/beacon")[0]
 
 
 def get_head(rpc: Caller) -> BeaconHead:

@@ -8,7 +8,7 @@ from primitives.errors import UserError
 from primitives.forks import GENESIS_VERSION, UPGRADES, Upgrade
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import Layout, Options
-from shardnet.cluster.upgrading.versions import parse_versions
+from shardnet.cluster.upgrading.versions import fetch_versions
 
 REQUEST_TIMEOUT_SECONDS = 2.0
 
@@ -34,6 +34,6 @@ def running_upgrade(layout: Layout, options: Options) -> Upgrade | None:
     """Return the upgrade that a running network's first node follows. Return None if it has none, or does not respond."""
     if layout.state.exists():
         with suppress(UserError), closing(Client(options.url(options.here[0]), REQUEST_TIMEOUT_SECONDS)) as client:
-            versions = parse_versions(client.batch([("beacon_getParameters", ())], "/beacon")[0])
+            versions = fetch_versions(client)
             return None if versions is None else UPGRADES.get(versions.active.number)
     return None

@@ -6,19 +6,25 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from msgspec import UNSET
+
 from p2p.node_key import operator_secret
+from primitives.api.network import Network
+from primitives.api.parameters import NetworkParameters
 from primitives.errors import InvalidConfig, UserError
 from primitives.limits import BlockLimits
 from primitives.support.texts import printable
+from shardnet.client.api.beacon import BeaconEndpoint
+from shardnet.client.api.committees import get_committees
+from shardnet.client.api.network import get_network, get_shard_count
+from shardnet.client.api.parameters import get_parameters
+from shardnet.client.api.reading import InvalidResult, parse
 from shardnet.client.rpc import CallRefused, Client, Unreachable, protocol_tags
 from shardnet.cluster.health import fetch_health_at
 from shardnet.cluster.quorum import parse_report
 from shardnet.cluster.upgrading.checks import Committee, Report
 from shardnet.cluster.upgrading.consequences import LARGEST_GAS, Limits
-from shardnet.cluster.upgrading.versions import Version, Versions, parse_versions
-
-_MESSAGE_LIMITS = ("receiptsPerBlockMax", "outboxBytesPerBlockMax", "channelBacklogMax")
-"""The fields of `beacon_getParameters` for `BlockLimits`, in its order."""
+from shardnet.cluster.upgrading.versions import Version, Versions, fetch_versions, reported_versions
 
 
 class Node:
@@ -27,6 +33,7 @@ class Node:
     def __init__(self, name: str, url: str, key: Path | None) -> None:
         self.name = name
         self.client = Client(url)
+        self._beacon = BeaconEndpoint(self.client)
         self._url = url
         self._key = key
 
@@ -34,18 +41,20 @@ class Node:
         """Return the node's state. A failure of a request becomes part of the report."""
         calls = [("shard_getNetwork", ()), ("beacon_getParameters", ()), ("web3_clientVersion", ())]
         try:
-            network, parameters, release = self.client.batch(calls, "/beacon")
+            raw_network, raw_parameters, release = self.client.batch(calls, "/beacon")
+            network = parse("shard_getNetwork", raw_network, Network)
+            parameters = parse("beacon_getParameters", raw_parameters, NetworkParameters)
         except Unreachable:
             return Report(self.name, f"no response from {self.client.url}")
-        except CallRefused as error:
+        except (CallRefused, InvalidResult) as error:
             return Report(self.name, str(error))
         report = Report(
             name=self.name,
             release=printable(str(release).rpartition("shardnet/v")[2]),
-            versions=parse_versions(parameters),
-            is_ready=network["ready"],
-            is_dev="minesOnDemand" in network,
-            beacon_height=int(network["beacon"]["head"]["number"], 16),
+            versions=reported_versions(parameters),
+            is_ready=network.ready,
+            is_dev=network.mines_on_demand is not UNSET,
+            beacon_height=int(network.beacon.head.number),
         )
         if report.is_dev:
             return report
@@ -60,7 +69,7 @@ class Node:
     def versions(self) -> Versions | None:
         """Return the node's versions, or None if it does not respond or is older than 0.4.0."""
         with suppress(CallRefused, Unreachable):
-            return parse_versions(self.client.batch([("beacon_getParameters", ())], "/beacon")[0])
+            return fetch_versions(self.client)
         return None
 
     def check(self, version: Version | None) -> str | None:
@@ -83,36 +92,40 @@ class Node:
 
     def committees(self) -> list[Committee]:
         """Return each chain's present and next committee, and each shard's previous one if the node still has it."""
-        present = self.client.batch([("beacon_getCommittees", ())], "/beacon")[0]
-        epoch = int(present["epoch"], 16)
-        epochs = {epoch: present["committees"]}
+        present = get_committees(self._beacon)
+        epoch = int(present.epoch)
+        epochs = {epoch: present.committees}
         for other in (epoch + 1, epoch - 1) if epoch else (1,):
             with suppress(CallRefused):
-                epochs[other] = self.client.batch([("beacon_getCommittees", (hex(other),))], "/beacon")[0]["committees"]
+                epochs[other] = get_committees(self._beacon, other).committees
         found = []
         for number, chains in epochs.items():
             names = [*(f"shard {shard}" for shard in range(len(chains) - 1)), "the beacon chain"]
             for name, chain in zip(names, chains if number >= epoch else chains[:-1], strict=False):
-                weights = {int(member["validator"], 16): int(member["stake"], 16) for member in chain["members"]}
+                weights = {int(member.validator): int(member.stake) for member in chain.members}
                 found.append(Committee(name, number, weights, is_past=number < epoch))
         return found
 
     def limits(self) -> Limits:
         """Return the network's limits. Development controls can give a shard another gas limit than its genesis has."""
-        network, parameters = self.client.batch([("shard_getNetwork", ()), ("beacon_getParameters", ())], "/beacon")
-        shards = int(network["shardCount"], 16)
-        gas_limit = int(parameters["gasLimit"], 16)
+        parameters = get_parameters(self._beacon)
+        shards = int(parameters.shard_count)
+        gas_limit = int(parameters.gas_limit)
         can_raise = False
-        if parameters.get("developerControls"):
+        if parameters.developer_controls:
             # Only `dev` can exceed the limit of its genesis.
-            can_raise = "minesOnDemand" in network or gas_limit >= LARGEST_GAS
+            can_raise = get_network(self._beacon).mines_on_demand is not UNSET or gas_limit >= LARGEST_GAS
             blocks = [self.client.batch([("eth_getBlockByNumber", ("pending", False))], f"/shard/{shard}")[0] for shard in range(shards)]
             gas_limit = min(int(block["gasLimit"], 16) for block in blocks)
-        messages = BlockLimits(*(int(parameters[name], 16) for name in _MESSAGE_LIMITS))
-        return Limits(gas_limit, can_raise, shards, bool(parameters.get("transactionGasCap")), messages)
+        messages = BlockLimits(
+            receipts_per_block_max=int(parameters.receipts_per_block_max),
+            outbox_bytes_per_block_max=int(parameters.outbox_bytes_per_block_max),
+            channel_backlog_max=int(parameters.channel_backlog_max),
+        )
+        return Limits(gas_limit, can_raise, shards, parameters.transaction_gas_cap, messages)
 
     def shard_count(self) -> int:
-        return int(self.client.batch([("shard_getNetwork", ())], "/beacon")[0]["shardCount"], 16)
+        return get_shard_count(self._beacon)
 
     def crosslinked_block(self, shard: int, version: Version) -> int | None:
         """Return the number of a shard's newest crosslinked block if that block has `version`. Otherwise return None."""

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
 
+from msgspec import UNSET
+
+from primitives.api.parameters import BlockVersion, NetworkParameters
 from primitives.errors import InvalidConfig
 from primitives.forks import FORKS, GENESIS_VERSION
 from primitives.rules import NEWEST
+from shardnet.client.api.beacon import BeaconEndpoint
+from shardnet.client.api.parameters import get_parameters
+from shardnet.client.api.reading import InvalidResult
+from shardnet.client.rpc import Client
 from shardnet.cluster.fork_options import RULES_MIN
 
 _FORK_ORDER = {fork.name: fork.number for fork in FORKS}
@@ -50,18 +55,26 @@ class Versions:
         return version == self.active or version in self.available
 
 
-def parse_versions(parameters: Mapping[str, Any]) -> Versions | None:
-    """Return the versions in a response of `beacon_getParameters`, or None if it has none. Nodes older than 0.4.0 send none."""
+def fetch_versions(client: Client) -> Versions | None:
+    """Return a node's versions, or None if it reports no valid ones. Errors of the request propagate."""
     try:
-        accepted = parameters["acceptedVersion"]
-        available = tuple(map(_parse, parameters["availableVersions"]))
-        return Versions(_parse(parameters["activeVersion"]), None if accepted is None else _parse(accepted), available)
-    except (KeyError, TypeError, ValueError):
+        return reported_versions(get_parameters(BeaconEndpoint(client)))
+    except InvalidResult:
         return None
 
 
-def _parse(entry: Mapping[str, Any]) -> Version:
-    return Version(int(entry["number"], 16), int(entry["rules"], 16), str(entry["hardfork"]), bool(entry["provisional"]))
+def reported_versions(parameters: NetworkParameters) -> Versions | None:
+    """Return the versions in a node's parameters, or None if there are none. Nodes older than 0.4.0 send none."""
+    active = parameters.active_version
+    accepted = parameters.accepted_version
+    available = parameters.available_versions
+    if active is UNSET or accepted is UNSET or available is UNSET:
+        return None
+    return Versions(_version(active), None if accepted is None else _version(accepted), tuple(map(_version, available)))
+
+
+def _version(reported: BlockVersion) -> Version:
+    return Version(int(reported.number), int(reported.rules), reported.hardfork, reported.provisional)
 
 
 def choose_version(versions: Versions, rules: int | None, hardfork: str | None) -> Version:

@@ -14,27 +14,40 @@ FINALIZED = GENESIS if BEHAVIOUR == "never-final" else BLOCK
 def shard(number: int) -> dict[str, object]:
     pool = {"pending": "0x2", "queued": "0x0"}
     entry = {"shard": hex(number), "chainId": hex(735_700 + number), "baseFeePerGas": "0x7", "pool": pool}
+    entry |= {"endpoint": f"/shard/{number}", "hosted": True, "committee": ["0x0"]}
     if number and BEHAVIOUR == "partial":
-        return entry | {"pool": None, "latest": None, "safe": None, "finalized": BLOCK}
+        return entry | {"hosted": False, "pool": None, "latest": None, "safe": None, "finalized": BLOCK}
     return entry | {"latest": BLOCK, "safe": BLOCK, "finalized": FINALIZED}
 
 
 NETWORK = {
-    "genesisRoot": GENESIS_ROOT,
+    "genesisRoot": GENESIS_ROOT or GENESIS["hash"],
     "ready": True,
     "peers": "0x3",
     "shardCount": hex(SHARDS),
-    "beacon": {"chainId": hex(735_700 + SHARDS)},
+    "beacon": {
+        "chain": hex(SHARDS),
+        "chainId": hex(735_700 + SHARDS),
+        "endpoint": "/beacon",
+        "head": BLOCK,
+        "epoch": "0x4",
+        "committee": ["0x0"],
+    },
     "shards": [shard(number) for number in range(SHARDS)],
 }
 EXTRA = b"\x01" + (4).to_bytes(8, "little") + (9).to_bytes(8, "little") + bytes(12)
+VALIDATOR = {"publicKey": "0x" + "22" * 48, "feeAddress": "0x" + "33" * 20, "active": True, "votesDue": "0x0", "votesSeen": "0x0"}
+HEAD = BLOCK | {"timestamp": "0x1", "proposer": "0x0", "parentRoot": GENESIS["hash"], "stateRoot": GENESIS["hash"], "crosslinks": []}
 ANSWERS = {
     "shard_getNetwork": NETWORK,
     "web3_clientVersion": "shardnet/v0.2.0",
-    "beacon_getValidators": [{"index": "0x0", "stake": "0x2", "slashedAt": None}, {"index": "0x1", "stake": "0x1", "slashedAt": "0x7"}],
+    "beacon_getValidators": [
+        VALIDATOR | {"index": "0x0", "stake": "0x2", "slashedAt": None},
+        VALIDATOR | {"index": "0x1", "stake": "0x1", "slashedAt": "0x7"},
+    ],
     "beacon_getParameters": {"genesisRoot": GENESIS_ROOT},
     "shard_getBalances": {"shards": [], "total": hex(5 * 10**18)},
-    "beacon_getHead": BLOCK | {"epoch": "0x4", "view": "0x5"},
+    "beacon_getHead": HEAD | {"epoch": "0x4", "view": "0x5"},
     "eth_getBlockByHash": {"extraData": "0x" + EXTRA.hex()},
 }
 

@@ -29,7 +29,7 @@ def subclasses(base):
 
 @pytest.mark.parametrize("record", TABLES)
 def test_record_declares_only_fields_of_its_table_with_their_types(record):
-    table = {field.name: field for field in table_fields(TABLES[record])}
+    table = {field.name: field for field in table_fields(TABLES[record].source)}
     added = UpgradeState.__struct_fields__ if record is NetworkParameters else ()
     for field in msgspec.structs.fields(record):
         if field.name not in added:
@@ -56,5 +56,6 @@ def test_subclasses_of_the_parameters_add_no_field_that_the_schema_would_lack():
 def test_descriptions_come_from_the_tables_and_use_json_names():
     schemas = result_schemas().by_record
     assert "`issuanceTargetBp`" in schemas["PolicyParameters"]["properties"]["issuanceMinBp"]["description"]
-    described = [field["description"] for record in TABLES for field in schemas[record.__name__]["properties"].values()]
+    assert "`issuance_target_bp`" in schemas["CurrentPolicy"]["properties"]["issuance_min_bp"]["description"]
+    described = [field["description"] for field in schemas["NetworkParameters"]["properties"].values()]
     assert [text for text in described if "docs/" in text or "_" in text] == []

@@ -12,7 +12,8 @@ from node.backend.finality import FinalityView
 from node.backend.values import BlockRef
 from node.rpc.methods.beacon import beacon
 from primitives import bls
-from primitives.api.forms import to_json
+from primitives.api.forms import from_json
+from primitives.api.parameters import NetworkParameters
 from primitives.blocks import SHARDS_MAX
 from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
@@ -66,7 +67,7 @@ class Beacon:
         branch = (*field_branch(record, "hash"), *element_branch(self.state.shards, SHARDS_MAX, shard), *field_branch(self.state, "shards"))
         next_set = None if successor is None else prove_set(self.state, successor)
         self.view = FinalityView(header, certificate, members, signers, BlockRef(record.height, record.hash), branch, next_set)
-        return Finality(to_json(await beacon.get_finality(self, [hex(shard), None])))
+        return Finality(await beacon.get_finality(self, [hex(shard), None]))
 
     # the context attributes that the RPC method uses
     @property
@@ -81,7 +82,7 @@ class Beacon:
         return VersionsView(active, None, ())
 
     async def light(self, world, members):
-        parameters = await beacon.get_parameters(self, [])
+        parameters = from_json(await beacon.get_parameters(self, []), NetworkParameters)
         return world.deploy("kit/beacon_light", *creation_arguments(parameters, 0, (await self.final(1, members)).committee))
 
 

@@ -2,7 +2,10 @@
 
 from node.hosting.predeployed import DETERMINISTIC_DEPLOYER
 from node.rpc.methods.beacon.beacon import get_finality, get_parameters
-from primitives.api.forms import to_json
+from node.rpc.methods.tables import table_json
+from primitives.api.forms import from_json, to_json
+from primitives.api.parameters import NetworkParameters
+from primitives.economy import EconomyRules
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.apps.bridge.chain import BridgedChain
 from shardnet.client.rpc import CallRefused
@@ -10,10 +13,12 @@ from shardnet.client.sender import NotCompleted
 from tests.shard.contracts.kit.test_beacon_light import LENGTH, state_header
 from tests.shard.contracts.kit.world import World
 from tests.shard.engine.support import address, key
+from tests.shardnet.beacon_results import head_result
 
 LOG_BLOCKS_MAX = 1000
 """The most blocks that this node searches per request."""
 CODE = DETERMINISTIC_DEPLOYER.code
+ECONOMY = {"economy": table_json(EconomyRules(unbonding=8).model_dump())}
 KEYS = ["0x" + key(i).secret.hex() for i in range(3)]
 
 
@@ -32,7 +37,7 @@ class LocalChain(BridgedChain):
     def __init__(self, shard, beacon=None):
         self.world, self.beacon = World({bytes.fromhex(DEPLOYER[2:]): CODE}, shard=shard), beacon
         self.id = self.world.shard.parameters.chain_id(shard)
-        self.parameters = None if beacon is None else finished(get_parameters(beacon, [])) | {"economy": {"unbonding": "0x8"}}
+        self.parameters = None if beacon is None else from_json(finished(get_parameters(beacon, [])) | ECONOMY, NetworkParameters)
         self.height, self.epoch, self.committee = 1, 0, 0
         self.rpc = self
         self.found, self.blocks = [], {}
@@ -85,7 +90,7 @@ class LocalChain(BridgedChain):
         return {"accountProof": nodes[0], "storageProof": [{"proof": nodes[1]}]}
 
     def _beacon_getHead(self):  # noqa: N802
-        return {"epoch": hex(self.epoch)}
+        return head_result(epoch=hex(self.epoch))
 
     def _debug_getRawHeader(self, number):  # noqa: N802
         return "0x" + self.blocks[number][0].encode().hex()

@@ -14,6 +14,7 @@ from shardnet.cli.apps.bridge import catch_malformed_responses
 from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from tests.shardnet.apps.bridge.evm import KEYS
+from tests.shardnet.beacon_results import parameters_result
 
 TO = "0x" + "11" * 20
 BLOCK = {"number": "0x1", "hash": "0x01", "timestamp": "0x1"}
@@ -57,6 +58,7 @@ def ready(**answers):
 
 def test_busy_shard_is_not_mistaken_for_a_non_shardnet_chain():
     assert BridgedChain(Node()).parameters is None
+    assert BridgedChain(Node(beacon_getParameters=None)).parameters is None
     for code in (-32002, -32005):
         with pytest.raises(CallRefused, match=r"busy|longer"):
             BridgedChain(Node(beacon_getParameters=CallRefused("", code, "not now")))
@@ -101,7 +103,7 @@ def test_unmined_transaction_is_cancelled_and_resent_from_another_shard(monkeypa
     """The node builds no blocks of this shard, so it would keep the transaction forever."""
     monkeypatch.setattr("shardnet.apps.bridge.chain.SHORT_TIMEOUT_SECONDS", 0)
     monkeypatch.setattr(BridgedChain, "_send_from_another_shard", lambda *_: {"status": "0x1"})
-    node = ready(beacon_getParameters={"shardCount": "0x2", "chainIdBase": "0x7", "receiptGasMax": "0xf4240"}, eth_getTransactionByHash={})
+    node = ready(beacon_getParameters=parameters_result(chainIdBase="0x7"), eth_getTransactionByHash={})
     assert BridgedChain(node).send(KEYS[0], TO, b"\1", 0, "receive") == {"status": "0x1"}
     empty = TypedTransaction.from_bytes(HexBytes(node.sent[-1])).as_dict()
     assert (empty["nonce"], bytes(empty["data"]), empty["maxFeePerGas"] > 11 * 10**8) == (0, b"", True)

@@ -13,6 +13,7 @@ from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import Step, run_steps
 from tests.shard.contracts.kit.world import FIRST_CHAIN, World
 from tests.shardnet.apps.payments.world import ADDRESSES, members
+from tests.shardnet.beacon_results import network_result, parameters_result
 from tests.shardnet.cli.fake_rpc import FakeClient
 
 COIN = 10**18
@@ -24,7 +25,7 @@ class ChainHome(Home):
     def __init__(self):
         self.world, self.logs, self.is_still, self.sent = World(), [], False, 0
         self._lock = threading.Lock()
-        network = {"shardCount": "0x1", "shards": [{"chainId": hex(FIRST_CHAIN)}]}
+        network = network_result(FIRST_CHAIN)
         client = FakeClient(
             {
                 "shard_getNetwork": lambda: network,
@@ -34,7 +35,7 @@ class ChainHome(Home):
                 "eth_blockNumber": lambda: hex(self.world.shard.height),
                 "eth_getBalance": lambda *_: hex(COIN),
                 "eth_chainId": lambda: hex(FIRST_CHAIN),
-                "beacon_getParameters": lambda: {"genesisRoot": "0x01"},
+                "beacon_getParameters": lambda: parameters_result(genesisRoot="0x01"),
             }
         )
         super().__init__(client, 0)

@@ -14,6 +14,7 @@ from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from tests.shard.engine.support import address, key
+from tests.shardnet.beacon_results import parameters_result
 
 
 def number_of(text):
@@ -145,7 +146,7 @@ class Node:
         return Parameters(rules_version=version, rules_draft=VERSIONS[version].draft)
 
     def beacon_get_parameters(self):
-        return {"rulesVersion": hex(self.rules_version), "genesisRoot": "0x01"}
+        return parameters_result(rulesVersion=hex(self.rules_version), genesisRoot="0x01")
 
     def send_raw_transaction(self, raw):
         transaction = decode_transaction(bytes.fromhex(raw[2:]))

@@ -18,6 +18,7 @@ from shardnet.client.rpc import CallRefused, Client, Unreachable
 from tests.shard.engine.support import address
 from tests.shardnet.apps.rollup.lab import SEQUENCER, USER, VERIFIER, Lab
 from tests.shardnet.apps.rollup.node import DirectSettlement, Node, secret
+from tests.shardnet.beacon_results import parameters_result
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 COIN = 10**18
@@ -202,7 +203,7 @@ async def test_interrupted_block_rebuild_still_reports_the_transactions_that_it_
 
 def test_stored_rollup_blocks_are_kept_separately_per_genesis(lab, tmp_path):
     def head_on(genesis, adds=False):
-        lab.node.beacon_get_parameters = lambda: {"rulesVersion": hex(lab.node.rules_version), "genesisRoot": genesis}
+        lab.node.beacon_get_parameters = lambda: parameters_result(rulesVersion=hex(lab.node.rules_version), genesisRoot=genesis)
         storage = open_storage(DirectSettlement(lab.node, lab.contract), tmp_path / "rollup", lambda _: None)
         with closing(storage.database):
             assert not adds or storage.ledger.add(PostedBlock(1, bytes(20), (), ()))
