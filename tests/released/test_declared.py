@@ -6,6 +6,7 @@ import pytest
 
 from node.rpc.methods.schemas import result_schemas
 from primitives.api.notifications import NOTIFICATIONS
+from tests.released import fields
 from tests.released.declared import misfits, recorded_shapes
 from tests.released.kept import RECORDS, RELEASES
 
@@ -13,7 +14,7 @@ from tests.released.kept import RECORDS, RELEASES
 @pytest.mark.parametrize("release", RELEASES)
 def test_declarations_fit_the_results_of_a_release(release):
     schemas = result_schemas().by_method
-    shapes = [(method, shape) for method, shape in recorded_shapes(release) if method in schemas]
+    shapes = list(recorded_shapes(release))
     assert shapes
     assert sorted({f"{method}: {misfit}" for method, shape in shapes for misfit in misfits(schemas[method], shape)}) == []
 
@@ -26,3 +27,11 @@ def test_declarations_fit_the_notifications_of_a_release(release):
         assert shapes
         schema = result_schemas().by_record[record.__name__]
         assert [misfit for shape in shapes for misfit in misfits(schema, shape, "result.notified")] == []
+
+
+def test_no_declared_field_is_renamed_removed_or_retyped():
+    assert sorted(fields.listed() - fields.current()) == [], "programs rely on these fields: keep them, and add new ones instead"
+
+
+def test_every_declared_field_is_listed():
+    assert sorted(fields.current() - fields.listed()) == [], "add the new fields with: python -m tests.released.fields"

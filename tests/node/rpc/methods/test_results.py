@@ -8,6 +8,7 @@ from collections import Counter
 import msgspec
 import pytest
 
+from node.rpc.declarations import DECLARED, OWN_PREFIXES
 from node.rpc.methods import registry  # noqa: F401  (it imports every handler)
 from node.rpc.methods.schemas import all_records, result_schemas
 from primitives.api.forms import BlockId, Quantity, Signed, from_json, to_json
@@ -48,3 +49,11 @@ print(json.dumps(list(sys.modules)))
     imported = json.loads(subprocess.check_output([sys.executable, "-c", program]))
     slow = ("primitives.", "consensus", "shard.", "node", "pydantic", "eth")
     assert [name for name in imported if name.startswith(slow) and not name.startswith("primitives.api")] == []
+
+
+def test_every_own_method_declares_a_result_of_the_type_in_its_signature():
+    by_method = result_schemas().by_method
+    assert by_method.keys() == {name for name in DECLARED if name.startswith(OWN_PREFIXES)}
+    for name, schema in by_method.items():
+        kinds = {"object" if "$ref" in option else option["type"] for option in schema.get("anyOf", [schema])}
+        assert kinds <= set(DECLARED[name].result.split("|")), name
