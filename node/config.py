@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ipaddress
-import json
 import re
 from collections.abc import Mapping
 from pathlib import Path
@@ -17,6 +16,7 @@ from primitives.settings.origins import ANY_ORIGIN, parse_origin
 from primitives.settings.retention import is_unlimited
 from primitives.settings.table import OF_OTHER_COMMANDS, SETTINGS
 from primitives.settings.trust import TRUST_REMEDY, parse_trusted_root
+from primitives.support.json_files import parse_json
 from primitives.support.texts import decode_text
 from primitives.upgrades import parse_version, version_name
 from shard.pool import PoolLimits
@@ -274,7 +274,7 @@ def _read(path: Path) -> dict[str, object]:
         raise InvalidConfig("", f"the configuration {path} cannot be read: {error}") from error
     try:
         return parse_config(text)
-    except (ValueError, RecursionError) as error:
+    except ValueError as error:
         raise InvalidConfig("", f"the configuration {path} is not TOML: {error}") from error
 
 
@@ -296,7 +296,7 @@ def _parse_variable(name: str, variable: str, text: str) -> object:
     if _TYPES[name] not in ("paths", "tables"):
         return text
     try:
-        return json.loads(text)
+        return parse_json(text)
     except ValueError as error:
         raise InvalidConfig(name, f"the environment variable {variable} is not JSON: {error}") from error
 

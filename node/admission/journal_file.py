@@ -17,6 +17,7 @@ import msgspec
 
 from primitives.hashing import keccak256
 from primitives.support.log_events import LogEvent
+from primitives.support.stored_values import from_msgpack
 from shard.database.fsync import fsync, fsync_path
 
 FILE = "transactions.journal"
@@ -26,7 +27,6 @@ REMOVED = -1
 Change = tuple[int, bytes]
 """Either (shard, signed transaction) or (`REMOVED`, transaction hash)."""
 _PREFIX = struct.Struct(">II")
-_decode = msgspec.msgpack.Decoder(list[Change]).decode
 _LOG = logging.getLogger("shardnet.node")
 
 
@@ -60,7 +60,7 @@ def _changes(path: Path, chain: bytes) -> Iterator[Change]:
             length, checksum = _PREFIX.unpack(prefix.ljust(_PREFIX.size, b"\xff"))
             if length > size - file.tell() or zlib.crc32(payload := file.read(length)) != checksum:
                 raise ValueError("a journal entry is incomplete or damaged")
-            yield from _decode(payload)
+            yield from from_msgpack(payload, list[Change])
 
 
 class Writer:

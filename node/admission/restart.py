@@ -12,6 +12,7 @@ from pathlib import Path
 import msgspec
 
 from primitives.support.log_events import LogEvent
+from primitives.support.stored_values import from_msgpack
 from primitives.types import Root
 from shard.pool import Pool
 
@@ -47,10 +48,10 @@ def take(folder: Path, genesis_root: Root) -> dict[int, tuple[bytes, ...]]:
     try:
         data = path.read_bytes()
         path.unlink()
-        saved = msgspec.msgpack.decode(data, type=SavedPools)
+        saved = from_msgpack(data, SavedPools)
     except FileNotFoundError:
         return {}
-    except (OSError, msgspec.DecodeError) as error:
+    except (OSError, ValueError) as error:
         _LOG.warning(LogEvent("waiting_transactions_unreadable", file=path, error=error))
         return {}
     return saved.transactions if saved.genesis_root == genesis_root else {}

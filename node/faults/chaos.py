@@ -23,6 +23,7 @@ from p2p.network import PeerId
 from p2p.node_key import check_peer_id
 from primitives.errors import ShardnetError
 from primitives.support.log_events import LogEvent
+from primitives.support.stored_values import from_json
 
 ORDER_BYTES_MAX = 64 * 1024
 SECONDS_MAX = 4000.0
@@ -116,10 +117,10 @@ def apply_command(path: Path, network: Refuser, loop: Delayer, gate: Gate, activ
             content = file.read(ORDER_BYTES_MAX + 1)
         path.unlink()
         if len(content) > ORDER_BYTES_MAX:
-            raise msgspec.ValidationError(f"the command file of `shardnet fault` is larger than {ORDER_BYTES_MAX} bytes")
-        command = msgspec.json.decode(content, type=ChaosCommand)
+            raise ValueError(f"the command file of `shardnet fault` is larger than {ORDER_BYTES_MAX} bytes")
+        command = from_json(content, ChaosCommand)
         peers = [check_peer_id(peer) for peer in command.refuse]
-    except (OSError, msgspec.MsgspecError, ShardnetError) as error:
+    except (OSError, ValueError, ShardnetError) as error:
         _LOG.warning(LogEvent("chaos_refused", path=path, error=error))
         return
     _LOG.warning(LogEvent("chaos", "chaos {order}", order=msgspec.json.encode(command).decode()))

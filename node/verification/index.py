@@ -20,6 +20,7 @@ import msgspec
 from node.verification.limits import RECORD_BYTES_MAX
 from node.verification.messages import Match
 from node.verification.origins import Origin
+from primitives.support.stored_values import from_json
 
 _FILE_NAME = re.compile(r"0x((?:[0-9a-f]{2})+)(\.[0-9a-fx.]+)?\.json")
 _SETTLED_NS = 2_000_000_000
@@ -110,8 +111,8 @@ class Index:
     def _entry(self, code_hash: bytes, name: str, stamp: _Stamp) -> Entry | None:
         if name not in self._entries or self._entries[name][0] != stamp:
             entry = None
-            with contextlib.suppress(FileNotFoundError, msgspec.DecodeError, UnicodeDecodeError):
-                summary = msgspec.json.decode(read_file(self._folder / name), type=_Summary)
+            with contextlib.suppress(FileNotFoundError, ValueError):
+                summary = from_json(read_file(self._folder / name), _Summary)
                 entry = Entry(name, code_hash, summary.name, summary.match, summary.origin)
             self._entries[name] = (stamp, entry)
         return self._entries[name][1]

@@ -17,6 +17,7 @@ from node.verification.limits import RECORDS_BYTES_MAX, RECORDS_MAX
 from node.verification.messages import Record, VerificationError
 from node.verification.origins import Origin, Target
 from node.verification.ranking import Choice, Tie, choose
+from primitives.support.stored_values import from_json
 from shard.database.fsync import fsync_path
 
 FOLDER_NAME = "verified"
@@ -40,8 +41,8 @@ class Records:
     def read(self, file_name: str) -> Record | None:
         """Return a record. A damaged file counts as missing, so the next verification replaces it."""
         try:
-            return msgspec.json.decode(read_file(self._folder / file_name), type=Record)
-        except (FileNotFoundError, msgspec.DecodeError, UnicodeDecodeError):
+            return from_json(read_file(self._folder / file_name), Record)
+        except (FileNotFoundError, ValueError):
             return None
 
     def add(self, code_hash: bytes, encoded: bytes, target: Target) -> tuple[Record, Path] | None:

@@ -15,7 +15,10 @@ _LINE = re.compile(rf"""^[ \t]*["']?{_REPEATABLE}["']?[ \t]*=.*\n?""", re.MULTIL
 
 def parse_config(text: str) -> dict[str, Any]:
     """Return the settings in a node's configuration. Raise ValueError if the text is invalid."""
-    return tomllib.loads(without_repetitions(text))
+    try:
+        return tomllib.loads(without_repetitions(text))
+    except RecursionError as error:
+        raise ValueError("its values are nested too deeply") from error
 
 
 def without_repetitions(text: str) -> str:

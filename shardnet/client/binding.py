@@ -12,6 +12,7 @@ from collections.abc import Callable
 import msgspec
 
 from primitives.errors import UserError
+from primitives.support.stored_values import from_json
 from shardnet.client.api.parameters import get_genesis_root
 from shardnet.client.blocks import Block, block_at
 from shardnet.client.rpc import ShardClient, suppress_pruned, suppress_unless_busy
@@ -46,8 +47,8 @@ class ChainBinding:
         self._remedy = remedy
         self._lock = threading.RLock()
         try:
-            self._mark = None if stored is None else msgspec.json.decode(stored, type=Mark)
-        except msgspec.MsgspecError as error:
+            self._mark = None if stored is None else from_json(stored, Mark)
+        except ValueError as error:
             raise UserError(f"{subject} is damaged, so its chain cannot be identified: {remedy}") from error
         self._is_checked = False
         """Whether the chain id and the genesis were compared. From then on, the hash of the block is proof enough."""

@@ -7,6 +7,7 @@ from pathlib import Path
 import msgspec
 
 from primitives.errors import UserError
+from primitives.support.stored_values import from_json
 from shardnet.client.files import replace_file
 
 
@@ -45,10 +46,10 @@ class Journal:
         if path is None:
             return
         try:
-            stored = msgspec.json.decode(path.read_bytes(), type=dict[str, list[Pending]])
+            stored = from_json(path.read_bytes(), dict[str, list[Pending]])
         except FileNotFoundError:
             return
-        except (OSError, msgspec.MsgspecError) as error:
+        except (OSError, ValueError) as error:
             raise UserError(f"cannot read {path}, the list of pending transactions: move the file aside once they are mined") from error
         self.entries = {entry.nonce: entry for entry in stored.get(owner, [])}
 

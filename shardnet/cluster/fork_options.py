@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
@@ -12,6 +11,7 @@ from primitives.forks import FORKS, FORKS_BY_NAME, LATER_FORKS, OSAKA, PRAGUE, F
 from primitives.limits import MESSAGES_PER_BLOCK_MAX, limit_parameters
 from primitives.rules import DEFAULT, NEWEST, VERSIONS
 from primitives.settings.message_limit import OPTION, SendingLimit, check_messages
+from primitives.support.json_files import UNUSABLE, read_json
 
 DELAY_OPTIONS = {fork: f"{fork.name}_after" for fork in LATER_FORKS}
 """For each fork, the field of `Options` with its delay after genesis, such as `osaka_after`."""
@@ -24,7 +24,6 @@ HARDFORK_HELP = " ".join(["Ethereum fork of the shards.", *(f"{fork.title} is pr
 RULES_MIN = 2
 """The oldest rules version with which a new network can be created."""
 FORK_AFTER_SECONDS_MAX = 10**9
-_UNREADABLE = (OSError, ValueError, KeyError, TypeError, AttributeError)
 Schedule = Mapping[Fork, int]
 """The seconds from genesis to each scheduled hard fork, oldest fork first."""
 
@@ -117,12 +116,12 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any], read_upgrad
     if not given.keys() & FORK_OPTIONS:
         return
     try:
-        genesis = json.loads(genesis_file.read_bytes())
+        genesis = read_json(genesis_file)
         schedule = _genesis_schedule(genesis)
         limit = SendingLimit.of_genesis(genesis["parameters"])
         rules = limit.rules
         has_cap = genesis["parameters"].get("transaction_gas_cap", False)
-    except _UNREADABLE as error:
+    except UNUSABLE as error:
         raise StartupRefused(f"{genesis_file} cannot be used ({error}): restore it, or delete the chains with --fresh") from error
     for actual, wanted in (
         (f"--rules {rules}", f"--rules {given.get('rules', rules)}"),
@@ -155,8 +154,8 @@ def _refusal(actual: str, wanted: str, then: str) -> StartupRefused:
 def read_message_limit(genesis_file: Path, upgrade: Upgrade | None = None) -> SendingLimit | None:
     """Return a network's rules and limit on messages after its `upgrade`, or None if the genesis file is unreadable."""
     try:
-        limit = SendingLimit.of_genesis(json.loads(genesis_file.read_bytes())["parameters"])
-    except (*_UNREADABLE, OverflowError):
+        limit = SendingLimit.of_genesis(read_json(genesis_file)["parameters"])
+    except UNUSABLE:
         return None
     return limit if upgrade is None else limit.under(upgrade.rules_version)
 
@@ -180,10 +179,10 @@ def _later_flags(rules: int, schedule: Schedule, upgrade: Upgrade | None) -> lis
 def describe_forks(genesis_file: Path, now: float, upgrade: Upgrade | None = None) -> str:
     """Return a sentence about the network's hard forks at Unix time `now`. It is empty if there is nothing to point out."""
     try:
-        genesis = json.loads(genesis_file.read_bytes())
+        genesis = read_json(genesis_file)
         age = max(0, now - genesis["timestamp"])
         waits = {fork: int(seconds - age) for fork, seconds in _genesis_schedule(genesis).items()}
-    except _UNREADABLE:
+    except UNUSABLE:
         return ""
     begun = [PRAGUE if upgrade is None else upgrade.fork, *(fork for fork, seconds in waits.items() if seconds <= 0)]
     current = FORKS[max(fork.number for fork in begun)]

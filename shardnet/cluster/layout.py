@@ -19,6 +19,7 @@ from primitives.settings.retention import KEEP_ALL
 from primitives.settings.table import SETTINGS
 from primitives.support.disks import disk_remedy
 from primitives.support.fields import declare_fields
+from primitives.support.json_files import UNUSABLE, read_json
 from primitives.support.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import start_command, stop_command
@@ -341,7 +342,7 @@ def read_options(layout: Layout) -> Options | None:
     try:
         # Older releases did not store the fork options and `keep`.
         defaults = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep", *_SPARSE_FIELDS)}
-        stored: Any = defaults | json.loads(read_text(layout.network))
+        stored: Any = defaults | read_json(layout.network)
         if "network_delay_ms" not in stored:
             stored["network_delay_ms"] = _genesis_delay_ms(layout)
         stored["epochs_per_year"] = _genesis_year(layout, stored["epochs_per_year"])
@@ -350,7 +351,7 @@ def read_options(layout: Layout) -> Options | None:
         return _with_hosts(layout, options)
     except FileNotFoundError:
         return None
-    except (OSError, ValueError, KeyError, TypeError) as error:
+    except UNUSABLE as error:
         cause = f"{error} is missing" if isinstance(error, KeyError) else error
         remedy = disk_remedy(error, "move it aside to rebuild it from the other files")
         raise StartupRefused(f"{layout.network} cannot be used ({cause}): {remedy}") from error
@@ -358,15 +359,15 @@ def read_options(layout: Layout) -> Options | None:
 
 def _genesis_delay_ms(layout: Layout) -> int:
     """Return the network delay in the genesis file, or the default. Releases before 0.6.0 stored it only there."""
-    with suppress(OSError, ValueError, KeyError, TypeError, OverflowError):  # the node reports a bad genesis
-        return int(json.loads(layout.genesis.read_bytes())["parameters"]["delta_ms"])
+    with suppress(*UNUSABLE):  # the node reports a bad genesis
+        return int(read_json(layout.genesis)["parameters"]["delta_ms"])
     return _DEFAULTS.network_delay_ms
 
 
 def _genesis_year(layout: Layout, fallback: int | None) -> int | None:
     """Return the epochs per year in the genesis file, or None if its rules have no economy. Return `fallback` if it is unreadable."""
-    with suppress(OSError, ValueError, KeyError, TypeError, AttributeError, OverflowError):  # the node reports a bad genesis
-        parameters = json.loads(layout.genesis.read_bytes())["parameters"]
+    with suppress(*UNUSABLE):  # the node reports a bad genesis
+        parameters = read_json(layout.genesis)["parameters"]
         has_economy = VERSIONS[parameters.get("rules_version", 1)].has_staking
         return int(parameters.get("economy", {}).get("year", EPOCHS_PER_YEAR)) if has_economy else None
     return fallback
@@ -438,9 +439,9 @@ def read_copied(layout: Layout) -> Options:
         raise StartupRefused(f"{layout.folder} holds a genesis file but no node: copy a node's folder there, or name another --data-dir")
     node = nodes[0]
     try:
-        genesis = json.loads(layout.genesis.read_bytes())
+        genesis = read_json(layout.genesis)
         settings = parse_config(decode_text(layout.config(node).read_bytes()))
-        hosted = len(json.loads((layout.node(node) / settings["validator_keys"]).read_bytes()))
+        hosted = len(read_json(layout.node(node) / settings["validator_keys"]))
         parameters = genesis["parameters"]
         count = len(genesis["validators"]) // hosted
         same = ("block_time_ms", "idle_block_time_ms", "epoch_length", "gas_limit", "chain_id_base")
@@ -466,5 +467,5 @@ def read_copied(layout: Layout) -> Options:
         )
         committees = parameters.get("committees", "everyone")
         return options if options.chosen_committees == committees else replace(options, committees=committees)
-    except (OSError, ValueError, KeyError, TypeError, ZeroDivisionError) as error:
+    except UNUSABLE as error:
         raise StartupRefused(f"the files of node {node} in {layout.folder} cannot be used ({error}): copy them there again") from error

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from primitives.errors import StartupRefused
 from primitives.settings.config_text import parse_config
+from primitives.support.json_files import read_json
 from primitives.support.texts import read_text
 from shardnet.client.files import replace_file
 
@@ -47,7 +48,7 @@ def find_hosts(folder: Path) -> tuple[str, ...] | None:
     """Return the host of each node, or None if the nodes run from `folder`. Raise `StartupRefused` if the stored list is damaged."""
     path = folder / HOSTS_FILE
     try:
-        hosts = json.loads(read_text(path))
+        hosts = read_json(path)
     except (FileNotFoundError, NotADirectoryError):
         return _infer_hosts(folder)
     except (OSError, ValueError) as error:

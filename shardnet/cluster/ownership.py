@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 from primitives.errors import InvalidConfig
 from primitives.hashing import sha256
+from primitives.support.json_files import read_json
 from shardnet.client.api.network import get_network
 from shardnet.client.hints import shell_word, start_command
 from shardnet.client.rpc import CallRefused, Client
@@ -49,7 +50,7 @@ def fetch_genesis_root(client: Client) -> str | None:
 def is_genesis_of(layout: Layout, genesis_root: str) -> bool:
     """Return whether `genesis_root` matches the folder's genesis file. Raise `InvalidGenesis` if that file is unusable."""
     try:
-        values = json.loads(layout.genesis.read_bytes())
+        values = read_json(layout.genesis)
     except (OSError, ValueError):
         values = None
     # This shortcut works for every file that shardnet wrote. The full check needs slow imports.

@@ -20,6 +20,7 @@ from typing import Any, Protocol
 
 from primitives.errors import StartupRefused, StorageFailed, UserError
 from primitives.support.disks import describe_full_disk
+from primitives.support.json_files import read_json
 from primitives.support.texts import printable
 from shard.database.locks import take_lock
 from shardnet.client.hints import own_command, start_command, start_name, stop_command, suggesting_up
@@ -166,7 +167,7 @@ def require_no_prune(layout: Layout) -> None:
 def read_state(layout: Layout) -> dict[str, Any]:
     """Return the state that the last supervisor recorded, or an empty dictionary if there is none."""
     try:
-        state = json.loads(layout.state.read_text())
+        state = read_json(layout.state)
     except (OSError, ValueError):
         return {}
     return state if isinstance(state, dict) else {}

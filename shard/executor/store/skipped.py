@@ -109,7 +109,7 @@ def is_valid_record(key: bytes, value: bytes) -> bool:
     try:
         skipped = _decode(value)
         before = ShardHeader.decode(skipped.before.header)
-    except (msgspec.DecodeError, InvalidEncoding):
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError, InvalidEncoding):
         return False
     return (
         (before.number, before.timestamp, before.chain_hash()) == (skipped.before.number, skipped.before.timestamp, skipped.before.hash)

@@ -9,12 +9,14 @@ from urllib.parse import urlsplit
 import msgspec
 
 from primitives.errors import UserError
+from primitives.support.stored_values import from_json
 from primitives.support.texts import read_text
 from shardnet.client.endpoints import public_url
 from shardnet.client.files import replace_file
 from shardnet.client.hints import shell_word
 
 FILE = "bridge.json"
+DAMAGED_FILE = "bridge.json.damaged"
 
 
 class Settings(msgspec.Struct, frozen=True):
@@ -50,15 +52,17 @@ class Settings(msgspec.Struct, frozen=True):
 def read_settings(folder: Path) -> Settings | None:
     """Return the bridge settings stored in `folder`, or None if they are missing or unreadable."""
     try:
-        return msgspec.json.decode(read_text(folder / FILE), type=Settings)
-    except (OSError, ValueError, msgspec.MsgspecError):
+        return from_json(read_text(folder / FILE).encode(), Settings)
+    except (OSError, ValueError):
         return None
 
 
 def write_settings(folder: Path, settings: Settings) -> None:
-    """Write the settings to a file that only its owner can read."""
+    """Write the settings to a file that only its owner can read. Keep an unreadable earlier file as `DAMAGED_FILE`."""
     try:
         folder.mkdir(parents=True, exist_ok=True)
+        if (folder / FILE).is_file() and read_settings(folder) is None:
+            (folder / FILE).replace(folder / DAMAGED_FILE)
         replace_file(folder / FILE, msgspec.json.encode(settings).decode(), mode=0o600)
     except OSError as error:
         raise UserError(f"cannot write {folder / FILE} ({error.strerror}): choose another --data-dir") from error

@@ -7,7 +7,8 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from primitives.errors import UserError
+from primitives.errors import StorageFailed, UserError
+from primitives.support.stored_values import from_json
 from shard.database import Database
 from shardnet.apps.zk.api import AccountQuery, Acknowledged, NextNonce, Submission
 from shardnet.apps.zk.contract import FEE_WEI, Request
@@ -36,7 +37,11 @@ class Pool:
         self._slots = slots
         self._urgent_seconds = exit_seconds // URGENT_PART
         self._lock = threading.Lock()
-        self._stored = msgspec.json.decode(database.get(self._key) or b"[]", type=list[Submission])
+        try:
+            self._stored = from_json(database.get(self._key) or b"[]", list[Submission])
+        except ValueError as error:
+            remedy = "restore the rollup's folder, or move it aside, which loses the transfers that are not posted yet"
+            raise StorageFailed(f"the operator's list of pending operations is damaged: {remedy}") from error
         self._pending: list[Operation] = []
         """The stored operations that are not posted, and are valid in this order."""
         self._invalid: dict[Submission, str] = {}

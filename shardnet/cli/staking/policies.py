@@ -59,7 +59,7 @@ def read_policies(path: Path | None) -> dict[str, Scenario]:
         raise InvalidConfig(OPTION, f"{path} has over {FILE_BYTES_MAX} bytes: that is too large for a policy file, so check the path")
     try:
         tables = tomllib.loads(decode_text(path.read_bytes()))
-    except (tomllib.TOMLDecodeError, ValueError) as error:
+    except (ValueError, RecursionError) as error:
         raise InvalidConfig(OPTION, f"{path} is not TOML: {error}") from error
     if not 1 <= len(tables) <= POLICIES_MAX:
         raise InvalidConfig(OPTION, f"{path} has {len(tables)} policies: define 1 to {POLICIES_MAX}, each as a TOML table like [default]")

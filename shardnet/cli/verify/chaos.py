@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 from typing import Any
 
 import click
 
-from primitives.errors import InvalidConfig, UserError
+from primitives.errors import InvalidConfig, StartupRefused, UserError
+from primitives.support.json_files import UNUSABLE, read_json
 from shardnet.cli.options import as_json, data_dir, print_json, require_node
 from shardnet.cli.other_network import require_no_network_elsewhere
 from shardnet.cli.signals import sigterm_as_interrupt
@@ -102,12 +102,20 @@ def slow(node: int, delay: float, seconds: float, data_dir: Path, as_json: bool)
     run_fault(Slow(layout, options, node, round(delay * 1000)), seconds, as_json)
 
 
+def _is_devnet(layout: Layout) -> bool:
+    """Return whether the genesis file allows faults. Raise `StartupRefused` if it is unusable."""
+    try:
+        return bool(read_json(layout.genesis)["parameters"]["devnet"])
+    except UNUSABLE as error:
+        raise StartupRefused(f"{layout.genesis} cannot be used ({error}): restore it from a backup") from error
+
+
 def require_devnet(folder: Path, node: int = 0) -> tuple[Layout, Options]:
     """Return the layout and options of the running, single-machine development network that has `node`. Otherwise raise an error."""
     layout = Layout(folder)
     require_no_network_elsewhere(layout)
     options = require_options(layout)
-    if not json.loads(layout.genesis.read_bytes())["parameters"]["devnet"]:
+    if not _is_devnet(layout):
         raise UserError(f"the network in {folder} is not a development network, so it accepts no faults")
     if options.only is not None or options.hosts is not None:
         raise UserError(f"other machines run nodes of the network in {folder}: faults can be injected only if one machine runs all nodes")

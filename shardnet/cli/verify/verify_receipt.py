@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 from contextlib import nullcontext
 from pathlib import Path
@@ -14,6 +13,7 @@ from consensus.beacon.receipt_proof import PROOF_BYTES_MAX, SentReceipt, verify_
 from node.hosting.genesis import load_genesis
 from primitives.errors import InvalidProof, ProofReason, UserError
 from primitives.receipts import CrossShardReceipt
+from primitives.support.json_files import MALFORMED, parse_json
 from primitives.support.texts import decode_text
 from shardnet.cli.options import as_json, print_json
 from shardnet.client.format import show_coins
@@ -67,7 +67,7 @@ def read_proof(file: Path) -> tuple[bytes, dict[str, Any]]:
         return content, {}
     try:
         text = decode_text(content).strip()
-        document = text if text.startswith("0x") else json.loads(text)
+        document = text if text.startswith("0x") else parse_json(text)
         if isinstance(document, dict) and "error" in document:
             raise UserError(f"{name} holds an error instead of a proof: {_error_text(document['error'])}")
         if isinstance(document, dict) and "result" in document:
@@ -77,7 +77,7 @@ def read_proof(file: Path) -> tuple[bytes, dict[str, Any]]:
         if not isinstance(document, dict) or not str(document["proof"]).startswith("0x"):
             raise ValueError
         return bytes.fromhex(document["proof"][2:]), {name: value for name, value in document.items() if name != "proof"}
-    except (ValueError, KeyError, TypeError, RecursionError) as error:
+    except MALFORMED as error:
         raise UserError(f"{name} holds no proof: save the response of shard_getReceiptProof unchanged") from error
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import re
 from collections.abc import Iterator, Sequence
@@ -11,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from primitives.errors import UserError
-from primitives.support.json_depth import exceeds_depth
+from primitives.support.json_files import MALFORMED, parse_json
 from primitives.support.texts import decode_text, printable
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.formats import LINK_COMMENTS, contracts_in
@@ -25,8 +24,6 @@ FILE_BYTES_MAX = 256 * 1024 * 1024
 TOTAL_BYTES_MAX = 1024 * 1024 * 1024
 """Maximum estimated memory of the ABIs and code that are loaded for decoding."""
 ENTRY_BYTES = 1024
-JSON_DEPTH_MAX = 512
-"""Maximum nesting of an artifact, which may include the syntax tree of its source."""
 _SKIPPED_FOLDERS = frozenset(("build-info", "node_modules"))
 _LINK_COMMENT = re.compile(r"^// \$\w+\$ -> (.+?)\s*$", re.MULTILINE)
 _REMEDY = "name an artifact of forge, Hardhat, solc, Vyper, Remix or Ape, or a JSON file with an ABI"
@@ -119,16 +116,13 @@ def read_file(path: Path) -> list[Contract]:
     path = path.with_suffix(".abi") if path.suffix == ".bin" else path
     content = read_bounded(path)
     try:
-        text = decode_text(content)
-        if text.count("[") + text.count("{") > JSON_DEPTH_MAX and exceeds_depth(text.encode(), JSON_DEPTH_MAX):
-            raise ValueError("the JSON is nested too deeply")
-        document = json.loads(text)
-    except (ValueError, RecursionError) as error:
+        document = parse_json(content)
+    except ValueError as error:
         raise BadAbiFile(path, "is not valid JSON", "compile it again, or remove it") from error
     is_abi = isinstance(document, list) and all(isinstance(entry, dict) for entry in document)
     try:
         contracts = contracts_in(_with_code(path, document) if is_abi else document if isinstance(document, dict) else {}, path)
-    except (ValueError, TypeError, KeyError, AttributeError, RecursionError) as error:
+    except MALFORMED as error:
         raise BadAbiFile(path, "has a malformed ABI or bytecode", "compile it again, or remove it") from error
     if not contracts:
         raise NoAbi(path, "holds no ABI")

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from primitives.hashing import keccak256
+from primitives.support.json_files import parse_json
 from primitives.support.texts import printable
 from shardnet.client.abis.contracts import Contract, code_bytes
 
@@ -64,7 +64,7 @@ def _source_of(artifact: Json) -> str:
 
 
 def _contract(source: str, name: object, artifact: Json, path: Path) -> Contract:
-    abi = json.loads(artifact["abi"]) if isinstance(artifact["abi"], str) else artifact["abi"]
+    abi = parse_json(artifact["abi"]) if isinstance(artifact["abi"], str) else artifact["abi"]
     if not isinstance(abi, list):
         raise TypeError("the ABI is not a list")
     fields = _object(artifact, "evm") | _object(artifact, "data") | artifact
@@ -111,8 +111,13 @@ def _parameters(parameters: list[dict[str, Any]], depth: int) -> list[dict[str, 
         kind = _text(parameter["type"])
         if len(kind) > TYPE_CHARACTERS_MAX:
             raise ValueError(f"an ABI type name is longer than {TYPE_CHARACTERS_MAX} characters")
-        inner = {"components": _parameters(parameter["components"], depth + 1)} if kind.startswith("tuple") else {}
-        checked.append({**parameter, "name": _text(parameter.get("name") or ""), "indexed": bool(parameter.get("indexed")), **inner})
+        own = {**parameter, "name": _text(parameter.get("name") or ""), "indexed": bool(parameter.get("indexed"))}
+        if kind.startswith("tuple"):
+            own["components"] = _parameters(parameter["components"], depth + 1)
+        else:
+            # Any other type, including "(uint8,bool)", is complete without components, so they need not be valid.
+            own.pop("components", None)
+        checked.append(own)
     return checked
 
 

@@ -6,7 +6,6 @@ build has neither. When in doubt, an artifact counts as fresh: its source may be
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator
 from contextlib import suppress
@@ -16,6 +15,7 @@ from typing import Any, NamedTuple
 
 from primitives.errors import UserError
 from primitives.hashing import keccak256
+from primitives.support.json_files import UNUSABLE, parse_json
 from primitives.support.texts import printable
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.files import read_bounded
@@ -49,7 +49,7 @@ def stale_warning(contract: Contract) -> str | None:
         status = path.stat()
         build = _read_build(path, contract.source, contract.name, status.st_mtime_ns, status.st_size)
         changed = None if build is None else next(_changed_sources(path, build), None)
-    except (UserError, OSError, ValueError, TypeError, KeyError, AttributeError, RecursionError, StopIteration):
+    except (UserError, *UNUSABLE, StopIteration):
         return None
     if build is None or changed is None:
         return None
@@ -61,8 +61,8 @@ def _remedy(artifact: Path, build: _Build) -> str:
     root = _project_of(artifact, build.source)
     if root is None or not build.command:
         return "compile it again"
-    with suppress(UserError, OSError, ValueError, TypeError, KeyError, RecursionError):
-        if build.command.removeprefix("npx ") in json.loads(read_bounded(root / "package.json"))["scripts"]["build"]:
+    with suppress(UserError, *UNUSABLE):
+        if build.command.removeprefix("npx ") in parse_json(read_bounded(root / "package.json"))["scripts"]["build"]:
             return "run `npm run build`"
     return f"run `{build.command}`"
 
@@ -70,7 +70,7 @@ def _remedy(artifact: Path, build: _Build) -> str:
 @lru_cache(BUILDS_CACHED_MAX)
 def _read_build(path: Path, source: str, name: str, *version: int) -> _Build | None:
     """Return the sources that an artifact names, or None if they are unknown. `version` only invalidates the cache."""
-    document = json.loads(read_bounded(path))
+    document = parse_json(read_bounded(path))
     if "sourceId" in document or "contractTypes" in document:
         source = document.get("sourceId") or document["contractTypes"][name]["sourceId"]
         return _Build(source, {source: None}, "ape compile --force")
@@ -93,7 +93,7 @@ def _read_build(path: Path, source: str, name: str, *version: int) -> _Build | N
 def _hashes(compiled: Json, source: str) -> dict[str, str | None]:
     """Return the hashes in a contract's metadata, that of its own source first."""
     metadata = compiled.get("metadata") or {}
-    sources = (json.loads(metadata) if isinstance(metadata, str) else metadata).get("sources", {})
+    sources = (parse_json(metadata) if isinstance(metadata, str) else metadata).get("sources", {})
     return {source: None} | {name: each["keccak256"] for name, each in sources.items()}
 
 

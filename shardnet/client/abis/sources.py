@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable
 from functools import lru_cache
 from pathlib import Path
@@ -10,6 +9,7 @@ from typing import Any
 
 from primitives.errors import UserError
 from primitives.hashing import keccak256
+from primitives.support.json_files import UNUSABLE, parse_json
 from primitives.support.texts import printable
 from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.files import read_bounded
@@ -61,12 +61,12 @@ def source_map(contract: Contract) -> SourceMap | None:
         if "id" in document and "deployedBytecode" in document:
             return SourceMap(contract.runtime_code, *_of_forge(contract, path, document))
         return SourceMap(contract.runtime_code, *_of_solc(contract, path, build_of(path, document)))
-    except (UserError, OSError, ValueError, TypeError, KeyError, AttributeError, RecursionError, StopIteration):
+    except (UserError, *UNUSABLE, StopIteration):
         return None
 
 
 def _read(path: Path) -> Any:
-    return json.loads(read_bounded(path))
+    return parse_json(read_bounded(path))
 
 
 def _unix_text(content: bytes) -> bytes:
@@ -108,7 +108,7 @@ def _of_solc(contract: Contract, path: Path, build: Json) -> tuple[str, Files]:
         code = own["evm"]["deployedBytecode"]["object"]
     if code != contract.deployed:
         raise ValueError("the source map belongs to another build")
-    metadata = json.loads(own.get("metadata") or "{}")
+    metadata = parse_json(own.get("metadata") or "{}")
     files = {}
     for name in metadata.get("sources", indices):
         shown = name.removeprefix("project/") if "userSourceNameMap" in build else name

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
@@ -10,7 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from primitives.economy import COIN, STAKING
 from primitives.errors import InvalidConfig, UserError
-from primitives.support.texts import read_text
+from primitives.support.json_files import UNUSABLE, read_json
 from shardnet.client.format import show_coins, with_checksum
 from shardnet.client.idle_chains import end_epoch_if_idle
 from shardnet.client.outbox import SourceTransaction
@@ -218,9 +217,9 @@ def validator_key(folder: Path, validator: int, keys: Path | None = None) -> byt
     """Read a validator's secret key from the given file, or else from the nodes' key files. Raise `InvalidConfig` if absent."""
     for path in sorted(folder.glob("node-*/validator-keys.json")) if keys is None else [keys]:
         try:
-            entries = json.loads(read_text(path))
+            entries = read_json(path)
             found = [bytes.fromhex(entry["secret_key"].removeprefix("0x")) for entry in entries if entry["index"] == validator]
-        except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
+        except UNUSABLE as error:
             raise InvalidConfig("--keys", f"{path} is not a validator key file: use the file from `shardnet stake deposit`") from error
         if found:
             return found[0]

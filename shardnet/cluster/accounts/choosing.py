@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import replace
 from pathlib import Path
 
@@ -10,7 +9,7 @@ from primitives.dev_accounts import DERIVATION_PATH, TEST_ACCOUNTS, TEST_MNEMONI
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.settings.phrases import parse_phrase
 from primitives.settings.public_phrases import REFUSED_PHRASES
-from primitives.support.texts import read_text
+from primitives.support.json_files import UNUSABLE, read_json
 from shardnet.cluster.accounts.stored import Accounts, is_funded, own_accounts, read_accounts, write_accounts
 from shardnet.cluster.layout import Layout
 
@@ -101,9 +100,9 @@ def _alloc_balances(layout: Layout) -> set[tuple[str, int]]:
 def genesis_balances(layout: Layout) -> dict[str, int]:
     """Return the genesis balances of the accounts without code, by lower-case address. Raise `StartupRefused` for a bad file."""
     try:
-        accounts = json.loads(read_text(layout.genesis))["accounts"]
+        accounts = read_json(layout.genesis)["accounts"]
         return {each["address"].lower(): int(each.get("balance", 0)) for each in accounts if each.get("code", "0x") == "0x"}
-    except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
+    except UNUSABLE as error:
         raise StartupRefused(f"{layout.genesis} cannot be used ({error}): restore it, or delete the chains with --fresh") from error
 
 

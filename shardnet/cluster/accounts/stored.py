@@ -11,6 +11,7 @@ from pathlib import Path
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, FAUCET_COINS, TEST_ACCOUNT_COINS, TEST_ACCOUNTS, TEST_MNEMONIC, DevAccount
 from primitives.errors import StartupRefused
 from primitives.support.disks import disk_remedy
+from primitives.support.json_files import MALFORMED, read_json
 from primitives.support.texts import read_text
 from shardnet.client.files import replace_file
 from shardnet.cluster.layout import Layout
@@ -62,7 +63,7 @@ def write_accounts(path: Path, accounts: Accounts) -> None:
 def read_accounts(path: Path) -> Accounts | None:
     """Return the accounts in a file, or None if it is missing. Raise `StartupRefused`, without quoting a secret, if it is unusable."""
     try:
-        content = json.loads(read_text(path))
+        content = read_json(path)
         entries = [content["accounts"][name] for name in PUBLIC.by_name]
         *numbered, faucet = (DevAccount(entry["address"], entry["private_key"]) for entry in entries)
         if not all(_ADDRESS.fullmatch(each.address) and _KEY.fullmatch(each.key) for each in (*numbered, faucet)):
@@ -73,7 +74,7 @@ def read_accounts(path: Path) -> Accounts | None:
     except OSError as error:
         remedy = disk_remedy(error, "run the command as the owner of the network's folder")
         raise StartupRefused(f"{path} cannot be read ({error.strerror}): {remedy}") from error
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except MALFORMED:
         raise StartupRefused(f"{path} is damaged: restore it, or move it aside and start with the network's --mnemonic") from None
 
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 from node.hosting.names import STORE
 from primitives.errors import StartupRefused
 from primitives.settings.config_text import parse_config
+from primitives.support.json_files import parse_json
 from primitives.support.texts import read_text
 from shardnet.cluster.backups.folders import data_folders
 from shardnet.cluster.layout import Layout
@@ -72,8 +72,8 @@ def _parse(path: Path) -> object:
     """Return the content of a TOML or JSON file, or None if it is damaged."""
     try:
         text = read_text(path)
-        return parse_config(text) if path.suffix == ".toml" else json.loads(text)
-    except (OSError, ValueError, RecursionError):
+        return parse_config(text) if path.suffix == ".toml" else parse_json(text)
+    except (OSError, ValueError):
         return None
 
 
@@ -90,6 +90,6 @@ def _read(path: Path) -> bytes | None:
 
 def _genesis(folder: Path) -> object:
     try:
-        return json.loads(_read(Layout(folder).genesis) or b"")
-    except (ValueError, RecursionError):
+        return parse_json(_read(Layout(folder).genesis) or b"")
+    except ValueError:
         return None

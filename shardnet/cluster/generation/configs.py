@@ -10,6 +10,7 @@ from pathlib import Path
 from primitives.errors import InvalidConfig
 from primitives.settings.config_text import parse_config
 from primitives.support.disks import disk_remedy
+from primitives.support.json_files import UNUSABLE
 from primitives.support.texts import read_text
 from shardnet.client.hints import start_name
 from shardnet.cluster.generation.toml_edits import add_setting, comment_out
@@ -31,7 +32,7 @@ def edit_config(path: Path, edit: Callable[[str], str]) -> None:
         old = read_text(path)
         mode = stat.S_IMODE(path.stat().st_mode)
         new = edit(old)
-    except (OSError, ValueError, KeyError, TypeError) as error:
+    except UNUSABLE as error:
         remedy = disk_remedy(error, "correct it, or move it aside and start again")
         raise InvalidConfig("", f"{path} cannot be used ({error}): {remedy}") from error
     if new != old:

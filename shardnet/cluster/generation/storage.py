@@ -5,12 +5,12 @@ A node ignores the setting in two cases: a development chain is never compact, a
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
 from contextlib import suppress
 
 from primitives.errors import StartupRefused
 from primitives.settings.config_text import parse_config
+from primitives.support.json_files import UNUSABLE, read_json
 from primitives.support.texts import read_text
 from shardnet.client.hints import start_command
 from shardnet.cluster.generation.configs import edit_config
@@ -25,8 +25,8 @@ NOT_FOR_DEVELOPMENT = "compact storage is not used, because a network of one nod
 
 def is_development_chain(layout: Layout) -> bool:
     """Return whether the existing network in a folder has development controls."""
-    with suppress(OSError, ValueError, KeyError, TypeError):  # the node reports a bad genesis
-        return json.loads(layout.genesis.read_bytes())["parameters"]["developer_controls"] is True
+    with suppress(*UNUSABLE):  # the node reports a bad genesis
+        return read_json(layout.genesis)["parameters"]["developer_controls"] is True
     return False
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from primitives.errors import InvalidConfig
 from primitives.support.emulated import requested_release
-from primitives.support.texts import read_text
+from primitives.support.json_files import UNUSABLE, read_json
 from shardnet.cluster.layout import Layout, Options, replace_file
 from shardnet.cluster.settings.names import EMULATION, PERSONA, TRACKED, Value
 from shardnet.cluster.settings.values import read_configured, resolve, set_by_variables
@@ -43,10 +43,10 @@ class Start:
 def read_last_start(layout: Layout) -> Start:
     """Return the record of the folder's last start, or an empty one."""
     try:
-        record = json.loads(read_text(layout.folder / LAST_START_FILE))
+        record = read_json(layout.folder / LAST_START_FILE)
         nodes = {node: _known(settings) for node, settings in record["nodes"].items()}
         return Start(nodes, _known(record["unsaved"]), _known(record["missing"]))
-    except (OSError, ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except UNUSABLE:
         return Start()
 
 

@@ -15,7 +15,7 @@ from typing import Any
 from primitives.errors import StartupRefused, UserError
 from primitives.settings.config_text import parse_config
 from primitives.support.disks import disk_remedy
-from primitives.support.texts import read_text
+from primitives.support.json_files import read_json
 from shardnet.cluster.generation.configs import edit_config, without_temporary
 from shardnet.cluster.generation.toml_edits import remove_setting, set_values
 from shardnet.cluster.layout import Layout, Options, replace_file
@@ -29,7 +29,7 @@ def read_saved(layout: Layout) -> dict[str, Any]:
     """Return the saved settings that this release knows. Raise `StartupRefused` if their file is damaged."""
     path = _path(layout)
     try:
-        saved = json.loads(read_text(path))
+        saved = read_json(path)
         if not isinstance(saved, dict):
             raise ValueError("it is not a JSON object")
         known = {name: value for name, value in saved.items() if name in SAVABLE}
@@ -37,7 +37,7 @@ def read_saved(layout: Layout) -> dict[str, Any]:
             raise ValueError(f"{wrong[0]} has the wrong type")
     except FileNotFoundError:
         return {}
-    except (OSError, ValueError, RecursionError) as error:
+    except (OSError, ValueError) as error:
         remedy = disk_remedy(error, "delete it, and give the settings again with --save")
         raise StartupRefused(f"{path} cannot be used ({error}): {remedy}") from error
     return known

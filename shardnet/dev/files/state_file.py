@@ -23,6 +23,7 @@ from primitives.parameters import Parameters
 from primitives.settings.message_limit import OPTION, SendingLimit
 from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
 from primitives.support.disks import disk_remedy
+from primitives.support.stored_values import from_msgpack
 from shard.database.fsync import fsync
 from shard.database.locks import take_lock
 from shard.executor.store.schema import SKIPPED_TABLE, STATE_TABLE
@@ -96,9 +97,9 @@ class StateFile:
         if signature not in (SIGNATURE, OLD_SIGNATURE, SKIPPING_SIGNATURE, RESIZED_SIGNATURE):
             raise StartupRefused(f"{self._name} is not a state file of shardnet dev: name another file, or load a dump with --load-state")
         try:
-            saved = msgspec.msgpack.decode(self._decompress(file), type=SavedState)
+            saved = from_msgpack(self._decompress(file), SavedState)
             genesis = parse_genesis(saved.genesis, DevGenesis)
-        except (zlib.error, msgspec.DecodeError) as error:
+        except (zlib.error, ValueError) as error:
             raise StartupRefused(f"{self._name} is damaged: {_REMEDY}") from error
         except InvalidGenesis as error:
             raise StartupRefused(f"{self._name} has a genesis that this shardnet release does not support: {_REMEDY}") from error
@@ -158,7 +159,7 @@ class StateFile:
         """Raise StartupRefused if the `with` block, which opens the saved chains, cannot decode one of their records."""
         try:
             yield
-        except (msgspec.DecodeError, InvalidEncoding) as error:
+        except (msgspec.DecodeError, UnicodeDecodeError, RecursionError, InvalidEncoding) as error:
             raise StartupRefused(f"{self._name} is damaged (a record of its chains is invalid): {_REMEDY}") from error
 
     def _decompress(self, file: BinaryIO) -> bytearray:

@@ -5,6 +5,7 @@ import re
 import socket
 import subprocess
 import sys
+import zlib
 from contextlib import closing
 from pathlib import Path
 
@@ -76,12 +77,14 @@ def test_damaged_or_mismatched_state_file_is_refused(saved: bytes, tmp_path: Pat
         (saved[:middle], {}, "is damaged"),
         (saved[:middle] + bytes([saved[middle] ^ 1]) + saved[middle + 1 :], {}, "is damaged"),
         (SIGNATURE, {}, "is damaged"),
+        (SIGNATURE + zlib.compress(b"\x81\xa7genesis\xa1\xff"), {}, "is damaged"),
         (b'{"accounts": {}}', {}, "not a state file"),
         (saved, {"shards": 2}, "--shards 3, not 2"),
     ):
         path.write_bytes(content)
         with pytest.raises(StartupRefused, match=problem):
             load(path, **options)
+        assert path.read_bytes() == content
 
 
 def test_internally_inconsistent_state_file_is_refused(saved: bytes, tmp_path: Path) -> None:
