@@ -41,7 +41,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: "22"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
           init-shell: none
@@ -53,7 +53,7 @@ jobs:
       # Root installs the system packages, and creates network namespaces and containers.
       - run: sudo env "PATH=$PATH:$RUNNER_TEMP/bin" CI=true make ${{ matrix.arguments }} REPORTS=build/reports/long
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.arguments }}
           path: build/reports

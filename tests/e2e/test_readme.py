@@ -67,28 +67,34 @@ def _form_of(value: str) -> str:
     return "0x" + re.sub(r"\w", r"\\w", value[2:]) if value.startswith("0x") else r" *[\d.]+"
 
 
-def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_path: Path) -> None:
-    require_installed("forge", PACKAGES / ".bin/forge", PACKAGES / "solc", PACKAGES / "viem")
-    for name in ("Makefile", ".venv", "docs"):
-        (tmp_path / name).symlink_to(ROOT / name)
+def run_examples(examples: list[tuple[str, str]], venv: Path, folder: Path) -> str:
+    """Run examples, which include the purchase, with the shardnet of `venv`. Check the output that they show, and return all output."""
+    for name, target in {"Makefile": ROOT / "Makefile", "docs": ROOT / "docs", ".venv": venv}.items():
+        (folder / name).symlink_to(target)
     options = make_options()
     ports = f"--rpc-port {options.rpc_port} --p2p-port {options.p2p_port} --metrics-port {options.metrics_port}"
     environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL")}
     environment |= {"PORTS": ports, "PACKAGES": str(PACKAGES), "FOUNDRY_OFFLINE": "true", "npm_config_update_notifier": "false"}
-    script = PRELUDE + "".join(f"{commands}{SECOND_PURCHASE if shown else ''}echo {END}\n" for commands, shown in EXAMPLES)
-    done = subprocess.run(["bash", "-c", script], cwd=tmp_path, env=environment, capture_output=True, text=True)
+    script = PRELUDE + "".join(f"{commands}{SECOND_PURCHASE if shown else ''}echo {END}\n" for commands, shown in examples)
+    done = subprocess.run(["bash", "-c", script], cwd=folder, env=environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
-    compared = [(shown, printed) for (_, shown), printed in zip(EXAMPLES, done.stdout.split(f"{END}\n")[:-1], strict=True) if shown]
-    assert len(compared) == README.count("```text") - 1 > 0
+    compared = [(shown, printed) for (_, shown), printed in zip(examples, done.stdout.split(f"{END}\n")[:-1], strict=True) if shown]
     for shown, printed in compared:
         lines = printed.splitlines()
         assert len(lines) == len(shown.splitlines()), printed
         assert [line for line, own in zip(shown.splitlines(), lines, strict=True) if not re.fullmatch(pattern_of(line), own)] == [], printed
-    assert re.search(r"reverted: SoldOut\(2, 1\).*\n.*refunds 2\.0", (tmp_path / "second-purchase.txt").read_text())
-    assert "protocol  version 4\n" in done.stdout
-    assert done.stdout.count(" recovered after ") == 6
-    assert "shardnet start continues the chains" in done.stdout
-    assert "= 4 passed in" in done.stdout
-    assert "\nready at http://127.0.0.1:" in done.stdout
-    one_shard, two_shards = re.findall(r"^ +\d+ +\d+ +[\d.]+% +(\d+) .* gas limit$", done.stdout, re.MULTILINE)
+    assert re.search(r"reverted: SoldOut\(2, 1\).*\n.*refunds 2\.0", (folder / "second-purchase.txt").read_text())
+    return done.stdout
+
+
+def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_path: Path) -> None:
+    require_installed("forge", PACKAGES / ".bin/forge", PACKAGES / "solc", PACKAGES / "viem")
+    assert len([shown for _, shown in EXAMPLES if shown]) == README.count("```text") - 1 > 0
+    output = run_examples(EXAMPLES, ROOT / ".venv", tmp_path)
+    assert "protocol  version 4\n" in output
+    assert output.count(" recovered after ") == 6
+    assert "shardnet start continues the chains" in output
+    assert "= 4 passed in" in output
+    assert "\nready at http://127.0.0.1:" in output
+    one_shard, two_shards = re.findall(r"^ +\d+ +\d+ +[\d.]+% +(\d+) .* gas limit$", output, re.MULTILINE)
     assert f"one shard handles {one_shard} transfers per second, and two shards handle {two_shards}." in " ".join(README.split())
