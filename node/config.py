@@ -12,6 +12,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_valida
 
 from primitives.errors import InvalidConfig
 from primitives.settings.config_text import parse_config
+from primitives.settings.lists import split_list
 from primitives.settings.origins import ANY_ORIGIN, parse_origin
 from primitives.settings.retention import is_unlimited
 from primitives.settings.table import OF_OTHER_COMMANDS, SETTINGS
@@ -217,7 +218,7 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
 
     Args:
         path: the TOML file, if any. Paths in it are relative to its folder; all others are relative to the working directory.
-        environment: `SHARDNET_RPC_PORT` sets `rpc_port`, and so on. Lists are comma-separated, but those of paths and peers are JSON.
+        environment: `SHARDNET_RPC_PORT` sets `rpc_port`, and so on. Lists of paths and peers are JSON. `split_list` reads the others.
         flags: the command's options, by the names of their settings. None values are ignored.
 
     Raises:
@@ -292,7 +293,7 @@ def _from_environment(environment: Mapping[str, str]) -> dict[str, object]:
 
 def _parse_variable(name: str, variable: str, text: str) -> object:
     if _TYPES[name] in ("texts", "numbers"):
-        return tuple(part.strip() for part in text.split(",") if part.strip())
+        return split_list(text)
     if _TYPES[name] not in ("paths", "tables"):
         return text
     try:

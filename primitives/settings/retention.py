@@ -14,6 +14,8 @@ KEPT_BLOCKS_MIN = 64
 KEPT_EPOCHS_MIN = 2
 """Minimum number of epochs that pruning keeps: one for a new committee to sync its shard, and one for the old committee to finish."""
 _UNIT_SECONDS = {"w": 604_800, "d": 86_400, "h": 3_600, "m": 60, "s": 1}
+_UNIT_NAMES = {"w": "week", "d": "day", "h": "hour", "m": "minute", "s": "second"}
+_PART = re.compile(r"(\d+)(\D)")
 _DURATION = re.compile(r"(?:\d{1,9}[wdhms]){1,5}", re.ASCII)
 
 
@@ -46,13 +48,26 @@ def parse_keep(text: str) -> int:
     cleaned = text.strip().lower()
     if not _DURATION.fullmatch(cleaned):
         raise ValueError(f"{text[:40]!r} is not a duration: write a whole number with s, m, h, d or w, such as 24h")
-    return sum(int(number) * _UNIT_SECONDS[unit] for number, unit in re.findall(r"(\d+)(\D)", cleaned))
+    return sum(int(number) * _UNIT_SECONDS[unit] for number, unit in _PART.findall(cleaned))
 
 
 def format_keep(seconds: int) -> str:
     """Format a retention period as text, such as `3d`. Use the largest unit that gives a whole number."""
     unit = next(unit for unit, size in _UNIT_SECONDS.items() if seconds % size == 0 and (seconds or size == 1))
     return f"{seconds // _UNIT_SECONDS[unit]}{unit}"
+
+
+def spell_keep(text: str) -> str:
+    """Return a duration with its units as words, such as `1 hour 30 minutes` for `1h30m`. Return any other text unchanged."""
+    cleaned = text.strip().lower()
+    if not _DURATION.fullmatch(cleaned):
+        return text
+    return " ".join(f"{int(number)} {_UNIT_NAMES[unit]}{'' if int(number) == 1 else 's'}" for number, unit in _PART.findall(cleaned))
+
+
+def resembles_months(text: str) -> bool:
+    """Return whether `text` is a duration with a capital M. It means minutes, but other programs use it for months."""
+    return "M" in text and _DURATION.fullmatch(text.strip().lower()) is not None
 
 
 def kept_blocks(parameters: Timing) -> int:

@@ -14,7 +14,7 @@ class Setting(NamedTuple):
 
     name: str
     type: Literal["scalar", "path", "paths", "texts", "numbers", "tables"]
-    """The shape of the value. A variable separates `texts` and `numbers` with commas, and holds `paths` and `tables` as JSON."""
+    """The shape of the value. A variable holds `texts` and `numbers` as `split_list` reads them, and `paths` and `tables` as JSON."""
     scope: Literal["shared", "node", "host"]
     """Whether `up` passes the variable on to all nodes (`shared`), ignores it (`node`), or reads it as its own option (`host`)."""
     lifetime: Literal["file", "saved", "saved option", "savable", "one start"]

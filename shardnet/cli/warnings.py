@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import ipaddress
 import os
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 import click
 
 from primitives.settings.message_limit import OPTION, SAFE_MESSAGES_MIN
+from primitives.settings.retention import resembles_months, spell_keep
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis, Contract, load_abis
 from shardnet.client.abis.freshness import stale_warning
@@ -78,6 +79,13 @@ def warn_of_low_message_limit(messages: int | None) -> None:
     if messages is not None and messages < SAFE_MESSAGES_MIN:
         problem = "a call from another shard can fail with OutboxFull() if it sends messages itself"
         click.echo(f"warning: {problem}: to rule that out, set {OPTION} to {SAFE_MESSAGES_MIN} or more", err=True)
+
+
+def warn_of_capital_m(keeps: Iterable[str | None]) -> None:
+    """Warn once about each value of `keep` that looks like months, because pruning deletes all history older than that many minutes."""
+    for keep in dict.fromkeys(each.strip() for each in keeps if each and resembles_months(each)):
+        problem = f"keep {keep} means {spell_keep(keep)} of history, because M stands for minutes"
+        click.echo(f"warning: {problem}: if you meant months, use days, such as 180d", err=True)
 
 
 def with_usable_storage(options: Options, is_development: bool) -> Options:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from primitives.settings.lists import split_list
 from primitives.settings.table import OF_OTHER_COMMANDS, SETTINGS
 from shardnet.client.hints import start_name
 
@@ -32,9 +33,9 @@ def explain_ignored(environment: Mapping[str, str]) -> list[str]:
         )
     if unknown:
         sentences.append(f"{', '.join(unknown)} ignored: there is no such setting, correct the name or unset it")
-    for host in environment.get(f"{PREFIX}ALLOWED_HOSTS", "").split(","):
+    for host in split_list(environment.get(f"{PREFIX}ALLOWED_HOSTS", "")):
         if "/" in host:
-            sentences.append(f"{host.strip()} in {PREFIX}ALLOWED_HOSTS ignored: write only the host name, such as testnet.example.org")
+            sentences.append(f"{host} in {PREFIX}ALLOWED_HOSTS ignored: write only the host name, such as testnet.example.org")
     return sentences
 
 

@@ -147,3 +147,10 @@ def test_no_setting_is_rejected_in_the_words_of_pydantic(write: Write, value: st
             messages.append(str(error))
     assert messages
     assert [text for text in messages if re.search("Input|should|a valid|validation", text)] == []
+
+
+@pytest.mark.parametrize("separator", [",", " ", ";", " ; ", ",\n", "\t"])
+def test_lists_in_variables_accept_commas_semicolons_and_white_space(write, separator):
+    lists = {"ALLOWED_HOSTS": ("a.example", "b.example"), "UNLIMITED_CLIENTS": ("10.0.0.0/8", "::1/128"), "SHARDS": ("0", "1")}
+    config = load_config(write(LEAST), {f"SHARDNET_{name}": separator.join(items) + separator for name, items in lists.items()})
+    assert (config.allowed_hosts, config.unlimited_clients, config.shards) == (lists["ALLOWED_HOSTS"], lists["UNLIMITED_CLIENTS"], (0, 1))

@@ -11,6 +11,7 @@ import click
 
 from primitives.dev_accounts import COIN
 from primitives.errors import InvalidConfig, UserError
+from primitives.settings.lists import split_list
 from shardnet.cli.apps.rollup_options import (
     HOST,
     KEY,
@@ -139,7 +140,7 @@ def start(
     if is_new and not protect_aliases and not as_json:
         note_unprotected("rollup")
     settlement = Settlement(client, shard, address_of(terms, protect_aliases))
-    names = [name.strip() for listed in allowed_hosts for name in listed.split(",")]
+    names = [name for listed in allowed_hosts for name in split_list(listed)]
     settings = Settings(
         folder=data_dir / "rollups" / settlement.address,
         key=key,

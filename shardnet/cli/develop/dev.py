@@ -15,6 +15,7 @@ from primitives.dev_accounts import TEST_MNEMONIC
 from primitives.errors import InvalidConfig, PortInUse
 from primitives.forks import FORKS, FORKS_BY_NAME, OSAKA
 from primitives.rules import DEFAULT, VERSIONS
+from primitives.settings.lists import split_list
 from primitives.settings.message_limit import SendingLimit
 from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
 from shardnet.cli.alloc import alloc_options, load_alloc
@@ -24,7 +25,7 @@ from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
 from shardnet.cli.other_network import name_holder
 from shardnet.cli.signals import until_ctrl_c
-from shardnet.cli.warnings import check_abis, is_exposed_here, warn_if_exposed, warn_of_low_message_limit
+from shardnet.cli.warnings import check_abis, is_exposed_here, warn_if_exposed, warn_of_capital_m, warn_of_low_message_limit
 from shardnet.client.adapters.placements import adapter_text, parse_placement
 from shardnet.client.hints import shell_word
 from shardnet.cluster.fork_options import RULES_MIN, fork_title
@@ -74,7 +75,7 @@ def network_options(shards: int, chain_id: int, host_variable: str | None = None
             "--allowed-hosts",
             default="",
             metavar="NAMES",
-            callback=lambda context, option, text: tuple(text.replace(",", " ").split()),
+            callback=lambda context, option, text: split_list(text),
             help="Host names, with commas between them, that clients may use besides localhost and addresses, such as a container's.",
         ),
         click.option("--shards", type=click.IntRange(1, SHARDS_MAX), show_default=str(shards), help="Number of shards."),
@@ -149,6 +150,7 @@ def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no
         warn_if_exposed(settings.host)
     if settings.state_file is None or not settings.state_file.exists():
         warn_of_low_message_limit(settings.messages_per_block)
+    warn_of_capital_m([settings.keep])
     check_abis(settings.abi_paths)
     return settings
 

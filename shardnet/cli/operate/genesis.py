@@ -15,7 +15,13 @@ from shardnet.cli.alloc import alloc_options
 from shardnet.cli.operate.access_options import access_options, apply_no_cors, new_accounts, new_alloc
 from shardnet.cli.operate.storage_option import new_storage
 from shardnet.cli.options import as_json, given_options, network_options, print_json
-from shardnet.cli.warnings import warn_if_unreachable, warn_of_low_gas_limit, warn_of_low_message_limit, warn_of_open_access
+from shardnet.cli.warnings import (
+    warn_if_unreachable,
+    warn_of_capital_m,
+    warn_of_low_gas_limit,
+    warn_of_low_message_limit,
+    warn_of_open_access,
+)
 from shardnet.client.hints import node_command, shell_word
 from shardnet.cluster.accounts.stored import Accounts
 from shardnet.cluster.generation.default_storage import mark_default_storage
@@ -67,6 +73,7 @@ def genesis(
     names = None if hosts is None else parse_hosts(hosts)
     options = new_options(given if names is None else {"nodes": len(names)} | given)
     options, is_default_storage = new_storage(options, given)
+    warn_of_capital_m([options.keep])
     if not is_host(options.listen_host):
         raise InvalidConfig("--listen-host", f"{options.listen_host!r} is not a host name or address: write one like 0.0.0.0")
     is_image_given = click.get_current_context().get_parameter_source("image") is not ParameterSource.DEFAULT

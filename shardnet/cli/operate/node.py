@@ -8,11 +8,12 @@ from pathlib import Path
 
 import click
 
+from primitives.settings.lists import split_list
 from primitives.support.collector import long_lived
 from shardnet.cli.operate.project_abis import project_of
 from shardnet.cli.options import as_json, compilers
 from shardnet.cli.signals import until_ctrl_c
-from shardnet.cli.warnings import check_abis
+from shardnet.cli.warnings import check_abis, warn_of_capital_m
 
 
 @click.command(
@@ -64,7 +65,7 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
         flags["peers"] = tuple(map(PeerConfig.parse, peers))
     flags["compilers"] = flags["compilers"] or None
     if shards is not None:
-        flags["shards"] = tuple(part.strip() for part in shards.split(",") if part.strip())
+        flags["shards"] = split_list(shards)
     if as_json:
         flags["log_format"] = "json"
     if workspace := os.environ.get("COMPOSE_WORKSPACE"):
@@ -74,6 +75,7 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
     else:
         settings = load_config(config, os.environ, flags)
         check_abis(settings.abi)
+    warn_of_capital_m([settings.keep])
     if settings.log_file is not None and sys.stderr.isatty():
         click.echo(f"the log is in {settings.log_file}; Ctrl-C stops the node", err=True)
     # The launcher imports the EVM while this process imports the rest.

@@ -22,6 +22,7 @@ from shardnet.cli.operate.storage_option import keeps_compact, new_storage, resu
 from shardnet.cli.options import require_node
 from shardnet.cli.warnings import (
     is_exposed_here,
+    warn_of_capital_m,
     warn_of_ignored_variables,
     warn_of_low_gas_limit,
     warn_of_low_message_limit,
@@ -35,7 +36,7 @@ from shardnet.cluster.fork_options import require_same_forks
 from shardnet.cluster.generation.access import allows_any_origin, store_settings, supply_faucet_keys
 from shardnet.cluster.generation.configs import update_configs
 from shardnet.cluster.generation.default_storage import mark_default_storage, unmark_default_storage
-from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, store_keep
+from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, other_keeps, store_keep
 from shardnet.cluster.generation.rebuild import rebuild_nodes
 from shardnet.cluster.generation.storage import is_development_chain, restore_compact
 from shardnet.cluster.given import fresh_options, merge_options
@@ -107,12 +108,15 @@ def prepare(launch: Launch) -> Prepared:
 
 def _check_keep(layout: Layout, options: Options, stored: Options | None, is_given: bool) -> None:
     """Raise `InvalidConfig` if `keep` (how much history to retain) is invalid. If --keep was given, unset its environment variable."""
-    if is_given or stored is None:
-        check_keep(options)
     if is_given:
         os.environ.pop(KEEP_VARIABLE, None)
+    others = {} if is_given else other_keeps(None if stored is None else layout, options, os.environ)
+    if is_given or stored is None:
+        warn_of_capital_m([options.keep, *others.values()])
+        check_keep(options)
     else:
-        check_other_keeps(None if stored is None else layout, options, os.environ)
+        warn_of_capital_m(others.values())
+    check_other_keeps(others, options)
 
 
 def _check_accounts(launch: Launch, options: Options, stored: Options | None) -> tuple[Accounts | None, tuple[GenesisAccount, ...]]:

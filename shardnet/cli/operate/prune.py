@@ -12,10 +12,11 @@ import click
 from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig, StartupRefused, UserError
-from primitives.settings.retention import format_keep, is_unlimited, keep_seconds_min, retention_of
+from primitives.settings.retention import format_keep, is_unlimited, keep_seconds_min, retention_of, spell_keep
 from primitives.support.texts import printable
 from shardnet.cli.options import as_json, data_dir, print_json
 from shardnet.cli.other_network import require_no_network_elsewhere
+from shardnet.cli.warnings import warn_of_capital_m
 from shardnet.client.format import counted
 from shardnet.client.hints import shell_word, start_command, stop_command
 from shardnet.cluster.environment import node_environment
@@ -52,7 +53,9 @@ def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path |
     if config is not None and (genesis or click.get_current_context().get_parameter_source("data_dir") is not ParameterSource.DEFAULT):
         raise click.UsageError("--config conflicts with --data-dir and --genesis: leave those two out")
     layout = Layout(data_dir) if config is None and genesis is None else None
-    jobs = _plan(_load_configs(layout, config, genesis, data_dir, keep), keep)
+    configs = _load_configs(layout, config, genesis, data_dir, keep)
+    warn_of_capital_m([each.keep for each in configs.values()] if keep is None else [keep])
+    jobs = _plan(configs, keep)
     with nullcontext() if layout is None else lock_folder(layout, is_prune=True):
         try:
             entries = [_run(job, as_json) for job in jobs]
@@ -133,7 +136,10 @@ def _run(job: _Job, as_json: bool) -> dict[str, Any]:
     chains = list[dict[str, Any]]()
     before = node.size_bytes()
     keep = None if retention is None else format_keep(retention.seconds)
-    say("keeps all history, because it has no keep" if keep is None else f"pruning {_size(before)} in {node.folder}, keeping {keep}")
+    if keep is None:
+        say("keeps all history, because it has no keep")
+    else:
+        say(f"pruning {_size(before)} in {node.folder}, keeping {spell_keep(keep)}")
     if retention is not None:
         node.prune(retention, lambda text: _show_progress(f"{job.name}  {text}"), on_pruned)
     sizes = {"bytes_before": before, "bytes_after": node.size_bytes(), "snapshots_bytes": node.snapshots_bytes()}

@@ -11,6 +11,7 @@ import click
 import msgspec
 
 from primitives.errors import StartupRefused, UserError
+from primitives.settings.retention import spell_keep
 from primitives.support.texts import printable
 from shardnet.cli.operate.display import make_table
 from shardnet.cli.operate.verdict import Checked, network_verdict, node_verdict
@@ -219,7 +220,7 @@ def _health_fields(health: dict[str, Any] | None) -> dict[str, Any]:
 def _print_health(name: str, health: dict[str, Any] | None, *, shows_storage: bool = True) -> None:
     known = _health_fields(health)
     if known["keep"] is not None:
-        click.echo(printable(f"{name}  keeps {known['keep']} of history"))
+        click.echo(printable(f"{name}  keeps {spell_keep(str(known['keep']))} of history"))
     if shows_storage and known["storage"] == "compact":
         click.echo(f"{name}  has compact storage")
     if known["trusted_root"] is not None:

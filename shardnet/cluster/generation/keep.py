@@ -27,8 +27,8 @@ def check_keep(options: Options) -> None:
         retention_of(options.keep, options, "--keep")
 
 
-def check_other_keeps(layout: Layout | None, options: Options, environment: Mapping[str, str]) -> None:
-    """Raise `InvalidConfig` if the history retention setting (`keep`) from the environment or a node's config file is invalid."""
+def other_keeps(layout: Layout | None, options: Options, environment: Mapping[str, str]) -> dict[str, str]:
+    """Return the values of `keep` in the environment, or else in the nodes' config files, by a description of their source."""
     found = {}
     if KEEP_VARIABLE in environment:
         found[f"the environment variable {KEEP_VARIABLE}"] = environment[KEEP_VARIABLE]
@@ -36,7 +36,12 @@ def check_other_keeps(layout: Layout | None, options: Options, environment: Mapp
         for node in options.here:
             with suppress(OSError, ValueError, KeyError):  # a missing file is written again, and a damaged one is reported later
                 found[f"keep in {layout.config(node)}"] = str(parse_config(read_text(layout.config(node)))["keep"])
-    for source, keep in found.items():
+    return found
+
+
+def check_other_keeps(keeps: Mapping[str, str], options: Options) -> None:
+    """Raise `InvalidConfig` if a value that `other_keeps` has returned is malformed or too short."""
+    for source, keep in keeps.items():
         try:
             if not is_unlimited(keep):
                 retention_of(keep, options, "")

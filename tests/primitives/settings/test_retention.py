@@ -4,7 +4,7 @@ import pytest
 
 from primitives.errors import InvalidConfig
 from primitives.parameters import Parameters
-from primitives.settings.retention import Retention, format_keep, parse_keep, retention_of
+from primitives.settings.retention import Retention, format_keep, parse_keep, resembles_months, retention_of, spell_keep
 
 
 @pytest.mark.parametrize(("text", "seconds"), [("90s", 90), ("1h30m", 5400), (" 24H ", 86_400), ("2w", 1_209_600), ("0s", 0)])
@@ -27,3 +27,17 @@ def test_too_short_retention_is_rejected_with_the_minimum_value(epoch_length, bl
     assert retention_of(format_keep(least), parameters) == Retention(least, blocks)
     with pytest.raises(InvalidConfig, match=f"use {format_keep(least)} or more"):
         retention_of(f"{least - 1}s", parameters)
+
+
+@pytest.mark.parametrize(
+    ("text", "spelled", "is_like_months"),
+    [
+        ("6M", "6 minutes", True),
+        ("6m", "6 minutes", False),
+        (" 1H30M ", "1 hour 30 minutes", True),
+        ("2W1d01s", "2 weeks 1 day 1 second", False),
+        ("6 Months", "6 Months", False),
+    ],
+)
+def test_units_are_spelled_out_and_a_capital_m_is_noticed(text, spelled, is_like_months):
+    assert (spell_keep(text), resembles_months(text)) == (spelled, is_like_months)

@@ -30,7 +30,7 @@ OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 @pytest.fixture(scope="module")
 def shared() -> Iterator[Dev]:
-    with running("--allowed-hosts", "chain,chain.test", "--gas-limit", str(GAS_LIMIT)) as dev:
+    with running("--allowed-hosts", "other,chain;chain.test", "--gas-limit", str(GAS_LIMIT)) as dev:
         yield dev
 
 

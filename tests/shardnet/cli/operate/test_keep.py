@@ -7,7 +7,9 @@ import tomllib
 import pytest
 import yaml
 
-from shardnet.cli.operate import up
+from node import daemon
+from shardnet.cli.develop import dev
+from shardnet.cli.operate import status, up
 from shardnet.cluster.layout import Layout
 from tests.e2e.harness import make_options, run_command
 from tests.shardnet.cli.test_commands import run
@@ -131,3 +133,34 @@ def test_genesis_command_writes_the_retention_setting_for_every_machine_and_pod(
     assert run("genesis", "--kubernetes", tmp_path / "k8s", "--nodes", 2, "--keep", "1d") == 0
     data = next(yaml.safe_load_all((tmp_path / "k8s/network.yaml").read_text()))["data"]
     assert [tomllib.loads(data[f"shardnet-{node}.toml"])["keep"] for node in range(2)] == ["1d"] * 2
+
+
+CAPITAL_M = "warning: keep 6M means 6 minutes of history, because M stands for minutes: if you meant months, use days, such as 180d\n"
+
+
+def test_up_warns_once_of_a_capital_m_wherever_the_value_in_force_comes_from(start, tmp_path, monkeypatch, capsys):
+    def warning(*words):
+        assert start(*words) == 0
+        return capsys.readouterr().err
+
+    assert (warning("--nodes", 2, "--keep", "6M"), keeps(tmp_path / "net")) == (CAPITAL_M, ["6M"] * 2)
+    assert warning() == warning("--json") == warning("--fresh", "--yes") == CAPITAL_M
+    assert warning("--keep", "6m") == warning() == ""
+    monkeypatch.setenv("SHARDNET_KEEP", "6M")
+    assert warning() == CAPITAL_M
+    assert warning("--keep", "1H") == ""
+
+
+def test_genesis_node_and_dev_warn_of_a_capital_m(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(daemon, "run", lambda *arguments: None)
+    monkeypatch.setattr(dev, "serve", lambda *arguments: None)
+    node = ("node", "--config", Layout(tmp_path).config(0), "--executor", "inline")
+    for words in (("genesis", "--out", tmp_path, "--nodes", 2, "--keep", "6M"), node, ("dev", "--keep", "6M")):
+        assert (run(*words), capsys.readouterr().err) == (0, CAPITAL_M)
+    assert (run(*node, "--keep", "180d"), capsys.readouterr().err) == (0, "")
+
+
+def test_status_spells_out_the_unit_except_in_json(capsys):
+    status._print_health("node 0", {"keep": "6M"})
+    assert capsys.readouterr().out == "node 0  keeps 6 minutes of history\n"
+    assert status._health_fields({"keep": "6M"})["keep"] == "6M"

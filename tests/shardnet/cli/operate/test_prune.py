@@ -196,3 +196,10 @@ def test_prune_keeps_snapshots_intact_and_reports_their_size(record, tmp_path, c
     (folder / "revert").mkdir()
     assert run("prune", *words) == 2
     assert "unfinished revert" in capsys.readouterr().err
+
+
+def test_prune_warns_of_a_capital_m_and_spells_out_the_unit(network, capsys):
+    assert run("prune", *one(network), "--keep", "6M") == 0
+    printed = capsys.readouterr()
+    assert printed.err.startswith("warning: keep 6M means 6 minutes of history")
+    assert ", keeping 6 minutes\n" in printed.out
