@@ -1,5 +1,6 @@
 """Runs shardnet with the lowest version of each dependency that requirements/runtime.in accepts. It needs a package index."""
 
+import ast
 import re
 import shutil
 import subprocess
@@ -14,8 +15,11 @@ from tests.e2e.test_readme import run_examples
 from tests.readme import EXAMPLES
 
 UV = ROOT / ".venv-uv/bin/uv"
+PACKAGES = ("consensus", "node", "p2p", "primitives", "shard", "shardnet")
 STEPS = ("make start", "--to-shard 1 --wait finalized", "buy 2 --trace")
 """Parts of the README's examples that start the network, send a coin and buy tickets."""
+CALL_BY_URL = 'set -- $PORTS; [ "$(shardnet call $shop sold --rpc http://127.0.0.1:$2/shard/1)" = 2 ]\n'
+"""Reads the number of sold tickets from the shard in the URL, which depends on details of click's parsing."""
 
 
 def lowest_requirements() -> str:
@@ -54,7 +58,22 @@ def test_every_command_loads(environment: Path, tmp_path: Path) -> None:
     assert (done.returncode, "status" in done.stderr, "Traceback" in done.stderr) == (2, True, False), done.stderr
 
 
+def test_names_that_are_imported_inside_functions_exist_too(environment: Path, tmp_path: Path) -> None:
+    bounded = re.findall(r"^([\w-]+)>=", (ROOT / "requirements/runtime.in").read_text(), re.MULTILINE)
+    modules = {name.lower().replace("-", "_") for name in bounded}
+    statements = {
+        ast.unparse(node)
+        for package in PACKAGES
+        for path in (environment.parent / "source" / package).rglob("*.py")
+        for node in ast.walk(ast.parse(path.read_bytes()))
+        if isinstance(node, ast.ImportFrom) and str(node.module).partition(".")[0] in modules
+    }
+    assert any("eth_account" in each for each in statements)
+    done = subprocess.run([environment / "bin/python", "-I", "-c", "\n".join(statements)], cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+
+
 def test_network_and_purchase_of_the_readme_work(environment: Path, tmp_path: Path) -> None:
     examples = [example for example in EXAMPLES if any(step in example[0] for step in STEPS)]
     assert len(examples) == len(STEPS)
-    run_examples([*examples, ("shardnet status\n", "")], environment, tmp_path)
+    run_examples([*examples, (CALL_BY_URL + "shardnet status\n", "")], environment, tmp_path)

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import click
 
-from primitives.settings.lists import split_list
 from primitives.support.collector import long_lived
 from shardnet.cli.operate.project_abis import project_of
 from shardnet.cli.options import as_json, compilers
@@ -65,7 +64,7 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
         flags["peers"] = tuple(map(PeerConfig.parse, peers))
     flags["compilers"] = flags["compilers"] or None
     if shards is not None:
-        flags["shards"] = split_list(shards)
+        flags["shards"] = tuple(part.strip() for part in shards.split(",") if part.strip())
     if as_json:
         flags["log_format"] = "json"
     if workspace := os.environ.get("COMPOSE_WORKSPACE"):
