@@ -16,7 +16,7 @@ from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.limits import BEACON_BLOCKS_DEFAULT, BEACON_BLOCKS_MAX
 from node.rpc.methods.tables import table_json
 from node.rpc.params.forms import data, parse_block, parse_quantity
-from node.rpc.render import Json, block_id
+from node.rpc.render import block_id
 from primitives import blocks, votes
 from primitives.api.beacon import (
     BeaconBlock,
@@ -44,11 +44,6 @@ from primitives.api.forms import Quantity, described_by, optional_quantity, to_j
 from primitives.api.parameters import BlockVersion, NetworkParameters, UpgradeState
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
-
-
-def ref(block: BlockRef) -> Json:
-    """Return a block's number and hash as a JSON object."""
-    return {"number": hex(block.number), "hash": data(block.hash)}
 
 
 @network_method("beacon_getHead() -> object")

@@ -13,8 +13,9 @@ from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import Step, run_steps
 from tests.shard.contracts.kit.world import FIRST_CHAIN, World
 from tests.shardnet.apps.payments.world import ADDRESSES, members
-from tests.shardnet.beacon_results import network_result, parameters_result
+from tests.shardnet.beacon_results import parameters_result
 from tests.shardnet.cli.fake_rpc import FakeClient
+from tests.shardnet.network_results import network_result
 
 COIN = 10**18
 
@@ -25,7 +26,7 @@ class ChainHome(Home):
     def __init__(self):
         self.world, self.logs, self.is_still, self.sent = World(), [], False, 0
         self._lock = threading.Lock()
-        network = network_result(FIRST_CHAIN)
+        network = network_result([FIRST_CHAIN])
         client = FakeClient(
             {
                 "shard_getNetwork": lambda: network,
