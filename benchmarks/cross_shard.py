@@ -27,6 +27,8 @@ from benchmarks.statistics import Figure, percentile
 from primitives.errors import UserError
 from primitives.genesis import parse_genesis
 from primitives.settings.message_limit import SendingLimit
+from shardnet.client.api.accounts import get_supply
+from shardnet.client.api.network import get_network
 from shardnet.cluster.layout import Layout, Options
 
 SHARDS = (1, 2, 4)
@@ -129,8 +131,8 @@ def _drain(cluster: BenchmarkNetwork) -> None:
     rpc = cluster.rpc(0)
 
     def is_empty() -> bool:
-        entries = rpc.call("shard_getNetwork")["shards"]
-        return not rpc.call("shard_getSupply")["inFlight"] and all(int(entry["pool"]["pending"], 16) == 0 for entry in entries)
+        pending = sum(shard.pool.pending for shard in get_network(rpc).shards if shard.pool is not None)
+        return not get_supply(rpc).in_flight and pending == 0
 
     wait_until(is_empty, DRAIN_TIMEOUT_SECONDS)
 

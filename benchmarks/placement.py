@@ -6,7 +6,6 @@ import time
 from collections import Counter
 from contextlib import closing
 from dataclasses import dataclass
-from typing import Any
 
 import coincurve
 
@@ -15,10 +14,12 @@ from benchmarks.load.profiles import Profile, send_burst
 from benchmarks.load.stage import AWAY, HOME, POLL_SECONDS, Account, Stage, set_up
 from benchmarks.load.target import running_network
 from benchmarks.statistics import Figure
+from primitives.api.placement import PlacementAdvice, SuggestedMove
 from primitives.dev_accounts import FAUCET_ACCOUNT
 from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.apps.placement.apply import ContractMove
+from shardnet.client.api.reading import parse
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import Options
 
@@ -50,9 +51,9 @@ def measure_placement() -> list[Figure]:
             before = _burst(stage, home, away)
             with closing(Client(cluster.url(0, HOME), TIMEOUT_SECONDS)) as node:
                 started = time.monotonic()
-                moves = node.call("shard_advisePlacement")["moves"]
+                advice = node.call("shard_advisePlacement")
                 advice_ms = 1000 * (time.monotonic() - started)
-                predicted = _apply_first(node, moves)
+                predicted = _apply_first(node, parse("shard_advisePlacement", advice, PlacementAdvice).moves)
             after = _burst(stage, home, away)
     return [
         Figure("placement", "most swaps from another shard in a block", before.delivered_max, "swaps"),
@@ -65,14 +66,14 @@ def measure_placement() -> list[Figure]:
     ]
 
 
-def _apply_first(node: Client, moves: list[Any]) -> float:
+def _apply_first(node: Client, moves: list[SuggestedMove]) -> float:
     """Perform the first contract move in `moves`. Return the percentage of cross-shard transactions that the node predicted after it."""
     if not moves:
         raise UserError("the node recommends no contract move, so there is nothing to measure: try again on an idle machine")
     move = moves[0]
-    group = [end["address"] for end in move["contracts"]]
-    list(ContractMove(node, FAUCET_ACCOUNT.key, TIMEOUT_SECONDS).steps(group, int(move["target"], 16), []))
-    return 100 * int(move["after"]["crossing"], 16) / int(move["after"]["transactions"], 16)
+    group = [contract.address for contract in move.contracts]
+    list(ContractMove(node, FAUCET_ACCOUNT.key, TIMEOUT_SECONDS).steps(group, int(move.target), []))
+    return 100 * move.after.crossing / move.after.transactions
 
 
 def _burst(stage: Stage, home: Client, away: Client) -> Burst:

@@ -15,7 +15,9 @@ from benchmarks.age.costs import Cost, Meter
 from benchmarks.age.usage import Usage
 from benchmarks.cluster import BenchmarkNetwork
 from node.executors.process_table import family_of
+from primitives.api.network import Network
 from primitives.errors import UserError
+from shardnet.client.api.reading import parse
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.processes import last_lines, stop_nodes
@@ -38,10 +40,12 @@ class _Observer:
         while self._process.poll() is None and time.monotonic() < deadline:
             time.sleep(POLL_SECONDS)
             try:
-                status = self._client.call("shard_getNetwork")
+                result = self._client.call("shard_getNetwork")
             except UserError:
                 continue
-            if (reached := int(status["beacon"]["head"]["number"], 16)) >= height and (status["ready"] or not is_ready):
+            network = parse("shard_getNetwork", result, Network)
+            reached = int(network.beacon.head.number)
+            if reached >= height and (network.ready or not is_ready):
                 return reached
         raise UserError(f"the second node has not reached block {height:,}: {' '.join(last_lines(self._output, 1))}")
 

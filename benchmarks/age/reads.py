@@ -16,6 +16,7 @@ from primitives.errors import UserError
 from shard.contracts import MOVER, OUTBOX
 from shard.executor.queries.reads import INDEXED_BLOCKS_MAX
 from shard.transactions.rlp import creation_address
+from shardnet.client.api.messages import get_messages
 from shardnet.client.rpc import Client, ShardClient
 
 TIMEOUT_SECONDS = 240.0
@@ -68,7 +69,7 @@ class Samples:
         height = int(rpc.call("eth_blockNumber"), 16)
         first = rpc.call("eth_getLogs", _filter(OUTBOX, 0, 3 * ROUND_BLOCKS))[0]["transactionHash"]
         last = rpc.call("eth_getLogs", _filter(OUTBOX, height - RECENT_BLOCKS, height))[-1]["transactionHash"]
-        return cls(height, first, last, rpc.call("shard_getCrossShardTransaction", first)["receipts"][0]["id"])
+        return cls(height, first, last, get_messages(rpc, first)[0].id)
 
 
 def _filter(address: bytes, first: int, last: int) -> dict[str, str]:

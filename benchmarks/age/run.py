@@ -21,6 +21,7 @@ from benchmarks.soak.memory import MEGABYTE, own_bytes
 from benchmarks.soak.network import copy_folder
 from node.hosting.names import STORE, store_of
 from primitives.errors import UserError
+from shardnet.client.api.beacon import get_head
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.cluster.layout import Layout, require_options
 
@@ -72,7 +73,7 @@ def _reads(cluster: BenchmarkNetwork, client: Client, browser: str | None) -> It
 
 
 def _followers(cluster: BenchmarkNetwork, client: Client, away: Path) -> Iterator[_Operation]:
-    height = int(client.call("beacon_getHead")["number"], 16)
+    height = int(get_head(client).number)
     yield _Operation(f"a node that missed {AWAY_BLOCKS} blocks", partial(followers.catch_up, cluster, away, height, {}))
     if b"--checkpoint-start" in subprocess.run([*cluster.command, "node", "--help"], capture_output=True, check=False).stdout:
         yield _Operation("joining from a checkpoint", partial(_join, cluster, away.with_name("joining"), height))

@@ -19,6 +19,7 @@ from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import artefact
 from shard.transactions.rlp import creation_address
+from shardnet.client.api.network import get_shard_count
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import NotCompleted, poll
@@ -102,7 +103,7 @@ def set_up(target: Target, clients: Sequence[Client], payer: coincurve.PrivateKe
 
 def _token(client: Client, first_chain: int, payer: coincurve.PrivateKey, shard: int) -> bytes:
     """Deploy a token on all shards, with the payer holding its whole supply on `shard`. Return its address."""
-    shards = len(client.call("shard_getNetwork")["shards"])
+    shards = get_shard_count(client)
     creation = artefact("token").creation(("Load", "LOAD", SUPPLY, address_of(payer), shard, first_chain))
     try:
         steps = list(deploy_everywhere(client, "0x" + payer.secret.hex(), creation, shards, TIMEOUT_SECONDS))

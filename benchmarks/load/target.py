@@ -7,12 +7,13 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass
-from typing import Any
 from urllib.parse import urlsplit, urlunsplit
 
 import psutil
 
+from primitives.api.network import Network
 from primitives.errors import InvalidConfig, UserError
+from shardnet.client.api.network import get_network
 from shardnet.client.endpoints import has_credentials
 from shardnet.client.rpc import CallRefused, Client
 
@@ -92,9 +93,9 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
     is_shardnet = True
     _require_plain(url)
     try:
-        entries = client.call("shard_getNetwork")["shards"]
-        found = int(entries[0]["chainId"], 16)
-        urls = [_at(url, entry["endpoint"]) for entry in entries]
+        entries = get_network(client).shards
+        found = int(entries[0].chain_id)
+        urls = [_at(url, entry.endpoint) for entry in entries]
     except CallRefused as error:
         if error.code != METHOD_UNKNOWN:
             raise
@@ -121,22 +122,22 @@ def running_nodes(urls: Sequence[str], chain_id: int, shards: int) -> Target:
         return first
     networks = {url: _describe_network(url) for url in urls}
     for url, network in networks.items():
-        if network["genesisRoot"] != networks[urls[0]]["genesisRoot"]:
+        if network.genesis_root != networks[urls[0]].genesis_root:
             raise InvalidConfig("--rpc", f"{urls[0]} and {url} belong to different networks: name only nodes with the same genesis")
     hosts = []
     for shard in range(shards):
-        entries = {url: network["shards"][shard] for url, network in networks.items()}
-        hosts.append(tuple(_at(url, entry["endpoint"]) for url, entry in entries.items() if entry["hosted"]))
+        entries = {url: network.shards[shard] for url, network in networks.items()}
+        hosts.append(tuple(_at(url, entry.endpoint) for url, entry in entries.items() if entry.hosted))
         if not hosts[-1]:
             raise InvalidConfig("--rpc", f"none of these nodes hosts shard {shard}: add --rpc with a node that does")
     return Target(f"{len(urls)} nodes", tuple(hosts), chain_id, is_shardnet=True)
 
 
-def _describe_network(url: str) -> Any:
+def _describe_network(url: str) -> Network:
     with closing(Client(url)) as client:
         _require_plain(url)
         try:
-            return client.call("shard_getNetwork")
+            return get_network(client)
         except CallRefused as error:
             if error.code != METHOD_UNKNOWN:
                 raise

@@ -20,6 +20,7 @@ from benchmarks.network.report import Run
 from benchmarks.network.sending import Sender
 from benchmarks.network.transactions import SignedStream
 from primitives.errors import UserError
+from shardnet.client.api.network import get_network
 from shardnet.client.rpc import Client
 from shardnet.client.sender import poll
 
@@ -175,8 +176,8 @@ def _wait_finalized(cluster: BenchmarkNetwork, numbers: Sequence[int]) -> None:
     """Wait until every node has finalized the given block of each shard."""
 
     def has_finalized(client: Client) -> bool | None:
-        entries = client.call("shard_getNetwork")["shards"]
-        return all(int(entry["finalized"]["number"], 16) >= number for entry, number in zip(entries, numbers, strict=True)) or None
+        entries = get_network(client).shards
+        return all(entry.finalized.number >= number for entry, number in zip(entries, numbers, strict=True)) or None
 
     for node in range(NODES):
         late = partial(UserError, f"node {node} lags by over {STALL_TIMEOUT_SECONDS:g} s: run the benchmark again on a quiet machine")

@@ -16,6 +16,7 @@ from benchmarks.load.request import GAS_LIMIT
 from benchmarks.load.target import Target
 from node.executors.process_table import family_of
 from primitives.errors import UserError
+from shardnet.client.api.network import get_network
 from shardnet.client.rpc import Client
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
@@ -121,8 +122,8 @@ def _target(cluster: BenchmarkNetwork) -> Target:
     hosts: list[list[str]] = [[] for _ in range(cluster.shards)]
     for node in range(cluster.nodes):
         client = Client(cluster.url(node, 0))
-        for shard, entry in enumerate(client.call("shard_getNetwork")["shards"]):
-            if entry["hosted"]:
+        for shard, entry in enumerate(get_network(client).shards):
+            if entry.hosted:
                 hosts[shard].append(cluster.url(node, shard))
         client.close()
     return Target("shardnet", tuple(map(tuple, hosts)), CHAIN_ID_BASE, is_shardnet=True)

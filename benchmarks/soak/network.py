@@ -16,8 +16,10 @@ import psutil
 
 from benchmarks.cluster import BenchmarkNetwork
 from node.executors.process_table import family_of
+from primitives.api.network import Network as NetworkResult
 from primitives.errors import UserError
 from primitives.settings.retention import KEEP_ALL
+from shardnet.client.api.reading import parse
 from shardnet.client.rpc import Client
 from shardnet.cluster.environment import node_environment
 from shardnet.cluster.generation.files import write_network
@@ -34,7 +36,7 @@ class Status:
 
     is_ready: bool
     heights: tuple[int, ...]
-    committees: tuple[tuple[str, ...], ...]
+    committees: tuple[tuple[int, ...], ...]
 
 
 def create(folder: Path, options: Options) -> BenchmarkNetwork:
@@ -69,12 +71,13 @@ class Network:
                 last_line = output.read_text(errors="replace").strip().rpartition("\n")[2]
                 raise UserError(f"node {number} exited with code {process.returncode} ({last_line}): see {output} and the node's log")
         try:
-            found = self.clients[node].call("shard_getNetwork")
+            result = self.clients[node].call("shard_getNetwork")
         except UserError:
             return None
-        heads = [*(shard["latest"] or shard["finalized"] for shard in found["shards"]), found["beacon"]["head"]]
-        committees = tuple(tuple(shard["committee"]) for shard in found["shards"])
-        return Status(found["ready"], tuple(int(head["number"], 16) for head in heads), committees)
+        network = parse("shard_getNetwork", result, NetworkResult)
+        heads = [*(shard.latest or shard.finalized for shard in network.shards), network.beacon.head]
+        committees = tuple(tuple(map(int, shard.committee)) for shard in network.shards)
+        return Status(network.ready, tuple(int(head.number) for head in heads), committees)
 
     def processes(self, node: int) -> list[psutil.Process]:
         """Return a node's process, followed by its children."""

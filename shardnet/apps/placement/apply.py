@@ -6,10 +6,15 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from primitives.api.forms import Quantity
+from primitives.api.moves import MovePlan, MoverCall, MoveStatus, MoveStep, MoveTransaction, NextMoveStep
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shardnet.apps.placement.dependencies import Dependencies
 from shardnet.client.abis.tokens import is_standard_erc20
+from shardnet.client.api.beacon import get_head
+from shardnet.client.api.network import get_shard_count
+from shardnet.client.api.placement import build_move, get_affinity, get_move
 from shardnet.client.idle_chains import end_epoch_if_idle, mine_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, ShardClient, Unreachable
@@ -24,6 +29,7 @@ NONCES_TRIED_MAX = 65_536
 """Maximum number of the account's nonces to try when searching for the one that deployed a contract."""
 BALANCES_MAX = 16
 """Maximum number of nonzero token balances that a group can take along (`BALANCES` in mover.vy)."""
+FINAL_STATES = ("opened", "cancelled")
 STEP_TEXTS = {
     "requested": "requested on shard {shard} in block {block}",
     "closed": "closed on shard {shard} in block {block}",
@@ -92,26 +98,27 @@ class ContractMove:
         dependencies = Dependencies(self._client, group, target)
         added = dependencies.missing()
         found = self._tokens_of([*group, *added], target, assets) if finds_tokens else []
-        built = self._client.call("shard_buildMove", [*group, *added], [*assets, *found], hex(target))
-        for invitation in built["invitations"]:
-            invitation["transaction"] = invitation["transaction"] or self._own_invitation(invitation["contract"], built)
-            if invitation["contract"] in added and (invitation["transaction"] or {}).get("from") != self._address:
-                raise dependencies.refusal(invitation["contract"], "its creator must sign, but is unknown or is not the --from account")
-            self._check_creator(invitation)
+        plan = build_move(self._client, [*group, *added], [*assets, *found], target)
+        invitations = []
+        for invitation in plan.invitations:
+            contract = invitation.contract
+            unsigned = invitation.transaction or self._own_invitation(contract, plan)
+            if contract in added and (unsigned is None or unsigned.sender != self._address):
+                raise dependencies.refusal(contract, "its creator must sign, but is unknown or is not the --from account")
+            invitations.append(self._require_creator(contract, unsigned))
         if added:
-            self._check_consent(built["request"], added, dependencies)
-        self._check_limits([*group, *added], [*assets, *found], int(built["source"], 16), target)
+            self._check_consent(plan.request, added, dependencies)
+        self._check_limits([*group, *added], [*assets, *found], plan.source, target)
         for contract in added:
             yield Step("added", f"{contract} moves along, because the others need its code", {"contract": contract})
-        for invitation in built["invitations"]:
-            self._send(invitation["transaction"])
-            text = f"{invitation['contract']} is invited to shard {target}"
-            yield Step("invited", text, {"contract": invitation["contract"], "shard": target})
+        for invitation, transaction in zip(plan.invitations, invitations, strict=True):
+            self._send(transaction)
+            text = f"{invitation.contract} is invited to shard {target}"
+            yield Step("invited", text, {"contract": invitation.contract, "shard": target})
         end_preparation(resume_command)  # The number of an advice may soon stand for another move.
-        receipt = self._send(built["request"])
-        yield from self.follow(
-            next(log["topics"][1] for log in receipt["logs"] if log["address"] == built["request"]["to"]), resume_command
-        )
+        receipt = self._send(plan.request)
+        move_id = next(log["topics"][1] for log in receipt["logs"] if log["address"] == plan.request.to)
+        yield from self.follow(move_id, resume_command)
 
     def _find_pending_move(self, group: Sequence[str], target: int) -> str | None:
         """Return the id of an unfinished move of these contracts to shard `target`, or None."""
@@ -119,21 +126,20 @@ class ContractMove:
 
         # Mover's storage names the move however old it is. The log of its request may have been pruned.
         call = {"to": "0x" + MOVER.hex(), "data": "0x" + MOVER_CONTRACT.encode_call("places", bytes.fromhex(group[0][2:])).hex()}
-        for shard in range(int(self._client.call("shard_getNetwork")["shardCount"], 16)):
+        for shard in range(get_shard_count(self._client)):
             try:
                 move_id = str(ShardClient(self._client, shard).call("eth_call", call, "latest"))[:66]
             except CallRefused:
                 continue  # No node responds for this shard.
-            move = self._client.call("shard_getMove", move_id) if len(move_id) == 66 and int(move_id, 16) else None
-            is_pending = move is not None and move["state"] not in ("opened", "cancelled")
-            if move is not None and is_pending and int(move["target"], 16) == target and set(group) <= set(move["group"]):
+            move = get_move(self._client, move_id) if len(move_id) == 66 and int(move_id, 16) else None
+            if move is not None and move.state not in FINAL_STATES and move.target == target and set(group) <= set(move.group):
                 return move_id
         return None
 
-    def _own_invitation(self, contract: str, built: Any) -> Any:
+    def _own_invitation(self, contract: str, plan: MovePlan) -> MoveTransaction | None:
         """Build the unsigned `invite` transaction that permits `contract` to move. Return None if our account did not create it.
 
-        `built` is the result of `shard_buildMove`. It lacks this transaction if the node does not have the contract's creation block.
+        The node's `plan` lacks this transaction if the node does not have the contract's creation block.
         """
         from shard.contracts import MOVER_CONTRACT
         from shard.transactions.rlp import creation_address
@@ -143,8 +149,15 @@ class ContractMove:
         nonce = next((nonce for nonce in range(NONCES_TRIED_MAX) if creation_address(creator, nonce) == address), None)
         if nonce is None:
             return None
-        call = MOVER_CONTRACT.encode_call("invite", address, int(built["source"], 16), b"\0" + nonce.to_bytes(8, "big"))
-        return {"from": self._address, "shard": built["target"], "to": built["request"]["to"], "value": "0x0", "data": "0x" + call.hex()}
+        call = MOVER_CONTRACT.encode_call("invite", address, plan.source, b"\0" + nonce.to_bytes(8, "big"))
+        return MoveTransaction(
+            sender=self._address,
+            shard=plan.target,
+            chain_id=Quantity(plan.request.chain_id - plan.source + plan.target),
+            to=plan.request.to,
+            value=Quantity(0),
+            data="0x" + call.hex(),
+        )
 
     def _tokens_of(self, group: Sequence[str], target: int, given: Sequence[str]) -> list[str]:
         """Return the ERC-20 tokens that the contracts in `group` hold and could take to shard `target`. Skip the tokens in `given`."""
@@ -153,8 +166,8 @@ class ContractMove:
         interface = artefact("token")
         found = dict[str, None]()
         for contract in group:
-            for pair in self._client.call("shard_getAffinity", contract):
-                ends = {end["address"]: int(end["shard"], 16) for end in pair["contracts"] if end["address"]}
+            for pair in get_affinity(self._client, contract):
+                ends = {end.address: end.shard for end in pair.contracts if end.address}
                 for token, shard in ends.items():
                     if token in (*group, *given, *found) or contract not in ends or ends[contract] != shard:
                         continue
@@ -184,11 +197,11 @@ class ContractMove:
                 f"trust it with --asset {token}, or skip it with --only-assets and an --asset for each token to move"
             )
 
-    def _check_consent(self, request: Any, added: Sequence[str], dependencies: Dependencies) -> None:
+    def _check_consent(self, request: MoveTransaction, added: Sequence[str], dependencies: Dependencies) -> None:
         """Simulate the move's `request` transaction, and raise `UserError` if it reverts. `added` lists dependencies that also move."""
-        call = {"from": self._address} | {field: request[field] for field in ("to", "data", "value")}
+        call = {"from": self._address, "to": request.to, "data": request.data, "value": hex(request.value)}
         try:
-            ShardClient(self._client, int(request["shard"], 16)).call("eth_call", call, "latest")
+            ShardClient(self._client, request.shard).call("eth_call", call, "latest")
         except CallRefused as error:
             if not error.is_revert:
                 raise
@@ -231,16 +244,16 @@ class ContractMove:
             return []
         return [int(output[start : start + 64], 16) for start in range(2, len(output) - 63, 64)]
 
-    def _check_creator(self, invitation: Any) -> None:
-        contract = invitation["contract"]
-        unsigned = invitation["transaction"]
+    def _require_creator(self, contract: str, unsigned: MoveTransaction | None) -> MoveTransaction:
+        """Return the transaction that invites `contract`. Raise `UserError` if there is none, or if another account must sign it."""
         if unsigned is None:
             raise UserError(
                 f"cannot identify the creator of {contract}, who must authorize the move: pass the key that deployed it with --from "
                 "(for factories and CREATE2, see docs/guide/placement.md)"
             )
-        if unsigned["from"] != self._address:
-            raise UserError(f"{contract} was created by {unsigned['from']}, who must authorize the move: pass their key with --from")
+        if unsigned.sender != self._address:
+            raise UserError(f"{contract} was created by {unsigned.sender}, who must authorize the move: pass their key with --from")
+        return unsigned
 
     def follow(self, move_id: str, resume_command: str) -> Iterator[Step]:
         """Send the remaining transactions of a contract move, and yield its progress. Raise `NotCompleted` if cancelled or timed out."""
@@ -248,40 +261,31 @@ class ContractMove:
             yield from self._follow(move_id, resume_command)
 
     def _follow(self, move_id: str, resume_command: str) -> Iterator[Step]:
-        reported = set[tuple[str, str]]()
+        reported = set[tuple[str, int]]()
         sent = set[str]()
         refusal = ""
         while True:
             try:
-                move = self._client.call("shard_getMove", move_id)
+                move = get_move(self._client, move_id)
             except (CallRefused, Unreachable) as error:
                 if isinstance(error, CallRefused) and error.code not in BUSY_CODES:
                     raise
                 move = None
                 refusal = f" ({error})"
             # The list loses its first steps when the node prunes their blocks.
-            for step in [] if move is None else [one for one in move["steps"] if (one["step"], one["shard"]) not in reported]:
-                reported.add((step["step"], step["shard"]))
-                shard = int(step["shard"], 16)
-                block = int(step["blockNumber"], 16)
-                details = {"id": move_id, "shard": shard, "block": block, "timestamp": int(step["timestamp"], 16)}
-                yield Step(step["step"], STEP_TEXTS[step["step"]].format(shard=shard, block=block), details)
-                if step["step"] == "requested":
-                    due_text = f"it can leave from block {int(move['due'], 16)} of shard {shard} on"
-                    yield Step("announced", due_text, {"id": move_id, "shard": shard, "block": int(move["due"], 16)})
-            if move is not None and move["state"] in ("opened", "cancelled") and not move["next"]:
-                if move["state"] == "cancelled" or ("opened", move["source"]) in reported:
-                    why = next((one["reason"] for one in move["steps"] if one.get("reason")), None)
-                    reason_text = f" ({REFUSALS.get(why, why)})" if why else ""
-                    raise NotCompleted(
-                        f"the move was cancelled{reason_text}, and the contracts accept calls again on shard {int(move['source'], 16)}"
-                    )
-                return
-            for unsigned in [] if move is None else move["next"]:
+            if move is not None:
+                for step in [one for one in move.steps if (one.step, one.shard) not in reported]:
+                    reported.add((step.step, step.shard))
+                    yield from _progress(move, step)
+                if move.state in FINAL_STATES and not move.next:
+                    if move.state == "cancelled" or ("opened", move.source) in reported:
+                        raise _cancellation(move)
+                    return
+            for unsigned in [] if move is None else move.next:
                 try:
-                    if unsigned["data"] not in sent and self._is_due(unsigned):
+                    if unsigned.data not in sent and self._is_due(unsigned):
                         self._send(unsigned)
-                        sent.add(unsigned["data"])
+                        sent.add(unsigned.data)
                 except (NotCompleted, CallRefused, Unreachable) as error:
                     refusal = f" ({error})"
                     time.sleep(RETRY_SECONDS)
@@ -291,21 +295,22 @@ class ContractMove:
                 )
             time.sleep(POLL_SECONDS)
 
-    def _is_due(self, unsigned: Any) -> bool:
-        first = int(unsigned.get("fromBlock", "0x0"), 16)
-        shard = ShardClient(self._client, int(unsigned["shard"], 16))
-        missing = first and first - int(shard.call("eth_blockNumber"), 16) - 1
+    def _is_due(self, unsigned: NextMoveStep) -> bool:
+        if not unsigned.from_block:
+            return True
+        shard = ShardClient(self._client, unsigned.shard)
+        missing = unsigned.from_block - int(shard.call("eth_blockNumber"), 16) - 1
         if missing > 0:
             mine_if_idle(shard.call, missing)
         return missing <= 0
 
-    def _send(self, unsigned: Any) -> Any:
+    def _send(self, unsigned: MoverCall) -> Any:
         """Sign and send a transaction, and return its receipt. Raise `NotCompleted` if it is rejected or not mined in time."""
-        shard = int(unsigned["shard"], 16)
-        value = int(unsigned["value"], 16)
-        through = SourceTransaction(bytes.fromhex(unsigned["to"][2:]), value, bytes.fromhex(unsigned["data"][2:]))
+        shard = int(unsigned.shard)
+        value = int(unsigned.value)
+        through = SourceTransaction(bytes.fromhex(unsigned.to[2:]), value, bytes.fromhex(unsigned.data[2:]))
         wanted = TransactionRequest(
-            key=self._key, to=unsigned["to"], value=value, shard=shard, to_shard=shard, data=b"", wait="included", through=through
+            key=self._key, to=unsigned.to, value=value, shard=shard, to_shard=shard, data=b"", wait="included", through=through
         )
         sent = ""
         try:
@@ -319,14 +324,28 @@ class ContractMove:
         return self._client.batch([("eth_getTransactionReceipt", (sent,))], f"/shard/{shard}")[0]
 
 
+def _progress(move: MoveStatus, step: MoveStep) -> Iterator[Step]:
+    """Yield the progress reports for a completed step of a move."""
+    shard = int(step.shard)
+    block = int(step.block_number)
+    details = {"id": move.id, "shard": shard, "block": block, "timestamp": int(step.timestamp)}
+    yield Step(step.step, STEP_TEXTS[step.step].format(shard=shard, block=block), details)
+    if step.step == "requested":
+        due = int(move.due)
+        yield Step("announced", f"it can leave from block {due} of shard {shard} on", {"id": move.id, "shard": shard, "block": due})
+
+
+def _cancellation(move: MoveStatus) -> NotCompleted:
+    """Return the error for a move that ended on its source shard."""
+    reason = next((step.reason for step in move.steps if step.reason), None)
+    explanation = f" ({REFUSALS.get(reason, reason)})" if reason else ""
+    return NotCompleted(f"the move was cancelled{explanation}, and the contracts accept calls again on shard {move.source}")
+
+
 def await_epochs(client: Client, count: int) -> None:
     """Wait until `count` new epochs have started."""
-
-    def epoch() -> int:
-        return int(client.call("beacon_getHead")["epoch"], 16)
-
-    last = epoch() + count
-    while epoch() < last:
+    last = get_head(client).epoch + count
+    while get_head(client).epoch < last:
         end_epoch_if_idle(client.call)
         time.sleep(POLL_SECONDS)
 

@@ -9,6 +9,8 @@ from primitives.hashing import keccak256
 from shard.moving.records import GROUP_MAX
 from shard.moving.stubs import decode_stub
 from shard.placement.delegation import ADDRESS_MASK, BEACON_SLOT, IMPLEMENTATION, IMPLEMENTATION_SLOTS, Origin, Slot, delegation_targets
+from shardnet.client.api.network import get_shard_count
+from shardnet.client.api.placement import find_users
 from shardnet.client.rpc import Client, ShardClient, suppress_unless_busy
 
 DEPENDENCIES_MAX = 256
@@ -31,7 +33,7 @@ class Dependencies:
 
     def missing(self) -> list[str]:
         """Return the dependencies that are missing on the target shard. Raise `UserError` if the move would break any contract."""
-        shards = range(int(self._client.call("shard_getNetwork")["shardCount"], 16))
+        shards = range(get_shard_count(self._client))
         homes = {shard for shard in shards for contract in self._group if self._code(shard, contract)}
         if len(homes) != 1 or self._target in homes or self._target not in shards:
             return []  # shard_buildMove explains what is wrong.
@@ -118,15 +120,15 @@ class Dependencies:
         rpc = ShardClient(self._client, self._source)
         after = None
         while True:
-            page = rpc.call("shard_findUsers", [*self._group, *added], after)
-            if shared := [address for address in added if address in page["mentioned"]]:
+            page = find_users(rpc, [*self._group, *added], after)
+            if shared := [address for address in added if address in page.mentioned]:
                 raise self.refusal(shared[0], f"other contracts on shard {self._source} use it too")
-            if page["delegated"]:
+            if page.delegated:
                 raise UserError(
-                    f"other contracts on shard {self._source} delegate to {page['delegated'][0]}, and would break if it moved: "
+                    f"other contracts on shard {self._source} delegate to {page.delegated[0]}, and would break if it moved: "
                     f"add a --move for each of them, or deploy a copy on shard {self._target} instead of moving it"
                 )
-            if (after := page["next"]) is None:
+            if (after := page.next) is None:
                 return
 
     def _code(self, shard: int, address: str) -> bytes:

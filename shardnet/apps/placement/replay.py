@@ -13,7 +13,10 @@ from shard.placement.names import address_of, name_of
 from shard.placement.prices import Limits
 from shard.placement.record import BlockLoad
 from shard.placement.replay import Outcome, RecordedLoad, join_blocks, replay
-from shardnet.client.rpc import Client
+from shardnet.client.api.beacon import get_head
+from shardnet.client.api.parameters import get_parameters
+from shardnet.client.api.placement import get_recorded_load, locate
+from shardnet.client.rpc import Client, ShardClient
 
 SHARED_MAX = 64
 """When looking for contracts that are deployed on every shard, we check only this many of the most-called contracts."""
@@ -52,17 +55,17 @@ def _as_json(outcome: Outcome) -> dict[str, object]:
 
 def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) -> ReplayResult:
     """Simulate recent load with each contract in `moves` on its new shard. Raise `UserError` for a bad move or if there is no load."""
-    parameters, head = client.batch([("beacon_getParameters", ()), ("beacon_getHead", ())])
-    shards = int(parameters["shardCount"], 16)
-    length = int(parameters["epochLength"], 16)
-    gas = int(parameters["gasLimit"], 16)
-    at_genesis = parameters.get("rulesVersion", "0x1")
-    rules = _rules(parameters.get("activeVersion", {}).get("rules", at_genesis))
-    limits = Limits(gas, gas * int(parameters["inboundGasSharePercent"], 16) // 100, int(parameters["inboundCallGasMax"], 16), rules)
+    parameters = get_parameters(client)
+    epoch = get_head(client).epoch
+    shards = int(parameters.shard_count)
+    gas = int(parameters.gas_limit)
+    at_genesis = parameters.rules_version
+    rules = _rules(parameters.active_version.rules if parameters.active_version else at_genesis)
+    limits = Limits(gas, gas * parameters.inbound_gas_share_percent // 100, int(parameters.inbound_call_gas_max), rules)
     places = {}
     for contract, target in moves:
         places.update(_place(client, contract, target, shards))
-    first = (int(head["epoch"], 16) - epochs + 1) * length
+    first = (epoch - epochs + 1) * parameters.epoch_length
     blocks = {shard: [each for each in _read(client, shard, at_genesis) if each[0].beacon_height >= first] for shard in range(shards)}
     recorded = join_blocks(blocks, shards)
     if not recorded.total:
@@ -74,35 +77,36 @@ def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) 
 def _place(client: Client, contract: str, target: int, shards: int) -> dict[bytes, int]:
     if target >= shards:
         raise UserError(f"there is no shard {target}: this network has shards 0 to {shards - 1}")
-    locations = client.call("shard_locate", contract)
-    found = [home for home in locations if home["to"] is None]
-    homes = [int(home["shard"], 16) for home in found]
+    locations = locate(client, contract)
+    found = [home for home in locations if home.to_block is None]
+    homes = [home.shard for home in found]
     if locations and not homes:
         raise UserError(f"{contract} is moving between two shards: wait until the move ends")
     if not homes:
         raise UserError(f"{contract} is not a contract on any shard: check the address")
-    if len(homes) == shards > 1 and len({home["codeHash"] for home in found}) == 1:
+    if len(homes) == shards > 1 and len({home.code_hash for home in found}) == 1:
         raise UserError(f"{contract} is on every shard already, so there is nothing to move: choose another contract")
     if homes == [target]:
         raise UserError(f"{contract} is on shard {target} already: name another shard")
     return {name_of(home, bytes.fromhex(contract[2:])): target for home in homes if home != target}
 
 
-def _rules(version: str) -> BlockRules:
-    """Return the rules for a version in hex. For one that this release does not know, return the newest."""
-    return BLOCK_RULES.get(int(version, 16), BLOCK_RULES[NEWEST])
+def _rules(version: int) -> BlockRules:
+    """Return the rules for a protocol version. For a version that this release does not know, return the newest."""
+    return BLOCK_RULES.get(version, BLOCK_RULES[NEWEST])
 
 
-def _read(client: Client, shard: int, at_genesis: str) -> Iterator[tuple[BlockLoad, BlockRules]]:
+def _read(client: Client, shard: int, at_genesis: int) -> Iterator[tuple[BlockLoad, BlockRules]]:
     """Yield a shard's recorded blocks with their rules. `at_genesis` is the rules version of the blocks that name none."""
-    following: str | None = "0x0"
+    rpc = ShardClient(client, shard)
+    following: int | None = 0
     while following is not None:
-        (page,) = client.batch([("shard_getRecordedLoad", (following,))], f"/shard/{shard}")
-        for block in page["blocks"]:
-            deployments = tuple(int(index, 16) for index in block.get("deployments", ()))
-            load = msgspec.structs.replace(_decode(bytes.fromhex(block["load"][2:])), deployments=deployments)
-            yield load, _rules(block.get("rules", at_genesis))
-        following = page["next"]
+        page = get_recorded_load(rpc, following)
+        for block in page.blocks:
+            deployments = tuple(int(index) for index in block.deployments or ())
+            load = msgspec.structs.replace(_decode(bytes.fromhex(block.load[2:])), deployments=deployments)
+            yield load, _rules(block.rules or at_genesis)
+        following = page.next
 
 
 def _shared(client: Client, recorded: RecordedLoad, shards: int) -> frozenset[bytes]:

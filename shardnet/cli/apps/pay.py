@@ -17,6 +17,7 @@ from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_
 from shardnet.cli.sending import sends
 from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.steps import print_steps
+from shardnet.client.api.network import get_shard_count
 from shardnet.client.format import counted, show_coins, with_checksum
 from shardnet.client.sender import NotCompleted
 from shardnet.client.sent.guard import end_preparation
@@ -78,7 +79,7 @@ class _Account:
         homes(shard)  # Raises if the shard does not exist.
         self.key = key
         self.homes = homes
-        self.shards = int(client.call("shard_getNetwork")["shardCount"], 16)
+        self.shards = get_shard_count(client)
         self._files = folder / "payments" / address_of(secret.public_key).hex()
         self.store = Store(self._files.with_suffix(".sqlite"))
         self.party: Party = Party(secret, shard, self.store, homes, **settings)

@@ -9,12 +9,16 @@ from typing import Any
 
 import click
 
+from primitives.api.load import NetworkLoad
+from primitives.api.placement import ContractPair, PlacementAdvice, ShardChoice, SuggestedMove
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, on_network, open_client, print_json
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
+from shardnet.client.api.placement import advise_placement
+from shardnet.client.api.reading import parse
 from shardnet.client.format import counted
 from shardnet.client.rpc import Client
 from shardnet.client.sent.guard import end_preparation, note_sent
@@ -51,39 +55,37 @@ def show(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     if as_json:
         print_json({**load, "affinity": affinity})
         return
-    click.echo("\n".join(aligned([TITLES, *_rows(load["shards"])])))
-    apart = [pair for pair in affinity if number(pair["calls"]) and len({end["shard"] for end in pair["contracts"]}) > 1]
+    click.echo("\n".join(_load_table(parse("shard_getLoad", load, NetworkLoad))))
+    pairs = parse("shard_getAffinity", affinity, list[ContractPair])
+    apart = [pair for pair in pairs if pair.calls and len({end.shard for end in pair.contracts}) > 1]
     if apart:
         click.echo(_pair(apart[0]))
 
 
-def _rows(shards: Sequence[Any]) -> list[tuple[str, ...]]:
-    total = sum(number(one["load"]["gas"]) for one in shards if one["load"])
+def _load_table(network: NetworkLoad) -> list[str]:
+    total = sum(entry.load.gas for entry in network.shards if entry.load is not None)
     rows = list[tuple[str, ...]]()
-    for one in shards:
-        load = one["load"]
+    for entry in network.shards:
+        load = entry.load
         if load is None:
-            rows.append((str(number(one["shard"])), "unknown", "", "", ""))
+            rows.append((str(entry.shard), "unknown", "", "", ""))
             continue
-        full = load["fullest"]
-        count = number(load["transactions"])
         rows.append(
             (
-                str(number(one["shard"])),
-                percent(number(load["gas"]), total),
-                f"{LIMITS[full['limit']]} {percent(number(full['gas']), number(full['max']))}",
-                percent(number(load["crossing"]), count),
-                percent(number(load["split"]), count),
+                str(entry.shard),
+                percent(load.gas, total),
+                f"{LIMITS[load.fullest.limit]} {percent(load.fullest.gas, load.fullest.max)}",
+                percent(load.crossing, load.transactions),
+                percent(load.split, load.transactions),
             )
         )
-    return rows
+    return aligned([TITLES, *rows])
 
 
-def _pair(pair: Any) -> str:
-    ends = "".join(f"\n  {end['address'] or 'users'} on shard {number(end['shard'])}" for end in pair["contracts"])
-    delay = "" if pair["milliseconds"] is None else f", {number(pair['milliseconds']) / 1000:.1f} s per call"
-    count = number(pair["calls"])
-    return f"most expensive pair: {counted(count, 'calls')} per epoch, {number(pair['gas']) / 10**6:,.1f} M gas{delay}{ends}"
+def _pair(pair: ContractPair) -> str:
+    ends = "".join(f"\n  {end.address or 'users'} on shard {end.shard}" for end in pair.contracts)
+    delay = "" if pair.milliseconds is None else f", {pair.milliseconds / 1000:.1f} s per call"
+    return f"most expensive pair: {counted(pair.calls, 'calls')} per epoch, {pair.gas / 10**6:,.1f} M gas{delay}{ends}"
 
 
 @placement.command(epilog="Example: shardnet placement advise")
@@ -97,27 +99,25 @@ def advise(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     if as_json:
         print_json(response)
         return
-    for shard in response["unknown"]:
-        click.echo(f"The load of shard {number(shard)} is unknown, because no node that runs it answers.")
-    if not response["moves"]:
+    advice = parse("shard_advisePlacement", response, PlacementAdvice)
+    for shard in advice.unknown:
+        click.echo(f"The load of shard {shard} is unknown, because no node that runs it answers.")
+    if not advice.moves:
         click.echo("No contract would do better on another shard, as far as the load of the last epochs shows.")
-    for place, move in enumerate(response["moves"], 1):
+    for place, move in enumerate(advice.moves, 1):
         click.echo("\n".join(_advice(place, move)))
 
 
-def _advice(place: int, move: Any) -> list[str]:
-    first, *others = move["contracts"]
-    epochs = number(move["epochs"])
-    before = move["before"]
-    after = move["after"]
-    crossing = " to ".join(percent(number(one["crossing"]), number(one["transactions"])) for one in (before, after))
-    loads = " to ".join("/".join(f"{share:.0f}" for share in shares(one["gas"])) for one in (before, after))
+def _advice(place: int, move: SuggestedMove) -> list[str]:
+    first, *others = move.contracts
+    crossing = " to ".join(percent(one.crossing, one.transactions) for one in (move.before, move.after))
+    loads = " to ".join("/".join(f"{share:.0f}" for share in shares(one.gas)) for one in (move.before, move.after))
     return [
-        f"#{place} Move {first['address']} from shard {number(first['shard'])} to shard {number(move['target'])}."
-        f" Pays for itself in {counted(epochs, 'epochs')}.",
-        *(f"   With it moves {one['address']}." for one in others),
+        f"#{place} Move {first.address} from shard {first.shard} to shard {move.target}."
+        f" Pays for itself in {counted(move.epochs, 'epochs')}.",
+        *(f"   With it moves {one.address}." for one in others),
         f"   Crossing: {crossing}. Load: {loads} %.",
-        *(f"   Warning for {short(one['contract'])}: {one['message']}" for one in move["warnings"]),
+        *(f"   Warning for {short(one.contract)}: {one.message}" for one in move.warnings),
     ]
 
 
@@ -131,8 +131,9 @@ def choose(uses: tuple[str, ...], deployer: str, data_dir: Path, node: int, rpc:
     if as_json:
         print_json(response)
         return
-    click.echo(f"shard {number(response['shard'])}, chain id {number(response['chainId'])}, endpoint {response['endpoint']}")
-    for reason in response["reasons"]:
+    choice = parse("shard_chooseShard", response, ShardChoice)
+    click.echo(f"shard {choice.shard}, chain id {choice.chain_id}, endpoint {choice.endpoint}")
+    for reason in choice.reasons:
         click.echo(printable(f"  {reason}"))
 
 
@@ -211,26 +212,21 @@ def _select_move(client: Client, advice: int | None, moves: Sequence[tuple[str, 
         if len({shard for _, shard in moves}) > 1:
             raise click.BadParameter("the contracts have different target shards: use one command per target shard", param_hint="'--move'")
         return [address for address, _ in moves], moves[0][1]
-    advised = client.call("shard_advisePlacement")["moves"]
+    advised = advise_placement(client).moves
     if advice > len(advised):
         if not advised:
             raise UserError("there is no placement advice: name contracts with --move, or try again after more transactions")
         listing = client.place.command("placement advise")
         raise click.BadParameter(f"there is no advice number {advice}: {listing} lists only {len(advised)}", param_hint="'NUMBER'")
     move = advised[advice - 1]
-    return [end["address"] for end in move["contracts"]], number(move["target"])
+    return [contract.address for contract in move.contracts], int(move.target)
 
 
 def _print_load(load: dict[str, Any], title: str, as_json: bool) -> None:
     if as_json:
         print_json({"step": "load", "title": title, **load})
     else:
-        click.echo("\n".join([f"\n{title}:", *aligned([TITLES, *_rows(load["shards"])]), ""]))
-
-
-def number(value: str) -> int:
-    """Parse a hexadecimal JSON-RPC quantity."""
-    return int(value, 16)
+        click.echo("\n".join([f"\n{title}:", *_load_table(parse("shard_getLoad", load, NetworkLoad)), ""]))
 
 
 def percent(part: float, whole: float) -> str:
@@ -238,10 +234,9 @@ def percent(part: float, whole: float) -> str:
     return f"{100 * part / whole:.0f} %" if whole else "0 %"
 
 
-def shares(gas: Sequence[str]) -> list[float]:
-    """Convert hexadecimal gas amounts to percentages of their sum."""
-    counts = [number(one) for one in gas]
-    return [100 * count / (sum(counts) or 1) for count in counts]
+def shares(gas: Sequence[int]) -> list[float]:
+    """Convert gas amounts to percentages of their sum."""
+    return [100 * amount / (sum(gas) or 1) for amount in gas]
 
 
 def short(address: str) -> str:

@@ -28,6 +28,7 @@ from shardnet.cli.options import ADDRESS, COINS, open_client, print_json, report
 from shardnet.cli.sending import sends
 from shardnet.cli.signals import until_ctrl_c
 from shardnet.cli.steps import print_steps
+from shardnet.client.api.network import get_network
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import load_account
@@ -56,7 +57,7 @@ def _terms(client: Client, options: Options) -> Terms:
     shard = options["shard"]
     disputes = options["window"], options["window_blocks"], options["bond"]
     sequencer = bytes.fromhex(load_account(options["key"]).address.lower()[2:])
-    first = int(client.call("shard_getNetwork")["shards"][0]["chainId"], 16)
+    first = get_network(client).shards[0].chain_id
     chain_id = chain_id_of(first + shard, sequencer, *disputes, options["protect_aliases"])
     return Terms(chain_id, sequencer, genesis_output(chain_id, gas_limit_on(client, shard)), *disputes)
 

@@ -13,6 +13,23 @@ from shardnet.client.rpc import CallRefused
 
 A, B, C, FOREIGN, ANVIL = (f"http://{name}.invalid" for name in ("a", "b", "c", "foreign", "anvil"))
 HOSTED = {A: {0}, B: {0, 1}, C: {1, 2}, FOREIGN: {0, 1, 2}}
+BLOCK = {"number": "0x0", "hash": "0x" + "00" * 32}
+
+
+def shard_overview(shard, is_hosted):
+    head = BLOCK if is_hosted else None
+    return {
+        "shard": hex(shard),
+        "chainId": hex(7 + shard),
+        "endpoint": f"/shard/{shard}",
+        "hosted": is_hosted,
+        "committee": ["0x0"],
+        "latest": head,
+        "safe": head,
+        "finalized": BLOCK,
+        "baseFeePerGas": "0x7",
+        "pool": {"pending": "0x0", "queued": "0x0"} if is_hosted else None,
+    }
 
 
 @pytest.fixture(autouse=True)
@@ -20,8 +37,10 @@ def nodes(monkeypatch):
     def describe(url):
         if url == ANVIL:
             raise CallRefused("shard_getNetwork", target.METHOD_UNKNOWN, "Method not found")
-        shards = [{"chainId": hex(7 + shard), "endpoint": f"/shard/{shard}", "hosted": shard in HOSTED[url]} for shard in range(3)]
-        return {"genesisRoot": "0x02" if url == FOREIGN else "0x01", "shards": shards}
+        shards = [shard_overview(shard, is_hosted=shard in HOSTED[url]) for shard in range(3)]
+        beacon = {"chain": "0x3", "chainId": "0xa", "endpoint": "/beacon", "head": BLOCK, "epoch": "0x0", "committee": ["0x0"]}
+        root = "0x02" if url == FOREIGN else "0x01"
+        return {"genesisRoot": root, "shardCount": "0x3", "ready": True, "peers": "0x2", "beacon": beacon, "shards": shards}
 
     monkeypatch.setattr(target, "Client", lambda url: SimpleNamespace(call=lambda method: describe(url), close=lambda: None))
 

@@ -20,7 +20,9 @@ class Node:
     """A node backed by real shards, in which the shop has one neighbour."""
 
     def __init__(self, shards, shop, neighbour):
-        self._shards, self._ends = shards, [{"shard": "0x0", "address": "0x" + one.hex()} for one in (shop, neighbour)]
+        self._shards = shards
+        ends = [{"shard": "0x0", "address": "0x" + one.hex(), "everywhere": False} for one in (shop, neighbour)]
+        self._pair = {"contracts": ends, "calls": "0x1", "gas": "0x5208", "changes": "0x0", "milliseconds": "0x0"}
         self.place = self
 
     def command(self, words):
@@ -29,7 +31,7 @@ class Node:
     def call(self, name, *arguments):
         if name == "shard_buildMove":
             raise Built(*arguments[1])
-        return {"shard_getNetwork": {"shardCount": "0x0"}, "shard_getAffinity": [{"contracts": self._ends}]}[name]
+        return {"shard_getNetwork": {"shardCount": "0x0"}, "shard_getAffinity": [self._pair]}[name]
 
     def batch(self, calls, path):
         return ["0x" + self._answer(int(path[-1]), name, *arguments).hex() for name, arguments in calls]

@@ -9,6 +9,7 @@ from click.testing import CliRunner
 from primitives.errors import UserError
 from shard.placement.record import BlockLoad, Gas, Run
 from shardnet.cli.apps import placement
+from tests.shardnet.beacon_results import head_result, parameters_result
 from tests.shardnet.cli.fake_rpc import FakeClient
 
 ROUTER, POOL, OTHER, LEAVING = ("0x" + byte * 20 for byte in ("71", "72", "73", "74"))
@@ -17,28 +18,38 @@ LOADS = {
         {
             "shard": "0x0",
             "load": {
+                "block": "0x9",
                 "gas": hex(70),
+                "usersGas": hex(50),
+                "creditsGas": hex(5),
+                "callsGas": hex(15),
                 "fullest": {"limit": "calls", "gas": hex(910), "max": hex(1000)},
                 "transactions": hex(100),
                 "crossing": hex(41),
                 "split": hex(14),
+                "latencyMs": hex(2100),
             },
         },
         {
             "shard": "0x1",
             "load": {
+                "block": "0x9",
                 "gas": hex(30),
+                "usersGas": hex(10),
+                "creditsGas": hex(5),
+                "callsGas": hex(15),
                 "fullest": {"limit": "gas", "gas": hex(22), "max": hex(100)},
                 "transactions": hex(100),
                 "crossing": hex(38),
                 "split": hex(14),
+                "latencyMs": hex(2100),
             },
         },
         {"shard": "0x2", "load": None},
     ]
 }
 PAIR = {
-    "contracts": [{"shard": "0x1", "address": ROUTER}, {"shard": "0x0", "address": POOL}],
+    "contracts": [{"shard": "0x1", "address": ROUTER, "everywhere": False}, {"shard": "0x0", "address": POOL, "everywhere": False}],
     "calls": hex(312),
     "gas": hex(53_000_000),
     "changes": "0x0",
@@ -59,21 +70,20 @@ RECORD = BlockLoad(5, 100, Gas(110_000), 0, 1, 0, 0, (b"\xa1" * 20, b"\x71" * 20
 HOMES = {ROUTER: ["0x0"], POOL: ["0x0"], OTHER: ["0x0", "0x1"], LEAVING: ["0x0"]}
 
 
+def locations(address):
+    period = {"from": "0x1", "to": "0x9" if address == LEAVING else None}
+    return [{"shard": shard, "chainId": hex(1000 + int(shard, 16)), "codeHash": "0x01"} | period for shard in HOMES.get(address, [])]
+
+
 ANSWERS = {
     "shard_getLoad": lambda: LOADS,
     "shard_getAffinity": lambda: [PAIR],
     "shard_advisePlacement": lambda: {"unknown": ["0x2"], "moves": [MOVE]},
-    "beacon_getParameters": lambda: {
-        "shardCount": "0x2",
-        "epochLength": hex(60),
-        "gasLimit": hex(30_000_000),
-        "inboundGasSharePercent": hex(50),
-        "inboundCallGasMax": hex(1_000_000),
-    },
-    "beacon_getHead": lambda: {"epoch": "0x0"},
-    "shard_locate": lambda address: [
-        {"shard": shard, "codeHash": "0x1", "to": "0x9" if address == LEAVING else None} for shard in HOMES.get(address, [])
-    ],
+    "beacon_getParameters": lambda: parameters_result(
+        shardCount="0x2", epochLength=hex(60), gasLimit=hex(30_000_000), inboundGasSharePercent=hex(50), inboundCallGasMax=hex(1_000_000)
+    ),
+    "beacon_getHead": head_result,
+    "shard_locate": locations,
     "eth_getCode": lambda address, tag: "0x",
 }
 
@@ -148,7 +158,8 @@ def test_move_option_without_a_shard_is_rejected(run):
 
 
 def test_placement_apply_fails_when_no_move_is_advised(run, monkeypatch):
-    monkeypatch.setattr(placement, "open_client", lambda *place: FakeClient({"shard_advisePlacement": lambda: {"moves": []}}))
+    client = FakeClient({"shard_advisePlacement": lambda: {"unknown": [], "moves": []}})
+    monkeypatch.setattr(placement, "open_client", lambda *place: client)
     with pytest.raises(UserError, match="there is no placement advice: name contracts with --move"):
         run("apply", "1", "--from", "faucet")
 

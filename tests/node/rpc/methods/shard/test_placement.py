@@ -62,7 +62,7 @@ async def test_recorded_load_keeps_its_released_bytes_and_the_replay_gets_the_de
     page = await client.result("shard_getRecordedLoad", "0x0")
     load = "0x" + released.hex()
     assert page["blocks"] == [{"number": "0x1", "load": load}, {"number": "0x2", "load": load, "deployments": ["0x0"], "rules": "0x4"}]
-    first, second = _read(Mock(batch=lambda *request: [page]), 0, "0x3")
+    first, second = _read(Mock(batch=lambda *request: [page]), 0, 3)
     assert (first, second) == ((msgspec.structs.replace(block, deployments=()), BLOCK_RULES[3]), (block, BLOCK_RULES[4]))
 
 
