@@ -25,6 +25,7 @@ NETWORKS = (
     "tests/e2e/",
     "tests/network/",
     "tests/released/programs/test_all.py",
+    "tests/released/results/test_real_nodes.py",
     "tests/released/test_applications.py",
     "tests/released/test_compact_states.py",
     "tests/released/test_compact_store.py",

@@ -11,7 +11,10 @@ from typing import Any
 
 ROOT = Path(__file__).parents[2]
 CORRECTIONS = "# Corrected wrong results, one per line: the failure's line | why the result was wrong | FILE::TEST of the right value\n"
-RESULTS = ("answers", "dev", "dialects", "errors", "held", "notifications", "outputs", "results", "routes", "slashing", "zk")
+RESULTS = (
+    "answers", "dev", "dialects", "errors", "held", "notifications", "operations", "outputs", "printed", "results", "routes",
+    "slashing", "zk",
+)  # fmt: skip
 """The kinds of records that hold results. The others hold names, inputs, defaults, code and encodings, which cannot be wrong."""
 _STRUCTURES = {"absent", "null", "object", "array", "boolean", "integer", "number"}
 

@@ -8,7 +8,7 @@ import io
 import json
 import os
 import warnings
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -87,8 +87,8 @@ class Network:
 
 
 @contextlib.contextmanager
-def running(folder: Path, nodes: int = 1, *flags: str) -> Iterator[Network]:
-    """Run a network of the release that this process imports. A single-node network has developer controls."""
+def running(folder: Path, nodes: int = 1, *flags: str, shardnet: Callable[..., Told] = command) -> Iterator[Network]:
+    """Run a network with `shardnet`, by default the release that this process imports. A single node has developer controls."""
     options = make_options(nodes=nodes)
     before = os.environ.get("PYTHONPATH")
     os.environ["PYTHONPATH"] = str(Path(node.__file__).parents[1])
@@ -97,11 +97,11 @@ def running(folder: Path, nodes: int = 1, *flags: str) -> Iterator[Network]:
     fixed = ["--gas-limit", "30000000", "--idle-block-time", "1"]
     fixed += [word for name, port in ports for word in (f"--{name}-port", str(port))]
     try:
-        up = command("up", "--nodes", str(nodes), "--detach", "--data-dir", str(folder), *fixed, *flags)
-        assert up.code == 0, (up.lines, command("logs", "--data-dir", str(folder)).lines)
+        up = shardnet("up", "--nodes", str(nodes), "--detach", "--data-dir", str(folder), *fixed, *flags)
+        assert up.code == 0, (up.lines, shardnet("logs", "--data-dir", str(folder)).lines)
         yield Network(folder, up.lines[-1], options.rpc_port, options.metrics_port)
     finally:
-        command("down", "--data-dir", str(folder))
+        shardnet("down", "--data-dir", str(folder))
         os.environ.pop("PYTHONPATH")
         if before is not None:
             os.environ["PYTHONPATH"] = before

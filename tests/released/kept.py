@@ -37,6 +37,8 @@ SINCE_0_8 = [release for release in SINCE_0_7 if release != "ec18f11"]
 SINCE_0_9 = [release for release in SINCE_0_8 if release != "54633cc"]
 SAME_FORMATS = frozenset({"9587d5d"})
 """The releases that changed no stored format. Their archives in `DATA` hold only the folders that are new."""
+WITH_PROVING_KEY = ("c632a9e", "9f190d7", "c7957ad", "a73801b", "ec18f11", "54633cc")
+"""The releases whose archives hold a zk rollup. Its proving key has 5 MB, so a further release stores one only for a new circuit."""
 DATA = Path(__file__).parent / "data"
 """Holds archives of the data that releases stored."""
 CHANGES = "changes.txt"

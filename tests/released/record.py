@@ -96,10 +96,18 @@ def _record_dev(tree: Path, folder: Path) -> None:
 
 
 def _record_results(tree: Path, folder: Path) -> None:
-    from tests.released.results import methods
+    from tests.released.results import commands, methods
 
     with tempfile.TemporaryDirectory() as empty:
-        write(folder, "results", methods.describe(methods.run_on_dev(Path(empty)).results))
+        write(folder, "results", methods.describe(methods.run_on_dev(Path(empty) / "methods").results))
+        write(folder, "printed", commands.describe(Path(empty) / "commands"))
+
+
+def _record_operations(tree: Path, folder: Path) -> None:
+    from tests.released.results import operations
+
+    with tempfile.TemporaryDirectory() as empty:
+        write(folder, "operations", operations.describe(Path(empty)))
 
 
 def _record_nodes(tree: Path, folder: Path) -> None:
@@ -128,6 +136,7 @@ PARTS = {
     "reports": _record_reports,
     "dev": _record_dev,
     "results": _record_results,
+    "operations": _record_operations,
     "nodes": _record_nodes,
 }
 

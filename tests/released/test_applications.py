@@ -1,13 +1,15 @@
 """The zk rollup that a release stored continues to pay, and the output of `shardnet zk` stays compatible."""
 
 import json
+import tarfile
+from pathlib import Path
 
 import pytest
 
 from primitives.dev_accounts import COIN
 from tests.e2e.harness import balance
 from tests.released import zk
-from tests.released.kept import SINCE_0_3, SINCE_0_4, compare, released, require_kept, with_all_data
+from tests.released.kept import DATA, SINCE_0_3, SINCE_0_4, SINCE_0_9, VERSIONS, WITH_PROVING_KEY, compare, released, require_kept
 from tests.released.services import serving
 from tests.released.shapes import strange
 from tests.released.test_data import shardnet, started, unpack
@@ -23,7 +25,7 @@ def described(tmp_path_factory):
     return zk.describe(tmp_path_factory.mktemp("described"))
 
 
-@pytest.mark.parametrize("release", with_all_data(SINCE_0_3))
+@pytest.mark.parametrize("release", WITH_PROVING_KEY)
 def test_zk_rollup_stored_by_a_release_proves_a_withdrawal_with_its_stored_key(release, tmp_path):
     rollup = unpack(release, tmp_path)["zk"]
     folder = tmp_path / "zk"
@@ -47,6 +49,16 @@ def test_zk_rollup_stored_by_a_release_proves_a_withdrawal_with_its_stored_key(r
         assert ("does not void signatures" in status) == has_first_circuit
         shardnet(folder, "audit")
     assert key.read_bytes() == stored_key
+
+
+def test_release_since_0_9_stores_a_proving_key_only_for_a_new_circuit():
+    stored = set()
+    for release in VERSIONS:
+        with tarfile.open(DATA / f"{release}.tar.xz") as archive:
+            keys = {path.name for path in map(Path, archive.getnames()) if path.match("circuit-*.key")}
+        assert bool(keys) == (release in WITH_PROVING_KEY), f"correct WITH_PROVING_KEY for {release}"
+        assert release not in SINCE_0_9 or not keys & stored, f"an earlier archive has this circuit's key: remove the rollup from {release}"
+        stored |= keys
 
 
 @pytest.mark.parametrize("release", SINCE_0_3)

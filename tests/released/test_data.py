@@ -2,7 +2,7 @@
 
 Each archive in `data` holds two stopped networks, `network` and `solo`, and `answers.json` with the release's own responses.
 From 0.2.0 on, it also holds `pruned`, a node whose first blocks are gone, and `dev.state`, a state file of `shardnet dev`.
-From 0.3.0 on, it holds `zk`, a node with a zk rollup and its proving key. test_applications.py uses that.
+From 0.3.0 to 0.8.0, and for each later circuit, it holds `zk`, a node with a zk rollup and its proving key, for test_applications.py.
 From 0.4.0 on, it holds `upgraded`, a node that moved from Osaka to Amsterdam, and `skipped.state`, a state file with skipped blocks.
 From 0.5.0 on, it holds `restored`, a network with wide committees, adapters and a failed job, and the `backup` that it came from.
 From 0.6.0 on, those two also have strict adapters, and the backup has checksums, which test_backups.py uses.

@@ -16,6 +16,7 @@ GATE = (
     "test_kit.py",
     "test_messages.py",
     "test_network.py",
+    "results/test_commands.py",
     "results/test_methods.py",
     "programs/test_catalog.py",
     "programs/test_last.py",
@@ -48,7 +49,13 @@ def test_every_earlier_version_of_the_changelog_is_recorded():
 
 
 @pytest.mark.parametrize(
-    ("kind", "releases"), [("exports", SINCE_0_2), ("dev", SINCE_0_3), ("dialects", SINCE_0_5), ("results", SINCE_0_8)]
+    ("kind", "releases"),
+    [
+        ("exports", SINCE_0_2),
+        ("dev", SINCE_0_3),
+        ("dialects", SINCE_0_5),
+        *((kind, SINCE_0_8) for kind in ("results", "printed", "operations")),
+    ],
 )
 def test_no_release_is_left_out_of_a_comparison(kind, releases):
     assert sorted(path.parent.name for path in RECORDS.glob(f"*/{kind}.json")) == releases

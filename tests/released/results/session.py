@@ -1,10 +1,10 @@
-"""Sends the transactions of the second story, and logs the calls whose results are recorded."""
+"""Sends the transactions of the second story, and logs the results and the output that are recorded."""
 
 from __future__ import annotations
 
 import contextlib
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
@@ -16,6 +16,7 @@ from tests.released.story import FEES, Story
 from tests.shardnet.dev import support
 
 DEV_VALIDATOR_KEY = "0x" + "00" * 31 + "01"
+EPOCHS_MAX = 20
 
 
 class Result(NamedTuple):
@@ -55,6 +56,7 @@ class Session:
     def __init__(self, network: Network) -> None:
         self.network = network
         self.results: list[Result] = []
+        self.outputs: dict[str, Told] = {}
         self._signer = Story(network)
         self.account = self._signer.sender.address
         self.is_dev = isinstance(network, DevChain)
@@ -73,9 +75,16 @@ class Session:
 
     def run(self, *arguments: str) -> dict[str, Any]:
         """Run a command that must succeed. Return the fields of all its lines, of which later ones win."""
-        output = self.network.command(*arguments)
-        assert output.code == 0, (arguments, output.lines)
-        return {name: value for line in output.lines for name, value in line.items()}
+        return _merge(self.network.command(*arguments), arguments, code=0)
+
+    def show(self, name: str, *arguments: str, code: int = 0) -> dict[str, Any]:
+        """Like `run`, but log the output. `name` is the command, which may be followed by a comma and the situation."""
+        output = self.outputs[name] = self.network.command(*name.partition(",")[0].split(), *arguments)
+        return _merge(output, (name, *arguments), code)
+
+    def first_hash(self, name: str) -> str:
+        """Return the hash of the transaction that a logged command sent first."""
+        return str(self.outputs[name].lines[0]["hash"])
 
     def sign(self, shard: int = 0, ahead: int = 0, **fields: Any) -> str:
         """Return a signed transaction, whose nonce skips `ahead` others."""
@@ -121,6 +130,19 @@ class Session:
         self.call("dev_jumpEpoch")
         if self.is_dev:
             self.call("dev_settle")
+
+    def end_epochs_until(self, is_done: Callable[[Any], object]) -> None:
+        """End epochs until `is_done` accepts the result of `beacon_getStakes`."""
+        for _ in range(EPOCHS_MAX):
+            if is_done(self.call("beacon_getStakes")):
+                return
+            self.end_epoch()
+        raise AssertionError(f"the stakes did not change as expected within {EPOCHS_MAX} epochs")
+
+
+def _merge(output: Told, arguments: tuple[str, ...], code: int) -> dict[str, Any]:
+    assert output.code == code, (arguments, output.lines)
+    return {name: value for line in output.lines for name, value in line.items()}
 
 
 def example(name: str) -> Path:

@@ -28,8 +28,7 @@ def calldata(signature: str, *arguments: object) -> str:
 def tell(session: Session) -> None:
     keys = session.network.folder / "new-validator.json"
     session.run("stake", "deposit", "--from", "0", "--value", "1000", "--keys", str(keys))
-    while session.call("beacon_getStakes")["validators"][1]["stake"] == "0x0":
-        session.end_epoch()
+    session.end_epochs_until(lambda stakes: stakes["validators"][1]["stake"] != "0x0")
     _top_up(session)
     _govern(session, keys)
     _slash(session, keys)
@@ -81,8 +80,7 @@ def _delegate(session: Session) -> None:
     [delegation] = session.call("beacon_getDelegations", session.account)
     session.send(to=STAKING, data=calldata("undelegate(uint32,uint256)", 0, int(delegation["shares"], 16) // 2))
     session.log("beacon_getDelegations", session.account)
-    while not session.call("beacon_getStakes")["unbonding"]:
-        session.end_epoch()
+    session.end_epochs_until(lambda stakes: stakes["unbonding"])
     session.log("beacon_getStakes")
     session.log("beacon_getValidatorRewards", "0x0")
     session.log("beacon_getEconomy")
@@ -92,6 +90,8 @@ def _delegate(session: Session) -> None:
 def _read_chain(session: Session) -> None:
     for name in ("beacon_getHead", "beacon_getCommittees", "shard_getNetwork"):
         session.log(name)
+    session.log("shard_getSupply without messages in flight")
+    session.log("shard_getPendingReceipts without messages in flight", "0x0", "0x1")
     session.log("beacon_getCrosslinks", "0x0")
     session.log("beacon_getFinality", "0x0")
     session.log("beacon_getFinality for the first committee", "0x0", "0x0")

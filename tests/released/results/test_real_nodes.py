@@ -1,0 +1,100 @@
+"""The stories on real nodes: the commands for operators keep their output, and commands and nodes of different releases work together."""
+
+import json
+import os
+import subprocess
+
+import psutil
+import pytest
+
+from shardnet.cluster.environment import node_environment
+from tests.e2e.harness import command_line
+from tests.released.devnet import Network, Told, running
+from tests.released.kept import ROOT, SINCE_0_8, compare, require_kept
+from tests.released.kept import released as record_of
+from tests.released.results import commands, operations
+from tests.released.results.session import Session
+from tests.released.shapes import strange
+from tests.released.test_upgrade import release, released  # noqa: F401 - fixtures
+from tests.waiting import HANG_TIMEOUT_SECONDS
+
+pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.timeout(900)]
+
+READERS = (
+    "audit", "balance", "call", "economy", "gov list", "placement advise", "placement choose", "placement show", "placement simulate",
+    "pool list", "stake list", "stake show", "status", "token balance", "trace", "verify-receipt",
+)  # fmt: skip
+"""Commands that change nothing. They run without `--json` too, because many decode a node's results only to print them as text."""
+
+
+class Program:
+    """The `shardnet` command of the source tree that an environment selects."""
+
+    def __init__(self, environment):
+        self.environment = environment
+
+    def __call__(self, *arguments):
+        done = self._run(*arguments, "--json")
+        if " ".join(arguments).startswith(READERS):
+            as_text = self._run(*arguments)
+            assert as_text.returncode == done.returncode, (arguments, as_text.stderr)
+        return Told(done.returncode, [json.loads(line) for line in done.stdout.splitlines()])
+
+    def _run(self, *arguments):
+        words = command_line(*arguments)
+        done = subprocess.run(words, env=self.environment, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
+        assert "Traceback" not in done.stderr, (arguments, done.stderr)
+        return done
+
+
+class MixedNetwork(Network):
+    """A network on which another program runs the commands."""
+
+    def __init__(self, network, program):
+        super().__init__(network.folder, network.started, network.rpc_port, network.metrics_port)
+        self.program = program
+
+    def command(self, *arguments):
+        return self.program(*arguments, "--data-dir", str(self.folder))
+
+
+@pytest.mark.parametrize(("nodes", "client"), [("released", "today"), ("today", "released")], ids=["old node", "old commands"])
+def test_commands_work_with_a_node_of_the_other_release(nodes, client, released, tmp_path):  # noqa: F811
+    environments = {"released": released, "today": node_environment(os.environ) | {"PYTHONPATH": str(ROOT)}}
+    with running(tmp_path / "network", 1, *operations.FAST, "--epoch-length", "8", shardnet=Program(environments[nodes])) as started:
+        network = MixedNetwork(started, Program(environments[client]))
+        session = Session(network)
+        [node] = session.run("status")["nodes"]
+        assert psutil.Process(node["pid"]).environ()["PYTHONPATH"] == environments[nodes]["PYTHONPATH"]
+        _use_accounts(session, tmp_path / "proof.json")
+        commands.run(network)
+        session.run("audit")
+
+
+def _use_accounts(session, proof):
+    """Run the commands of the first story that read the network's own methods."""
+    session.run("faucet", "2", "--wait", "finalized")
+    session.show("send", "--from", "3", "--to", "2", "--value", "1", "--to-shard", "1", "--wait", "finalized")
+    session.run("balance", "2")
+    token = session.run("token", "deploy", "--from", "4", "--supply", "100")["address"]
+    session.run("token", "send", token, "--from", "4", "--to", "2", "--amount", "1", "--to-shard", "1")
+    session.run("token", "balance", token, "2")
+    session.run("pool", "list")
+    proof.write_text(json.dumps(session.call("shard_getReceiptProof", session.first_hash("send"))))
+    verified = session.network.program("verify-receipt", str(proof), "--genesis", str(session.network.folder / "genesis.json"))
+    assert verified.code == 0, verified.lines
+
+
+def test_real_node_responds_to_every_method_of_the_second_story(node_transcript):
+    recorded = {name.partition(" ")[0] for name in record_of(SINCE_0_8[0], "results")}
+    assert not recorded - {each.method for each in node_transcript.results if each.result is not None}
+
+
+@pytest.fixture(scope="module")
+def operated(tmp_path_factory):
+    return operations.describe(tmp_path_factory.mktemp("operations"))
+
+
+@pytest.mark.parametrize("commit", SINCE_0_8)
+def test_json_output_of_services_and_operators_keeps_the_fields_of_each_release(operated, commit):
+    require_kept(commit, "operations", compare(record_of(commit, "operations"), operated, "operations", strange))
