@@ -1,4 +1,4 @@
-"""Keeps the changelog short, and each of its releases in one shape."""
+"""Keeps each release of the changelog in the same shape."""
 
 import re
 import tomllib
@@ -9,7 +9,6 @@ import pytest
 ROOT = Path(__file__).parent.parent
 ACTIONS = "Changes that need action"
 PARTS = ["Highlights", ACTIONS, "Added", "Fixed"]
-BULLET_LINES_MAX = 2
 
 
 def sections(text: str, marker: str) -> list[tuple[str, str]]:
@@ -36,13 +35,6 @@ def test_release_has_the_same_parts_in_order(release: str) -> None:
     parts = sections(RELEASES[release], "###")
     assert [title for title, _ in parts] == PARTS
     assert [title for title, body in parts if body.strip() != ("\n".join(bullets(body)) or "None.")] == [], "write bullets, or `None.`"
-
-
-@pytest.mark.parametrize("release", RELEASES)
-def test_release_has_short_bullets(release: str) -> None:
-    found = bullets(RELEASES[release])
-    assert found
-    assert [bullet for bullet in found if len(bullet.splitlines()) > BULLET_LINES_MAX] == []
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -67,12 +67,12 @@ _SECTIONS = {
         "pool": ("shardnet.cli.operate.pool", "List and drop the transactions that wait at the nodes."),
         "prune": ("shardnet.cli.operate.prune", "Delete old history of a stopped network or node."),
         "backup": ("shardnet.cli.operate.backup", "Copy a stopped network or node to a new folder."),
-        "restore": ("shardnet.cli.operate.backup", "Take a stopped network back to a backup."),
+        "restore": ("shardnet.cli.operate.backup", "Restore a stopped network from a backup."),
         "genesis": ("shardnet.cli.operate.genesis", "Write the genesis file, configurations and keys of a network."),
         "node": ("shardnet.cli.operate.node", "Run one node in the foreground."),
     },
     "Use accounts": {
-        "send": ("shardnet.cli.accounts.send", "Send coins or call a contract, within a shard or on another, and follow it."),
+        "send": ("shardnet.cli.accounts.send", "Send coins or call a contract on any shard, and show the progress."),
         "faucet": ("shardnet.cli.accounts.send", "Send test coins to an address."),
         "balance": ("shardnet.cli.accounts.balance", "Show the balance of an account on all shards."),
         "token": ("shardnet.cli.accounts.token", "Deploy, send and check a token that moves between shards."),
@@ -88,7 +88,7 @@ _SECTIONS = {
         "stake": ("shardnet.cli.staking.stake", "Delegate coins to validators, and manage validators."),
         "gov": ("shardnet.cli.staking.gov", "Vote on parameters of the economy and on payments from the treasury."),
         "economy": ("shardnet.cli.staking.economy", "Show the coin flows of past epochs, or simulate policies."),
-        "scenario": ("shardnet.cli.apps.scenario", "Play revenue models, and check that the money adds up."),
+        "scenario": ("shardnet.cli.apps.scenario", "Run a revenue model on the network, and check that its money adds up."),
     },
     "Verify and test": {
         "audit": ("shardnet.cli.verify.audit", "Check that all balances add up to the recorded supply."),

@@ -97,7 +97,7 @@ def run(
     rpc: str | None,
     as_json: bool,
 ) -> int:
-    """Play the scenario NAME, or all of them.
+    """Run the scenario NAME, or all of them.
 
     The last line says whether all balances match the payments. If not, the exit code is 1.
     """

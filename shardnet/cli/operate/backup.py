@@ -58,7 +58,7 @@ def backup(target: Path | None, data_dir: Path, as_json: bool) -> None:
 @click.option("--clear-conflicts", is_flag=True, help="Drop the votes, certificates and pending evidence above the final blocks.")
 @as_json
 def restore(source: Path, data_dir: Path, given_id: str | None, clear_conflicts: bool, as_json: bool) -> None:
-    """Take a stopped network back to BACKUP, which undoes all later blocks.
+    """Restore a stopped network from BACKUP, which rolls back all later blocks.
 
     BACKUP may be any copy of a stopped network, or the network's own folder. It stays as it is, and the present folder is renamed.
     A copy that could not start is refused. The restored nodes refuse peers that still have the undone blocks.
