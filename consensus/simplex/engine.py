@@ -26,7 +26,7 @@ from consensus.simplex.events import (
     WakeReceived,
 )
 from consensus.simplex.limits import CERTIFICATES_PER_RESPONSE_MAX, RECENT_VOTE_VIEWS
-from consensus.simplex.pacing import ADVANCE_TIMER_DELTAS, RESEND_DELTAS
+from consensus.simplex.pacing import RESEND_DELTAS, advance_timeout_ms
 from consensus.simplex.proposals import Stage
 from consensus.simplex.state import State
 from consensus.simplex.turn import Turn
@@ -136,9 +136,7 @@ class Simplex:
         state = self._state
         if state.due_ms is None:
             return False
-        timeout_ms = (
-            ADVANCE_TIMER_DELTAS * state.delta_ms + state.parameters.execution_budget_ms + 2 * state.chain.extra_wait_ms(state.view)
-        )
+        timeout_ms = advance_timeout_ms(state.parameters, state.delta_ms, state.chain.extra_wait_ms(state.view))
         return state.view > 0 and not state.ended and now_ms >= state.due_ms + timeout_ms + RESEND_DELTAS * state.delta_ms
 
     def missing_voters(self, now_ms: int) -> tuple[ValidatorIndex, ...]:

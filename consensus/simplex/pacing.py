@@ -36,6 +36,15 @@ def delta_ms(parameters: Parameters, setbacks: int) -> int:
     return min(base << doublings, max(base, DELTA_MAX_MS))
 
 
+def advance_timeout_ms(parameters: Parameters, delta: int, extra_ms: int = 0) -> int:
+    """Return the time from when a proposal is due until a validator gives up on its view.
+
+    `delta` is the assumed network delay in ms. `extra_ms` is the extra time that a long view allows for executing its block. It counts
+    twice, because the leader executes the block first, and the voters after it.
+    """
+    return ADVANCE_TIMER_DELTAS * delta + parameters.execution_budget_ms + 2 * extra_ms
+
+
 class EndedView(NamedTuple):
     """A view that has ended, and how it ended."""
 
@@ -145,7 +154,7 @@ def compute_schedule(
         due=due,
         wake=due + delta // 2,
         proposal_timer=due + PROPOSAL_TIMER_DELTAS * delta + extra_ms,
-        advance_timer=due + ADVANCE_TIMER_DELTAS * delta + parameters.execution_budget_ms + 2 * extra_ms,
+        advance_timer=due + advance_timeout_ms(parameters, delta, extra_ms),
         delta=delta,
     )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from consensus.simplex.pacing import ADVANCE_TIMER_DELTAS, delta_ms
+from consensus.simplex.pacing import advance_timeout_ms, delta_ms
 from node.core.chains.chain import Chain
 from node.core.chains.shard.chain import ShardChain
 from node.core.core import Core
@@ -56,7 +56,7 @@ def _conflict(chain: Chain[Any]) -> str:
 
 def stall_timeout_ms(parameters: Parameters) -> int:
     """Return the time without a finalized block after which a chain counts as stalled. It allows for a few failed views."""
-    views = (ADVANCE_TIMER_DELTAS * delta_ms(parameters, ended) + parameters.execution_budget_ms for ended in range(STALL_VIEWS))
+    views = (advance_timeout_ms(parameters, delta_ms(parameters, ended)) for ended in range(STALL_VIEWS))
     return parameters.idle_block_time_ms + sum(views)
 
 
@@ -85,7 +85,8 @@ def _stall_cause(chain: Chain[Any], now: Now) -> str:
     if silent:
         return f"; no vote has come from validator {', '.join(map(str, silent))}"
     if delta > chain.context.parameters.delta_ms:
-        return f"; votes or blocks come too late, so a view now waits {ADVANCE_TIMER_DELTAS * delta / 1000:.0f} seconds for them"
+        seconds = advance_timeout_ms(chain.context.parameters, delta) / 1000
+        return f"; votes or blocks come too late, so a view now waits {seconds:.0f} seconds for them"
     return ""
 
 

@@ -94,7 +94,7 @@ class Connection:
                 _LOG.error(
                     LogEvent(
                         "executor_response_invalid",
-                        "{process} says what is no answer, and is ended: {error}",
+                        "{process} sent an invalid response, so the node is stopping it: {error}",
                         process=self._name,
                         error=error,
                     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from consensus.simplex.pacing import ADVANCE_TIMER_DELTAS
+from consensus.simplex.pacing import advance_timeout_ms
 from node.core.production.network.code_gas_limit import ProposedBlock
 from p2p.transfers import BULK_BYTES_MIN
 from primitives.parameters import Parameters
@@ -25,7 +25,7 @@ class SizeLimit:
 
     def __init__(self, parameters: Parameters) -> None:
         self._block_bytes_max = parameters.block_bytes_max
-        self._target_ms = (ADVANCE_TIMER_DELTAS * parameters.delta_ms + parameters.execution_budget_ms) * 2 // 3
+        self._target_ms = advance_timeout_ms(parameters, parameters.delta_ms) * 2 // 3
         self.bytes_max: int | None = None
         """The size at which a block is full, or None while links do not limit it."""
         self._blocks_left = 0
