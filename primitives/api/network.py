@@ -42,6 +42,8 @@ class Network(NetworkSettings, kw_only=True):
     """The shards, in the order of their numbers."""
     replaying: list[Replay] | UnsetType = UNSET
     """The chains that are replaying missed blocks. It is missing if there are none."""
+    reverts: Quantity | UnsetType = UNSET
+    """The number of snapshot reverts, rollbacks and resets since the node started. It is present only with development controls."""
 
 
 class PublicAccount(Record):

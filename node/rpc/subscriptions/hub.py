@@ -32,6 +32,8 @@ class SubscriptionHub:
         self._beacon_moved = trio.Event()
         self._next_heads: dict[int, trio.Event] = {}
         self._was_ready = backend.is_ready()
+        self.reverts = 0
+        """How often development controls have undone the chains' state since the node started."""
         self.cross_shard = CrossShardEvents(backend, observe)
         self.streams: dict[int, ShardStream] = {}
         self.filters: dict[int, Filters] = {}
@@ -68,6 +70,7 @@ class SubscriptionHub:
             case TransactionPooled() if event.shard in self.streams:
                 self.streams[event.shard].on_pooled(event)
             case Reverted():
+                self.reverts += 1
                 while self._next_heads:
                     self._next_heads.popitem()[1].set()
                 self.cross_shard.on_revert()

@@ -26,6 +26,15 @@ from tests.shardnet.dev.support import running
 LEGS = "[...document.querySelectorAll('.tree > li')].map((one) => one.textContent)"
 LISTED = "[...document.querySelectorAll('.transactions tbody td:first-child a')].map((one) => one.title)"
 IS_TEXT = "window.hacked === undefined && !document.querySelector('main img, main script')"
+STATUS_AFTER_A_LATE_RESPONSE = """(async () => {
+  const { messageStatuses } = await import("./lib/progress.js");
+  const { clearCaches } = await import("./lib/cache.js");
+  const delivered = { id: "0x01", beacon: {}, state: "delivered", source: "0x0", sender: "0x01", to: "0x02", data: "0x" };
+  const late = messageStatuses({ beacon: async () => ({ receipts: [delivered] }) }, [delivered]);
+  clearCaches();
+  await late;
+  return messageStatuses({ beacon: async () => null }, [delivered]);
+})()"""
 
 
 @pytest.fixture(scope="module")
@@ -173,6 +182,12 @@ def test_explorer_refreshes_after_evm_revert_and_does_not_report_an_idle_chain_a
     page.evaluate("{ const now = Date.now; Date.now = () => now() + 3_600_000; }")
     page.wait("[...document.querySelectorAll('time')].some((one) => one.innerText.endsWith('h ago') || one.innerText.endsWith('min ago'))")
     assert page.evaluate("document.querySelector('#banner').textContent") == ""
+
+
+def test_message_status_that_is_in_flight_during_a_revert_is_not_cached(page: Page, home: str) -> None:
+    page.open(home)
+    page.wait_text("one process, no peers")
+    assert page.evaluate(STATUS_AFTER_A_LATE_RESPONSE) == [None]
 
 
 def test_explorer_abi_decoder_round_trips_values_and_rejects_malformed_data(page: Page, home: str) -> None:

@@ -30,6 +30,15 @@ def test_rollback_keeps_earlier_balance_edits_and_unrelated_blocks_on_other_shar
     assert (dev.heights(), dev.balance(RECEIVER, 1)) == ([2, 2], 3)
 
 
+def test_network_status_counts_reverts_rollbacks_and_resets(dev: Dev) -> None:
+    before = int(dev("shard_getNetwork")["reverts"], 16)
+    snapshot = dev("evm_snapshot")
+    for count, call in enumerate([("evm_revert", snapshot), ("anvil_rollback", 1), ("anvil_reset",)], start=1):
+        dev.send()
+        dev(*call)
+        assert int(dev("shard_getNetwork")["reverts"], 16) == before + count
+
+
 def test_rollback_of_a_source_shard_undoes_the_delivery_and_later_blocks(dev: Dev) -> None:
     dev.send_across(1)
     dev.send_across(2)

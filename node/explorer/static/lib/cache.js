@@ -6,21 +6,21 @@ export function clearCaches() {
   for (const cache of caches) cache.clear();
 }
 
-/** Return a Map that `clearCaches` empties. */
-export function chainMap() {
-  caches.push(new Map());
-  return caches.at(-1);
-}
-
-/** Return a function `(key, load)` that calls `load` once per key. Failures and null results are not cached. */
-export function cached(entriesMax) {
-  const entries = chainMap();
+/**
+ * Return a function `(key, load)` that calls `load` once per key. Failures, null and results that fail `isFinal` are not cached.
+ * An entry is stored when its load starts, so `clearCaches` also discards a response that is still in flight.
+ */
+export function cached(entriesMax, isFinal = () => true) {
+  const entries = new Map();
+  caches.push(entries);
   return (key, load) => {
     if (entries.has(key)) return entries.get(key);
     if (entries.size >= entriesMax) entries.delete(entries.keys().next().value);
     const loading = load(), evict = () => entries.delete(key);
     entries.set(key, loading);
-    loading.then((value) => value === null && evict(), evict);
+    loading.then((value) => {
+      if (value === null || !isFinal(value)) evict();
+    }, evict);
     return loading;
   };
 }

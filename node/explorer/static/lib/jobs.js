@@ -4,7 +4,7 @@
 // A lost part of a message counts as a job too. Its state is undelivered, or resent once a copy is in flight or has arrived.
 
 import { carrierOf, isAdapter, selectorOf } from "./adapters.js";
-import { cached, chainMap } from "./cache.js";
+import { cached } from "./cache.js";
 import { keccak } from "./keccak.js";
 import { addressIn, word } from "./decode.js";
 import { int, sizeOf } from "./format.js";
@@ -18,7 +18,8 @@ const [QUEUED, SUCCEEDED, FAILED, RESENT] = ["JobQueued(bytes32,address,bytes4)"
 const [GET_JOB, JOBS_OF, CARRIER_OF, MISSING_PARTS] = ["getJob(bytes32)", "jobsOf(bytes32)", "carrierOf(uint32,uint64)", "missingParts(uint32,uint64,uint64)"].map(selectorOf);
 const FUNCTIONS = { "13137d65": "lzReceive", d0a10260: "lzCompose", "56d5d475": "handle", "2432ef26": "receiveMessage",
   "475b6d9e": "nativeDrop" };
-const finished = chainMap(), searches = cached(CACHED_MAX);
+const jobLists = cached(CACHED_MAX, (jobs) => jobs.length > 0 && jobs.every(isSettled));
+const searches = cached(CACHED_MAX);
 
 const numberAt = (data, index) => Number(BigInt(`0x${word(data, index)}`));
 const read = (rpc, shard, to, selector, ...values) =>
@@ -37,17 +38,13 @@ function decodeJob(shard, adapter, data, at) {
 }
 
 /** Call `getJob` or `jobsOf`, and return its jobs. They are cached once all are done. */
-async function readJobs(rpc, shard, adapter, selector, id) {
-  const key = `${shard} ${adapter} ${selector} ${id}`, first = selector === JOBS_OF ? 2 : 0;
-  if (finished.has(key)) return finished.get(key);
+const readJobs = (rpc, shard, adapter, selector, id) => jobLists(`${shard} ${adapter} ${selector} ${id}`, async () => {
+  const first = selector === JOBS_OF ? 2 : 0;
   const data = await read(rpc, shard, adapter, selector, id);
   if (!data) return [{ shard, adapter, id, state: "unknown" }];
   const length = Math.min(JOBS_MAX, Math.floor((sizeOf(data) / 32 - first) / JOB_WORDS));
-  const jobs = Array.from({ length }, (_, i) => decodeJob(shard, adapter, data, first + i * JOB_WORDS));
-  if (finished.size >= CACHED_MAX) finished.delete(finished.keys().next().value);
-  if (jobs.length && jobs.every(isSettled)) finished.set(key, jobs);
-  return jobs;
-}
+  return Array.from({ length }, (_, i) => decodeJob(shard, adapter, data, first + i * JOB_WORDS));
+});
 
 /** Return the jobs that a receipt mentions. Each says whether it `isQueuedHere`. */
 export async function jobsIn(rpc, shard, receipt) {

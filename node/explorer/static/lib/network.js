@@ -46,6 +46,7 @@ export class Network {
     this.uncounted = 0; // channels that could not be read
     this.closed = 0; // channels that are full
     this.reverts = 0; // times that the development chain was seen to lose blocks
+    this.revertsOfNode = null; // the node's own count at the last poll, if it has development controls
     this.lastPollTime = 0;
     this.failures = 0;
     this.lastGrowth = Date.now();
@@ -87,6 +88,7 @@ export class Network {
         throw new OtherNetwork();
       }
       if (this.config.devnet && await this.wasReverted(status)) this.reset();
+      this.revertsOfNode = status.reverts;
       await briefly(Promise.all([supply.then(() => this.read("channels", () => this.fetchChannels())),
         this.read("beacon", () => this.fetchBeacon(int(status.beacon.head.number))),
         ...status.shards.flatMap((entry, shard) => [this.read(shard, () => this.fetchBlocks(shard, headOf(entry))), this.fetchMessages(shard, headOf(entry))])]));
@@ -112,8 +114,11 @@ export class Network {
     return this.reading.get(part);
   }
 
-  /** Whether a known block has left its chain, as after evm_revert or a restart of `shardnet dev`. */
+  /** Whether the chains have lost blocks since the last poll, as after evm_revert or a restart of `shardnet dev`. */
   async wasReverted(status) {
+    // A view can read a block that is mined and reverted between two polls. Only the node's count reveals that revert.
+    if (this.revertsOfNode && status.reverts !== this.revertsOfNode) return true;
+    // The count misses restarts and forced committee changes, so also check that the known blocks are still in their chains.
     // A block that cannot be read, for example because it was pruned while the tab was hidden, is no sign of a revert.
     const isGone = async ([known], head, read) => Boolean(known && head) && known.hash !== head.hash
       && (int(known.number) >= int(head.number) || known.hash !== (await read(known.number).catch(() => known))?.hash);

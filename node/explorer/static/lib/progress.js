@@ -1,6 +1,6 @@
 // The status of cross-shard messages, and the reasons for their failures.
 
-import { chainMap } from "./cache.js";
+import { cached } from "./cache.js";
 import { h } from "./dom.js";
 import { int } from "./format.js";
 import { jobLabel, worstJob } from "./job_parts.js";
@@ -11,22 +11,16 @@ import { orNull, Unreachable } from "./rpc.js";
 import { reclaimRemedy, settleRemedy } from "./token_remedies.js";
 
 const CACHED_MAX = 200;
-const finished = chainMap();
+const statuses = cached(CACHED_MAX, isFinished);
 
 /** Fetch the status of each message, or null if the node does not know it. An adapter's message also has its `jobs`. */
 export const messageStatuses = (rpc, messages) => Promise.all(messages.map(async ({ id }) => withJobs(rpc, await statusOf(rpc, id))));
 
 /** Fetch the status of a message without its jobs. Finished messages are cached. */
-async function statusOf(rpc, id) {
-  if (finished.has(id)) return finished.get(id);
+const statusOf = (rpc, id) => statuses(id, async () => {
   const response = await orNull(rpc.beacon("shard_getCrossShardTransaction", id));
-  const progress = response?.receipts.find((one) => one.id === id) ?? null;
-  if (progress && isFinished(progress)) {
-    if (finished.size >= CACHED_MAX) finished.delete(finished.keys().next().value);
-    finished.set(id, progress);
-  }
-  return progress;
-}
+  return response?.receipts.find((one) => one.id === id) ?? null;
+});
 
 function isFinished(progress) {
   if (progress.beacon) return progress.state === "delivered";

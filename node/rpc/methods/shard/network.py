@@ -77,6 +77,7 @@ async def get_network(context: Context, arguments: list[object]) -> Network:
         ),
         shards=[_shard_overview(context, number, shard, head) for number, shard in context.hosted()],
         replaying=replays_of(backend) or msgspec.UNSET,
+        reverts=Quantity(context.hub.reverts) if parameters.developer_controls else msgspec.UNSET,
     )
 
 

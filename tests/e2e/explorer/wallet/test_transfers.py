@@ -1,6 +1,9 @@
 """The transfer form with the test accounts of a development network: what it sends, and how it follows a transfer."""
 
+import json
 import shlex
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -17,6 +20,17 @@ from tests.shardnet.cli.test_commands import run as run_command
 
 MARKUP = "<img src=x onerror=h=1>"
 DOLLAR = 10**6
+FREEZE_STATUS = """{
+  const send = window.fetch;
+  window.fetch = async (url, options) => {
+    const response = await send(url, options);
+    if (!window.frozenStatus || !options?.body?.includes("shard_getNetwork")) return response;
+    const result = window.frozenStatus;
+    const calls = JSON.parse(options.body);
+    const replies = await response.json();
+    return Response.json(replies.map((reply) => (calls[reply.id].method === "shard_getNetwork" ? { ...reply, result } : reply)));
+  };
+}"""
 
 
 @pytest.fixture
@@ -166,6 +180,25 @@ def test_transfer_of_a_reverted_chain_no_longer_reads_arrived(page: Page, networ
     send_form(page)
     wait_in(page, NEWEST, "Arrived")
     network.revert(snapshot)
+    wait_in(page, NEWEST, "Unknown", "reset of the network")
+
+
+@contextmanager
+def hidden_from_polls(page: Page, network: Network) -> Iterator[None]:
+    """Freeze the status that the page polls, as if the body of the `with` statement ran between two polls."""
+    page.evaluate(f"window.frozenStatus = {json.dumps(network.shards[0].rpc('shard_getNetwork'))}")
+    page.evaluate(FREEZE_STATUS)
+    yield
+    page.evaluate("window.frozenStatus = null")
+
+
+def test_transfer_that_is_reverted_between_two_polls_no_longer_reads_arrived(page: Page, network: Network) -> None:
+    snapshot = network.snapshot()
+    with hidden_from_polls(page, network):
+        fill_form(page, "5")
+        send_form(page)
+        wait_in(page, NEWEST, "Arrived")
+        network.revert(snapshot)
     wait_in(page, NEWEST, "Unknown", "reset of the network")
 
 
