@@ -55,6 +55,7 @@ AREAS = {
             "tests/e2e/explorer/",
             "tests/e2e/teams/",
             "tests/e2e/verification/",
+            "tests/node/controls/",
             "tests/node/rpc/",
             "tests/shardnet/",
         ),

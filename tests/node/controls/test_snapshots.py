@@ -11,6 +11,7 @@ from primitives.errors import ControlReason, InvalidControl
 from shard.database import LevelDatabase
 
 STORES = ("node", "shard-0", "shard-1")
+CRASH_POINTS = pytest.mark.parametrize("stride", [4, pytest.param(1, marks=pytest.mark.release)], ids=["every fourth", "all"])
 
 
 @pytest.fixture(autouse=True)
@@ -137,14 +138,15 @@ def copy_of(folder, place):
 
 
 @pytest.mark.long
-def test_revert_is_atomic_under_a_crash_at_any_step(kept, tmp_path):
+@CRASH_POINTS
+def test_revert_is_atomic_under_a_crash_at_any_step(kept, tmp_path, stride):
     def revert(snapshots):
         snapshots.revert(1, prepare)
 
     steps = count_steps(copy_of(kept, tmp_path / "whole"), revert)
     assert steps > 30
     outcomes = []
-    for at in range(steps):
+    for at in range(0, steps, stride):
         folder = copy_of(kept, tmp_path / f"ended-{at}")
         end_at(at, lambda folder=folder: revert(make(folder)))
         happened = make(folder).finish()
@@ -172,9 +174,10 @@ def test_interrupted_revert_is_completed_at_the_next_start(kept, tmp_path):
 
 
 @pytest.mark.long
-def test_snapshot_is_atomic_under_a_crash_at_any_step(kept, tmp_path):
+@CRASH_POINTS
+def test_snapshot_is_atomic_under_a_crash_at_any_step(kept, tmp_path, stride):
     steps = count_steps(copy_of(kept, tmp_path / "whole"), lambda snapshots: snapshots.take())
-    for at in range(steps):
+    for at in range(0, steps, stride):
         folder = copy_of(kept, tmp_path / f"ended-{at}")
         end_at(at, make(folder).take)
         make(folder).finish()

@@ -57,7 +57,7 @@ def test_a_job_in_several_parts_reports_its_progress_once_and_has_a_call_tree(ne
     assert len(network.trace(sent, full=True).text) > len(network.trace(sent).text)
 
 
-@pytest.mark.parametrize("size", [0, 1_000, 2_000])
+@pytest.mark.parametrize("size", [pytest.param(0, marks=pytest.mark.release), pytest.param(1_000, marks=pytest.mark.release), 2_000])
 def test_a_job_of_up_to_750_000_gas_needs_no_runner(network, adapter, recorder, size):
     """The sender decides whether a second delivery must bring gas. Only a path's first message pays for new storage everywhere."""
     for gas in range(50_000, 750_001, 100_000) if adapter.standard != "erc7786" else [0]:

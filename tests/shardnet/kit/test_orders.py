@@ -23,6 +23,11 @@ pytestmark = [pytest.mark.long, pytest.mark.e2e]
 FEE, DAY = 10**16, 86_400
 LOST_UPDATE = {"(amount))": "(totalOn[shard] + amount))", "total += amount": "total = amount"}
 """The edits that the guide makes to the counter."""
+COUNTERS = ("Counter", "Losing", "Silent")
+FAILING_TESTS = (
+    "test/test_Losing_copy.py::test_loses_no_addition_in_any_order",
+    "test/test_Silent_copy.py::test_reports_an_addition_that_fails",
+)
 KNOWN_ERROR_ONLY = {"} else {": "} else if (bytes4(data) == OverLimit.selector) {"}
 """The guide's edit for a bug that needs a failure."""
 Case = tuple[dict[str, list[Step]], Callable[[], bool]]
@@ -92,7 +97,7 @@ def missed_deadline(network: Network, is_repaired: bool) -> Case:
     ("case", "evidence"),
     [
         (double_withdrawal, "shard 1 receives the call from line 1  ["),
-        (lost_update, "Ran 4 orders (all that are distinct), and 2 failed."),
+        pytest.param(lost_update, "Ran 4 orders (all that are distinct), and 2 failed.", marks=pytest.mark.release),
         (missed_deadline, "  1. alice bids\n  2. clock moves a day\n  3. shard 1 receives the call from line 1, which fails: too late  ["),
     ],
 )
@@ -176,19 +181,34 @@ def test_viem_tests_that_explore_message_orders_pass(project: Path) -> None:
     assert "# pass 10\n" in run(project, "node", "--test", "--test-reporter=tap", "test/planted.test.js", "test/counter.test.js")
 
 
-def test_guide_examples_of_failing_orders_match_the_real_output(project: Path) -> None:
-    tests = (project / "test" / "test_counter.py").read_text().replace('"delays"', '"states"')
-    in_viem = (project / "test" / "counter.test.js").read_text().replace('"delays"', '"states"')
-    (project / "test" / "states.test.js").write_text(in_viem)
-    assert run(project, "node", "--test", "test/states.test.js").count("(every order)") == 2
-    names = ("Counter", "Losing", "Silent")
-    for name in names:
+def with_search_over_states(project: Path, file: str) -> str:
+    """Return the text of one of the template's test files, changed to use `search="states"`."""
+    return (project / "test" / file).read_text().replace('"delays"', '"states"')
+
+
+def run_on_counters(project: Path, *selection: str) -> str:
+    """Copy the template's pytest file for the correct counter and both faulty ones. Run the selected tests, and return the output."""
+    tests = with_search_over_states(project, "test_counter.py")
+    for name in COUNTERS:
         (project / "test" / f"test_{name}_copy.py").write_text(tests.replace('"Counter"', f'"out/{name}.sol/Counter.json"'))
-    command = (sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", *(f"test/test_{name}_copy.py" for name in names))
-    output = run(project, *command, check=False, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
+    command = (sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", *selection)
+    return run(project, *command, check=False, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
+
+
+@pytest.mark.release
+def test_template_passes_the_search_over_states_and_each_bug_fails_one_test(project: Path) -> None:
+    (project / "test" / "states.test.js").write_text(with_search_over_states(project, "counter.test.js"))
+    assert run(project, "node", "--test", "test/states.test.js").count("(every order)") == 2
+    output = run_on_counters(project, *(f"test/test_{name}_copy.py" for name in COUNTERS))
     assert "2 failed, 10 passed" in output, output
-    assert "FAILED test/test_Losing_copy.py::test_loses_no_addition_in_any_order" in output
-    assert "FAILED test/test_Silent_copy.py::test_reports_an_addition_that_fails" in output
+    assert all(f"FAILED {test}" in output for test in FAILING_TESTS), output
+
+
+def test_guide_examples_of_failing_orders_match_the_real_output(project: Path) -> None:
+    tests = with_search_over_states(project, "test_counter.py")
+    in_viem = with_search_over_states(project, "counter.test.js")
+    output = run_on_counters(project, *FAILING_TESTS)
+    assert all(f"FAILED {test}" in output for test in FAILING_TESTS), output
     guide = (ROOT / "docs" / "guide" / "message-orders.md").read_text()
     assert all(edit.strip("{} ") in guide for edit in KNOWN_ERROR_ONLY.values())
     for section in (guide.partition(heading)[2] for heading in ("## Find a bug", "## Try failures")):

@@ -252,7 +252,7 @@ def test_example_project_passes_under_pytest(project: Path) -> None:
     assert "3 passed" in run(project, sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
 
 
-@pytest.mark.parametrize("rules", ["3", "4"])
+@pytest.mark.parametrize("rules", ["3", pytest.param("4", marks=pytest.mark.release)])
 def test_forge_relay_delivers_messages_like_a_real_network(project: Path, rules: str) -> None:
     with start_network(shards=3, args=["--quiet", "--rules", rules], folder=project) as network:
         probe = network.deploy_everywhere("Probe").address

@@ -55,16 +55,23 @@ def test_readme_quotes_the_tutorials_search_and_its_report() -> None:
     assert blocks("text")[-1] == EXPLORE_REPORT
 
 
-@pytest.mark.long
-@pytest.mark.e2e
-def test_first_version_fails_only_the_search_and_the_mended_one_passes(tmp_path: Path) -> None:
+@pytest.fixture
+def project(tmp_path: Path) -> Path:
+    """The tutorial's project, with the first version of its files."""
     require_installed("forge", PACKAGES / ".bin/forge", PACKAGES / "solc")
-    start, commands = blocks("sh")
-    trace, report = blocks("text")
+    start, _ = blocks("sh")
     run(tmp_path, "bash", "-ec", start.replace("npm install", f"mkdir node_modules; ln -s '{PACKAGES}/solc' node_modules"))
     project = tmp_path / "lending"
     for name, text in FILES.items():
         (project / name).write_text(text)
+    return project
+
+
+@pytest.mark.long
+@pytest.mark.e2e
+def test_first_version_fails_only_the_search_and_the_mended_one_passes(project: Path) -> None:
+    _, commands = blocks("sh")
+    trace, report = blocks("text")
     assert "1 tests passed, 0 failed" in run(project, "forge", "test")
     with start_network(args=["--quiet"], folder=project) as network:
         on_free_port = f'shardnet() {{ command shardnet "$@" --rpc {network.url}; }}\n'
@@ -75,10 +82,13 @@ def test_first_version_fails_only_the_search_and_the_mended_one_passes(tmp_path:
     shutil.copy(EXAMPLE / "test/Failures.t.sol", project / "test")
     assert "9 tests passed, 0 failed" in run(project, "forge", "test")
     assert "1 passed" in run(project, *PYTEST, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
-    assert_loans_stay_covered_around_a_repayment(project)
 
 
-def assert_loans_stay_covered_around_a_repayment(project: Path) -> None:
+@pytest.mark.release
+@pytest.mark.e2e
+def test_loans_stay_covered_around_a_repayment(project: Path) -> None:
+    (project / "src/Lender.sol").write_text(mended(FILES["src/Lender.sol"]))
+    run(project, "forge", "build")
     with start_network(args=["--quiet"], folder=project) as network:
         alice = network.accounts[0]
         vault = network.deploy("Vault", args=[alice], shard=1)

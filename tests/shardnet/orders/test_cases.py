@@ -3,7 +3,8 @@
 A case names steps and checks of shop.py and shop.js. It expects the whole `summary`, or lines of a `failure` or an `error`. A `mistake` is
 a line of the summary by default, and of an error with `search="delays"`. `orders` lists the orders that run. Texts have Python's
 spelling. The keys `python` and `javascript` hold one language's differences, or are false if it cannot express the case.
-`passes` accepts any summary. `recover` names steps of the first account.
+`passes` accepts any summary. `recover` names steps of the first account. `release` moves a slow case to the release suite, if the gate
+has another test of its behaviour.
 """
 
 import json
@@ -70,7 +71,11 @@ def run_in_kit(folder: Path, script: str, argument: object):
     return json.loads(output.splitlines()[-1])
 
 
-@pytest.mark.parametrize(("case", "search"), runs_of("python"), ids=lambda each: each["name"] if isinstance(each, dict) else each)
+@pytest.mark.parametrize(
+    ("case", "search"),
+    [pytest.param(case, search, marks=pytest.mark.release if case.get("release") else ()) for case, search in runs_of("python")],
+    ids=lambda each: each["name"] if isinstance(each, dict) else each,
+)
 def test_case_in_python(shop, case, search, monkeypatch) -> None:
     orders = []
     finish = OrderRun.finish
@@ -87,8 +92,9 @@ def test_case_in_python(shop, case, search, monkeypatch) -> None:
     assert_outcome(case, search, *outcome, orders)
 
 
-def test_cases_in_the_kit(shop, tmp_path) -> None:
-    runs = runs_of("javascript")
+@pytest.mark.parametrize("is_release", [False, pytest.param(True, marks=pytest.mark.release)], ids=["gate", "release"])
+def test_cases_in_the_kit(shop, tmp_path, is_release) -> None:
+    runs = [(case, search) for case, search in runs_of("javascript") if case.get("release", False) == is_release]
     argument = {"url": shop.network.url, "artifact": str(TICKETS), "address": shop.on[0].address, "runs": runs}
     for run, outcome in zip(runs, run_in_kit(tmp_path, "outcomes.js", argument), strict=True):
         assert_outcome(*run, *outcome)

@@ -28,8 +28,9 @@ def compare(folder, shards, rules, fork, seeds):
     assert max(counts) > 2, "the scenarios depend on their order"
 
 
-def test_a_few_scenarios(probes_folder):
-    compare(probes_folder, *NETWORKS[1], range(4))
+@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 4), marks=pytest.mark.release)], ids=["small", "large"])
+def test_a_few_scenarios(probes_folder, seeds):
+    compare(probes_folder, *NETWORKS[1], seeds)
 
 
 @pytest.mark.release

@@ -28,6 +28,11 @@ CALLS_MAX = 8
 """The most calls per batch."""
 
 
+def _marks_of(method: str) -> list[pytest.MarkDecorator]:
+    """Move anvil's and Hardhat's controls to the release suite. Most repeat a `dev_` method, and the gate sends fixed arguments to all."""
+    return [pytest.mark.release] if method.startswith(("anvil_", "hardhat_", "evm_")) else []
+
+
 def check(identity: Any, raw: bytes) -> None:
     """Assert that `raw` is a well-formed response and not an internal error."""
     assert len(raw) <= RESPONSE_BYTES_MAX
@@ -64,7 +69,7 @@ def ask(node: AbstractAsyncContextManager[Client], method: str, calls: list[Any]
 
 @pytest.mark.long
 @pytest.mark.parametrize("examples", [GATE_EXAMPLES, pytest.param(EXAMPLES, marks=pytest.mark.release)], ids=["few", "many"])
-@pytest.mark.parametrize("method", sorted(SHARD))
+@pytest.mark.parametrize("method", [pytest.param(name, marks=_marks_of(name)) for name in sorted(SHARD)])
 def test_generated_arguments_always_get_a_well_formed_response(chain: Any, method: str, examples: int) -> None:
     @settings(max_examples=examples, suppress_health_check=list(HealthCheck), deadline=None)
     @given(st.lists(arguments(method), min_size=1, max_size=CALLS_MAX))

@@ -15,6 +15,7 @@ from tests.shard.engine.support import key
 from tests.shardnet.apps.scenarios.network import PAYER, Network
 
 INTEREST_MAX = {"lending": 10**16}
+TWO_IN_THE_GATE = [name if name in ("holders", "lending") else pytest.param(name, marks=pytest.mark.release) for name in OF_CONTRACTS]
 
 
 def play(name, network, tell=lambda sentence: None, **options):
@@ -33,9 +34,7 @@ def is_near(name, a, b):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(
-    "name", [name if name in ("holders", "lending") else pytest.param(name, marks=pytest.mark.release) for name in OF_CONTRACTS]
-)
+@pytest.mark.parametrize("name", TWO_IN_THE_GATE)
 def test_earnings_are_the_same_on_any_number_of_shards(name):
     earned = []
     for shards in (1, 2, 4):
@@ -88,7 +87,7 @@ def test_scenario_result_is_json_with_exact_amounts():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", OF_CONTRACTS)
+@pytest.mark.parametrize("name", TWO_IN_THE_GATE)
 def test_interrupted_scenario_can_be_run_again(name):
     network, told = Network(2), []
 
