@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from msgspec import field
+from msgspec.structs import astuple
 
 from primitives.api.forms import Data, Quantity, Record
 
@@ -23,7 +24,15 @@ class EpochEconomy(Record):
     """The balances after applying `flows` to `opening`. For the current epoch, these are the balances so far."""
 
 
-class SupplyBalances(Record):
+class Amounts(Record):
+    """A record in which every field is an amount of wei."""
+
+    def by_name(self) -> dict[str, int]:
+        """Return the amounts by their JSON names, such as `feePool`."""
+        return dict(zip(self.__struct_encode_fields__, map(int, astuple(self)), strict=True))
+
+
+class SupplyBalances(Amounts):
     """The places where coins can be. Together, these balances are the whole supply."""
 
     shards: Quantity
@@ -65,7 +74,7 @@ class SupplyFlow(Record):
     """The balance that received the coins, which is a key of `opening`. It is null for burned coins."""
 
 
-class RewardParts(Record):
+class RewardParts(Amounts):
     """The amounts that validators earned in particular ways in an epoch."""
 
     commission: Quantity

@@ -94,21 +94,22 @@ class ScenarioShard:
         self.shard = shard
         self._timeout = seconds_max
         self._last_hash: str | None = None
-        self._rpc = RetryingClient(client, shard, seconds_max, self.pause)
+        self.rpc = RetryingClient(client, shard, seconds_max, self.pause)
+        """The shard's endpoint, to pass to the readers in `shardnet.client.api`."""
         self.chain_id = int(self.ask("eth_chainId"), 16)
-        self._sender = TransactionSender(self._rpc, self.chain_id, BASE_FEE_MULTIPLE)
+        self._sender = TransactionSender(self.rpc, self.chain_id, BASE_FEE_MULTIPLE)
 
     def ask(self, method: str, *arguments: object) -> Any:
         """Return the result of one JSON-RPC call to the shard."""
-        return self._rpc.call(method, *arguments)
+        return self.rpc.call(method, *arguments)
 
     def ask_many(self, calls: Calls) -> list[Any]:
         """Return the results of any number of JSON-RPC calls to the shard, sent in batches."""
-        return self._rpc.batch(calls)
+        return self.rpc.batch(calls)
 
     def logs(self, address: Emitters, topics: Topics, first: int, last: int | None = None) -> list[dict[str, Any]]:
         """Return the matching logs of blocks `first` to `last`, or to the newest block. Raise HistoryMissing if the node lacks some."""
-        return list(read_logs(self._rpc, address, topics, first, int(self.ask("eth_blockNumber"), 16) if last is None else last))
+        return list(read_logs(self.rpc, address, topics, first, int(self.ask("eth_blockNumber"), 16) if last is None else last))
 
     def balances(self, addresses: Sequence[str]) -> list[int]:
         """Return the latest balance of each address, in wei."""

@@ -10,6 +10,8 @@ from shardnet.apps.scenarios.chain import NotPlayed, Transaction, WrongNetwork
 from shardnet.apps.scenarios.playing import ACTOR_COINS
 from shardnet.apps.scenarios.progress import Progress
 from shardnet.apps.scenarios.stage import Actor, Stage
+from shardnet.client.api.beacon import get_head
+from shardnet.client.api.parameters import get_parameters
 
 NOTE = b"\x01" * 1_024
 """Filler calldata that makes each load-test payment use more gas, so that 32 payments fill a block of 2,000,000 gas."""
@@ -51,9 +53,9 @@ class Sent:
 
 def require_small_blocks(stage: Stage) -> None:
     """Raise WrongNetwork unless the network has rules version 2 or later, short epochs, and blocks small enough for a scenario to fill."""
-    rules = stage.chains[0].ask("beacon_getParameters")
-    epoch_seconds = int(rules["epochLength"], 16) * int(rules["idleBlockTimeMs"], 16) / 1000
-    if int(rules.get("rulesVersion", "0x1"), 16) < 2 or int(rules["gasLimit"], 16) > GAS_LIMIT_MAX or epoch_seconds > EPOCH_SECONDS_MAX:
+    rules = get_parameters(stage.chains[0].rpc)
+    epoch_seconds = rules.epoch_length * rules.idle_block_time_ms / 1000
+    if rules.economy is None or rules.gas_limit > GAS_LIMIT_MAX or epoch_seconds > EPOCH_SECONDS_MAX:
         raise WrongNetwork(
             f"this scenario needs smaller blocks, shorter epochs or newer rules than this network has: start another network with {START}"
         )
@@ -61,15 +63,15 @@ def require_small_blocks(stage: Stage) -> None:
 
 def block_scale(stage: Stage) -> float:
     """Return how many times more often a crowd must pay to fill this network's blocks than blocks of `GAS_LIMIT`, at least 1."""
-    return max(1.0, int(stage.chains[0].ask("beacon_getParameters")["gasLimit"], 16) / GAS_LIMIT)
+    return max(1.0, get_parameters(stage.chains[0].rpc).gas_limit / GAS_LIMIT)
 
 
 def require_funds(stage: Stage, payers: int, per_block: float, epochs: int) -> None:
     """Raise WrongNetwork if `payers` that pay their fee cap for `epochs` epochs could run out of coins on this network."""
-    rules = stage.chains[0].ask("beacon_getParameters")
+    rules = get_parameters(stage.chains[0].rpc)
     # At the fee cap, blocks are half full on average.
-    gas_per_block = min(per_block * block_scale(stage) * PAYMENT_GAS, int(rules["gasLimit"], 16) / 2 / payers)
-    if gas_per_block * FEE_MAX * epochs * int(rules["epochLength"], 16) > ACTOR_COINS:
+    gas_per_block = min(per_block * block_scale(stage) * PAYMENT_GAS, rules.gas_limit / 2 / payers)
+    if gas_per_block * FEE_MAX * epochs * rules.epoch_length > ACTOR_COINS:
         raise WrongNetwork(
             f"this network's epochs have so many blocks that the payers could run out of coins: use fewer epochs or more payers, "
             f"or start another network with {START}"
@@ -81,7 +83,7 @@ def raise_fees(stage: Stage) -> None:
 
     This works only on a single-node devnet. On other networks it does nothing, and the scenario starts with low fees.
     """
-    if stage.chains[0].ask("beacon_getParameters")["developerControls"]:
+    if get_parameters(stage.chains[0].rpc).developer_controls:
         for chain in stage.chains:
             chain.ask("anvil_setNextBlockBaseFeePerGas", hex(FEE_START))
 
@@ -120,7 +122,7 @@ class Crowd:
                 self.sent |= dict.fromkeys(lane.step(is_open), Sent(phase, lane.height))
             if not is_open and not any(lane.waiting for lane in lanes):
                 return
-            chain.pause(beacon.deadline(int(chain.ask("beacon_getHead")["number"], 16)), "waits for the beacon chain")
+            chain.pause(beacon.deadline(get_head(chain.rpc).number), "waits for the beacon chain")
 
 
 class _Lane:

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Any
 
+from primitives.api.staking import Delegation, DelegationTicket
 from primitives.economy import BP
 from shard.contracts import STAKING_CONTRACT
 from shardnet.apps.scenarios.epochs import STAKING_ADDRESS
 from shardnet.apps.scenarios.progress import Progress
 from shardnet.apps.scenarios.stage import Actor, Order, Stage
+from shardnet.client.api.beacon import get_head
+from shardnet.client.api.parameters import get_economy_parameters
+from shardnet.client.api.staking import get_delegations
 
 GAS = 400_000
 """Gas limit of a Staking call, low enough that several fit into a small block."""
@@ -34,7 +37,7 @@ class Delegators:
 
     def leave(self, actors: Iterable[Actor]) -> None:
         """Undelegate all shares of `actors`. The coins are released later."""
-        shares = [(actor, int(self._position(actor)["shares"], 16)) for actor in actors]
+        shares = [(actor, self._shares(actor)) for actor in actors]
         self._call((actor, "undelegate", (self._choices[actor], owned), 0) for actor, owned in shares)
 
     def settle(self, actors: Iterable[Actor]) -> None:
@@ -47,20 +50,20 @@ class Delegators:
         last = self._epoch() + self._epochs_max()
         while waiting:
             deadline = progress.deadline(min(self._epoch(), last))
-            tickets = {actor: self._position(actor)["tickets"] for actor in waiting}
-            ready = [(actor, ticket) for actor in waiting for ticket in tickets[actor] if ticket["ready"]]
-            self._call((actor, "settle", (int(ticket["order"], 16), self._choices[actor], actor.address), 0) for actor, ticket in ready)
-            waiting = [actor for actor in waiting if any(not ticket["ready"] for ticket in tickets[actor])]
+            tickets = {actor: self._tickets(actor) for actor in waiting}
+            ready = [(actor, ticket) for actor in waiting for ticket in tickets[actor] if ticket.ready]
+            self._call((actor, "settle", (ticket.order, self._choices[actor], actor.address), 0) for actor, ticket in ready)
+            waiting = [actor for actor in waiting if any(not ticket.ready for ticket in tickets[actor])]
             if waiting:
                 self._stage.chain(waiting[0].home).pause(deadline, "waits for the beacon chain")
 
     def _epoch(self) -> int:
-        return int(self._stage.chains[0].ask("beacon_getHead")["epoch"], 16)
+        return get_head(self._stage.chains[0].rpc).epoch
 
     def _epochs_max(self) -> int:
         """Return the epochs after which a request is overdue. They allow for twice the network's whole stake in the unbonding queue."""
-        economy = self._stage.chains[0].ask("beacon_getParameters")["economy"]
-        return TRAVEL_EPOCHS + int(economy["unbonding"], 16) + 2 * BP // int(economy["churnBp"], 16)
+        economy = get_economy_parameters(self._stage.chains[0].rpc)
+        return TRAVEL_EPOCHS + economy.unbonding + 2 * BP // economy.churn_bp
 
     def flows(self) -> dict[Actor, tuple[int, int]]:
         """Return the wei that each actor delegated and got back, according to the Staking contract's events."""
@@ -77,10 +80,17 @@ class Delegators:
         # The amount is the last word of both events.
         return sum(int(log["data"][-64:], 16) for log in logs)
 
-    def _position(self, actor: Actor) -> dict[str, Any]:
-        places = self._stage.chains[0].ask("beacon_getDelegations", actor.address)
-        mine = (place for place in places if int(place["validator"], 16) == self._choices[actor])
-        return next(mine, {"shares": "0x0", "tickets": []})
+    def _shares(self, actor: Actor) -> int:
+        delegation = self._delegation(actor)
+        return 0 if delegation is None else delegation.shares
+
+    def _tickets(self, actor: Actor) -> list[DelegationTicket]:
+        delegation = self._delegation(actor)
+        return [] if delegation is None else delegation.tickets
+
+    def _delegation(self, actor: Actor) -> Delegation | None:
+        delegations = get_delegations(self._stage.chains[0].rpc, actor.address)
+        return next((each for each in delegations if each.validator == self._choices[actor]), None)
 
     def _call(self, calls: Iterable[tuple[Actor, str, tuple[object, ...], int]]) -> None:
         self._stage.together(self._orders(calls))

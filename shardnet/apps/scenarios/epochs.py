@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from primitives.api.economy import EpochEconomy, SupplyFlow
 from primitives.economy import STAKING
 from primitives.receipts import alias_of
 from shard.contracts import STAKING_CONTRACT
@@ -14,6 +15,10 @@ from shardnet.apps.scenarios.account import Account, Accounts
 from shardnet.apps.scenarios.chain import ScenarioShard
 from shardnet.apps.scenarios.progress import Progress
 from shardnet.apps.scenarios.stage import Stage
+from shardnet.client.api.beacon import get_crosslinks, get_head
+from shardnet.client.api.economy import get_economy
+from shardnet.client.api.parameters import get_parameters
+from shardnet.client.api.reading import parse
 
 STAKING_ADDRESS = "0x" + STAKING.hex()
 CROSSLINKS_MAX = 32
@@ -73,14 +78,19 @@ class Period:
     staked: int
     """Net wei that moved from shards to the beacon chain as delegated stake during the covered epochs."""
 
+    def records(self) -> list[EpochEconomy]:
+        """Return `epochs` as records."""
+        return parse("beacon_getEconomyHistory", self.epochs, list[EpochEconomy])
+
     def flow(self, *names: str, epochs: slice = slice(None)) -> int:
         """Sum the wei of the named coin flows, such as "feesBurned", over a slice of the epochs."""
-        return sum(int(flow["value"], 16) for epoch in self.epochs[epochs] for flow in epoch["flows"] if flow["name"] in names)
+        return sum(flow.value for epoch in self.records()[epochs] for flow in epoch.flows if flow.name in names)
 
     def accounts(self, stage: Stage) -> Accounts:
         """Return the income and spending of every party that is not an actor. The treasury, issuance and burns each count as a party."""
         known = {actor.address for actor in stage.actors}
-        opening = {name: int(value, 16) for name, value in self.epochs[0]["opening"].items()}
+        epochs = self.records()
+        opening = epochs[0].opening.by_name()
         rest = sum(fee.cost for fee in self.fees if fee.payer not in known) + self.flow("callFees", "burnedOnShards")
         tips = sum(fee.tip for fee in self.fees)
         found = {name: Account() for name in ("everybody else", "new coins", "burned", "treasury", "stakers")}
@@ -88,7 +98,7 @@ class Period:
         moved = -self.staked - sum(actor.income for actor in stage.actors)
         found["everybody else"] = Account(spent=rest, moved=moved, change=moved - rest)
         found["proposers' tips"] = Account(earned=tips, change=tips)
-        for flow in (flow for epoch in self.epochs for flow in epoch["flows"]):
+        for flow in (flow for epoch in epochs for flow in epoch.flows):
             _book(found, flow)
         for term, owner in OWNERS.items():
             found[owner].change += self.closing[term] - opening[term]
@@ -97,15 +107,14 @@ class Period:
         return {name: account for name, account in found.items() if account != Account()}
 
 
-def _book(accounts: dict[str, Account], flow: dict[str, Any]) -> None:
+def _book(accounts: dict[str, Account], flow: SupplyFlow) -> None:
     """Record a coin flow of the beacon chain, such as issuance to stakers. Debit its source and credit its recipient."""
-    name = flow["name"]
-    wei = int(flow["value"], 16)
-    source = "new coins" if flow["from"] is None else OWNERS.get(flow["from"])
-    target = "burned" if flow["to"] is None else OWNERS.get(flow["to"])
+    wei = flow.value
+    source = "new coins" if flow.source is None else OWNERS.get(flow.source)
+    target = "burned" if flow.target is None else OWNERS.get(flow.target)
     if source == target:
         return
-    is_income = name.startswith((SHARE, NEW, LOST)) or target == "burned"
+    is_income = flow.name.startswith((SHARE, NEW, LOST)) or target == "burned"
     if target is not None:
         accounts[target].earned += wei * is_income
         accounts[target].moved += wei * (not is_income)
@@ -130,9 +139,9 @@ class Epochs:
     def __init__(self, stage: Stage) -> None:
         self._stage = stage
         self._beacon = stage.chains[0]
-        rules = self._beacon.ask("beacon_getParameters")
-        self._length = int(rules["epochLength"], 16)
-        self._beacon_sender = "0x" + alias_of(int(rules["shardCount"], 16), bytes(20)).hex()
+        rules = get_parameters(self._beacon.rpc)
+        self._length = rules.epoch_length
+        self._beacon_sender = "0x" + alias_of(rules.shard_count, bytes(20)).hex()
         """The address from which the beacon chain sends messages to delegators. These messages are free, so we omit them from fees."""
         self.first = self._await_crosslinks()
         """The first epoch whose fees count for the scenario."""
@@ -141,13 +150,13 @@ class Epochs:
     @property
     def now(self) -> int:
         """The epoch of the newest final beacon block."""
-        return int(self._beacon.ask("beacon_getHead")["epoch"], 16)
+        return int(get_head(self._beacon.rpc).epoch)
 
     def close(self) -> Period:
         """Wait until the beacon chain has accounted for every shard block so far, then return the scenario run's fees and issuance."""
         end = self._await_crosslinks()
         epochs = self._beacon.ask("beacon_getEconomyHistory", hex(self.first), hex(end - self.first))
-        closing = self._beacon.ask("beacon_getEconomy", hex(end))["opening"]
+        closing = get_economy(self._beacon.rpc, end).opening
         fees: list[Fee] = []
         staked = 0
         for chain in self._stage.network:
@@ -155,7 +164,7 @@ class Epochs:
             (last, after) = self._epoch_start(chain, end)
             fees += self._fees(chain, first, last)
             staked += _staked(chain, first, last) - (after - before)
-        return Period(epochs, {name: int(value, 16) for name, value in closing.items()}, fees, staked)
+        return Period(epochs, closing.by_name(), fees, staked)
 
     def wait_for(self, epoch: int) -> None:
         """Wait until `epoch` has started."""
@@ -168,11 +177,11 @@ class Epochs:
         heights = [int(chain.ask("eth_blockNumber"), 16) for chain in self._stage.network]
         deadline = time.monotonic() + self._stage.seconds_max
         while True:
-            head = self._beacon.ask("beacon_getHead")
-            if all(int(link["number"], 16) >= height for link, height in zip(head["crosslinks"], heights, strict=True)):
+            head = get_head(self._beacon.rpc)
+            if all(link.number >= height for link, height in zip(head.crosslinks, heights, strict=True)):
                 break
             self._beacon.pause(deadline, "waits for the beacon chain")
-        epoch = int(head["epoch"], 16) + 1
+        epoch = head.epoch + 1
         self.wait_for(epoch)
         return epoch
 
@@ -209,8 +218,8 @@ class Epochs:
         """Return the number of a shard's newest crosslinked block, as of beacon block `height`."""
         while height > 0:
             start = max(1, height - CROSSLINKS_MAX + 1)
-            links = self._beacon.ask("beacon_getCrosslinks", hex(chain.shard), hex(start), hex(height - start + 1))
+            links = get_crosslinks(self._beacon.rpc, chain.shard, start, height - start + 1)
             if links:
-                return int(links[-1]["number"], 16)
+                return links[-1].number
             height = start - 1
         return 0

@@ -9,6 +9,7 @@ from random import Random
 
 from eth_account import Account as Keys
 
+from primitives.api.network import NetworkSize
 from primitives.dev_accounts import FAUCET_ACCOUNT, TEST_ACCOUNTS
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import DEPLOYER
@@ -20,6 +21,8 @@ from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK, load
 from shardnet.apps.scenarios.parameters import Value, configured, declared
 from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
 from shardnet.apps.scenarios.stage import Actor, Contract, Order, Party, Stage, fund, no_key
+from shardnet.client.api.parameters import get_parameters
+from shardnet.client.api.reading import parse
 from shardnet.client.format import with_checksum
 from shardnet.client.gas import rules_of
 from shardnet.client.rpc import BatchClient
@@ -130,13 +133,13 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     pack = configured(load(options.name), options.parameters)
     first_client = client()
     network = first_client.batch([("shard_getNetwork", ())])[0]
-    count = int(network["shardCount"], 16)
+    count = int(parse("shard_getNetwork", network, NetworkSize).shard_count)
     payer = Keys.from_key(options.key)
     first = ScenarioShard(first_client, 0, options.seconds_max)
     if first.ask("eth_getCode", DEPLOYER, "latest") == "0x":
         raise NotPlayed("this network lacks the deployer contract: start a new one with shardnet start")
     needed = rules_of(first.ask("eth_getBlockByNumber", "latest", False)).prices.enough_for(GAS)
-    if options.name in OF_CONTRACTS and int(first.ask("beacon_getParameters")["gasLimit"], 16) < needed:
+    if options.name in OF_CONTRACTS and get_parameters(first.rpc).gas_limit < needed:
         raise WrongNetwork(
             f"the block gas limit is below the {needed:,} gas that this scenario's contracts need: start another network with {START}"
         )

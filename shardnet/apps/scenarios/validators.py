@@ -9,6 +9,8 @@ from typing import Any
 from primitives.errors import InvalidConfig
 from shardnet.apps.scenarios.chain import NotPlayed, WrongNetwork
 from shardnet.apps.scenarios.stage import Stage
+from shardnet.client.api.parameters import get_parameters
+from shardnet.client.api.staking import get_stakes, get_staking_outcome, send_operation
 from shardnet.client.staking.instructions import sign_instruction
 
 
@@ -23,7 +25,7 @@ def key_of(stage: Stage, validator: int) -> bytes:
 
 
 def stakes(stage: Stage) -> dict[str, Any]:
-    """Return the result of `beacon_getStakes`: the validators and the current economic policy."""
+    """Return the result of `beacon_getStakes` as plain JSON. Users' own scenarios import this function."""
     found: dict[str, Any] = stage.chains[0].ask("beacon_getStakes")
     return found
 
@@ -36,15 +38,15 @@ def instruct(stage: Stage, validator: int, kind: str, **values: Any) -> None:
 def instruct_all(stage: Stage, validators: Sequence[int], kind: str, **values: Any) -> None:
     """Send the same request as each of `validators`, then wait until all are executed. Raise NotPlayed on rejection or timeout."""
     beacon = stage.chains[0]
-    known = stakes(stage)["validators"]
-    rules = beacon.ask("beacon_getParameters")
+    known = get_stakes(beacon.rpc).validators
+    rules = get_parameters(beacon.rpc)
     signed = [sign_instruction(key_of(stage, validator), rules, known[validator], kind, **values) for validator in validators]
-    names = [beacon.ask("beacon_sendOperation", each) for each in signed]
+    names = [send_operation(beacon.rpc, each) for each in signed]
     deadline = time.monotonic() + stage.seconds_max
     for validator, name in zip(validators, names, strict=True):
-        while (answer := beacon.ask("beacon_getStakingOperation", name)) is None:
+        while (answer := get_staking_outcome(beacon.rpc, name)) is None:
             beacon.pause(deadline, "waits for the beacon chain")
-        if not answer["done"]:
+        if not answer.done:
             raise NotPlayed(
-                f"the beacon chain rejected a request from validator {validator} ({answer['outcome']}): run the scenario again later"
+                f"the beacon chain rejected a request from validator {validator} ({answer.outcome}): run the scenario again later"
             )

@@ -5,19 +5,22 @@ from __future__ import annotations
 import csv
 import io
 import itertools
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 from click.core import ParameterSource
 
+from primitives.api.economy import EpochEconomy
 from primitives.economy import COIN
 from primitives.errors import UserError
 from primitives.support.texts import printable, spreadsheet_text
 from shardnet.cli.options import as_json, on_network, open_client, print_json
 from shardnet.cli.staking.chart import draw_chart, require_svg_name, year_axis
+from shardnet.client.api.reading import parse
 from shardnet.client.format import counted, round_coins, show_coins
 from shardnet.client.idle_chains import is_idle
 from shardnet.client.rpc import Client
@@ -160,48 +163,51 @@ def _as_text(cases: Mapping[str, Sequence[Row]], years: int) -> str:
 
 def show_accounts(client: Client, epochs: int, as_json: bool) -> int:
     """Print the coin flows of the last completed epochs. Return exit code 1 if they do not add up, else 0."""
-    found = client.call("beacon_getEconomyHistory", None, hex(epochs))
+    raw = client.call("beacon_getEconomyHistory", None, hex(epochs))
+    found = parse("beacon_getEconomyHistory", raw, list[EpochEconomy])
     if not found:
         wait = "wait for the first, which takes five minutes on an idle default network"
         remedy = "end one with dev_jumpEpoch" if is_idle(client.call) else wait
         raise UserError(f"no epoch has ended yet: {remedy}")
-    wrong = {int(accounts["epoch"], 16): _wrong_terms(accounts) for accounts in found}
+    wrong = {accounts.epoch: _wrong_terms(accounts) for accounts in found}
     # Each epoch must open with the closing balances of the previous one.
     for before, after in itertools.pairwise(found):
-        wrong[int(after["epoch"], 16)] += [name for name, value in after["opening"].items() if value != before["closing"][name]]
+        closing = before.closing.by_name()
+        wrong[after.epoch] += [name for name, wei in after.opening.by_name().items() if wei != closing[name]]
     is_sound = not any(wrong.values())
     if as_json:
-        print_json({"epochs": found, "ok": is_sound})
+        print_json({"epochs": raw, "ok": is_sound})
         return 0 if is_sound else 1
     for accounts in found:
-        _print(accounts, wrong[int(accounts["epoch"], 16)])
+        _print(accounts, wrong[accounts.epoch])
     return 0 if is_sound else 1
 
 
-def _wrong_terms(accounts: dict[str, Any]) -> list[str]:
+def _wrong_terms(accounts: EpochEconomy) -> list[str]:
     """Check an epoch's bookkeeping. Return the names of the accounts, such as "treasury", whose balances do not add up."""
-    terms = {name: int(value, 16) for name, value in accounts["opening"].items()}
-    for flow in accounts["flows"]:
-        for name, sign in ((flow["from"], -1), (flow["to"], 1)):
-            if name is not None:
-                terms[name] += sign * int(flow["value"], 16)
-    return [name for name, value in accounts["closing"].items() if int(value, 16) != terms[name]]
+    # The key None collects the coins that were issued or burned.
+    inflow = Counter[str | None]()
+    for flow in accounts.flows:
+        inflow[flow.source] -= flow.value
+        inflow[flow.target] += flow.value
+    opening = accounts.opening.by_name()
+    return [name for name, wei in accounts.closing.by_name().items() if wei != opening[name] + inflow[name]]
 
 
-def _print(accounts: dict[str, Any], wrong: list[str]) -> None:
+def _print(accounts: EpochEconomy, wrong: list[str]) -> None:
     show, width = (show_coins, 32) if wrong else (round_coins, 18)  # a mismatch may be a single wei
-    click.echo(f"epoch {int(accounts['epoch'], 16)}")
-    for flow in accounts["flows"]:
-        if value := int(flow["value"], 16):
-            way = f"{_words(flow['from'] or 'issued')} to {_words(flow['to'] or 'burned')}"
-            click.echo(f"  {way:26} {show(value):>{width}}  {_words(flow['name'])}")
-    for name, value in accounts["parts"].items():
-        if int(value, 16):
-            click.echo(f"  {'of that':26} {show(int(value, 16)):>{width}}  {PART_LABELS.get(name) or _words(name)}")
-    for name, opening in accounts["opening"].items():
-        closing = accounts["closing"][name]
-        if int(opening, 16) or int(closing, 16):
-            click.echo(f"  {_words(name):26} {show(int(opening, 16)):>{width}} -> {show(int(closing, 16))}")
+    click.echo(f"epoch {accounts.epoch}")
+    for flow in accounts.flows:
+        if flow.value:
+            way = f"{_words(flow.source or 'issued')} to {_words(flow.target or 'burned')}"
+            click.echo(f"  {way:26} {show(flow.value):>{width}}  {_words(flow.name)}")
+    for name, wei in accounts.parts.by_name().items():
+        if wei:
+            click.echo(f"  {'of that':26} {show(wei):>{width}}  {PART_LABELS.get(name) or _words(name)}")
+    closing = accounts.closing.by_name()
+    for name, opening in accounts.opening.by_name().items():
+        if opening or closing[name]:
+            click.echo(f"  {_words(name):26} {show(opening):>{width}} -> {show(closing[name])}")
     click.echo("  everything adds up" if not wrong else f"  DOES NOT ADD UP: {', '.join(map(_words, wrong))}", err=bool(wrong))
 
 

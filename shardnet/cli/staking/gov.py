@@ -8,11 +8,16 @@ from typing import Any
 
 import click
 
+from primitives.api.staking import GovernanceProposal, Stakes
 from primitives.economy import BP, Policy
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, key_file, on_network, open_client, print_json, shard_or_zero
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
+from shardnet.client.api.economy import get_economy
+from shardnet.client.api.parameters import get_economy_parameters
+from shardnet.client.api.reading import parse
+from shardnet.client.api.staking import get_proposals
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
 from shardnet.client.staking.requests import StakingClient, require_shard, reworded, validator_key
@@ -33,27 +38,26 @@ def gov() -> None:
 def list_proposals(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Show the current parameters and the proposals."""
     client = open_client(data_dir, node, rpc)
-    found = client.call("beacon_getProposals")
-    stakes = client.call("beacon_getStakes")
+    raw_proposals = client.call("beacon_getProposals")
+    raw_stakes = client.call("beacon_getStakes")
+    stakes = parse("beacon_getStakes", raw_stakes, Stakes)
     if as_json:
-        print_json({"epoch": stakes["epoch"], "policy": stakes["policy"], "proposals": found})
+        print_json({"epoch": raw_stakes["epoch"], "policy": raw_stakes["policy"], "proposals": raw_proposals})
         return
-    click.echo(f"epoch {int(stakes['epoch'], 16)}; " + ", ".join(f"{name} {int(value, 16)}" for name, value in stakes["policy"].items()))
-    for proposal in found:
+    click.echo(f"epoch {stakes.epoch}; " + ", ".join(f"{name} {value}" for name, value in stakes.policy.items()))
+    for proposal in parse("beacon_getProposals", raw_proposals, list[GovernanceProposal]):
         click.echo(_as_text(proposal))
 
 
-def _as_text(proposal: dict[str, Any]) -> str:
-    value = int(proposal["value"], 16)
-    payment = proposal["payment"]
-    what = f"{proposal['parameter']} = {value}"
-    if payment is not None:
-        what = f"pay {show_coins(value)} coins to {payment['to']} on shard {int(payment['shard'], 16)}"
-    part = 100 * int(proposal["votes"], 16) / (int(proposal["allVotes"], 16) or 1)
-    until = f"closes after epoch {int(proposal['closes'], 16)}"
-    if proposal["passed"]:
-        until = f"passed, takes effect after epoch {int(proposal['takesEffect'], 16)}"
-    return f"proposal {int(proposal['number'], 16)}: {what}; {part:.0f} % of all votes in favour, {until}"
+def _as_text(proposal: GovernanceProposal) -> str:
+    what = f"{proposal.parameter} = {proposal.value}"
+    if proposal.payment is not None:
+        what = f"pay {show_coins(proposal.value)} coins to {proposal.payment.to} on shard {proposal.payment.shard}"
+    part = 100 * proposal.votes / (proposal.all_votes or 1)
+    until = f"closes after epoch {proposal.closes}"
+    if proposal.passed:
+        until = f"passed, takes effect after epoch {proposal.takes_effect}"
+    return f"proposal {proposal.number}: {what}; {part:.0f} % of all votes in favour, {until}"
 
 
 @gov.command(epilog="Example: shardnet gov propose --validator 0 --parameter burn_bp --value 8000")
@@ -100,12 +104,12 @@ def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | 
     for done in steps:
         if done.name != "done":
             yield done
-    numbers = [int(one["number"], 16) for one in client.call("beacon_getProposals") if int(one["validator"], 16) == validator]
+    numbers = [int(each.number) for each in get_proposals(client) if each.validator == validator]
     # A validator has at most one proposal, and none if it has already been replaced.
     yield Step(done.name, f"opened proposal {numbers[0]}", done.details | {"proposal": numbers[0]}) if numbers else done
     if pay is not None:
-        treasury = int(client.call("beacon_getEconomy")["closing"]["treasury"], 16)
-        most = treasury * int(client.call("beacon_getParameters")["economy"]["spendBp"], 16) // BP
+        treasury = get_economy(client).closing.treasury
+        most = treasury * get_economy_parameters(client).spend_bp // BP
         if pay > most:
             yield Step(ADVICE, f"the payment is cut to what the treasury may pay when it is due: now that is {show_coins(most)} coins")
 
@@ -134,7 +138,7 @@ def vote(
     steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "VOTE", target=proposal, value=int(not against))
 
     def with_tally(done: Step) -> str:
-        found = [_as_text(each) for each in staking.client.call("beacon_getProposals") if int(each["number"], 16) == proposal]
+        found = [_as_text(each) for each in get_proposals(staking.client) if each.number == proposal]
         return "; ".join([done.sentence, *found])
 
     print_steps(reworded(steps, "done", with_tally), as_json)

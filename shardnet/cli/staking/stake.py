@@ -11,11 +11,15 @@ from typing import Any
 import click
 
 from node.emulation import Earlier, emulates
+from primitives.api.staking import Stakes, ValidatorStake
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, key_file, on_network, open_client, print_json, shard_or_zero, stacked
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
+from shardnet.client.api.parameters import get_economy_parameters
+from shardnet.client.api.reading import parse
+from shardnet.client.api.staking import get_delegations
 from shardnet.client.files import create_file, replace_file
 from shardnet.client.format import plain_coins
 from shardnet.client.rpc import check_shards
@@ -50,16 +54,30 @@ def list_validators(data_dir: Path, node: int, rpc: str | None, as_json: bool) -
     if as_json:
         print_json(found)
         return
-    votes = sum(int(v["votes"], 16) for v in found["validators"]) or 1
-    for v in found["validators"]:
-        states = [name for name in ("leaving", "slashed") if v[name]] or ["idle"] * (not int(v["trust"], 16))
-        rise = f", {int(v['nextCommission'], 16) / 100:g} % from epoch {int(v['nextCommissionEpoch'], 16)}" if v["nextCommission"] else ""
-        click.echo(
-            f"validator {int(v['index'], 16)}: own stake {approximate_coins(v['stake'])}, delegated {approximate_coins(v['delegated'])}, "
-            f"commission {int(v['commission'], 16) / 100:g} %{rise}, {100 * int(v['votes'], 16) / votes:.0f} % of the votes"
-            + "".join(f", {state}" for state in states)
-        )
-    click.echo(f"epoch {int(found['epoch'], 16)}; a new validator needs {minimum_stake(found)} coins")
+    stakes = parse("beacon_getStakes", found, Stakes)
+    all_votes = sum(validator.votes for validator in stakes.validators) or 1
+    for validator in stakes.validators:
+        click.echo(_validator_text(validator, all_votes))
+    click.echo(f"epoch {stakes.epoch}; a new validator needs {minimum_stake(stakes)} coins")
+
+
+def _validator_text(validator: ValidatorStake, all_votes: int) -> str:
+    """Describe a validator in one line. `all_votes` is the voting weight of all validators."""
+    facts = [
+        f"own stake {approximate_coins(validator.stake)}",
+        f"delegated {approximate_coins(validator.delegated)}",
+        f"commission {validator.commission / 100:g} %",
+    ]
+    if validator.next_commission is not None:
+        facts.append(f"{validator.next_commission / 100:g} % from epoch {validator.next_commission_epoch}")
+    facts.append(f"{100 * validator.votes / all_votes:.0f} % of the votes")
+    if validator.leaving:
+        facts.append("leaving")
+    if validator.slashed:
+        facts.append("slashed")
+    if not (validator.leaving or validator.slashed or validator.trust):
+        facts.append("idle")
+    return f"validator {validator.index}: {', '.join(facts)}"
 
 
 @stake.command(epilog="Example: shardnet stake show 0")
@@ -70,16 +88,16 @@ def show(account: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
     from shardnet.client.staking.tickets import all_delegations
 
     client = open_client(data_dir, node, rpc)
-    found, missing = all_delegations(client, account)
-    for shard, count in missing.items():
+    found = all_delegations(client, account)
+    for shard, count in found.missing.items():
         click.echo(f"warning: this node lacks the logs of {count} more on shard {shard}: use a node that keeps old blocks", err=True)
     if as_json:
-        print_json({"delegations": found})
+        print_json({"delegations": found.raw})
         return
     released = release_epochs(client)
-    for entry in found:
+    for entry in found.delegations:
         click.echo(shares_text(entry, released))
-    if not found and not missing:
+    if not found.delegations and not found.missing:
         click.echo("no delegations")
 
 
@@ -97,7 +115,7 @@ def delegate(
     """Delegate coins to a validator, and wait for the shares."""
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
     staking.require_active(validator)
-    least = int(staking.client.call("beacon_getParameters")["economy"]["delegationMin"], 16)
+    least = get_economy_parameters(staking.client).delegation_min
     if value < least:
         raise InvalidConfig("--value", f"the amount is below the minimum delegation: delegate at least {plain_coins(least)} coins")
     end_preparation(staking.settle_command(validator))
@@ -120,12 +138,8 @@ def undelegate(
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
     require_shard(staking.client, shard)
     account = _address(key)
-    mine = [
-        entry
-        for entry in staking.client.call("beacon_getDelegations", account)
-        if (int(entry["shard"], 16), int(entry["validator"], 16)) == (shard, validator)
-    ]
-    shares = int(mine[0]["shares"], 16) if mine else 0
+    mine = [entry for entry in get_delegations(staking.client, account) if entry.shard == shard and entry.validator == validator]
+    shares = int(mine[0].shares) if mine else 0
     if not shares:
         raise UserError(f"{account} has no shares of validator {validator} on shard {shard}: see `shardnet stake show`")
     wanted = shares if percent == 100 else max(int(shares * percent / 100), 1)

@@ -7,9 +7,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from primitives.api.staking import Delegation, Stakes, ValidatorStake
 from primitives.economy import COIN, STAKING
 from primitives.errors import InvalidConfig, UserError
 from primitives.support.json_files import UNUSABLE, read_json
+from shardnet.client.api.network import get_shard_count
+from shardnet.client.api.parameters import get_parameters
+from shardnet.client.api.staking import get_stakes, get_staking_outcome, send_operation
 from shardnet.client.format import show_coins, with_checksum
 from shardnet.client.idle_chains import end_epoch_if_idle
 from shardnet.client.outbox import SourceTransaction
@@ -38,7 +42,7 @@ REFUSALS = {
 
 def require_shard(client: Client, shard: int) -> None:
     """Raise UserError if the network lacks a shard. Unlike `check_shards`, this keeps the staking commands' exit code 1."""
-    if shard and shard >= (count := int(client.call("shard_getNetwork")["shardCount"], 16)):
+    if shard and shard >= (count := get_shard_count(client)):
         raise UserError(f"there is no shard {shard}, this network has shards 0 to {count - 1}")
 
 
@@ -53,11 +57,11 @@ class StakingClient:
     @property
     def call_fee(self) -> int:
         """The fee in wei that a validator's owner pays for each staking request, such as a deposit or a top-up."""
-        return int(self.stakes()["callFee"], 16)
+        return self.stakes().call_fee
 
-    def stakes(self) -> Any:
-        """Return the result of `beacon_getStakes`: the validators, and the present limits of the economy."""
-        return self.client.call("beacon_getStakes")
+    def stakes(self) -> Stakes:
+        """Return the validators' stakes and the current limits of staking."""
+        return get_stakes(self.client)
 
     def call(self, key: str, method: str, *arguments: object, value: int = 0) -> Iterator[Step]:
         """Call a method of the Staking contract, and yield the transaction's progress until it is included in a block."""
@@ -73,9 +77,9 @@ class StakingClient:
         )
         return TransactionTracker(self.client, wanted, self._timeout_seconds)
 
-    def validator(self, index: int) -> Any:
-        """Return a validator's entry from `beacon_getStakes`. Raise `InvalidConfig` if there is no such validator."""
-        known = self.stakes()["validators"]
+    def validator(self, index: int) -> ValidatorStake:
+        """Return a validator's stake and status. Raise `InvalidConfig` if there is no such validator."""
+        known = self.stakes().validators
         if index >= len(known):
             raise InvalidConfig("--validator", f"there is no validator {index}: see `shardnet stake list`")
         return known[index]
@@ -83,7 +87,7 @@ class StakingClient:
     def require_active(self, index: int) -> None:
         """Raise `InvalidConfig` if the validator is leaving or slashed, because the beacon chain would refund new stake."""
         found = self.validator(index)
-        if found["leaving"] or found["slashed"]:
+        if found.leaving or found.slashed:
             raise InvalidConfig("--validator", f"validator {index} has left or was slashed: see `shardnet stake list` for others")
 
     def settle_newest(self, key: str, account: str, validator: int, part: str) -> Iterator[Step]:
@@ -165,7 +169,7 @@ class StakingClient:
         wanted = "0x" + STAKING.hex(), ["0x" + STAKING_CONTRACT.topics[event].hex()]
         return next(log for log in receipt["logs"] if (log["address"], log["topics"][:1]) == wanted)
 
-    def wait(self, poll: Callable[[], Found], why: str, *, needs_epochs: bool = False) -> Found:
+    def wait(self, poll: Callable[[], Found | None], why: str, *, needs_epochs: bool = False) -> Found:
         """Call `poll` until it returns a truthy value, and return that value. On timeout, raise `NotCompleted(why)`.
 
         Pass `needs_epochs=True` when waiting for a later epoch. An idle development network is then advanced by one epoch after each poll.
@@ -182,13 +186,13 @@ class StakingClient:
 
     def await_outcome(self, operation: str, what: str) -> Step:
         """Wait for a staking operation's outcome, and return a step labelled `what`. Raise `NotCompleted` on rejection or timeout."""
-        poll = lambda: self.client.call("beacon_getStakingOperation", operation)  # noqa: E731
-        response = self.wait(poll, f"the beacon chain has not answered yet: check later with beacon_getStakingOperation and {operation}")
-        if not response["done"]:
-            outcome = response["outcome"]
+        why = f"the beacon chain has not answered yet: check later with beacon_getStakingOperation and {operation}"
+        response = self.wait(lambda: get_staking_outcome(self.client, operation), why)
+        if not response.done:
+            outcome = response.outcome
             reason = advise_deposit(self.stakes()) if outcome == "bond_short" else REFUSALS.get(outcome, outcome)
             raise NotCompleted(f"the beacon chain rejected the request (any coins are refunded): {reason}")
-        validator = int(response["validator"], 16)
+        validator = int(response.validator)
         return Step("done", f"{what}: validator {validator}", {"validator": validator, "operation": operation})
 
     def sent_message_id(self, transaction_hash: str) -> str:
@@ -206,8 +210,8 @@ class StakingClient:
         signer = self.validator(validator)
         if kind == "REDUCE":
             check_reduction(self.stakes(), validator, values["value"])
-        signed = sign_instruction(secret_key, self.client.call("beacon_getParameters"), signer, kind, **values)
-        operation = str(self.client.call("beacon_sendOperation", signed))
+        signed = sign_instruction(secret_key, get_parameters(self.client), signer, kind, **values)
+        operation = send_operation(self.client, signed)
         yield Step("sent", f"sent to the beacon chain: {operation}", {"hash": operation})
         done = self.await_outcome(operation, "done")
         yield Step(done.name, describe_instruction(kind, validator, values), done.details)
@@ -230,26 +234,22 @@ def validator_key(folder: Path, validator: int, keys: Path | None = None) -> byt
 
 def release_epochs(client: Client) -> dict[tuple[int, int, int], int]:
     """Return when pending undelegations are paid out: {(shard, validator, request number): epoch}. Payment is at the epoch's end."""
-    lots = client.call("beacon_getStakes")["unbonding"]
-    return {(int(lot["shard"], 16), int(lot["validator"], 16), int(lot["order"], 16)): int(lot["epoch"], 16) for lot in lots}
+    return {(lot.shard, lot.validator, lot.order): lot.epoch for lot in get_stakes(client).unbonding}
 
 
-def approximate_coins(wei: str) -> str:
-    """Format a hexadecimal wei amount as coins with two decimals."""
-    return f"{int(wei, 16) / COIN:,.2f}"
+def approximate_coins(wei: int) -> str:
+    """Format an amount of wei as coins with two decimals."""
+    return f"{wei / COIN:,.2f}"
 
 
-def shares_text(entry: dict[str, Any], released: Mapping[tuple[int, int, int], int]) -> str:
+def shares_text(delegation: Delegation, released: Mapping[tuple[int, int, int], int]) -> str:
     """Describe an account's stake with a validator and its pending requests in one line. `released` comes from `release_epochs`."""
-    shard = int(entry["shard"], 16)
-    validator = int(entry["validator"], 16)
-    text = f"shard {shard}, validator {validator}: {approximate_coins(entry['value'])} coins"
-    for ticket in entry["tickets"]:
-        order = int(ticket["order"], 16)
-        epoch = released.get((shard, validator, order)) if int(ticket["undelegated"], 16) else None
-        state = "can be settled" if ticket["ready"] else "waits for the beacon chain"
-        coins = f"of {approximate_coins(ticket['delegated'])} coins " if int(ticket["delegated"], 16) else ""
-        text += f"; order {order} {coins}" + (state if epoch is None else f"is released after epoch {epoch}")
+    text = f"shard {delegation.shard}, validator {delegation.validator}: {approximate_coins(delegation.value)} coins"
+    for ticket in delegation.tickets:
+        epoch = released.get((delegation.shard, delegation.validator, ticket.order)) if ticket.undelegated else None
+        state = "can be settled" if ticket.ready else "waits for the beacon chain"
+        coins = f"of {approximate_coins(ticket.delegated)} coins " if ticket.delegated else ""
+        text += f"; order {ticket.order} {coins}" + (state if epoch is None else f"is released after epoch {epoch}")
     return text
 
 

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import chain
-from typing import Any
+from typing import Any, NamedTuple
 
-from primitives.api.forms import to_json
+from primitives.api.forms import Quantity, to_json
+from primitives.api.staking import Delegation
 from primitives.economy import STAKING
 from shard.contracts import STAKING_CONTRACT
 from shard.tickets import Ticket, decode_position, has_result, staking_slot
+from shardnet.client.api.network import get_shard_count
+from shardnet.client.api.reading import parse
 from shardnet.client.logs import read_logs
 from shardnet.client.rpc import Client, ShardClient
 
@@ -66,40 +69,57 @@ class Tickets:
         return int(self._rpc.call("eth_getStorageAt", _STAKING, hex(staking_slot(variable, *keys)), "latest"), 16)
 
 
-def all_delegations(client: Client, account: str) -> tuple[list[Json], dict[int, int]]:
-    """Return an account's delegations with their unsettled requests, and how many delegations or requests were not found, per shard.
+class FoundDelegations(NamedTuple):
+    """An account's delegations on all shards, with their unsettled requests."""
+
+    delegations: list[Delegation]
+    raw: list[Json]
+    """The same delegations as JSON. Those that the node listed keep any fields that a newer node has added."""
+    missing: dict[int, int]
+    """The number of delegations or requests that could not be found, by shard."""
+
+
+def all_delegations(client: Client, account: str) -> FoundDelegations:
+    """Return an account's delegations, sorted by shard and validator.
 
     `beacon_getDelegations` can omit requests. The Staking contract counts them all, so its storage is searched if some are missing.
     """
-    shards = [Tickets(client, shard, account) for shard in range(int(client.call("shard_getNetwork")["shardCount"], 16))]
+    shards = [Tickets(client, shard, account) for shard in range(get_shard_count(client))]
     before = [tickets.claims() for tickets in shards]
-    listed = client.call("beacon_getDelegations", account)
-    found = list[Json]()
-    missing = dict[int, int]()
+    result = client.call("beacon_getDelegations", account)
+    listed = parse("beacon_getDelegations", result, list[Delegation])
+    found = FoundDelegations(delegations=[], raw=[], missing={})
     for shard, tickets in enumerate(shards):
-        entries = {int(entry["validator"], 16): entry for entry in listed if int(entry["shard"], 16) == shard}
+        entries: dict[int, Delegation] = {entry.validator: entry for entry in listed if entry.shard == shard}
+        raw = {entry.validator: as_sent for entry, as_sent in zip(listed, result, strict=True) if entry.shard == shard}
         if _claims(entries) < before[shard]:
             _add_unlisted(tickets, shard, entries)
+            raw = {entry.validator: raw.get(entry.validator, {}) | to_json(entry) for entry in entries.values()}
             if (count := min(before[shard], tickets.claims()) - _claims(entries)) > 0:
-                missing[shard] = count
-        found += [entry for _, entry in sorted(entries.items()) if int(entry["shares"], 16) or entry["tickets"]]
-    return found, missing
+                found.missing[shard] = count
+        for _, entry in sorted(entries.items()):
+            if entry.shares or entry.tickets:
+                found.delegations.append(entry)
+                found.raw.append(raw[entry.validator])
+    return found
 
 
-def _add_unlisted(tickets: Tickets, shard: int, entries: dict[int, Json]) -> None:
+def _add_unlisted(tickets: Tickets, shard: int, entries: dict[int, Delegation]) -> None:
     """Add the unsettled requests in the contract's storage to `entries`. The search of the logs ends once every claim is found."""
     seen = set[int]()
     for validator in chain(list(entries), tickets.validators()):
         if validator in seen:
             continue
         seen.add(validator)
-        blank = {"shard": hex(shard), "validator": hex(validator), "shares": "0x0", "value": "0x0"}
-        entries.setdefault(validator, blank)["tickets"] = [
-            to_json(ticket.to_record(order, tickets.ready_part(validator, order).is_open)) for order, ticket in tickets.unsettled(validator)
+        blank = Delegation(Quantity(shard), Quantity(validator), shares=Quantity(0), value=Quantity(0), tickets=[])
+        entries.setdefault(validator, blank).tickets = [
+            ticket.to_record(order, tickets.ready_part(validator, order).is_open) for order, ticket in tickets.unsettled(validator)
         ]
         if seen >= entries.keys() and _claims(entries) >= tickets.claims():
             return
 
 
-def _claims(entries: dict[int, Json]) -> int:
-    return sum(bool(int(entry["shares"], 16)) + len(entry["tickets"]) for entry in entries.values())
+def _claims(entries: dict[int, Delegation]) -> int:
+    """Count delegations as `Tickets.claims` does: one for each that has shares, and one for each unsettled request."""
+    with_shares = [entry for entry in entries.values() if entry.shares]
+    return len(with_shares) + sum(len(entry.tickets) for entry in entries.values())

@@ -4,11 +4,14 @@ from click.testing import CliRunner
 from hypothesis import given
 from hypothesis import strategies as st
 
+from primitives.api.forms import from_json
+from primitives.api.staking import Stakes
 from primitives.dev_accounts import TEST_ACCOUNTS
 from shardnet.cli.accounts.token import token
 from shardnet.cli.options import ADDRESS, COINS, SENDER
 from shardnet.client.format import show_coins
 from shardnet.client.staking.limits import minimum_stake
+from tests.shardnet.staking_results import stakes_result
 
 
 @pytest.mark.parametrize(
@@ -71,4 +74,5 @@ def test_amount_with_a_comma_is_rejected_with_that_reason(text: str) -> None:
 
 def test_minimum_deposit_is_shown_in_a_form_that_is_accepted() -> None:
     wei = 151_619 * 10**16
-    assert COINS.convert(minimum_stake({"bond": hex(wei)}), None, None) == wei
+    stakes = from_json(stakes_result(bond=hex(wei)), Stakes)
+    assert COINS.convert(minimum_stake(stakes), None, None) == wei

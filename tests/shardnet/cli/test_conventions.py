@@ -31,8 +31,10 @@ from shardnet.client.tracker import ADVICE, Step
 from shardnet.cluster.environment import explain_ignored
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options, read_options
+from tests.shardnet.beacon_results import parameters_result
 from tests.shardnet.cli.fake_rpc import FakeClient
 from tests.shardnet.cli.test_commands import Captured, run
+from tests.shardnet.staking_results import economy_result, proposal, stakes_result
 
 HOSTILE = "no\x1b]0;title\x07\r\n  0.1 s  included\x9b\u202e"
 MALFORMED_URLS = ("localhost", "http://", "http://[::1", "http://127.0.0.1:port", "http://127.0.0.1:99999", "http://a b", "http://a..b")
@@ -213,25 +215,24 @@ def test_policy_names_are_escaped_in_terminal_csv_and_svg(tmp_path: Path, capsys
 
 def test_economy_command_shows_exact_amounts_only_if_the_totals_do_not_add_up(capsys: Captured) -> None:
     opening, flow = 1234_567_890_123_456_789_012, 21_049_999_999_999
-    accounts = {"epoch": "0x1", "parts": {}, "opening": {"treasury": hex(opening)}, "closing": {"treasury": hex(opening + flow)}}
-    accounts["flows"] = [{"from": None, "to": "treasury", "value": hex(flow), "name": "issuance"}]
+    flows = [("issuance", None, "treasury", flow)]
+    accounts = economy_result(flows=flows, opening={"treasury": opening}, closing={"treasury": opening + flow})
     client = FakeClient({"beacon_getEconomyHistory": lambda *arguments: [accounts]})
     assert show_accounts(client, 1, as_json=False) == 0
     assert re.findall(r"[\d,]+\.\d+", capsys.readouterr().out) == ["0.000021", "1,234.57", "1,234.57"]
-    accounts["closing"] = {"treasury": hex(opening + flow + 1)}
+    accounts["closing"]["treasury"] = hex(opening + flow + 1)
     assert show_accounts(client, 1, as_json=False) == 1
     assert "1,234.567890123456789012" in capsys.readouterr().out
 
 
 def test_gov_vote_reports_which_validator_voted_which_way_on_which_proposal(capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
-    proposal = {"number": "0x2", "parameter": "burn_bp", "value": "0x64", "payment": None, "votes": "0x1", "allVotes": "0x4"}
     client = FakeClient(
         {
-            "beacon_getParameters": dict,
-            "beacon_getStakes": lambda: {"validators": [{}, {}]},
+            "beacon_getParameters": parameters_result,
+            "beacon_getStakes": stakes_result,
             "beacon_sendOperation": lambda signed: "0x01",
-            "beacon_getStakingOperation": lambda operation: {"done": True, "validator": "0x1"},
-            "beacon_getProposals": lambda: [proposal | {"closes": "0x9", "passed": False}],
+            "beacon_getStakingOperation": lambda operation: {"done": True, "outcome": "done", "validator": "0x1"},
+            "beacon_getProposals": lambda: [proposal(number="0x2", value="0x64", votes="0x1", allVotes="0x4")],
         }
     )
     monkeypatch.setattr("shardnet.cli.staking.gov.open_client", lambda *arguments: client)

@@ -32,6 +32,6 @@ def test_search_reads_back_only_to_the_oldest_unlisted_request(monkeypatch, age)
     monkeypatch.setattr(Tickets, "claims", lambda _: 2)
     monkeypatch.setattr(Tickets, "unsettled", lambda _, validator: [(1, OPEN)] if validator in (7, 9) else [])
     monkeypatch.setattr(Tickets, "ready_part", lambda *_: OPEN)
-    found, missing = all_delegations(node, "0x" + "11" * 20)
-    assert ([entry["validator"] for entry in found], missing) == (["0x7", "0x9"], {})
+    found = all_delegations(node, "0x" + "11" * 20)
+    assert ([entry["validator"] for entry in found.raw], found.missing) == (["0x7", "0x9"], {})
     assert node.oldest >= HEAD - age - 10_000

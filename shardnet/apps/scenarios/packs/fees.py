@@ -15,6 +15,7 @@ from shardnet.apps.scenarios.parameters import Parameter
 from shardnet.apps.scenarios.report import Cell, Story, Table
 from shardnet.apps.scenarios.rising_fee import RisingFee
 from shardnet.apps.scenarios.stage import Actor, Stage
+from shardnet.client.api.staking import get_stakes
 from shardnet.client.format import counted
 
 SHARDS = 2
@@ -126,7 +127,7 @@ def _row(phase: str, shard: int, fees: list[Fee], sent: dict[str, Sent]) -> tupl
 def _proposers(stage: Stage, period: Period) -> Table:
     """Return a table of the tips that each validator earned."""
     rows: list[tuple[Cell, ...]] = []
-    for validator in stage.chains[0].ask("beacon_getStakes")["validators"]:
-        tips = [fee.tip for fee in period.fees if fee.proposer == validator["feeAddress"]]
-        rows.append((str(int(validator["index"], 16)), str(len(tips)), sum(tips)))
+    for validator in get_stakes(stage.chains[0].rpc).validators:
+        tips = [fee.tip for fee in period.fees if fee.proposer == validator.fee_address]
+        rows.append((str(validator.index), str(len(tips)), sum(tips)))
     return Table(("proposer", "payments in its blocks", "tips"), rows)

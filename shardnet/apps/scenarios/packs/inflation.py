@@ -10,10 +10,11 @@ their limit, and then keep paying without a pause, also during the vote.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Annotated, Any
+from typing import Annotated
 
 from consensus.economy.shortfalls import Shortfalls
 from consensus.economy.years import Scenario, simulate
+from primitives.api.staking import GovernanceProposal
 from primitives.economy import BP, EconomyRules, Policy
 from shardnet.apps.scenarios.chain import NotPlayed, WrongNetwork
 from shardnet.apps.scenarios.crowd import PER_BLOCK, Crowd, block_scale, raise_fees, require_funds, require_small_blocks
@@ -23,7 +24,9 @@ from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter
 from shardnet.apps.scenarios.report import Cell, Story, Table, show_bp
 from shardnet.apps.scenarios.rising_fee import RisingFee
 from shardnet.apps.scenarios.stage import Actor, Stage
-from shardnet.apps.scenarios.validators import instruct, instruct_all, key_of, stakes
+from shardnet.apps.scenarios.validators import instruct, instruct_all, key_of
+from shardnet.client.api.parameters import get_economy_parameters
+from shardnet.client.api.staking import get_proposals, get_stakes
 from shardnet.client.format import counted
 
 SHARDS = 1
@@ -75,7 +78,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     change = schedule.change - epochs.first
     before = slice(change - EPOCHS, change)
     after = slice(change, change + EPOCHS)
-    year = int(stakes(stage)["year"], 16)
+    year = get_stakes(stage.chains[0].rpc).year
     measured = _compared(_figures(period, before, year), _figures(period, after, year))
     stage.tell(f"Both policies are simulated for {counted(YEARS, 'years')}, on a network that begins with {COINS:,} coins.")
     old_years, old_notes = _years(old)
@@ -126,7 +129,7 @@ def _until(epochs: Epochs, epoch: int) -> Iterator[bool]:
 
 
 def _policy(stage: Stage) -> Policy:
-    return Policy(**{name: int(value, 16) for name, value in stakes(stage)["policy"].items()})
+    return Policy(**{name: int(value) for name, value in get_stakes(stage.chains[0].rpc).policy.items()})
 
 
 def _proposed(policy: Policy) -> int:
@@ -136,17 +139,17 @@ def _proposed(policy: Policy) -> int:
 
 def _delay(stage: Stage) -> int:
     """Return the number of epochs from a proposal's epoch to the first epoch in which it applies."""
-    voting = int(stage.chains[0].ask("beacon_getParameters")["economy"]["voting"], 16)
-    return voting + int(stakes(stage)["noticeEpochs"], 16) + 1
+    voting = get_economy_parameters(stage.chains[0].rpc).voting
+    return voting + get_stakes(stage.chains[0].rpc).notice_epochs + 1
 
 
 def _burning(burned: int) -> str:
     return f"burning {show_bp(burned)}"
 
 
-def _proposal(stage: Stage) -> dict[str, Any] | None:
+def _proposal(stage: Stage) -> GovernanceProposal | None:
     """Return validator 0's governance proposal that is still open or not yet in effect. Return None if there is none."""
-    return next((each for each in stage.chains[0].ask("beacon_getProposals") if int(each["validator"], 16) == 0), None)
+    return next((each for each in get_proposals(stage.chains[0].rpc) if each.validator == 0), None)
 
 
 def _epochs_without_proposal(stage: Stage) -> Epochs:
@@ -155,7 +158,7 @@ def _epochs_without_proposal(stage: Stage) -> Epochs:
     earlier = _proposal(stage)
     if earlier is None:
         return epochs
-    last = int(earlier["takesEffect"], 16) + 1
+    last = earlier.takes_effect + 1
     stage.tell(f"Validator 0 has an earlier proposal. Waiting until it is over, in epoch {last} at the latest; this is epoch {epochs.now}.")
     while _proposal(stage) is not None:
         if epochs.now > last and _proposal(stage) is not None:  # The first reading may be from an earlier epoch.
@@ -170,9 +173,10 @@ def _vote(stage: Stage, burned: int) -> int:
     proposal = _proposal(stage)
     if proposal is None:
         raise NotPlayed("the vote closed before the validators could take part: start a network with longer epochs")
-    voters = [index for index, each in enumerate(stakes(stage)["validators"]) if index and not each["leaving"] and not each["slashed"]]
-    instruct_all(stage, voters, "VOTE", target=int(proposal["number"], 16), value=1)
-    return int(proposal["takesEffect"], 16) + 1
+    validators = get_stakes(stage.chains[0].rpc).validators
+    voters = [index for index, each in enumerate(validators) if index and not each.leaving and not each.slashed]
+    instruct_all(stage, voters, "VOTE", target=proposal.number, value=1)
+    return proposal.takes_effect + 1
 
 
 def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
@@ -183,7 +187,7 @@ def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
         for names in (("fees", "callFees"), ("issuedToOwners", "issuedToDelegators"), ("feesBurned", "burnedOnShards"))
     )
     shared = period.flow("feesToOwners", "feesToDelegators", epochs=epochs) // count
-    staked = sum(int(epoch["opening"][term], 16) for epoch in period.epochs[epochs] for term in ("stakes", "delegated")) // count
+    staked = sum(epoch.opening.stakes + epoch.opening.delegated for epoch in period.records()[epochs]) // count
     return {
         "users pay as fees": fees,
         "new coins": issued,

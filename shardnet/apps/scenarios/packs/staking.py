@@ -12,6 +12,8 @@ from dataclasses import replace
 from typing import Annotated
 
 from consensus.evidence import make_evidence
+from primitives.api.economy import ValidatorRewards
+from primitives.api.staking import ValidatorStake
 from primitives.bls import SecretKey
 from primitives.economy import BP
 from primitives.types import Root
@@ -24,7 +26,10 @@ from shardnet.apps.scenarios.epochs import Epochs, Period
 from shardnet.apps.scenarios.parameters import InvalidParameter, Parameter
 from shardnet.apps.scenarios.report import COIN, Cell, Story, Table, show_bp
 from shardnet.apps.scenarios.stage import Actor, Stage
-from shardnet.apps.scenarios.validators import instruct, key_of, stakes
+from shardnet.apps.scenarios.validators import instruct, key_of
+from shardnet.client.api.economy import get_validator_rewards
+from shardnet.client.api.parameters import get_economy_parameters, get_parameters
+from shardnet.client.api.staking import get_stakes
 from shardnet.client.format import coins_text
 
 SHARDS = 2
@@ -51,8 +56,8 @@ def check() -> None:
 def cast(stage: Stage) -> dict[str, Actor]:
     """Create the delegators' accounts. Raise WrongNetwork if the network is unsuitable or the user cancels the scenario."""
     require_small_blocks(stage)
-    working = [each for each in stakes(stage)["validators"] if not each["slashed"] and not each["leaving"]]
-    if len(working) < VALIDATORS_MIN or not {ADA, BO} <= {int(each["index"], 16) for each in working}:
+    working = [each for each in get_stakes(stage.chains[0].rpc).validators if not each.slashed and not each.leaving]
+    if len(working) < VALIDATORS_MIN or not {ADA, BO} <= {each.index for each in working}:
         problem = f"this scenario needs {VALIDATORS_MIN} validators, none slashed or leaving, including validators {ADA} and {BO}"
         raise WrongNetwork(f"{problem}: start a new network with {START} --fresh, which deletes the old chains in its data folder")
     _require_terms(stage)
@@ -64,24 +69,28 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def _require_terms(stage: Stage) -> None:
     """Raise WrongNetwork if the network does not allow the scenario's delegations or commissions."""
-    highest = int(stakes(stage)["policy"]["commission_max_bp"], 16)
+    highest = get_stakes(stage.chains[0].rpc).policy["commission_max_bp"]
     if highest < HIGH:
         raise WrongNetwork(f"this network allows a commission of at most {show_bp(highest)}: set high to {highest} or less")
-    least = int(stage.chains[0].ask("beacon_getParameters")["economy"]["delegationMin"], 16)
+    least = get_economy_parameters(stage.chains[0].rpc).delegation_min
     if least > DELEGATED:
         raise WrongNetwork(f"this network's minimum delegation is {coins_text(least)}: raise delegated, or start another with {START}")
     if _commission(stage, ADA) == BP:
         raise WrongNetwork(f"validator {ADA} keeps all rewards of its delegators: lower that with shardnet stake commission")
 
 
+def _validator(stage: Stage, index: int) -> ValidatorStake:
+    return get_stakes(stage.chains[0].rpc).validators[index]
+
+
 def _commission(stage: Stage, validator: int) -> int:
     """Return a validator's current commission, in basis points."""
-    return int(stakes(stage)["validators"][validator]["commission"], 16)
+    return _validator(stage, validator).commission
 
 
 def _await_commission(stage: Stage, epochs: Epochs) -> None:
     """Wait until the commission that Bo has announced applies. Only an increase is delayed."""
-    epochs.wait_for(int(stakes(stage)["validators"][BO]["nextCommissionEpoch"] or "0x0", 16))
+    epochs.wait_for(_validator(stage, BO).next_commission_epoch or 0)
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
@@ -142,42 +151,42 @@ def _slash(stage: Stage) -> None:
     """Sign two conflicting votes with validator Bo's key, submit them as evidence, and wait until Bo is slashed."""
     beacon = stage.chains[0]
     key = SecretKey(key_of(stage, BO))
-    rules = beacon.ask("beacon_getParameters")
-    fork = int(rules["forkVersion"], 16)
-    genesis = Root(bytes.fromhex(rules["genesisRoot"][2:]))
-    instance = Instance(int(rules["shardCount"], 16), 0)
+    rules = get_parameters(beacon.rpc)
+    genesis = Root(bytes.fromhex(rules.genesis_root[2:]))
+    instance = Instance(rules.shard_count, 0)
     votes = []
     for root in (Root(b"\x01" * 32), Root(b"\x02" * 32)):
-        message = vote_signing_root(fork, genesis, instance, 1, VoteKind.NOTARIZE, root)
+        message = vote_signing_root(rules.fork_version, genesis, instance, 1, VoteKind.NOTARIZE, root)
         votes.append(replace(Vote(instance, 1, VoteKind.NOTARIZE, root, BO, EMPTY_SIGNATURE), signature=key.sign(message)))
     beacon.ask("beacon_sendEvidence", "0x" + make_evidence(*votes).encode().hex())
     deadline = time.monotonic() + stage.seconds_max
-    while not stakes(stage)["validators"][BO]["slashed"]:
+    while not _validator(stage, BO).slashed:
         beacon.pause(deadline, "waits for the beacon chain")
 
 
 def _providers(stage: Stage, period: Period) -> Table:
     """Return a table of the two validators' commission income and slashing losses."""
-    span = period.epochs[0]["epoch"], hex(len(period.epochs))
+    epochs = period.records()
     # Most of Bo's loss is burned. The rest rewards the proposer that included the evidence.
-    slashed = period.flow("slashedOwners") + sum(int(epoch["parts"]["evidenceRewards"], 16) for epoch in period.epochs)
+    slashed = period.flow("slashedOwners") + sum(epoch.parts.evidence_rewards for epoch in epochs)
     rows: list[tuple[Cell, ...]] = []
     for name, validator, rate in (("Ada", ADA, show_bp(_commission(stage, ADA))), ("Bo", BO, f"{show_bp(LOW)} → {show_bp(HIGH)}")):
-        rewards = stage.chains[0].ask("beacon_getValidatorRewards", hex(validator), *span)
+        rewards = get_validator_rewards(stage.chains[0].rpc, validator, epochs[0].epoch, len(epochs))
         commission = sum(_paid_by_delegators(epoch) for epoch in rewards)
         delegated = DELEGATED * sum(count for chosen, count in GROUPS.values() if chosen == validator)
         rows.append((name, delegated, rate, commission, slashed if validator == BO else None))
     return Table(("provider", "stake delegated", "commission", "earned by service", "slashed"), rows)
 
 
-def _paid_by_delegators(reward: dict[str, str]) -> int:
-    """Return the wei of commission that delegators paid, given one epoch of `beacon_getValidatorRewards`.
+def _paid_by_delegators(rewards: ValidatorRewards) -> int:
+    """Return the wei of commission that delegators paid in one epoch.
 
     The beacon chain takes the commission from a validator's whole reward, and divides the rest by stake. The delegators bear the same
     fraction of the commission as they get of that rest. The owner pays the remainder to itself.
     """
-    owner, delegators, commission = (int(reward[name], 16) for name in ("owner", "delegators", "commission"))
-    return commission * delegators // (owner + delegators - commission) if delegators else 0
+    if not rewards.delegators:
+        return 0
+    return rewards.commission * rewards.delegators // (rewards.owner + rewards.delegators - rewards.commission)
 
 
 def _passed_on(accounts: Accounts, gains: Sequence[int]) -> Accounts:

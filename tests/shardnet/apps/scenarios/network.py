@@ -5,6 +5,7 @@ from threading import Lock
 from eth_account import Account
 
 from node.hosting.predeployed import DETERMINISTIC_DEPLOYER
+from primitives.parameters import Parameters
 from shard import system
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.engine.fast.engine import FastEngine
@@ -13,6 +14,7 @@ from shard.views import CallRequest, big
 from shardnet.client.rpc import CallRefused
 from tests.shard.contracts.kit.world import LaterShard, header_of
 from tests.shard.engine.support import key
+from tests.shardnet.beacon_results import parameters_result
 
 PAYER = "0x" + key(0).secret.hex()
 SENT = OUTBOX_CONTRACT.topics["Sent"]
@@ -72,7 +74,7 @@ class Network:
 
     def beacon_getParameters(self, chain):  # noqa: N802
         """Return the parameters of a default network."""
-        return {"rulesVersion": "0x2", "gasLimit": hex(150_000_000), "epochLength": hex(60), "idleBlockTimeMs": hex(5_000)}
+        return parameters_result(Parameters(rules_version=2), gasLimit=hex(150_000_000), epochLength=hex(60), idleBlockTimeMs=hex(5_000))
 
     def eth_chainId(self, chain):  # noqa: N802
         return hex(chain.shard.parameters.chain_id(chain.shard.shard))

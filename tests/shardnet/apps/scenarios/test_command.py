@@ -5,12 +5,14 @@ import json
 import click
 import pytest
 
+from primitives.parameters import Parameters
 from shard.contracts import build
 from shard.contracts.artefacts import artefact
 from shardnet.apps.scenarios import crowd, packs, playing
 from shardnet.cli.apps import scenario
 from shardnet.cli.main import cli
 from tests.shardnet.apps.scenarios.network import PAYER, Network
+from tests.shardnet.beacon_results import parameters_result
 from tests.shardnet.cli.test_commands import run
 
 
@@ -64,7 +66,7 @@ def test_scenario_exits_1_when_the_payment_splitter_keeps_one_wei(capsys):
     assert json.loads(capsys.readouterr().out)["ok"] is False
 
 
-SMALL = {"rulesVersion": "0x2", "gasLimit": hex(2_000_000), "epochLength": "0x4", "idleBlockTimeMs": hex(250)}
+SMALL = parameters_result(Parameters(rules_version=2), gasLimit=hex(2_000_000), epochLength="0x4", idleBlockTimeMs=hex(250))
 
 
 @pytest.mark.parametrize(

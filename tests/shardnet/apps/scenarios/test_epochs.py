@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from shardnet.apps.scenarios.epochs import Fee, Period
+from tests.shardnet.staking_results import economy_result
 
 TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "unclaimed", "feePool", "treasury")
 FLOWS = (
@@ -19,8 +20,7 @@ STAGE = SimpleNamespace(actors=[SimpleNamespace(address=PAYER, income=0)])
 
 
 def period(**closing):
-    flows = [{"name": name, "from": source, "to": target, "value": hex(wei)} for name, source, target, wei in FLOWS]
-    epoch = {"epoch": "0x5", "opening": {term: hex(wei) for term, wei in OPENING.items()}, "flows": flows}
+    epoch = economy_result(epoch=5, opening=OPENING, flows=FLOWS)
     fees = [Fee("0xaa", PAYER, 0, 3, 10, 11, 9, "0xbb"), Fee("0xab", "0x" + "22" * 20, 0, 3, 1, 10, 10, "0xbb")]
     return Period([epoch], CLOSING | closing, fees, 0)
 

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from primitives.parameters import Parameters
 from shard.executor.blocks.terms import adjusted_base_fee
 from shardnet.apps import scenarios
 from shardnet.apps.scenarios import crowd
@@ -18,11 +19,23 @@ from shardnet.apps.scenarios.delegating import Delegators
 from shardnet.apps.scenarios.epochs import Epochs
 from shardnet.apps.scenarios.packs import fees, inflation, staking
 from shardnet.apps.scenarios.stage import Stage
-from shardnet.apps.scenarios.validators import instruct
+from shardnet.apps.scenarios.validators import instruct, stakes
+from tests.shardnet.beacon_results import ROOT, head_result, parameters_result
+from tests.shardnet.network_results import network_result
+from tests.shardnet.staking_results import delegation, proposal, stakes_result
 
 BEACON = 2
 PAYMENT_GAS = 61_960
 ENDLESS_SECONDS = 2_000
+PARAMETERS = parameters_result(Parameters(rules_version=3), shardCount="0x2", epochLength="0x4", idleBlockTimeMs=hex(1_000))
+STAKING_RESULTS = {
+    "beacon_getDelegations": [delegation(tickets=[{"order": "0x1", "delegated": "0x1", "undelegated": "0x0", "ready": False}])],
+    "beacon_getProposals": [proposal(takesEffect="0x12")],
+    "beacon_getStakes": stakes_result(),
+    "beacon_getStakingOperation": None,
+    "beacon_sendOperation": "0x",
+    "beacon_sendEvidence": True,
+}
 
 
 class Network:
@@ -60,33 +73,21 @@ class Network:
 
     def _results(self, shard):
         height = hex(self.heights[shard])
-        links = [{"number": hex(each if self.has_crosslinks else -1)} for each in self.heights[: self.shards]]
+        links = [
+            {"shard": hex(number), "number": hex(height if self.has_crosslinks else 0), "hash": ROOT, "baseFeePerGas": "0x7"}
+            for number, height in enumerate(self.heights[: self.shards])
+        ]
         return {
             "eth_chainId": "0x1",
             "eth_blockNumber": height,
             "eth_getBalance": "0x0",
             "eth_getBlockByNumber": {"number": height, "baseFeePerGas": hex(self.fees[shard]), "timestamp": "0x0"},
-            "shard_getNetwork": {},
+            "shard_getNetwork": network_result(),
             "shard_getCrossShardTransaction": None,
-            "beacon_getHead": {"number": hex(self.heights[BEACON]), "epoch": hex(self.heights[BEACON] // 4), "crosslinks": links},
+            "beacon_getHead": head_result(number=hex(self.heights[BEACON]), epoch=hex(self.heights[BEACON] // 4), crosslinks=links),
             "beacon_getCrosslinks": [],
-            "beacon_getDelegations": [{"validator": "0x0", "tickets": [{"ready": False}]}],
-            "beacon_getProposals": [{"validator": "0x0", "takesEffect": "0x12"}],
-            "beacon_getStakes": {"validators": [{"slashed": False}] * 2, "policy": {}, "noticeEpochs": "0xa", "year": hex(365)},
-            "beacon_getStakingOperation": None,
-            "beacon_sendOperation": "0x",
-            "beacon_sendEvidence": "0x",
-            "beacon_getParameters": {
-                "rulesVersion": "0x3",
-                "shardCount": "0x2",
-                "gasLimit": hex(self.gas_limit),
-                "epochLength": "0x4",
-                "idleBlockTimeMs": hex(1_000),
-                "developerControls": False,
-                "forkVersion": "0x1",
-                "genesisRoot": "0x" + "00" * 32,
-                "economy": {"unbonding": "0x8", "churnBp": hex(1_000), "voting": "0x8"},
-            },
+            "beacon_getParameters": PARAMETERS | {"gasLimit": hex(self.gas_limit)},
+            **STAKING_RESULTS,
         }
 
 
@@ -134,7 +135,7 @@ CASES = [
     ("crowd.pay", pay_until_epoch, {"halted": [BEACON]}, "waits for the beacon chain"),
     ("delegating.settle", settle, {}, "shard 1 waits for the beacon chain"),
     ("epochs.wait_for", Epochs, {"halted": [BEACON]}, "sees no new epoch"),
-    ("epochs._await_crosslinks", Epochs, {"has_crosslinks": False}, "waits for the beacon chain"),
+    ("epochs._await_crosslinks", Epochs, {"has_crosslinks": False, "heights": [1, 1, 1]}, "waits for the beacon chain"),
     ("inflation._epochs_without_proposal", lambda stage: inflation.play(stage, {}), {}, "another proposal"),
     ("stage.arrival", lambda stage: stage.arrival("0x"), {}, "waits for a message"),
     ("stage.wait", lambda stage: stage.wait(5), {}, "makes no blocks"),
@@ -155,6 +156,12 @@ def test_hopeless_wait_ends_with_a_reason(network, stage, loop, wait, state, rea
     with pytest.raises(NotPlayed, match=reason) as raised:
         wait(stage)
     assert loop in {f"{Path(frame.filename).stem}.{frame.name}" for frame in traceback.extract_tb(raised.tb)}
+
+
+def test_users_scenarios_get_plain_json_and_integers(stage):
+    epochs = Epochs(stage)
+    assert stakes(stage) == stakes_result()
+    assert (type(epochs.first), type(epochs.now)) == (int, int)
 
 
 def test_every_while_loop_has_a_case():

@@ -10,6 +10,7 @@ import pytest
 
 from shardnet.cli.staking.economy import show_accounts
 from tests.shardnet.cli.test_commands import Captured, run
+from tests.shardnet.staking_results import economy_result
 
 EXAMPLE = Path(__file__).parents[4] / "docs" / "examples" / "economy" / "policies.toml"
 SVG = "{http://www.w3.org/2000/svg}"
@@ -93,9 +94,15 @@ def test_simulation_warns_of_an_option_that_comes_before_its_name(capsys: Captur
 
 
 def test_economy_says_what_the_commission_includes(capsys: Captured) -> None:
-    epoch = {"epoch": "0x1", "opening": {}, "closing": {}, "flows": [], "parts": {"commission": hex(10**18)}}
+    epoch = economy_result(parts={"commission": 10**18})
     assert show_accounts(SimpleNamespace(call=lambda *arguments: [epoch]), 1, False) == 0
     assert " 1  commission, including what validators pay themselves on their own stake\n" in capsys.readouterr().out
+
+
+def test_economy_reports_an_epoch_that_does_not_open_with_the_previous_balances(capsys: Captured) -> None:
+    epochs = [economy_result(epoch=1), economy_result(epoch=2, opening={"feePool": 1}, closing={"feePool": 1})]
+    assert show_accounts(SimpleNamespace(call=lambda *arguments: epochs), 2, False) == 1
+    assert capsys.readouterr().err == "  DOES NOT ADD UP: fee pool\n"
 
 
 def test_chart_option_rejects_a_non_svg_file_name(tmp_path: Path, capsys: Captured) -> None:

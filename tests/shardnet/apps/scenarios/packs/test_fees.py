@@ -5,12 +5,14 @@ from types import SimpleNamespace
 
 import pytest
 
+from primitives.parameters import Parameters
 from shardnet.apps.scenarios.chain import ScenarioShard, WrongNetwork
 from shardnet.apps.scenarios.epochs import Epochs, Fee
 from shardnet.apps.scenarios.packs import fees
 from shardnet.apps.scenarios.parameters import configured
 from shardnet.apps.scenarios.stage import Stage
 from tests.shardnet.apps.scenarios.test_waits import simulated_network
+from tests.shardnet.beacon_results import parameters_result
 
 
 def play(monkeypatch, shards, values):
@@ -52,7 +54,7 @@ def test_narration_follows_the_load_and_the_fee(monkeypatch, shards, values, tol
 
 def test_payers_that_could_run_out_of_coins_are_not_funded():
     """Each of 10 payers spends 0.05 coins per block at its limit, which makes 120 coins in 24 epochs of 100 blocks."""
-    rules = {"rulesVersion": "0x3", "gasLimit": hex(2_000_000), "epochLength": hex(100), "idleBlockTimeMs": hex(250)}
-    stage = SimpleNamespace(chains=[SimpleNamespace(ask=lambda method: rules)])
+    rules = parameters_result(Parameters(rules_version=3), gasLimit=hex(2_000_000), epochLength=hex(100), idleBlockTimeMs=hex(250))
+    stage = SimpleNamespace(chains=[SimpleNamespace(rpc=SimpleNamespace(call=lambda method: rules))])
     with pytest.raises(WrongNetwork, match="could run out of coins"):
         configured(fees, {"crowd": 10, "per_block": 2.0}).cast(stage)

@@ -9,6 +9,7 @@ from shardnet.apps.scenarios.packs import inflation
 from shardnet.apps.scenarios.parameters import InvalidParameter, configured
 from shardnet.apps.scenarios.stage import Stage
 from tests.shardnet.apps.scenarios.test_waits import PAYMENT_GAS, simulated_network
+from tests.shardnet.staking_results import economy_result
 
 
 def play(monkeypatch, gas_limit=2_000_000, **values):
@@ -23,8 +24,8 @@ def play(monkeypatch, gas_limit=2_000_000, **values):
         paid[network.heights[0] // 4] += fee * PAYMENT_GAS * (network.nonces.total() - mined)
 
     def close(epochs):
-        opening = {"stakes": "0x1", "delegated": "0x0"}
-        found = [{"opening": opening, "flows": [{"name": "fees", "value": hex(wei)}]} for wei in paid[epochs.first : epochs.now]]
+        fees = paid[epochs.first : epochs.now]
+        found = [economy_result(opening={"stakes": 1}, flows=[("fees", "shards", "feePool", wei)]) for wei in fees]
         return Period(found, {}, [], 0)
 
     network.sleep = sleep

@@ -7,19 +7,20 @@ import pytest
 from shardnet.apps.scenarios.epochs import Period
 from shardnet.apps.scenarios.packs import staking
 from shardnet.apps.scenarios.parameters import InvalidParameter, configured
+from tests.shardnet.staking_results import economy_result, stakes_result, validator_stake
 
 
 def test_providers_earn_only_what_delegators_pay_and_lose_the_evidence_reward_too():
     """A quarter of the stake is delegated, so delegators earn 2,000 of a reward of 8,000 wei, and pay 5 % of that."""
     responses = {
-        "beacon_getStakes": {"validators": [{"commission": hex(500)}]},
+        "beacon_getStakes": stakes_result(validators=[validator_stake(commission=hex(500))]),
         "beacon_getValidatorRewards": [
-            {"owner": hex(6_100), "delegators": hex(1_900), "commission": hex(400)},
-            {"owner": "0x0", "delegators": "0x0", "commission": "0x0"},
+            {"epoch": "0x1", "owner": hex(6_100), "delegators": hex(1_900), "commission": hex(400)},
+            {"epoch": "0x2", "owner": "0x0", "delegators": "0x0", "commission": "0x0"},
         ],
     }
-    stage = SimpleNamespace(chains=[SimpleNamespace(ask=lambda method, *arguments: responses[method])])
-    epoch = {"epoch": "0x1", "flows": [{"name": "slashedOwners", "value": hex(450)}], "parts": {"evidenceRewards": hex(50)}}
+    stage = SimpleNamespace(chains=[SimpleNamespace(rpc=SimpleNamespace(call=lambda method, *arguments: responses[method]))])
+    epoch = economy_result(flows=[("slashedOwners", "stakes", None, 450)], parts={"evidenceRewards": 50})
     ada, bo = staking._providers(stage, Period([epoch], {}, [], 0)).rows
     assert ada[2:] == ("5 %", 100, None)
     assert bo[4] == 500
