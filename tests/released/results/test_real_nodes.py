@@ -14,6 +14,7 @@ from tests.released.kept import ROOT, SINCE_0_8, compare, require_kept
 from tests.released.kept import released as record_of
 from tests.released.results import commands, operations
 from tests.released.results.session import Session
+from tests.released.results.validation import violations
 from tests.released.shapes import strange
 from tests.released.test_upgrade import release, released  # noqa: F401 - fixtures
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -88,6 +89,10 @@ def _use_accounts(session, proof):
 def test_real_node_responds_to_every_method_of_the_second_story(node_transcript):
     recorded = {name.partition(" ")[0] for name in record_of(SINCE_0_8[0], "results")}
     assert not recorded - {each.method for each in node_transcript.results if each.result is not None}
+
+
+def test_every_result_of_a_real_node_fits_its_schema(node_transcript):
+    assert list(violations(node_transcript.discovered, node_transcript.results)) == []
 
 
 @pytest.fixture(scope="module")
