@@ -18,8 +18,8 @@ UV = ROOT / ".venv-uv/bin/uv"
 PACKAGES = ("consensus", "node", "p2p", "primitives", "shard", "shardnet")
 STEPS = ("make start", "--to-shard 1 --wait finalized", "buy 2 --trace")
 """Parts of the README's examples that start the network, send a coin and buy tickets."""
-CALL_BY_URL = 'set -- $PORTS; [ "$(shardnet call $shop sold --rpc http://127.0.0.1:$2/shard/1)" = 2 ]\n'
-"""Reads the number of sold tickets from the shard in the URL, which depends on details of click's parsing."""
+CALL_ON_SHARD = '[ "$(shardnet call $shop --shard 1 sold)" = 2 ]\n'
+"""Reads the number of sold tickets. This needs a click that tells an option's callback whether the user gave the option."""
 
 
 def lowest_requirements() -> str:
@@ -76,4 +76,4 @@ def test_names_that_are_imported_inside_functions_exist_too(environment: Path, t
 def test_network_and_purchase_of_the_readme_work(environment: Path, tmp_path: Path) -> None:
     examples = [example for example in EXAMPLES if any(step in example[0] for step in STEPS)]
     assert len(examples) == len(STEPS)
-    run_examples([*examples, (CALL_BY_URL + "shardnet status\n", "")], environment, tmp_path)
+    run_examples([*examples, (CALL_ON_SHARD + "shardnet status\n", "")], environment, tmp_path)
