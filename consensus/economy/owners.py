@@ -45,8 +45,10 @@ def set_commission(ledger: Ledger, validator: int, rate: int) -> None:
 def require_working(ledger: Ledger, validator: int) -> Validator:
     """Return an active validator's record. Raise `InvalidBlock` (BAD_OPERATION) if it has no stake, is leaving or was slashed."""
     v = ledger.validators[validator]
-    if not v.works:
+    if v.leaving or v.slashed_at:
         raise _bad(f"validator {validator} has left or was slashed")
+    if not v.works:
+        raise _bad(f"validator {validator} has no active stake yet: wait until its deposit has taken effect at the end of an epoch")
     return v
 
 

@@ -7,6 +7,7 @@ from consensus.economy.ledger import Payment
 from consensus.economy.messages import Message, Outcome, apply_receipt, encode_order
 from consensus.economy.records import RequestKind, ResultKind
 from primitives.economy import COIN, STAKING
+from primitives.errors import InvalidBlock
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from tests.consensus.economy.stage import FOUNDERS, quiet, stage
 from tests.consensus.economy.world import BLOCKS, World, address, call
@@ -102,6 +103,17 @@ def test_deposit_with_already_registered_key_is_refunded():
     world = stage()
     assert receive(world, deposit(), 1000 * COIN) == (Outcome.DONE, [])
     assert receive(world, deposit(), 1000 * COIN) == (Outcome.KNOWN_KEY, [(address("payer"), 1000 * COIN - COIN // 10)])
+
+
+def test_request_of_a_new_validator_is_rejected_because_its_deposit_is_still_queued():
+    world = stage()
+    receive(world, deposit(), 1000 * COIN)
+    newest = len(world.ledger.validators) - 1
+    with pytest.raises(InvalidBlock, match="has no active stake yet"):
+        owners.set_commission(world.ledger, newest, 0)
+    owners.leave(world.ledger, newest)
+    with pytest.raises(InvalidBlock, match="has left or was slashed"):
+        owners.set_commission(world.ledger, newest, 0)
 
 
 def test_deposit_is_refunded_when_validator_registry_is_full(monkeypatch):
