@@ -35,8 +35,8 @@ class Shell:
     def command(self, example: str) -> list[str]:
         own = self.options
         script = re.sub(r"(?<=:)\d{4}\b|(?<=-port )\d+", lambda port: str(self._ports[int(port[0])]), example)
-        up = f"shardnet up --rpc-port {own.rpc_port} --p2p-port {own.p2p_port} --metrics-port {own.metrics_port}"
-        return ["bash", "-eo", "pipefail", "-c", script.replace("shardnet up", up).replace("shardnet node", "exec shardnet node")]
+        start = f"shardnet start --rpc-port {own.rpc_port} --p2p-port {own.p2p_port} --metrics-port {own.metrics_port}"
+        return ["bash", "-eo", "pipefail", "-c", script.replace("shardnet start", start).replace("shardnet node", "exec shardnet node")]
 
     def run(self, example: str) -> str:
         """Run an example, require success, and return its output."""
@@ -57,10 +57,12 @@ def shards_of_newcomer(beacon: Client) -> list[int]:
 @pytest.mark.timeout(3 * STEP_SECONDS_MAX)
 def test_guide_adds_a_validator_and_moves_a_contract_to_an_idle_shard(tmp_path: Path) -> None:
     _, start, join, move = re.findall(r"^```sh\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
-    (stop,) = re.findall(r"`(shardnet down .*?)`", GUIDE)
+    (stop,) = re.findall(r"`(shardnet stop .*?)`", GUIDE)
     shell = Shell(tmp_path)
     try:
-        assert "a forged crosslink is impossible" in shell.run(start)
+        printed = shell.run(start)
+        assert "protocol  version 4" in printed
+        assert "forged crosslink" not in printed, "start mentions a forgery only if one is possible"
         with (
             background("the fifth node", shell.command(join), cwd=tmp_path, env=shell.environment),
             closing(Client(shell.options.url(0), HANG_TIMEOUT_SECONDS)) as first,
