@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
+from primitives.api.message_status import Delivery
 from shardnet.client.rpc import CallRefused, ShardClient
 from shardnet.client.sender import TransactionSender, load_account
 from shardnet.client.sent.guard import handling
@@ -70,8 +71,14 @@ def cause_of(error: CallRefused) -> str:
     return INNER_OUT_OF_GAS if error.is_inner_out_of_gas else error.message
 
 
-def explain_delivery(rpc: ShardClient, delivery: dict[str, Any] | None) -> None:
+def explain_delivery(rpc: ShardClient, delivery: Delivery) -> None:
     """If a cross-shard delivery reverted without data, trace it to find the cause, and update its `error` field."""
-    if delivery and delivery.get("error") == REVERTED and (delivery.get("revertData") or "0x") == "0x":
+    delivery.error = traced_error(rpc, delivery.transaction_hash, delivery.error, delivery.revert_data)
+
+
+def traced_error(rpc: ShardClient, hash: str, error: str | None, revert_data: str | None) -> str | None:
+    """Return the `error` of a delivery, or the cause that its trace shows if it reverted without data."""
+    if error == REVERTED and (revert_data or "0x") == "0x":
         with suppress(CallRefused), handling(CallRefused):  # The node may not trace.
-            delivery["error"] = error_of(rpc.call("debug_traceTransaction", delivery["transactionHash"], CALL_TRACER)) or REVERTED
+            return error_of(rpc.call("debug_traceTransaction", hash, CALL_TRACER)) or REVERTED
+    return error

@@ -3,51 +3,69 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import NamedTuple
 
+from primitives.api.message_status import Delivery, MessageStatus
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners
+from shardnet.client.calls import explain_delivery
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import BatchClient, ShardClient
 from shardnet.client.traces.calls import describe_failure, from_hex
 
-RESULT = "0x4"
-"""JSON-RPC code of the kind of message that carries a call's result."""
-Json = dict[str, Any]
+CREDIT = 0
+WITH_CALLBACK = 3
+RESULT = 4
+"""Three kinds of message. They repeat `primitives.receipts.ReceiptKind`, which is too slow to import for every command that sends."""
 
 
-def failure_of(client: BatchClient, message: Json, abis: Callable[[], Abis]) -> str:
+class DeliveredMessage(NamedTuple):
+    """A message whose delivery is known."""
+
+    message: MessageStatus
+    delivery: Delivery
+
+
+def as_delivered(message: MessageStatus | None) -> DeliveredMessage | None:
+    """Return a message with its delivery, or None if either is unknown."""
+    return None if message is None or message.delivery is None else DeliveredMessage(message, message.delivery)
+
+
+def failure_of(client: BatchClient, delivered: DeliveredMessage, abis: Callable[[], Abis]) -> str:
     """Return a suffix such as " (reason)" that says why a cross-shard delivery failed, or "" if no error was reported."""
-    return f" ({reason_of(client, message, abis)})" if message["delivery"].get("error") else ""
+    return f" ({reason_of(client, delivered, abis)})" if delivered.delivery.error else ""
 
 
-def reason_of(client: BatchClient, message: Json, abis: Callable[[], Abis]) -> str:
+def reason_of(client: BatchClient, delivered: DeliveredMessage, abis: Callable[[], Abis]) -> str:
     """Return the cause of a failed delivery in printable words."""
-    delivery = message["delivery"]
-    output = from_hex(delivery["revertData"])
+    message, delivery = delivered
+    output = from_hex(delivery.revert_data)
     known = abis()
-    owners = error_owners(ShardClient(client, int(message["destination"], 16)), known, message["to"], delivery["block"]["number"], output)
-    return printable(describe_failure(known, delivery["error"], output, owners))
+    owners = error_owners(ShardClient(client, message.destination), known, message.to, hex(delivery.block.number), output)
+    return printable(describe_failure(known, delivery.error or "failed", output, owners))
 
 
-def ran_nothing(message: Json) -> str:
+def ran_nothing(message: MessageStatus) -> str:
     """Return the warning for a cross-shard call or callback whose target address has no code."""
-    return f"the {noun_of(message)} ran nothing (no code at {with_checksum(message['to'])})"
+    return f"the {noun_of(message)} ran nothing (no code at {with_checksum(message.to)})"
 
 
-def problems_of(client: BatchClient, message: Json | None, abis: Callable[[], Abis]) -> Iterator[str]:
+def problems_of(client: BatchClient, message: MessageStatus, abis: Callable[[], Abis]) -> Iterator[str]:
     """Yield a warning if a cross-shard message failed or reached an address without code. Check its refund and callback too."""
-    if message is None or message.get("delivery") is None:
+    delivered = as_delivered(message)
+    if delivered is None:
         return
-    where = f"on shard {int(message['destination'], 16)}"
-    if message["delivery"]["status"] != "0x1":
-        yield f"the {noun_of(message)} failed {where}{failure_of(client, message, abis)}"
-    elif message["delivery"].get("noCode"):
+    where = f"on shard {message.destination}"
+    if not delivered.delivery.has_succeeded:
+        explain_delivery(ShardClient(client, message.destination), delivered.delivery)
+        yield f"the {noun_of(message)} failed {where}{failure_of(client, delivered, abis)}"
+    elif delivered.delivery.found_no_code:
         yield f"{ran_nothing(message)} {where}"
-    yield from problems_of(client, message.get("returned"), abis)
+    if message.returned is not None:
+        yield from problems_of(client, message.returned, abis)
 
 
-def noun_of(message: Json) -> str:
+def noun_of(message: MessageStatus) -> str:
     """Return "callback" for a message that carries a result, and "call" for any other."""
-    return "callback" if message["kind"] == RESULT else "call"
+    return "callback" if message.kind == RESULT else "call"

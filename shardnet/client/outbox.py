@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from primitives.api.parameters import NetworkParameters
 from primitives.errors import InvalidConfig, UserError
 from primitives.rules import NEWEST, VERSIONS
 from primitives.settings.message_limit import LIMIT_HINT
+from shardnet.client.api.reading import parse
 from shardnet.client.rpc import ShardClient
 
 GAS_MIN = 21_000
@@ -70,7 +72,7 @@ def call(rpc: ShardClient, shard: int, to: str, value: int, options: Call) -> So
     _check(int(limits, 16), int(terms, 16), shard, options)
     if options.callback_gas is not None:
         attached = value + int(quoted, 16) * CALLBACK_QUOTE_PERCENT // 100
-        rules = VERSIONS.get(int(parameters.get("rulesVersion", "0x1"), 16), VERSIONS[NEWEST])
+        rules = VERSIONS.get(parse("beacon_getParameters", parameters, NetworkParameters).rules_version, VERSIONS[NEWEST])
         details = (shard, to, value, options.gas, options.callback_gas, options.refund_to, options.data)
         return SourceTransaction(OUTBOX, attached, call_with_callback(rules, *details))
     fee = FEE_MULTIPLE * int(quoted, 16)

@@ -8,14 +8,29 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from eth_utils import to_checksum_address
+from msgspec import UNSET
 
+from primitives.api.message_simulation import Simulation
+from primitives.api.message_status import Delivery, MessageStatus
 from primitives.errors import UserError
 from shardnet.client import outbox
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import error_owners, is_precompile
 from shardnet.client.advice import error_advice, funding_advice, unit_advice
+from shardnet.client.api.messages import get_messages, simulate_transaction
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
-from shardnet.client.deliveries import RESULT, failure_of, noun_of, problems_of, ran_nothing, reason_of
+from shardnet.client.deliveries import (
+    CREDIT,
+    RESULT,
+    WITH_CALLBACK,
+    DeliveredMessage,
+    as_delivered,
+    failure_of,
+    noun_of,
+    problems_of,
+    ran_nothing,
+    reason_of,
+)
 from shardnet.client.fees import explain_wait, outbid
 from shardnet.client.format import show_coins
 from shardnet.client.gas import latest_rules
@@ -36,8 +51,6 @@ from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import held_advice
 from shardnet.client.traces.waiting import job_problems
 
-WITH_CALLBACK = "0x3"
-"""JSON-RPC code of the kind of message that is a call with a callback."""
 ADVICE = "advice"
 """Name of a progress step that only shows a hint or warning to the user."""
 
@@ -63,8 +76,8 @@ def run_steps(steps: Iterable[object]) -> None:
         pass
 
 
-def _held_notice(message: dict[str, Any]) -> str | None:
-    return f"the message is held: {held_advice(message)}" if message.get("held") else None
+def _held_notice(message: MessageStatus | None) -> str | None:
+    return f"the message is held: {held_advice(message)}" if message is not None and message.is_held else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,12 +185,12 @@ class TransactionTracker:
         else:
             yield from self._follow_message(transaction_hash)
 
-    def simulate(self) -> tuple[dict[str, str], dict[str, Any]]:
+    def simulate(self) -> tuple[dict[str, str], Simulation]:
         """Simulate the transaction without sending it. Return its call object and the result of shard_simulateTransaction."""
         assert self._request.key is not None, "the faucet's transfers are not simulated"
         self._check_shards()
         call = self._prepare(load_account(self._request.key).address)[1]
-        return call, self._rpc.call("shard_simulateTransaction", call)
+        return call, simulate_transaction(self._rpc, call)
 
     def _wait_for_receipt(self, transaction_hash: str, nonce: int) -> dict[str, Any] | None:
         """Return the transaction's receipt. Return None if it is the faucet's, and can no longer be mined."""
@@ -200,12 +213,10 @@ class TransactionTracker:
             return
         try:
             with handling(CallRefused):
-                messages = (self._client.call("shard_getCrossShardTransaction", transaction_hash) or {}).get("receipts", [])
+                messages = get_messages(self._client, transaction_hash)
         except CallRefused:
             messages = []
         for message in messages:
-            for each in filter(None, (message, message.get("returned"))):
-                explain_delivery(ShardClient(self._client, int(each["destination"], 16)), each.get("delivery"))
             yield from (Step(ADVICE, f"warning: {problem}") for problem in problems_of(self._client, message, self._abis))
         yield from self._report_jobs(request.shard, receipt, messages)
         held = next(filter(None, map(_held_notice, messages)), None)
@@ -213,50 +224,48 @@ class TransactionTracker:
             yield Step(ADVICE, held)
         if not is_direct:
             yield Step(ADVICE, f"it sent messages to other shards: {self._client.place.command(f'trace {transaction_hash}')} shows them")
-        elif messages and messages[0].get("delivery") is not None:
+        elif messages and messages[0].delivery is not None:
             yield Step(ADVICE, f"already delivered on shard {request.to_shard}")
         elif held is None:
             yield Step(ADVICE, f"not delivered on shard {request.to_shard} yet; --wait finalized follows a message to its end")
 
-    def _report_jobs(self, shard: int, receipt: dict[str, Any], messages: Sequence[dict[str, Any]] = ()) -> Iterator[Step]:
+    def _report_jobs(self, shard: int, receipt: dict[str, Any], messages: Sequence[MessageStatus] = ()) -> Iterator[Step]:
         """Yield a warning for each failed job of a transaction or delivery, and of its `messages`."""
         for problem in job_problems(self._client, self._abis, shard, receipt, messages):
             yield Step(ADVICE, f"warning: {problem}")
 
     def _follow_message(self, transaction_hash: str) -> Iterator[Step]:
-        message = yield from self._follow_delivery(transaction_hash, self._request.to_shard)
-        if message["delivery"]["status"] != "0x1":
-            yield from self._follow_refund(message)
-        delivered = message["delivery"]["transactionHash"]
-        yield self._wait_for_finality(transaction_hash, delivered, self._request.to_shard)
-        if message["kind"] == WITH_CALLBACK:
-            result = yield from self._follow_return(message)
-            if result is None or result["delivery"]["status"] != "0x1":
-                call_outcome = ran_nothing(message) if message["delivery"].get("noCode") else "the call succeeded"
+        delivered = yield from self._follow_delivery(transaction_hash, self._request.to_shard)
+        message, delivery = delivered
+        if not delivery.has_succeeded:
+            yield from self._follow_refund(delivered)
+        yield self._wait_for_finality(transaction_hash, delivery.transaction_hash, self._request.to_shard)
+        if message.kind == WITH_CALLBACK:
+            result = yield from self._follow_return(delivery)
+            if result is None or not result.delivery.has_succeeded:
+                call_outcome = ran_nothing(message) if delivery.found_no_code else "the call succeeded"
                 source = self._request.shard
                 destination = self._request.to_shard
                 reason = failure_of(self._client, result, self._abis) if result else ""
                 raise NotCompleted(f"{call_outcome} on shard {destination}, but its callback failed on shard {source}{reason}")
 
-    def _follow_delivery(self, name: str, shard: int) -> Generator[Step, None, dict[str, Any]]:
-        """Yield progress steps for a cross-shard message until it is delivered. Return the message's status.
+    def _follow_delivery(self, name: str, shard: int) -> Generator[Step, None, DeliveredMessage]:
+        """Yield progress steps for a cross-shard message until it is delivered. Return the message's status and its delivery.
 
         The message can be identified by its id, or by the hash of the transaction that sent it.
         """
         where = f"shard {shard}"
 
         def explain_hold() -> str | None:
-            return _held_notice(self._message_at(name, "held") or {})
+            return _held_notice(self._message(name))
 
-        status = self._wait("not in a final beacon block", lambda: self._message_at(name, "crosslink"), explain_hold)
-        link = status["crosslink"]
-        beacon = link["block"]
-        final = link.get("final")
-        number = int(beacon["number"], 16)
-        details: dict[str, object] = {"beacon_block": number, "root": beacon["hash"]}
-        details |= {"time_ms": int(final["timestampMs"], 16)} if final else {}
-        yield Step("crosslinked", f"crosslinked by beacon block {number}", details)
-        if held := _held_notice(status):
+        message = self._wait("not in a final beacon block", lambda: self._message(name, lambda each: each.crosslink), explain_hold)
+        link = message.crosslink
+        assert link is not None
+        details: dict[str, object] = {"beacon_block": int(link.block.number), "root": link.block.hash}
+        details |= {"time_ms": int(link.final.timestamp_ms)} if link.final else {}
+        yield Step("crosslinked", f"crosslinked by beacon block {link.block.number}", details)
+        if held := _held_notice(message):
             yield Step(ADVICE, held)  # The wait goes on, because another client may deliver the message.
         backlog = f"delivery continues without this command, and {self._client.place.status} shows any backlog of messages to {where}"
 
@@ -264,80 +273,73 @@ class TransactionTracker:
             return explain_hold() or backlog
 
         problem = f"not delivered on {where}"
-        message: dict[str, Any] = self._wait(
-            problem, lambda: self._message_at(name, "bundle") or self._message_at(name, "delivery"), explain
-        )
-        if message.get("bundle") is not None:
-            at: dict[str, object] = {"shard": shard, "time_ms": int(message["bundle"]["timestampMs"], 16)}
-            yield Step("received", f"received and proven on {where}", at)
-        message = self._wait(problem, lambda: self._message_at(name, "delivery"), explain)
-        block = message["delivery"]["block"]
-        delivered = message["delivery"]["transactionHash"]
-        number = int(block["number"], 16)
-        details = {"shard": shard, "block": number, "block_hash": block["hash"], "hash": delivered}
-        if message["kind"] == "0x0":
-            yield Step("credited", f"credited on {where} in block {number}: {delivered}", details)
-            return message
-        receipt = ShardClient(self._client, shard).call("eth_getTransactionReceipt", delivered)
+        message = self._wait(problem, lambda: self._message(name, lambda each: each.bundle or each.delivery), explain)
+        if message.bundle is not None:
+            yield Step("received", f"received and proven on {where}", {"shard": shard, "time_ms": int(message.bundle.timestamp_ms)})
+        delivered = self._wait(problem, lambda: as_delivered(self._message(name)), explain)
+        yield from self._report_delivery(delivered, shard)
+        return delivered
+
+    def _report_delivery(self, delivered: DeliveredMessage, shard: int) -> Iterator[Step]:
+        """Yield the step that describes a message's delivery on `shard`, and a warning for each of its failed jobs."""
+        message, delivery = delivered
+        hash = delivery.transaction_hash
+        number = int(delivery.block.number)
+        details: dict[str, object] = {"shard": shard, "block": number, "block_hash": delivery.block.hash, "hash": hash}
+        if message.kind == CREDIT:
+            yield Step("credited", f"credited on shard {shard} in block {number}: {hash}", details)
+            return
+        receipt = ShardClient(self._client, shard).call("eth_getTransactionReceipt", hash)
         gas = int(receipt["gasUsed"], 16)
         price = int(receipt["effectiveGasPrice"], 16)
-        details |= {"gas_used": gas, "gas_price": price}
-        called, failed = ("callback", "callback failed") if message["kind"] == RESULT else ("called", "failed")
-        has_succeeded = message["delivery"]["status"] == "0x1"
-        what = f"the {noun_of(message)} {'succeeded' if has_succeeded else 'failed'}"
-        has_no_code = message["delivery"].get("noCode")
-        if has_no_code is None:  # a node of an earlier release
-            has_no_code = has_succeeded and self._lacks_code(message["to"], shard, block["number"])
-        explain_delivery(ShardClient(self._client, shard), message["delivery"])
+        called, failed = ("callback", "callback failed") if message.kind == RESULT else ("called", "failed")
+        what = f"the {noun_of(message)} {'succeeded' if delivery.has_succeeded else 'failed'}"
+        has_no_code = delivery.found_no_code
+        if delivery.no_code is UNSET:  # a node of an earlier release
+            has_no_code = delivery.has_succeeded and self._lacks_code(message.to, shard, hex(number))
+        explain_delivery(ShardClient(self._client, shard), delivery)
         what = ran_nothing(message) if has_no_code else what
-        failure = failure_of(self._client, message, self._abis)
-        details |= {"no_code": has_no_code}
-        details |= (
-            {"reason": reason_of(self._client, message, self._abis), "revert_data": message["delivery"]["revertData"]} if failure else {}
-        )
-        text = f"{what} on {where} in block {number}{failure}, {gas} gas for {show_coins(gas * price)} coins: {delivered}"
-        yield Step(called if has_succeeded else failed, text, details)
+        failure = failure_of(self._client, delivered, self._abis)
+        details |= {"gas_used": gas, "gas_price": price, "no_code": has_no_code}
+        if failure:
+            details |= {"reason": reason_of(self._client, delivered, self._abis), "revert_data": delivery.revert_data}
+        text = f"{what} on shard {shard} in block {number}{failure}, {gas} gas for {show_coins(gas * price)} coins: {hash}"
+        yield Step(called if delivery.has_succeeded else failed, text, details)
         yield from self._report_jobs(shard, receipt)
-        return message
 
-    def _follow_refund(self, message: dict[str, Any]) -> Iterator[Step]:
+    def _follow_refund(self, call: DeliveredMessage) -> Iterator[Step]:
         """Track the refund of a failed cross-shard call. Always end by raising NotCompleted, which describes the failure."""
         source = self._request.shard
-        call_failed = f"the call failed on shard {self._request.to_shard}{failure_of(self._client, message, self._abis)}"
-        refund = yield from self._follow_return(message)
-        if refund is None:
+        call_failed = f"the call failed on shard {self._request.to_shard}{failure_of(self._client, call, self._abis)}"
+        returned = yield from self._follow_return(call.delivery)
+        if returned is None:
             raise NotCompleted(f"{call_failed}: nothing is refunded, because it carried no coins and used up its whole fee")
-        coins = show_coins(int(refund["amount"], 16))
-        to = refund["refundTo" if refund["kind"] == RESULT else "to"]
-        raise NotCompleted(f"{call_failed}: {coins} coins returned to {to_checksum_address(to)} on shard {source}")
+        refund = returned.message
+        to = refund.refund_to if refund.kind == RESULT else refund.to
+        raise NotCompleted(f"{call_failed}: {show_coins(refund.amount)} coins returned to {to_checksum_address(to)} on shard {source}")
 
-    def _follow_return(self, message: dict[str, Any]) -> Generator[Step, None, dict[str, Any] | None]:
-        """Follow the reply (a refund or result) to a cross-shard call. Return the reply's status, or None if no reply was sent."""
-        receipt = ShardClient(self._client, self._request.to_shard).call(
-            "eth_getTransactionReceipt", message["delivery"]["transactionHash"]
-        )
+    def _follow_return(self, delivery: Delivery) -> Generator[Step, None, DeliveredMessage | None]:
+        """Follow the reply (a refund or result) that a call's delivery has sent. Return the reply, or None if there is none."""
+        receipt = ShardClient(self._client, self._request.to_shard).call("eth_getTransactionReceipt", delivery.transaction_hash)
         ids = list(filter(None, map(sent_id, receipt["logs"])))
         if not ids:
             return None
         # The protocol's own message is always the last one sent.
         returned = yield from self._follow_delivery(ids[-1], self._request.shard)
-        yield self._wait_for_finality(ids[-1], returned["delivery"]["transactionHash"], self._request.shard)
+        yield self._wait_for_finality(ids[-1], returned.delivery.transaction_hash, self._request.shard)
         return returned
 
-    def _wait_for_finality(self, name: str, delivered: str, shard: int) -> Step:
-        def fetch() -> Any:
-            message = self._message_at(name, "delivery")
-            return message if message is not None and message["delivery"]["finalized"] else None
+    def _wait_for_finality(self, name: str, hash: str, shard: int) -> Step:
+        def finalized_block() -> int | None:
+            delivered = as_delivered(self._message(name))
+            return int(delivered.delivery.block.number) if delivered and delivered.delivery.finalized else None
 
-        block = int(self._wait(f"not final on shard {shard}", fetch)["delivery"]["block"]["number"], 16)
-        text = f"block {block} of shard {shard} is recorded in a final beacon block"
-        return Step("finalized", text, {"block": block, "hash": delivered})
+        block = self._wait(f"not final on shard {shard}", finalized_block)
+        return Step("finalized", f"block {block} of shard {shard} is recorded in a final beacon block", {"block": block, "hash": hash})
 
-    def _message_at(self, name: str, step: str) -> Any:
-        """Return a cross-shard message's status if the message has reached the given stage of delivery, else None."""
-        status = self._client.call("shard_getCrossShardTransaction", name)
-        receipt = status["receipts"][0] if status is not None and status["receipts"] else None
-        return receipt if receipt is not None and receipt.get(step) is not None else None
+    def _message(self, name: str, step: Callable[[MessageStatus], object] = lambda message: message) -> MessageStatus | None:
+        """Return a cross-shard message's status, or None if it is unknown or has not reached the step that `step` selects."""
+        return next((message for message in get_messages(self._client, name)[:1] if step(message) is not None), None)
 
     def _calls_nothing(self) -> bool:
         """Return whether the request is a contract call to an address that has no code."""
@@ -475,7 +477,7 @@ class TransactionTracker:
 
         self._wait(f"not {tag}", is_reached)
 
-    def _wait(self, problem: str, fetch: Callable[[], Any], explain: Callable[[], str | None] = lambda: None) -> Any:
+    def _wait(self, problem: str, fetch: Callable[[], Value | None], explain: Callable[[], str | None] = lambda: None) -> Value:
         return poll(fetch, self._deadline, lambda: self._timeout_error(problem, explain()))
 
     def _timeout_error(self, problem: str, reason: str | None) -> NotCompleted:

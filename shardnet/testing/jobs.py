@@ -12,6 +12,7 @@ from shardnet.client.adapters.directory import holds_jobs, registered, set_hold
 from shardnet.client.adapters.jobs import JobRecord, attempts_of, pending_jobs, read_job
 from shardnet.client.adapters.pending import BLOCKED_REASON, NO_REASON, UNKNOWN_REASON, WAITING_REASON, Job, retry_calls
 from shardnet.client.format import with_checksum
+from shardnet.client.idle_chains import is_idle
 from shardnet.client.sender import NotCompleted, poll
 from shardnet.testing.adapters import require_controls
 from shardnet.testing.messages import POLL_SECONDS, Message, delivered_message, find_delivery, sent_in
@@ -63,7 +64,7 @@ def settled_job(shard: Shard, job: JobRecord) -> JobRecord | None:
     if holds_jobs(rpc):
         raise NotCompleted(f"job {job.id} is held: call run_job or release_jobs before you wait for it")
     # A waiting job may be the one that blocks it.
-    is_due = any(each.state == "waiting" for each in pending) and shard.rpc("shard_getNetwork").get("minesOnDemand")
+    is_due = any(each.state == "waiting" for each in pending) and is_idle(rpc.call)
     return None if is_due else now
 
 

@@ -17,9 +17,12 @@ from shardnet.client.adapters.carriers import carried_id
 from shardnet.client.adapters.directory import NotAnAdapter
 from shardnet.client.adapters.jobs import failure_in
 from shardnet.client.adapters.pending import NO_REASON
+from shardnet.client.api.messages import get_message, get_messages
+from shardnet.client.calls import explain_delivery
+from shardnet.client.deliveries import DeliveredMessage, as_delivered
 from shardnet.client.format import with_checksum
 from shardnet.client.sender import NotCompleted
-from shardnet.testing.shards import Shard
+from shardnet.testing.shards import Shard, client_of
 from shardnet.testing.values import ContractError, Event
 
 POLL_SECONDS = 0.02
@@ -86,7 +89,7 @@ def sent_in(receipt: dict[str, Any]) -> list[Sent]:
     for log in receipt["logs"]:
         if log["address"] == _OUTBOX and log["topics"][:1] == [_SENT]:
             kind, sender, to, *_, data = OUTBOX_CONTRACT.decode_event("Sent", bytes.fromhex(log["data"][2:]))
-            found.append(Sent(log["topics"][1], int(log["topics"][2], 16), _kind({"kind": hex(kind), "sender": sender}), sender, to, data))
+            found.append(Sent(log["topics"][1], int(log["topics"][2], 16), _kind(kind, sender), sender, to, data))
     return found
 
 
@@ -94,14 +97,14 @@ def held_messages(shards: Sequence[Shard], *, keeps_encoding: bool = False) -> l
     """Return the cross-shard messages that are being held back, sorted by source, then destination, then age (oldest first)."""
     return [
         HeldMessage(
-            kind=_kind(each),
+            kind=_kind(int(each["kind"], 16), each["sender"]),
             source=int(each["source"], 16),
             destination=int(each["destination"], 16),
             id=each["id"],
             sender=with_checksum(each["sender"]),
             to=with_checksum(each["to"]),
             amount=int(each["amount"], 16),
-            data=bytes.fromhex(each["data"][2:]) if keeps_encoding else _call_data(each),
+            data=bytes.fromhex(each["data"][2:]) if keeps_encoding else _call_data(int(each["kind"], 16), each["data"]),
         )
         for each in shards[0].rpc("dev_heldMessages")
     ]
@@ -117,10 +120,9 @@ def wants_encoded_data() -> bool:
     return emulates(Earlier.ENCODED_HELD_DATA)
 
 
-def _call_data(message: dict[str, Any]) -> bytes:
+def _call_data(kind: int, encoded: str) -> bytes:
     """Return the call data of a message's delivery. JSON-RPC gives the protocol's encoding, which has a prefix for callbacks."""
-    kind = int(message["kind"], 16)
-    data = bytes.fromhex(message["data"][2:])
+    data = bytes.fromhex(encoded[2:])
     if kind == ReceiptKind.RESULT and (outcome := Outcome.decode(data, len(data))):
         return callback_data(outcome)
     return data[CALLBACK_GAS_BYTES:] if kind == ReceiptKind.CALL_WITH_CALLBACK else data
@@ -142,64 +144,70 @@ def find_delivery(source: Shard, destination: Shard, id: str) -> dict[str, Any] 
     """Return the receipt of a message's delivery, or None if it is in flight. Raise NotCompleted if the message is held."""
     __tracebackhide__ = True
     found: dict[str, Any] | None = destination.rpc("eth_getTransactionReceipt", id)
-    if found is None and any(each.get("held") for each in (source.rpc("shard_getCrossShardTransaction", id) or {}).get("receipts", ())):
+    if found is None and any(each.is_held for each in get_messages(client_of(source), id)):
         raise NotCompleted(f"message {id} is held: call deliver_message or release_messages before you wait for it")
     return found
 
 
 def beacon_message(source: Shard, id: str) -> Message | None:
     """Look up a shard's message to the beacon chain by id. Return None if the beacon chain has not processed it yet."""
-    found = source.rpc("shard_getCrossShardTransaction", id)
-    if found is None or (status := found["receipts"][0])["state"] != "delivered":
+    status = get_message(client_of(source), id)
+    if status is None or status.state != "delivered":
         return None
-    success = status["outcome"] != "failed"
+    success = status.outcome != "failed"
     return Message(
         kind="beacon",
         source=source.number,
-        destination=int(status["destination"], 16),
+        destination=int(status.destination),
         success=success,
         id=id,
         no_code=False,
-        reason=None if success else status["beacon"]["result"],
+        reason=None if success or status.beacon is None else status.beacon.result,
         error=None,
-        sender=with_checksum(status["sender"]),
-        to=with_checksum(status["to"]),
-        amount=int(status["amount"], 16),
+        sender=with_checksum(status.sender),
+        to=with_checksum(status.to),
+        amount=int(status.amount),
         events=[],
         receipt={},
     )
 
 
-def _kind(message: dict[str, Any]) -> str:
-    kind = int(message["kind"], 16)
-    return "refund" if kind == ReceiptKind.CREDIT and message["sender"].lower() == _OUTBOX else _KINDS.get(kind, "call")
+def _kind(kind: int, sender: str) -> str:
+    return "refund" if kind == ReceiptKind.CREDIT and sender.lower() == _OUTBOX else _KINDS.get(kind, "call")
+
+
+def read_delivered(destination: Shard, id: str) -> DeliveredMessage:
+    """Return the status of a message that has been delivered. Raise NotCompleted if the node does not report its delivery."""
+    delivered = as_delivered(get_message(client_of(destination), id))
+    if delivered is None:
+        raise NotCompleted(f"the node reports no delivery of message {id}: use a node that has the blocks of both shards")
+    return delivered
 
 
 def delivered_message(id: str, source: Shard, destination: Shard, receipt: dict[str, Any]) -> Message:
     """Describe a delivered message. An adapter's message counts as failed if a job failed within its delivery."""
-    (status,) = destination.rpc("shard_getCrossShardTransaction", id)["receipts"]
-    delivery = status["delivery"]
+    status, delivery = read_delivered(destination, id)
     failure = None
     if receipt["status"] != "0x1":
-        destination.explain(delivery)
-        output = bytes.fromhex((delivery.get("revertData") or "0x")[2:])
-        failure = destination.reverted(output, delivery.get("error") or "failed", status["to"])
-    elif carried_id(status["sender"], status["to"], _call_data(status)):
+        explain_delivery(client_of(destination), delivery)
+        output = bytes.fromhex((delivery.revert_data or "0x")[2:])
+        failure = destination.reverted(output, delivery.error or "failed", status.to)
+    elif carried_id(status.sender, status.to, _call_data(status.kind, status.data)):
         with suppress(NotAnAdapter):
-            outputs = [failure_in(log) for log in receipt["logs"] if log["address"] == status["to"].lower()]
+            outputs = [failure_in(log) for log in receipt["logs"] if log["address"] == status.to.lower()]
             failure = next((destination.reverted(output, NO_REASON) for output in outputs if output is not None), None)
     return Message(
-        kind=_kind(status),
+        kind=_kind(status.kind, status.sender),
         source=source.number,
         destination=destination.number,
         success=failure is None,
         id=id,
-        no_code=bool(delivery.get("noCode")),
+        no_code=delivery.found_no_code,
         reason=None if failure is None else failure.reason,
         error=None if failure is None else failure.error,
-        sender=with_checksum(status["sender"]),
-        to=with_checksum(status["to"]),
-        amount=int(status["amount"], 16),
+        sender=with_checksum(status.sender),
+        to=with_checksum(status.to),
+        amount=int(status.amount),
         events=destination.events(receipt),
         receipt=receipt,
     )

@@ -9,6 +9,7 @@ from typing import Literal, Self
 
 from eth_utils import to_checksum_address
 
+from primitives.api.network import NetworkSize
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from primitives.support.python_release import check_python_release
@@ -17,6 +18,7 @@ from shardnet.client.abis.lookup import NotDeployable, read_artifact
 from shardnet.client.abis.tokens import token_contract
 from shardnet.client.adapters.pending import Job, list_jobs
 from shardnet.client.adapters.placements import Placement
+from shardnet.client.api.reading import parse
 from shardnet.client.deployment import Deployment, constructor_inputs, deploy_everywhere, free_salt, link
 from shardnet.client.endpoints import node_url, public_url
 from shardnet.client.rpc import Client
@@ -55,6 +57,7 @@ class Network:
         self.explorer: str | None = None if process is None else process.ready["explorer"]
         try:
             network, unlocked = self._client.batch([("shard_getNetwork", ()), ("eth_accounts", ())], "/shard/0")
+            shard_count = parse("shard_getNetwork", network, NetworkSize).shard_count
         except UserError:
             self._client.close()
             raise
@@ -62,7 +65,7 @@ class Network:
         """The addresses of the funded test accounts."""
         keys = {each.address.lower(): each.key for each in TEST_ACCOUNTS if not unlocked}
         self._session = Session(self._client, self.accounts, keys, abis.load_abis((), self._folder))
-        self.shards = [Shard(self._session, shard, f"{self.url}/shard/{shard}") for shard in range(int(network["shardCount"], 16))]
+        self.shards = [Shard(self._session, shard, f"{self.url}/shard/{shard}") for shard in range(shard_count)]
 
     def __repr__(self) -> str:
         return f"<network at {public_url(self.url)}>"

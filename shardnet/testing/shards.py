@@ -12,7 +12,8 @@ from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.client import abis
 from shardnet.client.abis.proxies import ContractFinder, is_precompile
-from shardnet.client.calls import CALL_TRACER, call_object, cause_of, explain_delivery, failure_of, submit
+from shardnet.client.api.network import get_shard_count
+from shardnet.client.calls import CALL_TRACER, call_object, cause_of, failure_of, submit, traced_error
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import with_checksum
 from shardnet.client.logs import is_coin_transfer
@@ -152,7 +153,7 @@ class Shard:
         if is_precompile(address) or any(self.rpc("eth_getCode", address, block) != "0x" for block in ("latest", "pending")):
             return
         remedy = "check the address, or deploy it again if a revert to a snapshot has undone its deployment"
-        for shard in reversed(range(int(self.rpc("shard_getNetwork")["shardCount"], 16))):
+        for shard in reversed(range(get_shard_count(self._rpc))):
             with suppress(CallRefused):  # The node may not reach that shard.
                 if ShardClient(self._session.client, shard).call("eth_getCode", address, "latest") != "0x":
                     remedy = f"call it on shard {shard}, or deploy it here too"
@@ -165,7 +166,8 @@ class Shard:
 
     def explain(self, delivery: dict[str, Any]) -> None:
         """Update a delivered message's `error` field if the message failed because a nested call ran out of gas."""
-        explain_delivery(self._rpc, delivery)
+        if delivery and delivery.get("error"):
+            delivery["error"] = traced_error(self._rpc, delivery["transactionHash"], delivery["error"], delivery.get("revertData"))
 
     def events(self, receipt: dict[str, Any]) -> list[Event]:
         """Decode a JSON-RPC receipt's logs into events. Skip logs that are unknown or ambiguous, and Amsterdam's logs of coin transfers."""

@@ -13,17 +13,20 @@ from eth_account import Account
 from eth_account.signers.local import LocalAccount
 
 from node.emulation import emulated_artefact
+from primitives.api.message_status import CrossShardTransaction, MessageStatus
 from primitives.errors import InvalidConfig
 from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import DEPLOYER, Artefact, artefact, created_address
 from shardnet.apps.scenarios.chain import GAS, TRANSFER_GAS, NotPlayed, Receipt, ScenarioShard, Transaction
 from shardnet.apps.scenarios.contracts import COINS, Payment
+from shardnet.client.api.reading import parse
 from shardnet.client.idle_chains import mine_if_idle
 from shardnet.client.rpc import BatchClient
 
 QUOTE_PERCENT = 150
 """We attach this percentage of the quoted fee to a cross-shard message, in case the base fee rises. The excess is refunded."""
+_STATUS_METHOD = "shard_getCrossShardTransaction"
 
 
 @dataclass(frozen=True, slots=True)
@@ -312,24 +315,29 @@ class Stage:
         """
         deadline = time.monotonic() + self.seconds_max
         while True:
-            status = self.chains[0].ask("shard_getCrossShardTransaction", name)
-            message: dict[str, Any] | None = status["receipts"][0] if status and status["receipts"] else None
-            is_back = message is not None and (message["callback"] is None or (message["returned"] and message["returned"]["delivery"]))
-            if message is not None and message["delivery"] and is_back:
-                return message
+            found = self.chains[0].ask(_STATUS_METHOD, name)
+            messages = [] if found is None else parse(_STATUS_METHOD, found, CrossShardTransaction).receipts
+            if messages and _has_arrived(messages[0]):
+                status: dict[str, Any] = found["receipts"][0]
+                return status
             self.chains[0].pause(deadline, "waits for a message")
 
     def _message_cost(self, name: str) -> int:
         """Return the wei spent on gas to deliver a cross-shard message and its callback."""
-        message = self.arrival(name)
-        back = message["returned"]
-        if message["delivery"]["status"] != "0x1" or back["delivery"]["status"] != "0x1":
-            raise NotPlayed("a cross-shard call of the scenario failed on its destination shard: run the scenario again")
+        call = parse(_STATUS_METHOD, self.arrival(name), MessageStatus)
         cost = 0
-        for place, delivery in ((message["destination"], message["delivery"]), (message["source"], back["delivery"])):
-            receipt = self._chains[int(place, 16)].ask("eth_getTransactionReceipt", delivery["transactionHash"])
+        for message in (call, call.returned):
+            if message is None or message.delivery is None or not message.delivery.has_succeeded:
+                raise NotPlayed("a cross-shard call of the scenario failed on its destination shard: run the scenario again")
+            receipt = self._chains[message.destination].ask("eth_getTransactionReceipt", message.delivery.transaction_hash)
             cost += int(receipt["gasUsed"], 16) * int(receipt["effectiveGasPrice"], 16)
         return cost
+
+
+def _has_arrived(message: MessageStatus) -> bool:
+    """Return whether a message has been delivered, and its callback too if it has one."""
+    is_back = message.callback is None or (message.returned is not None and message.returned.delivery is not None)
+    return message.delivery is not None and is_back
 
 
 def fund(stages: Sequence[Stage], payer: LocalAccount, value: int) -> None:

@@ -13,6 +13,7 @@ from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import AdapterBuild
 from shardnet.client.adapters.directory import default_address, find_adapters, read, satellite_addresses
 from shardnet.client.advice import funding_advice
+from shardnet.client.api.network import get_shard_count
 from shardnet.client.calls import call_object, submit
 from shardnet.client.deployment import Deployment, deploy_everywhere
 from shardnet.client.format import show_coins, with_checksum
@@ -23,7 +24,7 @@ from shardnet.client.tracker import Step
 
 def shards_of(client: Client) -> list[ShardClient]:
     """Return a client for each shard of the network."""
-    return [ShardClient(client, shard) for shard in range(int(client.call("shard_getNetwork")["shardCount"], 16))]
+    return [ShardClient(client, shard) for shard in range(get_shard_count(client))]
 
 
 def existing_adapters(shards: Sequence[ShardClient], build: AdapterBuild) -> list[str]:

@@ -8,6 +8,7 @@ from itertools import islice
 
 from shardnet.client.adapters.carriers import carried_id
 from shardnet.client.adapters.directory import NotAnAdapter, adapter_interface, read
+from shardnet.client.api.messages import get_message
 from shardnet.client.rpc import ShardClient
 
 PARTS_CHECKED_MAX = 1_024
@@ -35,20 +36,21 @@ def lost_parts(source: ShardClient, destination: ShardClient, shards: tuple[int,
 def part_if_lost(source: ShardClient, destination: ShardClient, shards: tuple[int, int], adapter: str, number: int) -> LostPart | None:
     """Return a part if its latest carrier has been delivered, and it has not arrived."""
     carrier = "0x" + read(source, adapter, "carrierOf", shards[1], number).hex()
-    receipts = (source.call("shard_getCrossShardTransaction", carrier) or {}).get("receipts", ())
-    status = next((each for each in receipts if each["id"] == carrier), None)
-    if status is not None and status["state"] != "delivered":
+    status = get_message(source, carrier)
+    if status is not None and status.state != "delivered":
         return None
-    delivery = (status and status["delivery"]) or {}
-    if delivery and not delivery.get("error") and not delivery.get("noCode"):
+    delivery = None if status is None else status.delivery
+    if delivery is not None and not delivery.error and not delivery.found_no_code:
         return None
     # An earlier copy may have arrived, or this one since the first check.
     if not is_missing(destination, shards[0], adapter, number):
         return None
     if status is None:
         return LostPart(carrier, None, "the node lacks the block that sent it")
-    data = bytes.fromhex(status["data"][2:])
-    reason = f"shard {shards[1]} lacked the adapter" if delivery.get("noCode") else delivery.get("error") or "its delivery failed"
+    data = bytes.fromhex(status.data[2:])
+    reason = "its delivery failed"
+    if delivery is not None:
+        reason = delivery.error or f"shard {shards[1]} lacked the adapter"
     return LostPart(carried_id(adapter, adapter, data) or carrier, data, reason)
 
 

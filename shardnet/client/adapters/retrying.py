@@ -5,13 +5,14 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import Any
 
+from primitives.api.message_status import MessageStatus
 from shardnet.client.abis import Abis
 from shardnet.client.adapters.deploying import shards_of
 from shardnet.client.adapters.directory import Listed, NotAnAdapter
 from shardnet.client.adapters.jobs import failure_in, jobs_of
 from shardnet.client.adapters.pending import Job, SourcePruned, list_jobs, retry_calls
+from shardnet.client.api.messages import get_messages
 from shardnet.client.calls import call_object, cause_of, submit
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender, poll
@@ -87,7 +88,6 @@ def _attempt_key(job: Job) -> tuple[object, ...]:
     return job.destination, job.adapter, job.id, job.state == "undelivered"
 
 
-def _delivery_or_hold(rpc: ShardClient, hash: str) -> dict[str, Any] | None:
+def _delivery_or_hold(rpc: ShardClient, hash: str) -> MessageStatus | None:
     """Return the status of a transaction's message once it is delivered or held."""
-    receipts = (rpc.call("shard_getCrossShardTransaction", hash) or {}).get("receipts", ())
-    return next((each for each in receipts[:1] if each["state"] == "delivered" or each.get("held")), None)
+    return next((each for each in get_messages(rpc, hash)[:1] if each.state == "delivered" or each.is_held), None)

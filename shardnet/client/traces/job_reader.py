@@ -8,6 +8,8 @@ from functools import cache
 from itertools import islice
 from typing import NamedTuple
 
+from primitives.api.message_status import MessageStatus
+from primitives.api.messages import CrossShardMessage
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_QUEUED
 from shardnet.client.abis.proxies import ContractFinder
@@ -42,10 +44,10 @@ class Carrier(NamedTuple):
     """The number of the part that it holds, or None if it only brings gas."""
 
 
-def is_lost(message: Json) -> bool:
-    """Return whether a message of shard_getCrossShardTransaction was delivered without effect."""
-    delivery = message["delivery"]
-    return delivery is not None and (delivery["status"] != "0x1" or bool(delivery.get("noCode")))
+def is_lost(message: MessageStatus) -> bool:
+    """Return whether a message was delivered without effect."""
+    delivery = message.delivery
+    return delivery is not None and (not delivery.has_succeeded or delivery.found_no_code)
 
 
 def queued_by(shards: Sequence[ShardClient], id: str) -> str | None:
@@ -75,14 +77,14 @@ class JobReader:
         """Return the jobs that were queued or attempted, according to `logs`."""
         return [JobKey(shard, adapter, id) for adapter, id in job_ids_in(logs) if self.finder(shard).standard(adapter)]
 
-    def carrier(self, message: Json) -> Carrier | None:
-        """Return what a message in JSON-RPC form carries, or None if it is no call of an adapter to its twin."""
-        data = from_hex(message["data"])
-        source = int(message["source"], 16)
-        id = carried_id(message["sender"], message["to"], data)
-        if id is None or not self.finder(source).standard(message["sender"]):
+    def carrier(self, message: CrossShardMessage) -> Carrier | None:
+        """Return what a message carries, or None if it is no call of an adapter to its twin."""
+        data = from_hex(message.data)
+        source = int(message.source)
+        id = carried_id(message.sender, message.to, data)
+        if id is None or not self.finder(source).standard(message.sender):
             return None
-        return Carrier(JobKey(int(message["destination"], 16), message["to"], id), source, part_number(data) if is_part(data) else None)
+        return Carrier(JobKey(int(message.destination), message.to, id), source, part_number(data) if is_part(data) else None)
 
     def lost_part(self, carrier: Carrier) -> LostPart | None:
         """Return a carrier's part if it has not arrived, and no copy is in flight."""
@@ -94,14 +96,14 @@ class JobReader:
         """Return the id of the latest message that holds a carrier's part."""
         return "0x" + bytes(read(self.rpc(carrier.source), carrier.job.adapter, "carrierOf", carrier.job.shard, carrier.part)).hex()
 
-    def resends(self, carrier: Carrier, message: Json) -> list[str]:
+    def resends(self, carrier: Carrier, message: MessageStatus) -> list[str]:
         """Return the hashes of the transactions that have sent the part in `message` again, as far as the node has their blocks."""
-        if self.latest_copy(carrier) == message["id"]:
+        if self.latest_copy(carrier) == message.id:
             return []
         rpc = self.rpc(carrier.source)
         interface = adapter_interface()
         topics = ["0x" + interface.topics["Resent"].hex(), carrier.job.id]
-        blocks = int(message["sent"]["block"]["number"], 16), int(rpc.call("eth_blockNumber"), 16)
+        blocks = int(message.sent.block.number), int(rpc.call("eth_blockNumber"), 16)
         hashes = []
         with suppress(CallRefused), handling(CallRefused):
             for log in islice(read_logs(rpc, carrier.job.adapter, topics, *blocks, skips_missing=True), RESENDS_MAX):

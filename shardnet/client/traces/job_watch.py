@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from primitives.api.message_status import MessageStatus
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_DONE
 from shardnet.client.adapters.directory import holds_jobs
 from shardnet.client.adapters.jobs import attempts_of, pending_jobs, read_job
 from shardnet.client.adapters.pending import latest_reason
+from shardnet.client.idle_chains import is_idle
 from shardnet.client.rpc import Client
 from shardnet.client.sender import NotCompleted
 from shardnet.client.traces.job_nodes import retry_advice
@@ -54,11 +56,11 @@ class JobWatch:
         self._require_room(len(self._open))
         return True
 
-    def note_message(self, message: Json) -> bool:
+    def note_message(self, message: MessageStatus) -> bool:
         """Note a held or delivered message. Return whether it is an adapter's, whose failure counts only as that of its job."""
         carrier = self._reader.carrier(message)
-        if message.get("held"):
-            self._seen.add(message["id"])
+        if message.is_held:
+            self._seen.add(message.id)
         if carrier is not None and carrier.part is not None and is_lost(message):
             self._lost[carrier] = None
             self._require_room(len(self._lost))
@@ -108,7 +110,7 @@ class JobWatch:
             self.states[key] = JobState("held")
         else:
             # A waiting job may be the one that blocks this one.
-            is_due = (has_waiting or job.state == "waiting") and self._client.call("shard_getNetwork").get("minesOnDemand")
+            is_due = (has_waiting or job.state == "waiting") and is_idle(self._client.call)
             self.states[key] = JobState("due" if is_due else job.state)
         for attempt in attempts_of(rpc, job, is_latest_only=True) if job else ():
             if attempt.transaction not in self._seen and (receipt := rpc.call("eth_getTransactionReceipt", attempt.transaction)):

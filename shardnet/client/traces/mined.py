@@ -6,9 +6,14 @@ import re
 from contextlib import suppress
 from functools import partial
 
+from primitives.api.accounts import DroppedTransaction
+from primitives.api.message_status import Delivery, MessageStatus
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis
+from shardnet.client.api.messages import get_message
+from shardnet.client.api.network import get_shard_count
+from shardnet.client.api.reading import read_optional
 from shardnet.client.format import with_checksum
 from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import CallRefused, Client, ShardClient
@@ -55,7 +60,7 @@ class _Collector:
         self.jobs = JobNodes(JobReader(client, abis), client.place, self._later)
         self._client = client
         self._abis = abis
-        self._shard_count = int(client.call("shard_getNetwork")["shardCount"], 16)
+        self._shard_count = get_shard_count(client)
         self._path: set[str] = set()
         """The requested message and its ancestors. They are followed even beyond `MESSAGES_MAX`."""
         self._followed: set[str] = set()
@@ -67,9 +72,9 @@ class _Collector:
         """The shard and the block of the transaction at the root of the tree."""
 
     def root(self, name: str) -> Node:
-        while (message := self._status(name)) is not None:
+        while (message := get_message(self._client, name)) is not None:
             self._path.add(name)
-            parent = message["sent"]["transactionHash"]
+            parent = message.sent.transaction_hash
             if len(self._path) == ANCESTORS_MAX:
                 node = self._message(name, 0)
                 node.children.insert(0, remark(f"sent by {parent}: trace that hash for the earlier part"))
@@ -81,8 +86,8 @@ class _Collector:
                 return self._transaction(shard, transaction, 0)
         for shard in range(self._shard_count):
             with suppress(CallRefused), handling(CallRefused):  # Older nodes lack the method.
-                if dropped := ShardClient(self._client, shard).call("shard_getDroppedTransaction", name):
-                    raise UserError(f"shard {shard} dropped {name} because {printable(str(dropped['message']))}")
+                if dropped := read_optional(ShardClient(self._client, shard), "shard_getDroppedTransaction", DroppedTransaction, name):
+                    raise UserError(f"shard {shard} dropped {name} because {printable(dropped.message)}")
         from shardnet.client.traces.job_reader import queued_by
 
         if queuing := queued_by([ShardClient(self._client, shard) for shard in range(self._shard_count)], name):
@@ -90,11 +95,6 @@ class _Collector:
         advice = "check the hash and the network, or use a node that has not pruned its block"
         advice += "; if you sent it to a node that is down, do not send it again, because that node may still have it"
         raise UserError(f"no shard has a transaction or message with the hash {name}: {advice}")
-
-    def _status(self, name: str) -> Json | None:
-        """Return the status of the cross-shard message with this id, or None if it is unknown."""
-        found = self._client.call("shard_getCrossShardTransaction", name)
-        return next((message for message in found["receipts"] if message["id"] == name), None) if found else None
 
     def _transaction(self, shard: int, transaction: Json, depth: int) -> Node:
         name = transaction["hash"]
@@ -105,7 +105,7 @@ class _Collector:
         self._start = self._start or (shard, block)
         text = f"transaction of {with_checksum(transaction['from'])} on shard {shard}, block {block}: {name}"
         node = Node(text, fields)
-        node.children = self._execution(node, shard, name, {}, depth + 1)
+        node.children = self._execution(node, shard, name, None, depth + 1)
         return node
 
     def _later(self, shard: int, name: str, depth: int) -> Node:
@@ -134,36 +134,36 @@ class _Collector:
 
     def _message(self, name: str, depth: int) -> Node:
         is_over = depth >= DEPTH_MAX or (len(self._followed) >= MESSAGES_MAX and name not in self._path)
-        message = None if is_over else self._status(name)
+        message = None if is_over else get_message(self._client, name)
         self._followed.add(name)
         if message is None:
             if self._precedes_fork():
                 return remark(f"message {name} was sent before the fork: trace that hash on the original network")
             return remark(f"message {name} is not shown: trace that hash {'for this part' if is_over else 'again in a moment'}")
-        delivery = message["delivery"]
-        shard = int(message["destination"], 16)
-        block = delivery and int(delivery["block"]["number"], 16)
-        where = f", block {block}" if delivery else "" if message["state"] == "delivered" else f", in flight ({message['state']})"
-        where = ", held" if message.get("held") else where
+        delivery = message.delivery
+        shard = int(message.destination)
+        block = None if delivery is None else int(delivery.block.number)
+        where = _progress_text(message)
         if shard == self._shard_count:
-            result = (message.get("beacon") or {}).get("result")
-            where += "" if result is None else ", accepted" if result == "done" else f", rejected ({result})"
-            fields = message_node(message, message["state"], "").fields | {"kind": "beacon", "block": block, "result": result}
+            result = None if message.beacon is None else message.beacon.result
+            if result is not None:
+                where += ", accepted" if result == "done" else f", rejected ({result})"
+            fields = message_node(message, message.state, "").fields | {"kind": "beacon", "block": block, "result": result}
             return Node(f"message to the beacon chain{where}: {name}", fields)
-        node = message_node(message, message["state"], where)
+        node = message_node(message, message.state, where)
         node.text = f"{node.text}: {name}"
         node.fields["block"] = block
         self.jobs.note_message(node, message, depth + 1)
         if delivery and node.fields["kind"] not in ("transfer", "refund"):
             node.children = self._execution(node, shard, name, delivery, depth + 1)
-        elif message.get("held"):
+        elif message.is_held:
             node.fields["held"] = True
             node.children = [remark(held_advice(message))]
-        elif not delivery and message["state"] == "delivered":
+        elif not delivery and message.state == "delivered":
             node.children = [remark("it was delivered, but no reachable node has that block any more")]
         return node
 
-    def _execution(self, parent: Node, shard: int, name: str, delivery: Json, depth: int) -> list[Node]:
+    def _execution(self, parent: Node, shard: int, name: str, delivery: Delivery | None, depth: int) -> list[Node]:
         """Return the children of `parent`, the transaction with hash `name`. `delivery` is its status if it delivered a message."""
         rpc = ShardClient(self._client, shard)
         receipt = rpc.call("eth_getTransactionReceipt", name)
@@ -179,7 +179,10 @@ class _Collector:
         except CallRefused as error:
             frame = _untraced(rpc.call("eth_getTransactionByHash", name), receipt, delivery)
             remarks = [remark(f"no inner calls: {error.message}")]
-        frame |= {field: delivery[field] for field in ("error", "noCode") if delivery.get(field)}
+        if delivery is not None and delivery.error:
+            frame["error"] = delivery.error
+        if delivery is not None and delivery.found_no_code:
+            frame["noCode"] = True
         self._delivered[name] = Delivered(decoder, frame)
         decoder.add_revert_line(frame, partial(rpc.call, "debug_traceTransaction", name))
         nodes = [self._frame(decoder, frame, depth), *remarks]
@@ -211,7 +214,16 @@ class _Collector:
         return node
 
 
-def _untraced(transaction: Json, receipt: Json, delivery: Json) -> Json:
+def _progress_text(message: MessageStatus) -> str:
+    """Return the words that follow a message's destination, such as ", block 7"."""
+    if message.is_held:
+        return ", held"
+    if message.delivery is not None:
+        return f", block {message.delivery.block.number}"
+    return "" if message.state == "delivered" else f", in flight ({message.state})"
+
+
+def _untraced(transaction: Json, receipt: Json, delivery: Delivery | None) -> Json:
     """Build a substitute top-level call frame for a transaction that the node cannot trace."""
     is_failed = receipt["status"] != "0x1"
     to = transaction["to"] or receipt["contractAddress"]
@@ -222,7 +234,7 @@ def _untraced(transaction: Json, receipt: Json, delivery: Json) -> Json:
         "input": transaction["input"],
         "value": transaction["value"],
         "gasUsed": receipt["gasUsed"],
-        "output": delivery.get("revertData"),
+        "output": None if delivery is None else delivery.revert_data,
         "error": "failed" if is_failed else None,
         "logs": [] if is_failed else [log | {"position": "0x0"} for log in receipt["logs"]],
     }

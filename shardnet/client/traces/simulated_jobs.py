@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from primitives.api.forms import to_json
+from primitives.api.message_simulation import SimulatedLog, SimulatedMessage
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_DONE, JOB_FAILED, JOB_QUEUED
 from shardnet.client.adapters.jobs import failure_in
@@ -22,16 +24,16 @@ class SimulatedJobs:
         self._reader = JobReader(client, abis)
         self._latest: dict[JobKey, tuple[Node, Json]] = {}
 
-    def note_message(self, node: Node, message: Json) -> None:
+    def note_message(self, node: Node, message: SimulatedMessage) -> None:
         """Mark the node of a message between adapters, and note the jobs of any message's delivery."""
         if (carrier := self._reader.carrier(message)) is not None:
             node.fields["job"] = carrier.job.id
-        if message["delivery"]:
-            self.note_logs(node, node.fields["destination"], message["delivery"]["logs"])
+        if message.delivery is not None:
+            self.note_logs(node, node.fields["destination"], message.delivery.logs)
 
-    def note_logs(self, parent: Node, shard: int, logs: list[Json]) -> None:
+    def note_logs(self, parent: Node, shard: int, logs: list[SimulatedLog]) -> None:
         """Note the jobs in the logs of the transaction or message `parent`."""
-        self._latest |= {key: (parent, log) for log in logs for key in self._reader.jobs_in(shard, [log])}
+        self._latest |= {key: (parent, log) for log in to_json(logs) for key in self._reader.jobs_in(shard, [log])}
 
     def attach(self) -> None:
         """Add a node for each job."""

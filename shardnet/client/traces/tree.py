@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
+from primitives.api.messages import CrossShardMessage
 from primitives.support.texts import printable
 from shardnet.client.format import show_coins
 
@@ -44,9 +45,9 @@ def remark(text: str) -> Node:
     return Node(f"({text})", {"type": "remark", "text": text})
 
 
-def held_advice(message: Json) -> str:
+def held_advice(message: CrossShardMessage) -> str:
     """Return the JSON-RPC calls that deliver a held message, as advice for the user."""
-    channel = f"{int(message['source'], 16)}, {int(message['destination'], 16)}"
+    channel = f"{message.source}, {message.destination}"
     return f"dev_deliverMessage({channel}) delivers this channel's oldest message, and dev_holdMessages(false) releases all"
 
 
@@ -55,27 +56,26 @@ def abbreviated(digits: str) -> str:
     return digits if len(digits) <= 18 else f"{digits[:6]}…{digits[-4:]}"
 
 
-def message_node(message: Json, state: str, where: str) -> Node:
-    """Convert a cross-shard message from JSON-RPC form to a call tree node. `where` is text to display after the destination shard."""
-    kind = _KINDS.get(int(message["kind"], 16), "call")
-    kind = "refund" if kind == "transfer" and message["sender"] == OUTBOX else kind
-    source, destination, amount = (int(message[name], 16) for name in ("source", "destination", "amount"))
+def message_node(message: CrossShardMessage, state: str, where: str) -> Node:
+    """Return the call tree node of a cross-shard message. `where` is text to display after the destination shard."""
+    kind = _KINDS.get(message.kind, "call")
+    kind = "refund" if kind == "transfer" and message.sender == OUTBOX else kind
     fields = {
         "type": "message",
-        "id": message["id"],
+        "id": message.id,
         "kind": kind,
-        "source": source,
-        "destination": destination,
-        "sender": message["sender"],
-        "to": message["to"],
-        "refund_to": message["refundTo"],
-        "amount": str(amount),
-        "gas_limit": int(message["gasLimit"], 16),
+        "source": int(message.source),
+        "destination": int(message.destination),
+        "sender": message.sender,
+        "to": message.to,
+        "refund_to": message.refund_to,
+        "amount": str(message.amount),
+        "gas_limit": int(message.gas_limit),
         "state": state,
     }
-    text = f"{kind} to shard {destination}{where}"
-    if kind == "result" and amount:
-        text += f", refunds {show_coins(amount)} coins to {abbreviated(message['refundTo'])}"
+    text = f"{kind} to shard {message.destination}{where}"
+    if kind == "result" and message.amount:
+        text += f", refunds {show_coins(message.amount)} coins to {abbreviated(message.refund_to)}"
     elif kind in ("transfer", "refund"):
-        text += f", {show_coins(amount)} coins for {abbreviated(message['to'])}"
+        text += f", {show_coins(message.amount)} coins for {abbreviated(message.to)}"
     return Node(text, fields)

@@ -8,8 +8,11 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from primitives.api.message_status import MessageStatus
 from shardnet.client.abis import Abis
 from shardnet.client.abis.adapters import JOB_FAILED
+from shardnet.client.api.messages import get_message
+from shardnet.client.api.network import get_shard_count
 from shardnet.client.rpc import CallRefused, Client, ShardClient, protocol_tags
 from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.sent.guard import handling
@@ -32,7 +35,7 @@ class MessageWaiter:
         self._jobs = jobs
         self._client = client
         self._needs_finality = needs_finality
-        self._shard_count = int(client.call("shard_getNetwork")["shardCount"], 16)
+        self._shard_count = get_shard_count(client)
         self.pending = deque(_sent_by(receipt))
         """The ids of the messages that are neither delivered nor held."""
         self.held = 0
@@ -80,38 +83,39 @@ class MessageWaiter:
 
     def _finish(self, name: str) -> bool:
         """Return whether a message needs no more waiting. If so, count its outcome and queue the messages that it sent."""
-        status = self._client.call("shard_getCrossShardTransaction", name) or {"receipts": []}
-        message = next((each for each in status["receipts"] if each["id"] == name), None)
+        message = get_message(self._client, name)
         if message is None:
             return False
-        if message.get("held"):
+        if message.is_held:
             self.held += 1
             if self._jobs is not None:
                 self._jobs.note_message(message)
             return True
-        shard = int(message["destination"], 16)
+        shard = int(message.destination)
         if shard == self._shard_count:
-            result = (message.get("beacon") or {}).get("result")
-            self.failed += result not in (None, "done")
-            return result is not None or message["state"] == "delivered"
-        delivery = message["delivery"]
-        if delivery is None or (self._needs_finality and not delivery["finalized"]):
+            result = None if message.beacon is None else message.beacon.result
+            if result not in (None, "done"):
+                self.failed += 1
+            return result is not None or message.state == "delivered"
+        delivery = message.delivery
+        if delivery is None or (self._needs_finality and not delivery.finalized):
             return False
-        receipt = ShardClient(self._client, shard).call("eth_getTransactionReceipt", delivery["transactionHash"])
+        receipt = ShardClient(self._client, shard).call("eth_getTransactionReceipt", delivery.transaction_hash)
         if receipt is None:
             return False
         is_carrier = self._jobs is not None and self._jobs.note_message(message)
-        self.failed += delivery["status"] != "0x1" and not is_carrier
+        if not delivery.has_succeeded and not is_carrier:
+            self.failed += 1
         # A job's attempt may have been seen before its message.
         if self._jobs is None or self._jobs.note_receipt(shard, receipt):
             self.pending.extend(_sent_by(receipt))
         return True
 
 
-def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: Json, messages: Sequence[Json] = ()) -> list[str]:
+def job_problems(client: Client, abis: Callable[[], Abis], shard: int, receipt: Json, messages: Sequence[MessageStatus] = ()) -> list[str]:
     """Return a sentence for each job that has failed so far, of a transaction or delivery and of its `messages`. This does not wait."""
     # These checks keep other transactions from loading the adapters' code and the project's ABIs.
-    may_be_carried = any(each["sender"] == each["to"] and each["data"].startswith(_ARRIVE) for each in messages)
+    may_be_carried = any(each.sender == each.to and each.data.startswith(_ARRIVE) for each in messages)
     if not may_be_carried and not any(log["topics"][:1] == [JOB_FAILED] for log in receipt.get("logs", ())):
         return []
     from shardnet.client.traces.job_watch import JobWatch

@@ -23,7 +23,7 @@ from shardnet.client.calls import call_object
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import CallRefused
 from shardnet.testing.jobs import hold_jobs
-from shardnet.testing.messages import HeldMessage, held_messages
+from shardnet.testing.messages import HeldMessage, held_messages, read_delivered
 from shardnet.testing.orders.ordered import lacks_next_nonce, ordered_jobs
 from shardnet.testing.shards import Shard, client_of
 
@@ -226,9 +226,8 @@ class Scheduler:
 
     def _require_arrival(self, part: HeldMessage) -> None:
         """Raise UserError if a part was delivered without effect. The search would miss its job."""
-        (status,) = self._shards[part.destination].rpc("shard_getCrossShardTransaction", part.id)["receipts"]
-        delivery = status["delivery"]
-        if cause := "no adapter is there" if delivery.get("noCode") else delivery.get("error"):
+        delivery = read_delivered(self._shards[part.destination], part.id).delivery
+        if cause := "no adapter is there" if delivery.found_no_code else delivery.error:
             remedy = "deploy the adapter on all shards, and do not raise the base fee in a step"
             raise UserError(f"explore() cannot deliver an adapter's message to shard {part.destination} ({cause}): {remedy}")
 

@@ -16,6 +16,8 @@ from shardnet.client.outbox import Call
 from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import TransactionTracker
+from tests.shardnet import message_results as results
+from tests.shardnet.beacon_results import parameters_result
 from tests.shardnet.cli.fake_rpc import FakeClient
 from tests.shardnet.cli.test_commands import Captured, run
 from tests.shardnet.client.test_tracker import DELIVERED, HASH, TO, client, names, sent, wanted
@@ -24,7 +26,6 @@ ME = TEST_ACCOUNTS[0].address.lower()
 GAS, QUOTE, COIN = 200_000, 400_000 * 10**9, 10**18
 LIMITS = 500 | 200_000 << 64 | 4096 << 128 | 1_000_000 << 192
 REFUND_ID, REFUNDED = "0x" + "ee" * 32, "0x" + "ef" * 32
-CROSSLINK = {"block": {"number": "0x9", "hash": HASH}}
 
 
 @pytest.fixture(autouse=True)
@@ -33,9 +34,10 @@ def _no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def life(kind: str, status: str, name: str, amount: int = 5, **more: Any) -> dict[str, Any]:
-    delivery = {"block": {"number": "0x6", "hash": HASH}, "transactionHash": name, "status": status, "finalized": True}
-    told = {"kind": kind, "amount": hex(amount), "to": ME, "crosslink": CROSSLINK, "delivery": delivery}
-    return {"receipts": [told | more]}
+    delivery = results.delivery(transactionHash=name, status=status)
+    return results.transaction(
+        results.message(kind=kind, amount=hex(amount), to=ME, crosslink=results.crosslink(9), delivery=delivery, **more)
+    )
 
 
 def calling(
@@ -53,7 +55,7 @@ def calling(
         eth_call=lambda call, block: hex(QUOTE),
         eth_getTransactionReceipt=receipt,
         shard_getCrossShardTransaction=lives.get,
-        beacon_getParameters=lambda: parameters,
+        beacon_getParameters=lambda: parameters_result(**parameters),
     )
 
 

@@ -12,10 +12,12 @@ from primitives.dev_accounts import FAUCET_ACCOUNT, TEST_ACCOUNTS
 from primitives.errors import InvalidConfig, UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client import tracker
+from shardnet.client.api.reading import InvalidResult
 from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import ADVICE, TransactionRequest, TransactionTracker
+from tests.shardnet import message_results as results
 from tests.shardnet.cli.fake_rpc import FakeClient
 from tests.shardnet.network_results import dropped_result
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -98,14 +100,15 @@ def test_call_to_an_account_without_code_warns_before_sending() -> None:
 
 
 def test_cross_shard_transfer_reports_each_step_in_order() -> None:
-    crosslink = {"block": {"number": "0x9", "hash": HASH}}
-    delivery = {"block": {"number": "0x6", "hash": HASH}, "transactionHash": DELIVERED, "status": "0x1", "finalized": False}
+    def crosslinked(**steps: Any) -> dict[str, Any]:
+        return results.transaction(results.message(crosslink=results.crosslink(9), **steps))
+
     lives = chain(
-        [None, {"receipts": []}, {"receipts": [{"kind": "0x0", "crosslink": None, "delivery": None}]}],
-        repeat({"receipts": [{"kind": "0x0", "crosslink": crosslink, "delivery": None}]}, 2),
-        repeat({"receipts": [{"kind": "0x0", "crosslink": crosslink, "bundle": {"timestampMs": "0x7"}, "delivery": None}]}, 2),
-        repeat({"receipts": [{"kind": "0x0", "crosslink": crosslink, "delivery": delivery}]}, 3),
-        repeat({"receipts": [{"kind": "0x0", "crosslink": crosslink, "delivery": delivery | {"finalized": True}}]}),
+        [None, results.transaction(), results.transaction(results.message())],
+        repeat(crosslinked(), 2),
+        repeat(crosslinked(bundle={"timestamp": "0x0", "timestampMs": "0x7"}), 2),
+        repeat(crosslinked(delivery=results.delivery(transactionHash=DELIVERED, finalized=False)), 3),
+        repeat(crosslinked(delivery=results.delivery(transactionHash=DELIVERED))),
     )
     fake = client(shard_getCrossShardTransaction=lambda hash: next(lives))
     steps = list(TransactionTracker(fake, wanted(to_shard=1), HANG_TIMEOUT_SECONDS).steps())
@@ -119,6 +122,12 @@ def test_cross_shard_transfer_reports_each_step_in_order() -> None:
     data = bytes(fields["data"])
     assert data[:4] == OUTBOX_CONTRACT.methods["transfer"][0]
     assert decode(("uint32", "address"), data[4:]) == (1, TO)
+
+
+def test_invalid_status_of_a_message_is_reported_with_the_name_of_its_field() -> None:
+    status = results.transaction(results.message(crosslink=results.crosslink(9), delivery=results.delivery(block=None)))
+    with pytest.raises(InvalidResult, match=r"shard_getCrossShardTransaction .*receipts\[0\]\.delivery\.block"):
+        names(client(shard_getCrossShardTransaction=lambda hash: status), wanted(to_shard=1))
 
 
 def test_tracker_raises_not_completed_error_for_a_failed_transaction() -> None:

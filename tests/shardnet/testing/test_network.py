@@ -41,6 +41,7 @@ def test_wait_for_messages_reports_the_outcome_of_each_kind_of_message(network):
     tickets, alice = network.deploy_everywhere(TICKETS), network.accounts[0]
     (transfer,) = network.wait_for_messages(send_to_outbox(network, "transfer", 1, alice, value=5))
     assert (transfer.kind, transfer.amount, transfer.success) == ("transfer", 5, True)
+    assert type(transfer.amount) is int
     data = bytes.fromhex("ffffffff")
     call, refund = network.wait_for_messages(send_to_outbox(network, "send", 1, tickets.address, 7, 50_000, alice, data, value=FEE))
     assert (call.reason, call.error, refund.kind, refund.to) == ("execution reverted", None, "refund", alice)

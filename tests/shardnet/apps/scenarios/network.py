@@ -14,6 +14,7 @@ from shard.views import CallRequest, big
 from shardnet.client.rpc import CallRefused
 from tests.shard.contracts.kit.world import LaterShard, header_of
 from tests.shard.engine.support import key
+from tests.shardnet import message_results as results
 from tests.shardnet.beacon_results import parameters_result
 
 PAYER = "0x" + key(0).secret.hex()
@@ -131,19 +132,19 @@ class Network:
         outcome, sent = chain.run(lambda block: block.apply(transaction, sender))
         assert outcome.hash == transaction.hash
         chain.transactions[_hex(outcome.hash)] = {"from": _hex(sender), "input": _hex(transaction.data)}
-        self.lives[_hex(outcome.hash)] = {"receipts": [self._deliver(receipt) for receipt in sent]}
+        self.lives[_hex(outcome.hash)] = results.transaction(*map(self._deliver, sent))
         return _hex(outcome.hash)
 
     def _deliver(self, receipt):
         outcome, sent = self.chains[receipt.destination].run(lambda block: block.deliver(receipt))
         returned = [self._deliver(each) for each in sent]
-        return {
-            "source": hex(receipt.source),
-            "destination": hex(receipt.destination),
-            "returned": returned[-1] if returned else None,
-            "delivery": {"transactionHash": _hex(outcome.hash), "status": hex(outcome.status)},
-            "callback": {} if returned else None,
-        }
+        return results.message(
+            source=hex(receipt.source),
+            destination=hex(receipt.destination),
+            returned=returned[-1] if returned else None,
+            delivery=results.delivery(transactionHash=_hex(outcome.hash), status=hex(outcome.status)),
+            callback=results.callback() if returned else None,
+        )
 
     def shard_getCrossShardTransaction(self, chain, name):  # noqa: N802
         return self.lives[name]
