@@ -329,7 +329,8 @@ def _progress(move: MoveStatus, step: MoveStep) -> Iterator[Step]:
     shard = int(step.shard)
     block = int(step.block_number)
     details = {"id": move.id, "shard": shard, "block": block, "timestamp": int(step.timestamp)}
-    yield Step(step.step, STEP_TEXTS[step.step].format(shard=shard, block=block), details)
+    text = STEP_TEXTS.get(step.step, "{step} on shard {shard} in block {block}")  # A newer node may report further steps.
+    yield Step(step.step, text.format(step=step.step, shard=shard, block=block), details)
     if step.step == "requested":
         due = int(move.due)
         yield Step("announced", f"it can leave from block {due} of shard {shard} on", {"id": move.id, "shard": shard, "block": due})

@@ -70,11 +70,12 @@ def _load_table(network: NetworkLoad) -> list[str]:
         if load is None:
             rows.append((str(entry.shard), "unknown", "", "", ""))
             continue
+        limit = LIMITS.get(load.fullest.limit) or printable(load.fullest.limit)
         rows.append(
             (
                 str(entry.shard),
                 percent(load.gas, total),
-                f"{LIMITS[load.fullest.limit]} {percent(load.fullest.gas, load.fullest.max)}",
+                f"{limit} {percent(load.fullest.gas, load.fullest.max)}",
                 percent(load.crossing, load.transactions),
                 percent(load.split, load.transactions),
             )
@@ -117,7 +118,7 @@ def _advice(place: int, move: SuggestedMove) -> list[str]:
         f" Pays for itself in {counted(move.epochs, 'epochs')}.",
         *(f"   With it moves {one.address}." for one in others),
         f"   Crossing: {crossing}. Load: {loads} %.",
-        *(f"   Warning for {short(one.contract)}: {one.message}" for one in move.warnings),
+        *(f"   Warning for {short(one.contract)}: {printable(one.message)}" for one in move.warnings),
     ]
 
 
@@ -132,7 +133,7 @@ def choose(uses: tuple[str, ...], deployer: str, data_dir: Path, node: int, rpc:
         print_json(response)
         return
     choice = parse("shard_chooseShard", response, ShardChoice)
-    click.echo(f"shard {choice.shard}, chain id {choice.chain_id}, endpoint {choice.endpoint}")
+    click.echo(f"shard {choice.shard}, chain id {choice.chain_id}, endpoint {printable(choice.endpoint)}")
     for reason in choice.reasons:
         click.echo(printable(f"  {reason}"))
 

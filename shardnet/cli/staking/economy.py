@@ -212,5 +212,5 @@ def _print(accounts: EpochEconomy, wrong: list[str]) -> None:
 
 
 def _words(name: str) -> str:
-    """Convert a camelCase JSON key to lower-case words."""
-    return "".join(f" {letter.lower()}" if letter.isupper() else letter for letter in name)
+    """Convert a camelCase JSON key to printable lower-case words."""
+    return "".join(f" {letter.lower()}" if letter.isupper() else letter for letter in printable(name))

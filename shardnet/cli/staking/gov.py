@@ -10,6 +10,7 @@ import click
 
 from primitives.api.staking import GovernanceProposal, Stakes
 from primitives.economy import BP, Policy
+from primitives.support.texts import printable
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, key_file, on_network, open_client, print_json, shard_or_zero
 from shardnet.cli.sending import sends
@@ -44,13 +45,13 @@ def list_proposals(data_dir: Path, node: int, rpc: str | None, as_json: bool) ->
     if as_json:
         print_json({"epoch": raw_stakes["epoch"], "policy": raw_stakes["policy"], "proposals": raw_proposals})
         return
-    click.echo(f"epoch {stakes.epoch}; " + ", ".join(f"{name} {value}" for name, value in stakes.policy.items()))
+    click.echo(f"epoch {stakes.epoch}; " + ", ".join(f"{printable(name)} {value}" for name, value in stakes.policy.items()))
     for proposal in parse("beacon_getProposals", raw_proposals, list[GovernanceProposal]):
         click.echo(_as_text(proposal))
 
 
 def _as_text(proposal: GovernanceProposal) -> str:
-    what = f"{proposal.parameter} = {proposal.value}"
+    what = printable(f"{proposal.parameter} = {proposal.value}")
     if proposal.payment is not None:
         what = f"pay {show_coins(proposal.value)} coins to {proposal.payment.to} on shard {proposal.payment.shard}"
     part = 100 * proposal.votes / (proposal.all_votes or 1)

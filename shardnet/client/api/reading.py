@@ -10,6 +10,9 @@ from primitives.api.forms import Result, from_json
 from primitives.errors import UserError
 from primitives.support.texts import printable
 
+CAUSE_CHARACTERS_MAX = 200
+"""Maximum length of the decoder's message. It includes the path of the field, which a node can nest thousands of levels deep."""
+
 
 class Caller(Protocol):
     """Anything that sends a JSON-RPC call and returns its result, such as `Client` or `ShardClient`."""
@@ -26,8 +29,9 @@ def parse(method: str, result: object, kind: type[Result]) -> Result:
     try:
         return from_json(result, kind)
     except (msgspec.ValidationError, RecursionError) as error:
-        problem = f"the node sent an invalid result for {method} ({printable(str(error))})"
-        raise InvalidResult(f"{problem}: check that the URL belongs to a shardnet node, or use another node") from error
+        problem = f"the node sent an invalid result for {method} ({printable(str(error)[:CAUSE_CHARACTERS_MAX])})"
+        # If a transaction has been sent, `shardnet.client.sent.notice` recognizes the last clause and removes it.
+        raise InvalidResult(f"{problem}: check that the URL belongs to a shardnet node, or choose another node") from error
 
 
 def read(rpc: Caller, method: str, kind: type[Result], *arguments: object) -> Result:

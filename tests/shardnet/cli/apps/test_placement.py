@@ -6,8 +6,10 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
+from primitives.dev_accounts import FAUCET_ACCOUNT
 from primitives.errors import UserError
 from shard.placement.record import BlockLoad, Gas, Run
+from shardnet.apps.placement.apply import ContractMove
 from shardnet.cli.apps import placement
 from tests.shardnet.beacon_results import head_result, parameters_result
 from tests.shardnet.cli.fake_rpc import FakeClient
@@ -173,3 +175,26 @@ def test_placement_apply_rejects_an_advice_number_that_does_not_exist(run):
     refused = run("apply", "2", "--from", "faucet")
     assert refused.exit_code == 2
     assert re.search(r"there is no advice number 2: \S*shardnet placement advise lists only 1", refused.output)
+
+
+def test_text_from_the_node_cannot_control_the_terminal(run, monkeypatch):
+    erase = "\x1bcerased"
+    load = LOADS["shards"][0]["load"] | {"fullest": {"limit": erase, "gas": "0x1", "max": "0x2"}}
+    results = {
+        "shard_getLoad": lambda: {"shards": [{"shard": "0x0", "load": load}]},
+        "shard_advisePlacement": lambda: {"unknown": [], "moves": [MOVE | {"warnings": [{"contract": POOL, "message": erase}]}]},
+        "shard_chooseShard": lambda *arguments: {"shard": "0x0", "chainId": "0x1", "endpoint": erase, "reasons": []},
+    }
+    monkeypatch.setattr(placement, "open_client", lambda *place: FakeClient(ANSWERS | results))
+    for command in (["show"], ["advise"], ["choose"]):
+        output = run(*command).output
+        assert " cerased" in output
+        assert "\x1b" not in output
+
+
+def test_move_reports_a_step_that_only_a_newer_node_knows():
+    step = {"step": "sealed", "shard": "0x1", "blockNumber": "0x7", "timestamp": "0x1", "transactionHash": "0x01"}
+    move = {"id": "0x01", "source": "0x0", "target": "0x1", "sender": OTHER, "state": "opened", "due": "0x1", "steps": [step]}
+    client = FakeClient({"shard_getMove": lambda id: move | {"group": [POOL], "assets": [], "next": []}})
+    steps = ContractMove(client, FAUCET_ACCOUNT.key, 1).follow("0x01", "resume")
+    assert [each.sentence for each in steps] == ["sealed on shard 1 in block 7"]

@@ -10,6 +10,7 @@ from tests.shardnet.cli.test_commands import run
 from tests.shardnet.staking_results import delegation, economy_result, proposal, stakes_result, validator_stake
 
 NEWER = {"fieldOfANewerNode": "0x1"}
+ERASE = "\x1bcerased"
 TICKET = {"order": "0x1", "delegated": "0x5", "undelegated": "0x0", "ready": False}
 
 
@@ -63,3 +64,13 @@ def test_invalid_result_is_reported_with_the_name_of_its_field(results, capsys):
     results["beacon_getStakes"]["validators"][1]["stake"] = 5
     assert run("stake", "list") == 1
     assert "$.validators[1].stake" in capsys.readouterr().err
+
+
+def test_text_from_the_node_cannot_control_the_terminal(results, capsys):
+    results["beacon_getStakes"]["policy"][ERASE] = "0x1"
+    results["beacon_getProposals"] = [proposal(parameter=ERASE)]
+    results["beacon_getEconomyHistory"] = [economy_result(flows=[(ERASE, ERASE, ERASE, 1)])]
+    assert run("gov", "list") == run("economy") == 0
+    printed = capsys.readouterr().out
+    assert printed.count("erased") == 5
+    assert "\x1b" not in printed
