@@ -11,8 +11,10 @@ from operator import or_
 from typing import Any, TypeVar, get_args, get_type_hints
 
 import msgspec
+import trio
 
 from node.rpc.context import Context, Handler, ManyHandler, Method
+from node.rpc.limits import ITEMS_PER_TURN
 from primitives.api.forms import to_json
 
 OWN_PREFIXES = ("shard_", "beacon_")
@@ -130,9 +132,21 @@ def _result_type(handler: Handler) -> Any:
 def _returning_json(handler: Handler) -> Handler:
     async def serve(context: Context, arguments: list[object]) -> object:
         result = await handler(context, arguments)
+        if isinstance(result, list):
+            return await _list_to_json(result)
         return result if isinstance(result, msgspec.Raw) else to_json(result)
 
     return serve
+
+
+async def _list_to_json(records: list[object]) -> list[object]:
+    """Convert a list to JSON in slices, so that a long one does not block the event loop."""
+    converted: list[object] = []
+    for start in range(0, len(records), ITEMS_PER_TURN):
+        if start:
+            await trio.lowlevel.checkpoint()
+        converted += to_json(records[start : start + ITEMS_PER_TURN])
+    return converted
 
 
 network_method = partial(shard_method, is_everywhere=True, forwarding=Forwarding.NEVER)

@@ -140,7 +140,7 @@ BATCH_CALLS_PER_TURN = 16
 BATCH_CALLS_AT_ONCE_MAX = 256
 """Maximum number of calls from a JSON-RPC batch that are passed to a handler together, for methods that support this."""
 ITEMS_PER_TURN = 64
-"""Number of transactions or logs that are converted to JSON before yielding to the event loop."""
+"""Number of transactions, logs or records that are converted to JSON before yielding to the event loop."""
 RENDERED_BYTES_PER_TURN = 256 * 1024
 """Number of bytes of logs that are converted to JSON before yielding to the event loop. A single log is never split."""
 RESPONSE_BYTES_MAX = 25 * 1024 * 1024

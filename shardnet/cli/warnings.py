@@ -6,17 +6,12 @@ import ipaddress
 import os
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from pathlib import Path
 
 import click
 
 from primitives.settings.message_limit import OPTION, SAFE_MESSAGES_MIN
 from primitives.settings.retention import resembles_months, spell_keep
 from primitives.support.texts import printable
-from shardnet.client.abis import Abis, Contract, load_abis
-from shardnet.client.abis.freshness import stale_warning
-from shardnet.client.abis.verified import VerifiedAbis
-from shardnet.client.rpc import Client
 from shardnet.cluster.environment import explain_ignored
 from shardnet.cluster.fork_options import schedule_of
 from shardnet.cluster.generation.storage import COMPACT, FULL, NOT_FOR_DEVELOPMENT
@@ -107,28 +102,3 @@ def warn_of_ignored_variables() -> None:
     """Warn about `SHARDNET_*` variables that are not passed on to the nodes."""
     for sentence in explain_ignored(os.environ):
         click.echo(f"warning: {printable(sentence)}", err=True)
-
-
-def warn_if_stale(*contracts: Contract) -> None:
-    """Warn about the first of `contracts` whose source has changed since it was compiled."""
-    if warning := next(filter(None, map(stale_warning, contracts)), None):
-        click.echo(f"warning: {warning}", err=True)
-
-
-def check_abis(paths: Sequence[Path]) -> None:
-    """Raise UserError if one of `paths` is missing or is not an ABI file. Warn of files that are skipped inside folders."""
-    if paths:
-        read_abis(paths)
-
-
-def read_abis(paths: Sequence[Path]) -> Abis:
-    """Load ABIs from `paths`, or from the current folder by default. Warn about skipped files. Raise UserError for a bad path."""
-    abis = load_abis(paths)
-    for problem in abis.problems:
-        click.echo(f"warning: {problem}", err=True)
-    return abis
-
-
-def with_verified(abis: Abis, client: Client) -> Abis:
-    """Return `abis` with the node's verified contracts, which are requested on demand. Warn if some cannot be loaded."""
-    return Abis(abis.contracts, abis.problems, VerifiedAbis(client, lambda sentence: click.echo(f"warning: {sentence}", err=True)))

@@ -7,7 +7,6 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
-from eth_utils import to_checksum_address
 from msgspec import UNSET
 
 from primitives.api.message_simulation import Simulation
@@ -32,7 +31,7 @@ from shardnet.client.deliveries import (
     reason_of,
 )
 from shardnet.client.fees import explain_wait, outbid
-from shardnet.client.format import show_coins
+from shardnet.client.format import show_coins, with_checksum
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards, protocol_tags
 from shardnet.client.sender import (
@@ -153,9 +152,7 @@ class TransactionTracker:
         request = self._request
         self._check_shards()
         if self._calls_nothing():
-            yield Step(
-                ADVICE, f"warning: no code at {to_checksum_address(request.to)} on shard {request.to_shard}, so the call runs nothing"
-            )
+            yield Step(ADVICE, f"warning: no code at {with_checksum(request.to)} on shard {request.to_shard}, so the call runs nothing")
         where = request.source
         receipt = None
         while receipt is None:  # Only the faucet's transfer is requested again, after it has lost its nonce.
@@ -316,7 +313,7 @@ class TransactionTracker:
             raise NotCompleted(f"{call_failed}: nothing is refunded, because it carried no coins and used up its whole fee")
         refund = returned.message
         to = refund.refund_to if refund.kind == RESULT else refund.to
-        raise NotCompleted(f"{call_failed}: {show_coins(refund.amount)} coins returned to {to_checksum_address(to)} on shard {source}")
+        raise NotCompleted(f"{call_failed}: {show_coins(refund.amount)} coins returned to {with_checksum(to)} on shard {source}")
 
     def _follow_return(self, delivery: Delivery) -> Generator[Step, None, DeliveredMessage | None]:
         """Follow the reply (a refund or result) that a call's delivery has sent. Return the reply, or None if there is none."""

@@ -11,6 +11,7 @@ import click
 from click.decorators import FC
 
 from primitives.dev_accounts import GRANT_WEI
+from shardnet.cli.abi_loading import read_abis, with_verified
 from shardnet.cli.accounts.send_trace import follow_and_trace, print_advice
 from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, is_by_name, split_address
 from shardnet.cli.develop.trace import TreeFormat, fold_inbox_option, full_option, print_tree
@@ -18,7 +19,6 @@ from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client, shard_of_url
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
-from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis import Abis
 from shardnet.client.abis.examples import with_example_last
 from shardnet.client.abis.signatures import BadCall

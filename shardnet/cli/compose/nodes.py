@@ -16,10 +16,10 @@ from node.config import NodeConfig, load_config
 from primitives.errors import InvalidConfig, UserError
 from primitives.settings.table import REQUIRED, SETTINGS
 from primitives.support.texts import printable
+from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.compose.compilers import usable_compilers
 from shardnet.cli.compose.privacy import MARKER, is_privacy_requested, is_public, public_network_error
 from shardnet.cli.compose.variables import WITHHELD
-from shardnet.cli.warnings import check_abis
 from shardnet.client.abis.files import artifact_files, read_file
 from shardnet.cluster.environment import SHARED
 from shardnet.cluster.layout import Layout

@@ -12,10 +12,10 @@ import click
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
+from shardnet.cli.abi_loading import read_abis, with_verified
 from shardnet.cli.accounts.send import DataType
 from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, is_by_name, split_address
 from shardnet.cli.options import ADDRESS, COINS, SENDER, abi_paths, on_network, open_client, print_json, shard_of_url
-from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis import Abis
 from shardnet.client.abis.catalog import Owners
 from shardnet.client.abis.values import decode_values, decoding_obstacle, shortened

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import click
 
+from shardnet.cli.abi_loading import warn_if_stale
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.develop.function_calls import CommandWithValues
 from shardnet.cli.options import ADDRESS, COINS, SENDER, on_network, open_client, print_json
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
 from shardnet.cli.url_shard import warn_of_url_shard
-from shardnet.cli.warnings import warn_if_stale
 from shardnet.client.tracker import ADVICE
 
 

@@ -18,6 +18,7 @@ from primitives.rules import DEFAULT, VERSIONS
 from primitives.settings.lists import split_list
 from primitives.settings.message_limit import SendingLimit
 from primitives.support.code_size import CODE_SIZE_LIMIT_MAX
+from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.alloc import alloc_options, load_alloc
 from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, DEFAULT_HOST, Decorator, last_host
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
@@ -25,7 +26,7 @@ from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, compilers, delivery_nonces, messages_per_block, print_json, stacked
 from shardnet.cli.other_network import name_holder
 from shardnet.cli.signals import until_ctrl_c
-from shardnet.cli.warnings import check_abis, is_exposed_here, warn_if_exposed, warn_of_capital_m, warn_of_low_message_limit
+from shardnet.cli.warnings import is_exposed_here, warn_if_exposed, warn_of_capital_m, warn_of_low_message_limit
 from shardnet.client.adapters.placements import adapter_text, parse_placement
 from shardnet.client.hints import shell_word
 from shardnet.cluster.fork_options import RULES_MIN, fork_title

@@ -12,8 +12,8 @@ import click
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
+from shardnet.cli.abi_loading import warn_if_stale
 from shardnet.cli.options import ADDRESS
-from shardnet.cli.warnings import warn_if_stale
 from shardnet.client.abis import Abis, Contract
 from shardnet.client.abis.catalog import Owners
 from shardnet.client.abis.examples import with_example_last

@@ -11,11 +11,11 @@ import click
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
+from shardnet.cli.abi_loading import read_abis
 from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.options import SENDER, abi_paths, on_network, open_client, print_json
 from shardnet.cli.sending import sends
 from shardnet.cli.steps import print_steps
-from shardnet.cli.warnings import read_abis
 
 if TYPE_CHECKING:
     from shardnet.client.adapters.pending import Job

@@ -9,8 +9,8 @@ from pathlib import Path
 import click
 
 from primitives.support.texts import printable
+from shardnet.cli.abi_loading import read_abis, with_verified
 from shardnet.cli.options import abi_paths, on_network, open_client, print_json
-from shardnet.cli.warnings import read_abis, with_verified
 from shardnet.client.abis.examples import with_example_last
 from shardnet.client.hints import CommandTarget
 from shardnet.client.traces import mined

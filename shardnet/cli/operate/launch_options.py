@@ -14,11 +14,11 @@ import click
 from node.faults.personas.names import PERSONA_NAMES
 from primitives.errors import StartupRefused
 from primitives.rules import DEFAULT
+from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.alloc import alloc_options
 from shardnet.cli.operate.access_options import access_options, apply_no_cors
 from shardnet.cli.operate.saving import Saving, plan_saving, saving_options
 from shardnet.cli.options import Command, compilers, data_dir, delivery_nonces, given_options, network_options, stacked
-from shardnet.cli.warnings import check_abis
 from shardnet.cluster.environment import PREFIX
 from shardnet.cluster.generation.storage import STORAGE_VARIABLE
 from shardnet.cluster.given import new_options

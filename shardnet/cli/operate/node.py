@@ -9,10 +9,11 @@ from pathlib import Path
 import click
 
 from primitives.support.collector import long_lived
+from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.operate.project_abis import project_of
 from shardnet.cli.options import as_json, compilers
 from shardnet.cli.signals import until_ctrl_c
-from shardnet.cli.warnings import check_abis, warn_of_capital_m
+from shardnet.cli.warnings import warn_of_capital_m
 
 
 @click.command(

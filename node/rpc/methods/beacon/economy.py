@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from functools import partial
 
 import msgspec
+import trio
 
 from consensus.beacon.economy import open_ledger
 from consensus.beacon.staked import Accounts, StakedState
@@ -20,6 +21,7 @@ from node.executors.requests.reads import Storage
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, Forwarding, network_method
 from node.rpc.errors import BUSY, SERVER, RpcError, invalid_params, require_block
+from node.rpc.limits import ITEMS_PER_TURN
 from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data, parse_address, parse_data, parse_hash, parse_quantity
 from primitives.api.economy import EpochEconomy, RewardParts, SupplyBalances, SupplyFlow, ValidatorRewards
@@ -93,7 +95,12 @@ async def get_economy(context: Context, arguments: list[object]) -> EpochEconomy
 async def get_history(context: Context, arguments: list[object]) -> list[EpochEconomy]:
     """The result of `beacon_getEconomy` for each of several past epochs."""
     current = _state(context).economy.accounts.epoch
-    return [_epoch_economy(accounts) for accounts in _past(context, current, arguments[0], arguments[1], 0)]
+    history = []
+    for accounts in _past(context, current, arguments[0], arguments[1], 0):
+        history.append(_epoch_economy(accounts))
+        if len(history) % ITEMS_PER_TURN == 0:
+            await trio.lowlevel.checkpoint()
+    return history
 
 
 def _past(context: Context, current: int, start: object, number: object, place: int) -> list[Accounts]:

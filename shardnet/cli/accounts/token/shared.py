@@ -8,7 +8,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from primitives.errors import UserError
-from shardnet.cli.warnings import read_abis, with_verified
+from shardnet.cli.abi_loading import read_abis, with_verified
 from shardnet.client.rpc import Client
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 

@@ -1,14 +1,19 @@
 """The `beacon_` methods for stakes, epoch accounts and proposals."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import msgspec
 import pytest
+import trio
 
 from consensus.economy.flows import FLOWS, PARTS, Term
 from consensus.economy.messages import Outcome
 from consensus.economy.records import Proposal
 from node.monitoring.collectors import economy_families
+from node.rpc.declarations import DECLARED
+from node.rpc.limits import ITEMS_PER_TURN
+from node.rpc.methods.beacon import economy
 from node.rpc.methods.schemas import result_schemas
 from node.rpc.transport.app import RpcRouter
 from primitives.blocks import Evidence
@@ -41,6 +46,26 @@ async def test_opening_balances_of_an_epoch_equal_the_closing_balances_of_the_pr
     assert last["epoch"] == "0x0"
     assert last["closing"] == now["opening"]
     assert await client.result("beacon_getEconomy", "0x9") is None
+
+
+async def test_long_history_is_complete_and_lets_other_tasks_run(client, monkeypatch):
+    accounts = client.node.beacon.state.economy.accounts
+    monkeypatch.setattr(economy, "_past", lambda *_: [replace(accounts, epoch=epoch) for epoch in range(3 * ITEMS_PER_TURN + 1)])
+    serving = DECLARED["beacon_getEconomyHistory"].method.handler(SimpleNamespace(backend=client.node), [None, None])
+    turns = 0
+
+    async def count_turns():
+        nonlocal turns
+        while True:
+            turns += 1
+            await trio.lowlevel.checkpoint()
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(count_turns)
+        history = await serving
+        nursery.cancel_scope.cancel()
+    assert [int(each["epoch"], 16) for each in history] == list(range(3 * ITEMS_PER_TURN + 1))
+    assert turns >= 5, "both building and converting the records must yield"
 
 
 async def test_validator_rewards_add_up_to_the_totals_reported_for_the_epoch(client):
