@@ -109,7 +109,7 @@ async function show() {
     shownReverts = app.network.reverts;
     shownRecords = records.version;
     await refreshAbis(true);
-    built = view ? await view(app, ...parameters) : { title: "Not found", element: notFound("There is no such view", "The address in the browser's bar may be incomplete.") };
+    built = view ? await view(app, ...parameters) : { title: "Not found", element: notFound("Page not found", "Check that the URL is complete.") };
     await built.update?.();
   } catch (error) {
     if (ownId !== navigationId) return;
@@ -159,14 +159,14 @@ function replayText({ currentBlock, highestBlock, secondsLeft }) {
 
 function stateOf(network) {
   if (!network.status) return ["none"];
-  if (network.error instanceof CallRefused) return ["bad", "The node refuses to answer.", visible(network.error.message)];
-  if (network.error instanceof OtherNetwork) return ["bad", "This is another network.", `${app.rpc.base} no longer serves the one that is shown, so reload the page.`];
-  if (network.failures) return ["bad", "The node does not answer.", `${app.rpc.base} is asked again until it does; what is shown is the last that was heard.`];
-  if (!network.status.ready && !int(network.status.peers)) return ["bad", "This node is cut off.", "It has no peers, so it cannot tell whether newer blocks exist; its log says why."];
-  if (!network.status.ready) return ["wait", "This node is catching up.", `Newer blocks may exist.${(network.status.replaying ?? []).slice(-1).map(replayText).join("")}`];
-  if (current?.failed) return ["wait", "This view is not up to date.", visible(current.failed.message)];
+  if (network.error instanceof CallRefused) return ["bad", "The node rejected the request.", visible(network.error.message)];
+  if (network.error instanceof OtherNetwork) return ["bad", "This is a different network.", `${app.rpc.base} now serves a different network from the one shown here. Reload the page.`];
+  if (network.failures) return ["bad", "Cannot reach the node.", `Retrying ${app.rpc.base}. The data shown may be out of date.`];
+  if (!network.status.ready && !int(network.status.peers)) return ["bad", "This node has no peers.", "It cannot tell whether newer blocks exist. Check its log for the cause."];
+  if (!network.status.ready) return ["wait", "This node is syncing.", `Newer blocks may exist.${(network.status.replaying ?? []).slice(-1).map(replayText).join("")}`];
+  if (current?.failed) return ["wait", "This page is out of date.", visible(current.failed.message)];
   const limit = STALL_SECONDS * 1000 + 3 * app.config.idleBlockTimeMs;
-  if (!app.config.minesOnDemand && Date.now() - network.lastGrowth > limit) return ["wait", "No new blocks.", "No chain has grown for a while. A third of the validators or more may be offline, or their machines are too busy."];
+  if (!app.config.minesOnDemand && Date.now() - network.lastGrowth > limit) return ["wait", "No new blocks.", "No chain has produced a block recently. A third of the validators or more may be offline, or their machines are too busy."];
   if (resetAdvice) return ["wait", "The network was reset.", app.session.wallets.length ? resetAdvice : ""];
   return ["none"];
 }
@@ -178,7 +178,7 @@ function navigation() {
   document.getElementById("nav").replaceChildren(...entries.map(([route, name]) => link(route, null, name)));
   document.getElementById("kind").textContent = app.config.devnet ? "devnet" : "";
   document.getElementById("foot").replaceChildren(
-    h("span", null, `Served by a node of version ${app.config.version}`), h("span", null, "JSON-RPC ", h("code", null, app.rpc.base)),
+    h("span", null, `Node version ${app.config.version}`), h("span", null, "JSON-RPC ", h("code", null, app.rpc.base)),
     h("span", null, "Genesis ", h("code", { title: app.config.genesisRoot }, short(app.config.genesisRoot))));
 }
 
@@ -204,7 +204,7 @@ async function start() {
   try {
     config = await (await fetch("config.json")).json();
   } catch {
-    main.replaceChildren(notFound("The node does not answer", "Start it, then load this page again."));
+    main.replaceChildren(notFound("Cannot reach the node", "Start the node, then reload this page."));
     return;
   }
   const rpc = new Rpc(rpcBase(config));

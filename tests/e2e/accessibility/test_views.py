@@ -15,7 +15,7 @@ from tests.e2e.explorer.sources import SOLC
 from tests.e2e.harness import ROOT
 from tests.shardnet.dev.output.support import Dev, running_dev
 
-IS_LOADED = "!document.querySelector('main[aria-busy]') && !/reading( \\w+)*…/i.test(document.querySelector('main').innerText)"
+IS_LOADED = "!document.querySelector('main[aria-busy]') && !/loading( \\w+)*…/i.test(document.querySelector('main').innerText)"
 UNFOLD = "document.querySelectorAll('details').forEach((details) => { details.open = true; })"
 
 
@@ -41,7 +41,7 @@ def values(dev: Dev) -> dict[str, str]:
 def show(page: Page, dev: Dev, path: str, ready: str) -> None:
     """Build a view anew, so that its drawings have the current width. Wait for its data, and open its folded parts."""
     page.open(f"{dev.description['explorer']}#/elsewhere")
-    page.wait_text("There is no such view")
+    page.wait_text("Page not found")
     page.open(f"{dev.description['explorer']}#{path}")
     page.wait(f"document.querySelector({json.dumps(f'main {ready}')}) !== null && {IS_LOADED}")
     page.evaluate(UNFOLD)

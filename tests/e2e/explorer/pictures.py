@@ -94,8 +94,7 @@ def draw(page: Page, url: str, name: str, word: str, size: tuple[int, int] = DES
     page.open(url)
     page.wait_text(word)
     page.wait("Boolean(document.querySelector('.weave-block.final, .life-way.done, .places-line, .ribbon'))")
-    page.wait("!document.querySelector('main').innerText.includes('reading the trace')")
-    page.wait("!document.querySelector('main').innerText.includes('Reading transactions')")
+    page.wait("!/loading/i.test(document.querySelector('main').innerText)")
     page.picture(IMAGES / f"explorer-{name}.jpg", quality=80)
 
 
@@ -115,9 +114,9 @@ def draw_messages_in_flight(page: Page, cluster: NodeCluster) -> None:
         sender = senders[turn % 2]
         sent = sender.cross(COIN // 4 * (turn + 1))
         wait_for("message", partial(sender.client.call, "eth_getTransactionReceipt", sent))
-        if turn >= 7 and page.evaluate("document.body.innerText.includes('coins on the way')"):
+        if turn >= 7 and page.evaluate("document.body.innerText.includes('coins in flight')"):
             break
-    page.wait_text("coins on the way", "Balanced")
+    page.wait_text("coins in flight", "Balanced")
     picture_down_to(page, ".panel:has(.weave-frame)", "live")
 
 
@@ -127,7 +126,8 @@ def draw_ticket_shop() -> None:
         shop = dev.deploy_everywhere(SHOP.bytecode)
         page.open(f"{dev.description['explorer']}#/contract/{shop}/0")
         submit(page, "buy", {"count": "2", "Coins to send": "2.1"})
-        wait_result(page, "buy", "Succeeded")
+        wait_result(page, "buy", "Success")
+        page.wait_text("Contract creator")
         page.wait("!document.querySelector('main').innerText.includes('in flight')")
         submit(page, "orders", {"argument 1": dev.shards[0].call("eth_getLogs", {"address": shop, "fromBlock": "0x0"})[0]["topics"][1]})
         wait_result(page, "orders", "2")

@@ -66,7 +66,7 @@ def test_purchase_is_decoded_through_one_remapped_port(
     url = forward(cluster.options.rpc_port)
     page.resize(1280, 1400)
     page.open(f"{url}/explorer")
-    page.wait_text("Recent transactions", "buy", "sell", "Tickets")
+    page.wait_text("Latest transactions", "buy", "sell", "Tickets")
     page.picture(tmp_path / "overview.png")
     assert wallet_urls(page, 1) == [f"{url}/shard/1"]
     page.click(f".transactions a[title='{purchase}']")
@@ -117,13 +117,13 @@ def test_wallets_links_open_behind_a_path_prefix(page: Page, cluster: NodeCluste
 def test_proxy_that_changes_the_host_fails_the_origin_check(page: Page, cluster: NodeCluster, forward: Forward) -> None:
     url = forward(cluster.options.rpc_port, requests=lambda data: data.replace(b"Host: 127.0.0.1", b"Host: localhost"))
     page.open(f"{url}/explorer/")
-    page.wait_text("The node refuses this page", "--allow-origin")
+    page.wait_text("The node rejected this page", "--allow-origin")
     leave_refused_page(page)
 
 
 def test_metrics_port_without_json_rpc_names_the_remedy(page: Page, cluster: NodeCluster, forward: Forward) -> None:
     page.open(forward(cluster.options.metrics_port))
-    page.wait_text("cannot reach JSON-RPC", "/explorer/", f"port {cluster.options.rpc_port}")
+    page.wait_text("no response from JSON-RPC", "/explorer/", f"port {cluster.options.rpc_port}")
     assert page.evaluate("fetch('/shard/0', { method: 'POST', body: '{}' }).then((response) => response.status)") == 405
     assert page.sockets == []
     leave_refused_page(page)
@@ -140,7 +140,7 @@ def test_metrics_port_does_not_show_another_network(page: Page, home: str, tmp_p
     script = page.send("Page.addScriptToEvaluateOnNewDocument", source=source)["identifier"]
     try:
         page.open(home)
-        page.wait_text("serves another network", "/explorer/")
+        page.wait_text("serves a different network", "/explorer/")
     finally:
         page.send("Page.removeScriptToEvaluateOnNewDocument", identifier=script)
 
@@ -165,14 +165,14 @@ def test_undecoded_call_says_how_to_add_its_abi(page: Page, cluster: NodeCluster
 def test_nonce_gap_is_explained_until_it_closes(page: Page, cluster: NodeCluster, home: str) -> None:
     account = known_account(3)
     sent = cluster.client(0, 1).call("eth_sendRawTransaction", sign(account, CHAIN_IDS[1], 2, to=account.address))
-    views = {"": "on shard 1", f"address/{account.address}": "1 in the pool", f"shard/1/tx/{sent}": "Its nonce is 2, but shard 1 expects 0"}
+    views = {"": "on shard 1", f"address/{account.address}": "1 pending", f"shard/1/tx/{sent}": "Its nonce is 2, but shard 1 expects 0"}
     for route, text in views.items():
         page.open(f"{home}#/{route}")
         page.wait_text(text, "behind a nonce gap", "Developer tools", "the box that also resets the nonce")
     send(cluster, 3, 1, to=account.address)
     page.wait_text("expects 1")
     send(cluster, 3, 1, to=account.address)
-    page.wait_text("Succeeded")
+    page.wait_text("Success")
     assert "nonce gap" not in page.text()
 
 

@@ -102,7 +102,7 @@ def test_a_failed_job_is_a_failure_until_it_succeeds(page: Page, network: Networ
     message = network.shards[0].rpc("shard_getCrossShardTransaction", hash)["receipts"][0]["id"]
     for path in (f"shard/1/tx/{message}", f"shard/0/tx/{hash}"):
         page.open(f"{home}#/{path}")
-        page.wait_text("Succeeded, but a job failed", "Job failed: Refused()", f"shardnet jobs --retry {job.id}")
+        page.wait_text("Success, but a job failed", "Job failed: Refused()", f"shardnet jobs --retry {job.id}")
     page.open(f"{home}#/transactions")
     assert "Job failed" in page.wait(row_of(message))
     page.open(f"{home}#/messages")
@@ -114,13 +114,13 @@ def test_a_failed_job_is_a_failure_until_it_succeeds(page: Page, network: Networ
     network.run_job(job)
     page.wait(header_is("Delivered") + f" && ({TREE}).includes('Job done') && !document.querySelector('.notice')")
     page.open(f"{home}#/shard/0/tx/{hash}")
-    page.wait(header_is("Succeeded"))
+    page.wait(header_is("Success"))
     page.open(f"{home}#/transactions")
     assert "Job retried" in page.wait(row_of(message))
 
 
 def test_an_undelivered_message_is_a_failure_until_it_is_sent_again(page: Page, network: Network, home: str) -> None:
     page.open(f"{home}#/shard/0/tx/{trees.undelivered_message(network)}")
-    page.wait_text("Succeeded, but a job failed", "Job undelivered: ", "Send it again with shardnet jobs --retry 0x")
+    page.wait_text("Success, but a job failed", "Job undelivered: ", "Send it again with shardnet jobs --retry 0x")
     network.run_job(*network.jobs())
-    page.wait(header_is("Succeeded") + f" && ({TREE}).includes('Recorder.handle(')")
+    page.wait(header_is("Success") + f" && ({TREE}).includes('Recorder.handle(')")

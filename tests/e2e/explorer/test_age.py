@@ -36,7 +36,7 @@ NODE = """
   };
 """
 """Records the page's calls. It refuses the method `FAILING`, and shard blocks before `BEGINS`."""
-IS_SETTLED = "Boolean(document.querySelector('main .view')) && !/Reading|Searching…/.test(document.querySelector('main').innerText)"
+IS_SETTLED = "Boolean(document.querySelector('main .view')) && !/Loading|Searching…/.test(document.querySelector('main').innerText)"
 FILLED = """[...document.querySelectorAll('main .panel')].map((one) => Boolean(one.querySelector('table, dl, svg, ol, ul, .empty')))"""
 """Whether each panel has content."""
 FAILED = "[...document.querySelectorAll('main .panel')].map((one) => one.innerText.includes(`no ${window.failing} today`))"
@@ -105,14 +105,14 @@ def test_view_names_the_blocks_that_it_searched(clean_page: Page, old: Old, rout
     load(clean_page, old, route.replace("SHOP", old.shop))
     clean_page.wait_text(f"Searched blocks {head - blocks + 1:,} to {head:,} of shard 0")
     load(clean_page, old, route.replace("SHOP", old.shop), begins=head - 5)
-    clean_page.wait_text(f"Searched blocks {head - 5:,} to {head:,} of shard 0", "This node lacks older blocks of shard")
+    clean_page.wait_text(f"Searched blocks {head - 5:,} to {head:,} of shard 0", "This node does not have older blocks of shard")
     assert "could not be read" not in clean_page.text()
 
 
 def test_lists_show_the_blocks_that_a_node_without_history_has(clean_page: Page, old: Old) -> None:
     head = old.head()
     load(clean_page, old, "/shard/0", begins=head - 5)
-    clean_page.wait_text(f"This node lacks block {head - 6:,} and older ones")
+    clean_page.wait_text(f"This node does not have block {head - 6:,} or earlier blocks")
     assert clean_page.evaluate("document.querySelectorAll('main tbody tr').length") == 6
     load(clean_page, old, "/transactions", begins=head - 5)
     clean_page.wait_text(f"Searched blocks {head - 5:,} to {head:,} of shard 0", "Transactions of shard 0 are missing")

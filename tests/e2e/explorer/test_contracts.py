@@ -106,7 +106,7 @@ def test_a_test_account_sends_coins_on_the_chosen_shard_unless_the_call_would_fa
     submit(page, "add", {"amount": "7", COINS: "1,5"})
     wait_result(page, "add", "Coins to send: Enter coins as a number such as 1.5")
     submit(page, "add", {COINS: "1.5"})
-    wait_result(page, "add", "Succeeded")
+    wait_result(page, "add", "Success")
     wait_result(page, "lastPayer", known_account(3).address)
     assert balances(dev, ledger) == [0, 3 * COIN // 2]
     assert page.evaluate(f"document.querySelectorAll('{form('clear')} input').length") == 0
@@ -133,7 +133,7 @@ def test_a_wallet_adds_the_shard_and_never_sends_on_another_chain(page: Page, de
         assert page.evaluate("wallet.sent") == []
     page.evaluate("Object.assign(wallet, { chain: '0x1', known: [], declines: false })")
     submit(page, "add", {})
-    wait_result(page, "add", "Succeeded")
+    wait_result(page, "add", "Success")
     assert page.evaluate("[wallet.known, wallet.sent.map((one) => one.chainId)]") == [[ids[1]], [ids[1]]]
     assert balances(dev, ledger) == [0, 2 * COIN]
 
@@ -151,7 +151,7 @@ def test_a_wallet_on_the_original_chain_of_a_new_fork_sends_nothing(page: Page, 
         page.wait_text("Supply")
         page.evaluate(wallet)
         page.open(f"{fork.ready['explorer']}#/contract/{ledger}/0")
-        for sender, text in (("Wallet", "mine a block first"), ("Account 0", "Succeeded"), ("Wallet", "is another network")):
+        for sender, text in (("Wallet", "mine a block first"), ("Account 0", "Success"), ("Wallet", "is another network")):
             choose(page, "#sender", sender)
             submit(page, "add", {"amount": "1", COINS: "2"})
             wait_result(page, "add", text)
@@ -165,7 +165,7 @@ def test_a_wallet_on_the_original_chain_of_a_new_fork_sends_nothing(page: Page, 
 def test_a_double_click_or_a_held_key_sends_once_and_a_lost_response_warns(page: Page, dev: Dev, home: str, ledger: str) -> None:
     page.open(f"{home}#/contract/{ledger}")
     submit(page, "add", {"amount": "1", COINS: "1"})
-    wait_result(page, "add", "Succeeded")
+    wait_result(page, "add", "Success")
     page.evaluate("window.submits = 0; addEventListener('submit', () => submits++)")
     page.evaluate(f"document.querySelector('{form('add')} button').dispatchEvent(new MouseEvent('click', {REPEATED_CLICK}))")
     page.send("Input.dispatchKeyEvent", type="keyDown", key="Enter", windowsVirtualKeyCode=13, text="\r", autoRepeat=True)
@@ -224,7 +224,7 @@ def test_a_safe_and_a_clone_with_arguments_get_the_functions_of_their_implementa
     implementation = deploy(dev, 0, sample("Ledger").bytecode)[2:]
     safe = decoding.creation(master_copy(0, decoding.forwarding("5f54")), f"73{implementation}5f55")
     clone = decoding.creation(decoding.clone_of(implementation) + "ab" * 100)
-    for code, claim in ((safe, "is a proxy of Ledger"), (clone, "delegates all calls to Ledger")):
+    for code, claim in ((safe, "claims to be a proxy of Ledger"), (clone, "delegates all calls to Ledger")):
         page.open("about:blank")
         proxy = deploy(dev, 0, bytes.fromhex(code))
         page.open(f"{home}#/contract/{proxy}")
@@ -351,10 +351,10 @@ def test_header_warns_of_a_failure_deep_in_the_tree_and_callbacks_are_decoded(pa
     good, bad = (dev.send(0, relay, sample("Relay").encode_call("pass", 1, 2, fails), COIN) for fails in (False, True))
     page.open(f"{home}#/shard/0/tx/{good['transactionHash']}")
     page.wait_text('true, (1, "passed"))', 'true, (0, "passed"))')
-    assert page.evaluate(HEADER)[:-1] == ["Succeeded"]
+    assert page.evaluate(HEADER)[:-1] == ["Success"]
     page.open(f"{home}#/shard/0/tx/{bad['transactionHash']}")
     page.wait_text("The call failed: execution reverted: Dropped(7)", "false, Dropped(7))")
-    assert page.evaluate(HEADER)[:-1] == ["Succeeded, but a message failed"]
+    assert page.evaluate(HEADER)[:-1] == ["Success, but a message failed"]
     assert "Failed" not in page.evaluate(LEGS)[1]
     search(page, message_of(bad))
     page.wait(f"location.hash === '#/message/{message_of(bad)}'")
@@ -368,9 +368,9 @@ def test_header_follows_held_messages_and_warns_of_missing_code_and_rejections(p
         page.open(f"{home}#/shard/0/tx/{sent['transactionHash']}")
         page.wait(f"{HEADER}.includes('Messages in flight')")
         network.release_messages()
-    page.wait(f"{HEADER}.slice(0, -1).join() === 'Succeeded, but a message ran no code'")
+    page.wait(f"{HEADER}.slice(0, -1).join() === 'Success, but a message ran no code'")
     page.resize(360, 740, is_phone=True)
     assert page.evaluate(CUT_PARTS) == []
     rejected = dev.send(0, "0x" + STAKING.hex(), STAKING_CONTRACT.encode_call("topUp", 99), 2 * COIN)
     page.open(f"{home}#/shard/0/tx/{rejected['transactionHash']}")
-    page.wait_text("Succeeded, but a message failed", "The beacon chain rejected it")
+    page.wait_text("Success, but a message failed", "The beacon chain rejected this request")

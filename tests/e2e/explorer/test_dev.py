@@ -82,9 +82,13 @@ def test_a_purchase_that_fails_on_the_other_shard_shows_its_custom_error(page: P
     causal = [message_of(refused), refused["transactionHash"], message_of(sold), sold["transactionHash"]]
     assert [each for each in page.evaluate(LISTED) if each in causal] == causal
     page.open(f"{home}#/address/0x{alias_of(0, bytes.fromhex(shop[2:])).hex()}")
-    page.wait_text("alias of", "Nobody has its key")
+    page.wait_text("alias of", "Nobody has a private key for it")
     page.resize(360, 740, is_phone=True)
-    for route, text in ((f"message/{message_of(refused)}", "emits"), ("transactions", "Creation"), (f"address/{shop}", "Tickets, ")):
+    for route, text in (
+        (f"message/{message_of(refused)}", "emits"),
+        ("transactions", "Contract creation"),
+        (f"address/{shop}", "Tickets, "),
+    ):
         page.open(f"{home}#/{route}")
         page.wait_text(text)
         assert page.evaluate(CUT_PARTS) == [], route
@@ -215,13 +219,13 @@ def test_explorer_abi_decoder_round_trips_values_and_rejects_malformed_data(page
 def test_beacon_chain_message_is_shown_with_its_final_outcome(page: Page, dev: Dev, home: str) -> None:
     sent = dev.send(0, "0x" + STAKING.hex(), STAKING_CONTRACT.encode_call("topUp", 99), 2 * COIN)
     for route, texts in (
-        (f"message/{message_of(sent)}", ("Staking request", "rejected it (not the owner)")),
+        (f"message/{message_of(sent)}", ("Staking request", "rejected this request (not the owner)")),
         (f"shard/0/tx/{sent['transactionHash']}", ("Rejected", "Beacon")),
         ("messages", ("Rejected", "Staking request")),
     ):
         page.open(f"{home}#/{route}")
         page.wait_text(*texts)
-        assert not page.evaluate("/Shard 2|On its way|not yet/i.test(document.querySelector('main').innerText)"), route
+        assert not page.evaluate("/Shard 2|In flight|not yet/i.test(document.querySelector('main').innerText)"), route
 
 
 def test_explorer_marks_a_message_as_held_until_it_is_delivered_manually(page: Page, dev: Dev, home: str) -> None:
@@ -243,7 +247,7 @@ def test_explorer_shows_when_an_inner_call_reverted_by_running_out_of_gas(page: 
     # With call data, the contract calls itself and then reverts. Without, it reads memory that no gas can pay for.
     starver = dev.deploy_everywhere(creation_of(bytes.fromhex("36600a5763ffffffff515b5f5f5f5f5f305af15f5ffd")))
     page.open(f"{home}#/shard/0/tx/{dev.send(0, starver, bytes(1))['transactionHash']}")
-    page.wait_text("It failed: out of gas in an inner call")
+    page.wait_text("The transaction failed: out of gas in an inner call")
     sent = dev.send(0, OUTBOX, OUTBOX_CONTRACT.encode_call("send", 1, starver, 0, 100_000, BUYER.address, bytes(1)), COIN)
     page.open(f"{home}#/message/{message_of(sent)}")
     page.wait_text("The call failed: out of gas in an inner call")

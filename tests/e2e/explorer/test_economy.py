@@ -35,8 +35,8 @@ def test_economy_diagram_shows_the_flows_of_the_last_epoch(cluster, page, home):
         ),
     )
     page.open(f"{home}#/economy")
-    page.wait_text("Where the coins went", "Fees", "New coins", "Burned", "Treasury", "Delegators", "Proposers of beacon blocks got")
-    page.wait_text("as commission, including what they pay themselves on their own stake.")
+    page.wait_text("Fees, rewards and staking", "Fees", "New coins", "Burned", "Treasury", "Delegators", "Beacon block proposers received")
+    page.wait_text("as commission, including the commission on their own stake.")
     page.wait("document.querySelectorAll('.ribbon.from-1').length === 2")
     read = "document.querySelector('.view .pill').innerText, document.querySelector('.flows svg').getAttribute('aria-label')"
     epoch, label = page.evaluate(f"[{read}]")
@@ -48,7 +48,7 @@ def test_economy_diagram_shows_the_flows_of_the_last_epoch(cluster, page, home):
 
 def test_stake_lookup_shows_an_accounts_stake_and_release_epoch(cluster, page, home):
     page.open(f"{home}#/economy")
-    page.wait_text("Stake of an account")
+    page.wait_text("Stake by account")
     page.fill("#staker", "0x12")
     page.click("form.inline button")
     assert (
@@ -56,19 +56,19 @@ def test_stake_lookup_shows_an_accounts_stake_and_release_epoch(cluster, page, h
     )
     page.fill("#staker", STAKER)
     page.click("form.inline button")
-    page.wait("/Worth\\s+5\\d\\d\\./.test(document.body.innerText)")  # 500 coins, and the rewards of the epochs since.
+    page.wait("/Value\\s+5\\d\\d\\./.test(document.body.innerText)")  # 500 coins, and the rewards of the epochs since.
     command = "stake", "undelegate", "--from", "3", "--validator", "1", "--shard", "1", "--percent", "10", "--timeout", "1"
     assert cluster.command(*command).returncode != 0, "it takes 8 epochs"
-    page.wait("/are released after epoch \\d+/.test(document.body.innerText)")
+    page.wait("/will be released after epoch \\d+/.test(document.body.innerText)")
     page.open(f"{home}#/economy/{STRANGER}")
-    page.wait_text("This account has staked nothing.")
+    page.wait_text("This account has no stake.")
 
 
 @pytest.mark.parametrize(("width", "height"), [(360, 780), (1280, 900)])
 def test_economy_page_fits_the_viewport(page, home, width, height):
     page.resize(width, height, is_phone=width == 360)
     page.open(f"{home}#/economy/{STAKER}")
-    page.wait_text("Worth")
+    page.wait_text("Value")
     page.wait("document.querySelector('.ribbon') !== null")
     assert not page.evaluate(CUT)
     texts = "[...document.querySelectorAll('.flows text')].map((text) => text.getBoundingClientRect())"

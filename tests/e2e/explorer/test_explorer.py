@@ -43,15 +43,15 @@ def test_links_lead_from_a_block_to_its_transaction_and_addresses(page: Page, cl
     page.click(f"td a[href$='/{number}']", f"{number:,}")
     page.wait_text(f"Block {number:,}", "Base fee", receipt["blockHash"], "1.5")
     page.click("td a", receipt["transactionHash"][:8])
-    page.wait_text("Succeeded", receipt["transactionHash"], "21,000 of 21,000", "Dynamic fee (EIP-1559)")
+    page.wait_text("Success", receipt["transactionHash"], "21,000 of 21,000", "Dynamic fee (EIP-1559)")
     page.click("dd a", receiver)
     page.wait_text("On all shards", receiver, "1.5 coins")
-    page.wait_text("together 1.5 coins")
+    page.wait_text("Total balance 1.5 coins")
     page.wait_text("Transactions", receipt["transactionHash"][:8], known_account(1).address[:8])
     again = send(cluster, 1, to=receiver, value=COIN)
     page.wait_text(again["transactionHash"][:8])
     page.open(f"{home}#/address/{new_account().address}")
-    page.wait_text("It has no transactions.")
+    page.wait_text("This address has no transactions.")
 
 
 def test_explorer_writes_and_validates_address_checksums(page: Page, home: str) -> None:
@@ -77,8 +77,9 @@ def test_message_page_draws_every_step_of_a_delivered_transfer(
     page.resize(shown, 800, is_phone=is_phone)
     page.open(f"{home}#/message/{life['id']}")
     page.wait_text("Delivered", "1.5 coins")
-    page.wait_text("Queued", "Sent", "Confirmed", "Crosslinked", "Beacon final", "Received", "Credited", "Delivery final")
     page.wait("document.querySelectorAll('.life-list li.done').length === 8")
+    names = page.evaluate("[...document.querySelectorAll('.life-list strong')].map((one) => one.textContent)")
+    assert names == ["Queued", "Sent", "Confirmed", "Crosslinked", "Finalized", "Received", "Delivered", "Finalized"]
     assert page.evaluate("document.querySelectorAll('.life-drawing circle').length") == 8
     assert page.evaluate("document.querySelectorAll('.life-way.done').length") == 7
     drawn = page.evaluate("document.querySelector('.life-drawing').textContent")
@@ -109,7 +110,7 @@ def test_message_page_shows_the_callback_as_the_last_step_of_a_call(page: Page, 
     receipt = send(cluster, 3, 0, to=OUTBOX, value=COIN // 10, data="0x" + call.hex(), gas=400_000)
     assert receipt["status"] == "0x1"
     page.open(f"{home}#/message/{receipt['logs'][0]['topics'][1]}")
-    page.wait_text("Call with a callback", "Call failed", "Callback", "30,000 gas, tells that the call failed, ran in block")
+    page.wait_text("Call with a callback", "Call failed", "Callback", "30,000 gas, reports that the call failed, ran in block")
     page.wait("document.querySelectorAll('.life-list li.todo, .life-list li.next').length === 0")
 
 
@@ -118,9 +119,9 @@ def test_html_in_contract_strings_is_shown_as_text_and_never_executed(page: Page
     failed = send(cluster, 4, to=contract, data="0x01", gas=100_000)
     logged = send(cluster, 4, to=contract, data=f"0x{LOG:02x}", gas=100_000)
     for route, proof in (
-        (f"shard/0/tx/{failed['transactionHash']}", "It failed: execution reverted: "),
+        (f"shard/0/tx/{failed['transactionHash']}", "The transaction failed: execution reverted: "),
         (f"shard/0/tx/{logged['transactionHash']}", "as text"),
-        (f"address/{contract}", "says its name is"),
+        (f"address/{contract}", "reported name"),
         (f"search/{HOSTILE.replace('%', '')}", "not a valid search"),
     ):
         page.open(home + "#/" + route)
@@ -147,7 +148,7 @@ def test_search_finds_addresses_blocks_and_transactions(page: Page, cluster: Nod
     search(" " * 20 + sent["blockHash"])
     page.wait_text(f"Block {int(sent['blockNumber'], 16):,}", sent["blockHash"])
     search(sent["transactionHash"])
-    page.wait_text("Succeeded", "Messages to other shards")
+    page.wait_text("Success", "Messages to other shards")
     search("0x" + "ab" * 32)
     page.wait_text("Nothing was found")
     search("what is this")
@@ -158,14 +159,14 @@ def test_faucet_page_validates_the_address_and_funds_the_chosen_shard(page: Page
     receiver = new_account().address
     page.open(home + "#/faucet")
     page.fill("#faucet-address", "0x12")
-    page.click("button", "Give 100 coins")
+    page.click("button", "Request 100 coins")
     page.wait_text("An address has 40 hexadecimal digits")
     page.fill("#faucet-address", receiver.swapcase().replace("X", "x", 1))
-    page.click("button", "Give 100 coins")
+    page.click("button", "Request 100 coins")
     page.wait_text("wrong checksum (EIP-55)")
     page.fill("#faucet-address", f" {receiver} ")
     page.click("label", "Shard 1")
-    page.click("button", "Give 100 coins")
+    page.click("button", "Request 100 coins")
     page.wait_text("100 coins on", "in block")
     assert balance(cluster.client(0, 1), receiver) == 100 * COIN
     assert balance(cluster.client(0, 0), receiver) == 0
@@ -228,7 +229,7 @@ def test_add_to_wallet_button_handles_no_wallet_and_several_wallets(page: Page, 
 
 def test_pages_for_validators_beacon_chain_and_supply_render(page: Page, cluster: NodeCluster, home: str) -> None:
     page.open(home + "#/validators")
-    page.wait_text("Certificates contain the votes", "100 %", "Committees", "(now)", "Shard 1", "Beacon")
+    page.wait_text("Participation is the share", "100 %", "Committees", "(now)", "Shard 1", "Beacon")
     page.wait(r"/validators \d+, \d/.test(document.querySelector('main').innerText)")
     page.wait(r"/1,0\d\d[.\d]* coins/.test(document.querySelector('main').innerText)")  # Rewards add to the stake of 1,000.
     page.open(home + "#/beacon")
@@ -267,7 +268,7 @@ def test_pages_fit_the_viewport_without_clipping(page: Page, cluster: NodeCluste
         )
         assert page.evaluate(CUT_PARTS) == [], route
     page.open(home + "#/")
-    page.wait_text("Messages between shards", message[:8])
+    page.wait_text("Latest messages", message[:8])
     page.evaluate(LONGEST_STATES)
     assert page.evaluate(CUT_PARTS) == []
     page.open(f"{home}#/address/{receiver}")
@@ -286,7 +287,7 @@ def test_banner_shows_while_the_node_is_unreachable_and_then_clears(page: Page, 
     page.wait_text("Shard 0")
     conditions = {"latency": 0, "downloadThroughput": -1, "uploadThroughput": -1}
     page.send("Network.emulateNetworkConditions", offline=True, **conditions)
-    page.wait("document.querySelector('#banner')?.textContent.includes('The node does not answer')")
+    page.wait("document.querySelector('#banner')?.textContent.includes('Cannot reach the node')")
     assert "Shard 0" in page.text()
     page.send("Network.emulateNetworkConditions", offline=False, **conditions)
     page.wait("document.querySelector('#banner')?.textContent === ''")
@@ -300,9 +301,9 @@ ALTERED = """const ask = window.fetch; window.fetch = async (...given) => { cons
 def test_explorer_shows_a_syncing_banner_and_hides_the_faucet_outside_a_devnet(page: Page, home: str) -> None:
     script = page.send("Page.addScriptToEvaluateOnNewDocument", source=ALTERED)["identifier"]
     page.open(home + "#/faucet")
-    page.wait("document.querySelector('#banner')?.textContent.includes('This node is catching up')")
+    page.wait("document.querySelector('#banner')?.textContent.includes('This node is syncing')")
     page.wait_text("Add shard 0 to wallet")
-    assert "Give 100 coins" not in page.text()
+    assert "Request 100 coins" not in page.text()
     assert "devnet" not in page.evaluate("document.querySelector('header').innerText")
     page.send("Page.removeScriptToEvaluateOnNewDocument", identifier=script)
 
@@ -314,8 +315,8 @@ CUT_OFF = """const ask = window.fetch; window.fetch = async (...given) => { cons
 def test_explorer_warns_when_the_node_has_no_peers(page: Page, home: str) -> None:
     script = page.send("Page.addScriptToEvaluateOnNewDocument", source=CUT_OFF)["identifier"]
     page.open(home)
-    page.wait("document.querySelector('#banner')?.textContent.includes('This node is cut off')")
-    page.wait_text("cut off")
+    page.wait("document.querySelector('#banner')?.textContent.includes('This node has no peers')")
+    page.wait_text("disconnected")
     page.send("Page.removeScriptToEvaluateOnNewDocument", identifier=script)
 
 
@@ -344,16 +345,16 @@ def test_explorer_shows_an_unhosted_shard_through_peers(page: Page, cluster: Nod
         page.open("about:blank")
         wait_for("page of the guest", lambda: not is_free(guest.metrics_port))
         page.open(f"http://127.0.0.1:{guest.metrics_port}/")
-        page.wait_text("Shard 1", "not hosted here")
+        page.wait_text("Shard 1", "not run by this node")
         page.wait("[...document.querySelectorAll('td')].some((one) => one.innerText === 'Shard 1')")
         page.open(f"http://127.0.0.1:{guest.metrics_port}/#/shard/1/tx/{sent['transactionHash']}")
-        page.wait_text("Succeeded", receiver)
+        page.wait_text("Success", receiver)
         page.open(f"http://127.0.0.1:{guest.metrics_port}/#/address/{receiver}")
-        page.wait_text("together 1 coin")
+        page.wait_text("Total balance 1 coin")
         page.open(f"http://127.0.0.1:{guest.metrics_port}/#/faucet")
         page.fill("#faucet-address", receiver)
         page.click(".faucet label", "Shard 1")
-        page.click("button", "Give 100 coins")
+        page.click("button", "Request 100 coins")
         page.wait_text("100 coins on", "in block")
         assert balance(cluster.client(0, 1), receiver) == 101 * COIN
         page.open("about:blank")
@@ -370,7 +371,7 @@ def test_addresses_and_hashes_need_no_prefix(page: Page, cluster: NodeCluster, h
     for route in (f"search/{sent[2:]}", f"tx/{sent[2:]}", f"shard/0/tx/{sent[2:]}"):
         page.open(f"{home}#/supply")
         page.open(f"{home}#/{route}")
-        page.wait_text("Succeeded", sent)
+        page.wait_text("Success", sent)
     for text, proof in ((address[2:], "On all shards"), (address[2:].swapcase(), "wrong checksum")):
         page.fill("#query", text)
         page.press("Enter", 13, "\r")
@@ -381,6 +382,6 @@ def test_addresses_and_hashes_need_no_prefix(page: Page, cluster: NodeCluster, h
     page.wait(f"location.hash === '#/economy/{address.lower()}'")
     page.open(f"{home}#/faucet")
     page.fill("#faucet-address", address[2:])
-    page.click("button", "Give 100 coins")
+    page.click("button", "Request 100 coins")
     page.wait_text("100 coins on", "in block")
     assert balance(cluster.client(0, 0), address) == 100 * COIN + 1

@@ -32,7 +32,7 @@ def test_failed_delivery_shows_the_revert_reason_from_its_trace(page: Page, clus
     page.open(f"{home}#/message/{message}")
     page.wait_text("The call failed: execution reverted: " + HOSTILE, "On Shard 1 in block")
     page.click(".notice a", message[:8])
-    page.wait_text("Delivery of a message", "Position in its channel", "It failed: execution reverted: " + HOSTILE)
+    page.wait_text("Message delivery", "Channel position", "The transaction failed: execution reverted: " + HOSTILE)
     assert "insufficient funds" not in page.text()
     assert page.evaluate("window.hacked === undefined && !document.querySelector('main img, main script')")
 
@@ -48,21 +48,21 @@ def test_message_and_transaction_pages_show_a_callback_failure_at_the_top(page: 
     callback = page.evaluate("document.querySelector('.notice a[href*=\"/tx/\"]').getAttribute('href')")
     page.open(f"{home}#/shard/0/tx/{receipt['transactionHash']}")
     page.wait_text("The callback failed: execution reverted: " + LATE, "Callback failed", "Call with a callback to")
-    page.wait_text("Succeeded, but a message failed")
+    page.wait_text("Success, but a message failed")
     assert page.evaluate(FIRST).startswith("The callback failed")
     page.open(home + callback)
-    page.wait_text("It failed: execution reverted: " + LATE)
-    assert page.evaluate(FIRST).startswith("It failed")
+    page.wait_text("The transaction failed: execution reverted: " + LATE)
+    assert page.evaluate(FIRST).startswith("The transaction failed")
 
 
 def test_custom_errors_and_out_of_gas_are_shown_by_name(page: Page, cluster: NodeCluster, home: str) -> None:
     short = OUTBOX_CONTRACT.encode_call("send", 1, OUTBOX, COIN, 100_000, known_account(7).address, b"")
     unpaid = send(cluster, 7, to=OUTBOX, value=COIN, data="0x" + short.hex(), gas=400_000)
     page.open(f"{home}#/shard/0/tx/{unpaid['transactionHash']}")
-    page.wait_text("It failed: execution reverted: FeeShort(")
+    page.wait_text("The transaction failed: execution reverted: FeeShort(")
     starved = send(cluster, 7, to=OUTBOX, value=COIN, data="0x" + short.hex(), gas=25_000)
     page.open(f"{home}#/shard/0/tx/{starved['transactionHash']}")
-    page.wait_text("It failed: out of gas")
+    page.wait_text("The transaction failed: out of gas")
 
 
 def test_explorer_decodes_calls_with_the_abis_from_the_node_config(page: Page, cluster: NodeCluster, home: str) -> None:
@@ -92,7 +92,7 @@ def test_a_replaced_transaction_is_found_and_leads_to_its_replacement(page: Page
     )
     client.close()
     page.open(f"{home}#/search/{replaced}")
-    page.wait_text("Replaced", "Its sender replaced this transaction", "in the pool")
+    page.wait_text("Replaced", "The sender replaced this transaction", "in the mempool")
     assert "Dropped" not in page.text()
     page.click("main .facts a[href*='/tx/']", replacement[:8])
-    page.wait_text("Behind a nonce gap")
+    page.wait_text("Queued (nonce gap)")

@@ -61,11 +61,11 @@ def test_address_page_shows_token_balances_and_events_linked_to_transactions(pag
     assert deployed.returncode == 0, deployed.stdout + deployed.stderr
     step = next(one for one in lines_of(deployed) if one["step"] == "deployed")
     page.open(f"{home}#/address/{OWNER}")
-    page.wait_text("PBL", "1,234.5", "Tokens without a transfer in the searched blocks are missing")
+    page.wait_text("PBL", "1,234.5", "A token is listed only if it was transferred in the searched blocks")
     page.open(f"{home}#/address/{step['address']}")
     page.wait_text("Events on", "Transfer", "value 1,234,500,000,000,000,000,000", "has not sent or received any token")
     page.click(".logs a", step["hash"][:8])
-    page.wait_text("Succeeded", step["hash"], "Transfer", "value 1,234,500,000,000,000,000,000")
+    page.wait_text("Success", step["hash"], "Transfer", "value 1,234,500,000,000,000,000,000")
 
 
 ALONE = """import('/views/tokens.js').then(async ({ tokensOf }) => {
@@ -89,7 +89,7 @@ def test_token_panel_names_the_blocks_that_a_pruned_node_has(page: Page, home: s
     log = place | {"topics": [TRANSFER, word(OWNER), word(OTHER)], "data": word(5)}
     given = {"log": log, "owner": OWNER.lower(), "text": "0x" + encode(("string",), (HOSTILE,)).hex()}
     told = page.evaluate(ALONE.replace("GIVEN", json.dumps(given)))
-    assert "Searched blocks 49,001 to 50,000 of shard 0. This node lacks older blocks of shard 0." in told["text"]
+    assert "Searched blocks 49,001 to 50,000 of shard 0. This node does not have older blocks of shard 0." in told["text"]
     assert HOSTILE[:24] in told["text"]
     assert not told["isMarkup"]
 
@@ -107,7 +107,7 @@ def test_transaction_list_reports_pruned_blocks_instead_of_appearing_empty(page:
     text = page.evaluate("""Promise.all([import('/lib/listing.js'), import('/lib/rpc.js')]).then(async ([listing, { CallRefused }]) => {
       const network = { shardCount: 1, blocks: [], head: () => 9, shard: () => ({}) };
       const source = async () => { throw new CallRefused('read', { code: 4444, message: 'pruned history unavailable' }); };
-      const list = listing.transactionList({ network }, source, '/', null, 'It has no transactions.');
+      const list = listing.transactionList({ network }, source, '/', null, 'This address has no transactions.');
       await list.update();
       return list.element.textContent; })""")
-    assert text == "The blocks that could be read have none.Transactions of shard 0 are missing: pruned history unavailable"
+    assert text == "The blocks that could be read have no transactions.Transactions of shard 0 are missing: pruned history unavailable"

@@ -14,7 +14,7 @@ def test_placement_page_shows_advice_and_previews_its_effect(cluster, page, home
     payer = coincurve.PrivateKey(bytes.fromhex(FAUCET_ACCOUNT.key.removeprefix("0x")))
     play(Profile.DEFI, target, payer, 96, 24, lambda sent: None)
     page.open(f"{home}#/placement")
-    page.wait_text("of all transactions need another shard", "to Shard 0", "Crossing")
+    page.wait_text("of all transactions are cross-shard", "to Shard 0", "Cross-shard")
     before = page.evaluate("document.querySelectorAll('.places-line.apart').length")
     page.click(".places-move")
     page.wait_text("After the move", "Holders must approve it again")

@@ -26,7 +26,7 @@ def test_revenue_page_shows_the_revenue_streams_of_a_completed_scenario(cluster,
         assert not page.evaluate(CUT)
         assert not page.evaluate(CLIPPED)
         for row in page.evaluate(SHOWN):
-            assert all(row.pop(name) for name in ("Stream", "Contract", "Money"))
+            assert all(row.pop(name) for name in ("Stream", "Contract", "Asset"))
             assert all(name == "This epoch" or name.startswith("Epoch ") for name in row)
             assert set(row.values()) - {"\N{EN DASH}"}, "every row shows a figure"
             assert width > 390 or "\N{EN DASH}" not in row.values()

@@ -101,10 +101,10 @@ def test_standard_token_has_its_supply_on_each_shard_and_one_movement_between_th
     world.network.hold_messages()
     sent = token.on[0].write.sendTo(1, bob, 25 * COIN // 10, value=FEE)
     common = {"Name": "Pebble", "Symbol": "PBL", "Decimals": "18", "Supply on Shard 0": "997.5", "Total supply": "1,000"}
-    assert facts_of(page, world, token) == [common | {"Supply on Shard 1": "0", "Between shards": "2.5"}]
+    assert facts_of(page, world, token) == [common | {"Supply on Shard 1": "0", "In flight": "2.5"}]
     assert page.evaluate("document.querySelector('h1').textContent") == "Token Pebble"
     line = f"2.5 PBL {label(token)} {{}} from {short(alice)} on Shard 0 to {short(bob)} on Shard 1"
-    assert movements_of(page, world, 0, sent.hash) == [line.format("On its way")]
+    assert movements_of(page, world, 0, sent.hash) == [line.format("In flight")]
     first = "[...document.querySelector('main .panel').querySelectorAll('dt')].map((one) => one.textContent)"
     assert page.evaluate(first) == ["From", "To", "Transferred", "Value"]
     call, result = world.deliver("0>1", "1>0")
@@ -148,7 +148,7 @@ def test_nfts_and_coins_cross_as_what_they_are(page: Page, world: World) -> None
     nft = world.network.deploy_nft("Stone", "STN")
     minted = nft.on[0].write.mint(alice, "uri")
     number = next(one for one in minted.events if one.name == "Transfer").args["tokenId"]
-    assert movements_of(page, world, 0, minted.hash) == [f"NFT {number} STN {label(nft)} minted for {short(alice)} on Shard 0"]
+    assert movements_of(page, world, 0, minted.hash) == [f"NFT {number} STN {label(nft)} minted to {short(alice)} on Shard 0"]
     route = f"Arrived from {short(alice)} on Shard 0 to {short(bob)} on Shard 1"
     paid = world.network.shards[0].send(OUTBOX, OUTBOX_CONTRACT.encode_call("transfer", 1, bob), value=3 * COIN // 2)
     for sent, moved in ((paid, "1.5 coins"), (nft.on[0].write.sendTo(1, bob, number, value=FEE), f"NFT {number} STN {label(nft)}")):
@@ -195,11 +195,11 @@ def test_page_warns_if_a_token_that_crosses_shares_its_address_with_another_cont
 def test_contract_that_returns_a_word_for_every_call_is_no_token(page: Page, world: World) -> None:
     visit(page, world, f"address/{world.network.create('Sponge', shard=0).address}")
     page.wait("calls.some(({ params }) => params[0]?.input?.startsWith('0x01ffc9a7'))")
-    page.wait_text("Searched blocks", "It has no events")
+    page.wait_text("Searched blocks", "No events were found")
     assert page.evaluate(FACTS) == []
 
 
-UNITS = ", so amounts are in units"
+UNITS = ", so amounts are in base units"
 STRANGE = {
     "markup": ({"name": HOSTILE, "symbol": "<b>x</b>", "decimals": 0}, [HOSTILE, "<b>x</b>", "0", "2,500,000"]),
     "direction": (

@@ -88,7 +88,7 @@ def test_record_decodes_its_code_and_proxies_but_no_other_code(page: Page, dev: 
     build = vault("Till", "amount", "tip")
     address = build.deploy(dev)
     open_transaction(page, dev, address, build.call("pay", 1, 2))
-    page.wait_text("No known ABI fits", "verify its source")
+    page.wait_text("No known ABI matches", "verify its source")
     build.verify(dev, address)
     page.wait_text("verified:Till@0x", ".pay(1, 2)", "emits PaidTill(1, 2)")
     check_layout(page, tmp_path / "transaction")
@@ -108,7 +108,7 @@ def test_record_decodes_its_code_and_proxies_but_no_other_code(page: Page, dev: 
     )
     caller = other.deploy(dev)
     open_transaction(page, dev, caller, other.call("pass", address))
-    page.wait_text("It failed: execution reverted: RefusedTill(0, 5)")
+    page.wait_text("The transaction failed: execution reverted: RefusedTill(0, 5)")
     open_transaction(page, dev, caller, other.call("both", address))
     page.wait_text(".pay(1, 2)")
     wait_decoded(page, "PaidTill amount 1 tip 2")
@@ -130,7 +130,7 @@ def test_address_page_tells_a_clone_from_a_claim_and_follows_an_upgrade(page: Pa
     locker = verified(dev, vault("Locker", "amount", "tip"))
     poser = deploy(dev, 1, bytes.fromhex(creation("33ff", f"73{bank[2:]}7f{IMPLEMENTATION_SLOT.hex()}55")))
     clone = deploy(dev, 1, creation_of(bytes.fromhex(clone_of(bank[2:]))))
-    for address, claim in ((clone, "its code delegates all calls to"), (poser, "it says that it is a proxy of")):
+    for address, claim in ((clone, "its code delegates all calls to"), (poser, "it claims to be a proxy of")):
         page.open(f"{home}#/address/{address}")
         page.wait_text(f"{claim} verified:Bank")
         links = page.evaluate("[...document.querySelectorAll('main a[href$=\"/1/source\"]')].map((each) => each.textContent)")

@@ -75,7 +75,7 @@ def test_equivocating_validator_is_slashed_within_an_epoch_and_chains_continue(s
 
     with browsing(tmp_path) as page:
         page.open(started.options.explorer_url(0) + "#/validators")
-        page.wait_text(f"slashed by block {height}")
+        page.wait_text(f"slashed in block {height}")
 
     def has_left() -> bool:
         return not client.call("beacon_getValidators")[BYZANTINE]["active"]

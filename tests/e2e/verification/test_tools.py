@@ -77,7 +77,7 @@ def use_in_browser(cluster, project, proxy):
         unsigned = page.wait("window.unsigned")
         raw = sign(account, 735700, next_nonce(client, account), to=unsigned["to"], data=unsigned["data"], gas=200_000)
         page.evaluate(f"resolve('{client.call('eth_sendRawTransaction', raw)}')")
-        wait_result(page, "deposit", "Succeeded")
+        wait_result(page, "deposit", "Success")
         wait_result(page, "total", "42")
         page.picture(project.folder / "contract.png")
         page.click(form("deposit") + " .result a")

@@ -24,4 +24,4 @@ def test_note_on_messages_in_flight_agrees_with_their_count(tmp_path):
         const coins = { inFlight: [{ value: "0x1bc16d674ec80000" }] }, none = { inFlight: [] };
         console.log([flightNote(0, coins), flightNote(1, none), flightNote(2, coins)].join("; "));"""
     printed = subprocess.check_output(["node", "--input-type=module", "-e", script], cwd=tmp_path, text=True, timeout=HANG_TIMEOUT_SECONDS)
-    assert printed.strip() == "nothing on the way; not delivered yet; 2 coins on the way"
+    assert printed.strip() == "all delivered; not delivered yet; 2 coins in flight"

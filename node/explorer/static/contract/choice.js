@@ -6,7 +6,7 @@ import { h, slot } from "../lib/dom.js";
 import { abiAdvice } from "../lib/parts.js";
 import { withDraft } from "./drafts.js";
 
-const AMBIGUOUS = "Several artifacts of this name fit this code. Parameter names that differ between them are left out.";
+const AMBIGUOUS = "Several artifacts with this name match this code. Parameter names that differ between them are left out.";
 const PARTIAL = "The verified source is only a partial match, so its names are unproven. A parameter may not mean what its name says.";
 
 /** Return the key under which a choice is stored. A unique name survives recompiling, but a namesake's number may pass to another. */
@@ -25,7 +25,7 @@ export function abiChoice(address, onChange) {
       known.some(({ match }) => match === "partial") && PARTIAL,
     ].filter(Boolean);
     const canChoose = choices.length > 0 && (isAmbiguous || known.filter(hasFunctions).every(isVerified));
-    const first = h("option", { value: "" }, isUnknown ? "none" : isAmbiguous ? "all that fit" : "the verified source");
+    const first = h("option", { value: "" }, isUnknown ? "none" : isAmbiguous ? "all that match" : "the verified source");
     const options = choices.map((one) => h("option", { value: keyOf(one) }, one.label));
     field = canChoose ? withDraft(h("select", { id: "abi", on: { change: onChange } }, first, options), `${address} abi`) : null;
     const choice = field && h("label", { class: "sender" }, isUnknown ? "Or use the ABI of" : "Use the ABI of", field);

@@ -36,7 +36,7 @@ function returned({ outputs }, output) {
   if (!outputs) return [problem("The artifacts disagree on the result's type, so choose one of them:"), h("p", { class: "returned mono", tabindex: "0" }, short(output, DIGITS_SHOWN_MAX))];
   const values = decodeValues(outputs, output), budget = { left: ELEMENTS_SHOWN_MAX };
   if (!values) return [problem(`The result (${counted(sizeOf(output), "bytes")}) is too large or does not fit the ABI:`), h("p", { class: "returned mono", tabindex: "0" }, short(output, DIGITS_SHOWN_MAX))];
-  return values.length ? values.map((one) => h("p", { class: "returned mono", tabindex: "0" }, whole(one, budget))) : h("p", { class: "quiet" }, "It returned nothing.");
+  return values.length ? values.map((one) => h("p", { class: "returned mono", tabindex: "0" }, whole(one, budget))) : h("p", { class: "quiet" }, "The call returned no data.");
 }
 
 /** Render why the node rejected a simulated call. */
@@ -103,7 +103,7 @@ export function functionForm(target, entry) {
   const fields = inputs.map((one, i) => field(`${draftKey} ${i}`, visible(one.name) || `argument ${i + 1}`, visible(typeOf(one)), visible(exampleOf(one)), (text) => encodeArgument(one, text)));
   const payment = entry.mutability === "payable" ? field(`${draftKey} value`, "Coins to send", "", "0", weiOf) : null;
   const result = slot(h("div", { class: "result", role: "status" }));
-  const button = h("button", { type: "submit", class: isRead(entry) ? "button plain" : "button" }, isRead(entry) ? "Read" : "Send");
+  const button = h("button", { type: "submit", class: isRead(entry) ? "button plain" : "button" }, isRead(entry) ? "Query" : "Write");
   let runs = 0, sent = null, isRefreshing = false, isStale = false;
   /** Replace the result only if its text changes, so that a selection in it survives. */
   const show = (...parts) => {

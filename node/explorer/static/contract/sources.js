@@ -63,7 +63,7 @@ function instructions(shard, chainId, address) {
     h(
       "p",
       { class: "quiet" },
-      "To verify this contract, submit its sources to this node. Everybody who reaches the node can then read them. " +
+      "To verify this contract, submit its sources to this node. Anyone who can reach the node can then read them. " +
         "Unless told otherwise, forge and Hardhat upload sources to public services.",
     ),
     facts([
@@ -96,11 +96,11 @@ function details(address, record, entry) {
   const { sources, settings = {} } = JSON.parse(entry.SourceCode.slice(1, -1));
   return [
     facts([
-      ["Contract", [h("b", null, record.name), " in ", fileName(entry.ContractFileName)]],
+      ["Contract name", [h("b", null, record.name), " in ", fileName(entry.ContractFileName)]],
       ["Address", addressLink(address, true)],
       ...(record.lender ? [["Verified for", addressLink(record.lender, true)]] : []),
-      ["Compiler", `solc ${visible(entry.CompilerVersion)}`],
-      ["Optimizer", entry.OptimizationUsed === "1" ? `on, ${visible(entry.Runs)} runs` : "off"],
+      ["Compiler version", `solc ${visible(entry.CompilerVersion)}`],
+      ["Optimization", entry.OptimizationUsed === "1" ? `on, ${visible(entry.Runs)} runs` : "off"],
       ["EVM version", visible(entry.EVMVersion)],
       ["Code hash", h("span", { class: "mono" }, record.codeHash)],
       ["ABI", h("button", { type: "button", class: "copy", on: { click: () => download(record) } }, "Download the ABI")],

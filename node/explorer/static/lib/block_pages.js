@@ -29,7 +29,8 @@ export function blockPages({ base, fromText, head, read, render, version = () =>
     const lacking = numbers.find((_, i) => !page.blocks[i]);
     list.set(`${last} ${stored.length} ${newest - last < SIZE} ${newest > last} ${version()}`, () => [
       stored.length > 0 && render(stored),
-      lacking !== undefined && empty(`This node lacks block ${count(lacking)} and older ones. Use a node that keeps old blocks.`),
+      lacking !== undefined &&
+        empty(`This node does not have block ${count(lacking)} or earlier blocks. To see them, use a node with the full history.`),
       pager(base, first, last, newest, SIZE),
     ]);
   });

@@ -90,7 +90,7 @@ export const needsAbi = (input, { address, lacksCode }) => Boolean(address) && s
 
 export const noCodePill = () => pill("wait", "no code", "The called address has no code on this shard, so nothing ran");
 
-export const aliasPill = () => pill("plain", "alias", "Stands for a caller on another shard");
+export const aliasPill = () => pill("plain", "alias", "This address represents a caller on another shard");
 
 /** Name the caller that an alias stands for: the `sender` of a message from the shard `source`. */
 export const aliasOf = ({ sender, source }) => h("span", { class: "alias" }, aliasPill(), " of ", addressLink(sender), " on ", chainName(int(source)));

@@ -7,9 +7,9 @@ export const SENT_TOPIC = "0xd3515fae33a66c6cd35cb5a753f16f9215ed22bdfab8f1f4547
 /** The place of a message's data in the hex data of a Sent event: after eight fields and the length. */
 const DATA_AT = 2 + 9 * 64;
 const CHARACTER_BYTES_MAX = 4;
-const KINDS = ["Credit", "Call", "Call", "Call with a callback", "Result"];
+const KINDS = ["Coin transfer", "Call", "Call", "Call with a callback", "Result"];
 
-export const kindName = (kind) => KINDS[kind] ?? `Kind ${kind}`;
+export const kindName = (kind) => KINDS[kind] ?? `Type ${kind}`;
 
 export const word = (hex, index) => hex.slice(2 + index * 64, 66 + index * 64);
 

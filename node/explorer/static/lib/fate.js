@@ -62,8 +62,8 @@ export const isOvertaken = ({ replacement }) => replacement === "cancel" || repl
 export function fateLabel({ replacement, receipt, pooled, gap, dropped }) {
   if (replacement === "cancel") return receipt ? ["plain", "Cancelled"] : ["wait", "Cancelling"];
   if (replacement === "other" || (!pooled && dropped?.replacedBy)) return ["plain", "Replaced"];
-  if (gap) return ["wait", "Behind a nonce gap", "Open the transaction to see the remedy"];
-  if (pooled) return ["wait", "In the pool"];
+  if (gap) return ["wait", "Queued (nonce gap)", "Open the transaction to see how to fix this"];
+  if (pooled) return ["wait", "Pending"];
   return dropped ? ["bad", "Dropped"] : ["plain", "Unknown"];
 }
 

@@ -14,7 +14,7 @@ export const count = (value) => GROUP.format(value);
 export const counted = (value, things) => `${count(value)} ${value === 1 ? things.slice(0, -1) : things}`;
 
 /** Describe a pool's transaction counts: executable ones, and those after a nonce gap. */
-export const waiting = ({ pending, queued }) => `${count(int(pending))} ready${int(queued) ? `, ${count(int(queued))} after a gap` : ""}`;
+export const waiting = ({ pending, queued }) => `${count(int(pending))} pending${int(queued) ? `, ${count(int(queued))} queued` : ""}`;
 
 function decimal(value, unit, digits) {
   const sign = value < 0n ? "−" : "";
@@ -78,7 +78,7 @@ export const bytesOf = (hex) => (hex.slice(2).match(/../g) ?? []).map((pair) => 
 
 /** Describe the pending messages. They are counted at the shards' heads, but their coins at the final beacon block, which lags. */
 export function flightNote(pending, supply) {
-  if (!pending) return "nothing on the way";
+  if (!pending) return "all delivered";
   const wei = supply.inFlight.reduce((sum, flow) => sum + BigInt(flow.value), 0n);
-  return wei ? `${coins(wei, 4)} coins on the way` : "not delivered yet";
+  return wei ? `${coins(wei, 4)} coins in flight` : "not delivered yet";
 }

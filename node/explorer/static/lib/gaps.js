@@ -28,9 +28,9 @@ export async function gapOf({ rpc, network }, shard, address) {
 /** Render the cause and the remedy of a gap. */
 export const gapNotice = ({ shard, hash, nonce, missing }) =>
   notice(
-    ["Transaction ", transactionLink(shard, hash), " waits behind a nonce gap."],
+    ["Transaction ", transactionLink(shard, hash), " is queued behind a nonce gap."],
     `Its nonce is ${count(nonce)}, but shard ${shard} expects ${count(missing)} from its sender. ${NONCE_ADVICE} Then send again. `,
-    "The waiting transaction still runs if the missing nonces are used while it is in the pool, so you could pay twice.",
+    "The queued transaction will still run if the missing nonces are used while it is in the mempool, so you could pay twice.",
   );
 
 /** Return the shards whose pools hold only queued transactions. In a busy pool, short gaps are normal. */
@@ -41,6 +41,6 @@ export const shardsWithGaps = ({ shards }) =>
 export const poolGapNotice = (shards) =>
   shards.length > 0 &&
   notice(
-    `Transactions wait behind a nonce gap on shard${shards.length > 1 ? "s" : ""} ${shards.join(", ")}.`,
+    `Transactions are queued behind a nonce gap on shard${shards.length > 1 ? "s" : ""} ${shards.join(", ")}.`,
     `Search for your address to see whether they are yours. ${NONCE_ADVICE} Then send again.`,
   );

@@ -10,8 +10,8 @@ import { revertOf } from "./reason.js";
 /** The tone and label of each state, worst first. */
 const LABELS = { failed: ["bad", "Job failed"], undelivered: ["bad", "Job undelivered"], blocked: ["wait", "Job blocked"], waiting: ["wait", "Job waiting"],
   unknown: ["plain", "Job unknown"], resent: ["plain", "Sent again"], done: ["good", "Job done"] };
-const CAUSES = { blocked: "it waits for an earlier message of its sender", waiting: "it waits to be run", unknown: "this node cannot read it" };
-const VERBS = { failed: "Retry it with ", undelivered: "Send it again with ", blocked: "After that one, run it with ", waiting: "Run it with " };
+const CAUSES = { blocked: "it is waiting for an earlier message from the same sender", waiting: "it has not been run yet", unknown: "this node cannot read it" };
+const VERBS = { failed: "Retry it with ", undelivered: "Send it again with ", blocked: "Once that message has run, run this job with ", waiting: "Run it with " };
 
 export const jobLabel = (job) => LABELS[job.state];
 
@@ -31,7 +31,7 @@ export async function withDetails(rpc, job) {
 function causeOf(job) {
   if (job.state !== "failed") return CAUSES[job.state] ?? visible(job.reason);
   const failure = job.attempts.findLast((one) => one.failure)?.failure;
-  return h("span", { class: "revert" }, failure ? revertOf({ output: failure }, job.account.owners) || "reverted without a reason" : "the node lacks the block in which it failed");
+  return h("span", { class: "revert" }, failure ? revertOf({ output: failure }, job.account.owners) || "reverted without a reason" : "this node does not have the block in which it failed");
 }
 
 const callOf = ({ account, name }) => account && [accountLink(account), `.${name} `];

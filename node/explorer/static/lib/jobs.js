@@ -77,7 +77,7 @@ async function lostJob(rpc, progress, { adapter, id, part }) {
   const hasArrived = Boolean(missing) && sizeOf(missing) === 64, isUndelivered = !hasArrived && (!latest || isLost(latest));
   const { noCode, error } = (latest ?? progress).delivery ?? {};
   return { shard, adapter, id, state: isUndelivered ? "undelivered" : "resent", source, part, copy, isResent: latest !== progress, sentIn: int(progress.sent.block.number),
-    resentIn: latest ? int(latest.sent.block.number) : null, reason: noCode ? `shard ${shard} lacked the adapter` : error ?? "its delivery failed" };
+    resentIn: latest ? int(latest.sent.block.number) : null, reason: noCode ? `shard ${shard} did not have the adapter` : error ?? "its delivery failed" };
 }
 
 /**

@@ -16,7 +16,7 @@ import { abiName, cautionMarks } from "./signatures.js";
 /** Describe a transaction in a few words: its function, and the message that it delivers. */
 function kindOf(transaction, account) {
   const call = transaction.to && decodeCall(transaction.input, account.owners);
-  const action = !transaction.to || transaction.to === DEPLOYER ? "Creation" : call ? [abiName(call.name), cautionMarks(call)] : transaction.input !== "0x" && `Call ${transaction.input.slice(0, 10)}`;
+  const action = !transaction.to || transaction.to === DEPLOYER ? "Contract creation" : call ? [abiName(call.name), cautionMarks(call)] : transaction.input !== "0x" && `Call ${transaction.input.slice(0, 10)}`;
   if (!transaction.receiptId) return action || "Transfer";
   return [isRefund(transaction) ? "Refund" : action, h("small", { class: "origin" }, `${kindName(int(transaction.kind))} from ${chainWords(int(transaction.sourceShard))}`)];
 }
@@ -73,12 +73,12 @@ export function transactionList({ network, rpc }, source, base, cursor, nothing,
   const render = () => {
     const { rows, older, refused } = page, refunds = sequels.refunds.map(({ id }) => id);
     body.set(JSON.stringify([rows.map((row) => row.hash), older, refused.map(({ refusal }) => refusal), [...sequels.marks], refunds]), () => [
-      table(["Transaction", "Block", "Age", "Kind", "From", "To", "Value"], withSequels(rows, sequels),
+      table(["Transaction hash", "Block", "Age", "Method", "From", "To", "Value"], withSequels(rows, sequels),
         older && !excerpt ? "These blocks have no transactions. Older blocks may have some."
-          : refused.length ? "The blocks that could be read have none." : nothing),
+          : refused.length ? "The blocks that could be read have no transactions." : nothing),
       ...refused.map(({ shard, refusal }) => empty(`Transactions of shard ${shard} are missing: ${visible(refusal)}`)),
       !excerpt && (cursor || older) && h("nav", { class: "pager", "aria-label": "Pages" },
-        cursor && link(base, null, "← Newest"), older && link(`${base}/from/${older}`, { rel: "next" }, "Older →"))]);
+        cursor && link(base, null, "← Latest"), older && link(`${base}/from/${older}`, { rel: "next" }, "Older →"))]);
   };
   const read = async () => {
     const found = await readPage(network, source, cursor, excerpt);

@@ -10,7 +10,7 @@ import { abiName, cautionMarks, namedValues } from "./signatures.js";
 
 /** Render a list of logs from `withOwners`. If a shard is given, each links to its transaction there. */
 export function logs(list, shard = null) {
-  if (!list.length) return h("p", { class: "empty" }, "No contract emitted events.");
+  if (!list.length) return h("p", { class: "empty" }, "No events were emitted.");
   return h("ol", { class: "logs" }, list.map((log) => {
     const coins = isCoinTransfer(log) && eventOf(log);
     if (coins) return coinTransfer(log, ...coins.values.map((one) => one.value));

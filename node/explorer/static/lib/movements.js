@@ -12,12 +12,12 @@ import { minedTransaction } from "./related.js";
 export const NOBODY = `0x${"00".repeat(20)}`;
 /** The tone, the text and the explanation of each `state`. */
 export const MOVEMENT_LABELS = {
-  underway: ["wait", "On its way"],
+  underway: ["wait", "In flight"],
   arrived: ["good", "Arrived"],
   returning: ["wait", "Failed, refunding"],
   refunded: ["bad", "Failed, refunded"],
-  failed: ["bad", "Failed", "The tokens did not arrive, and did not return by themselves"],
-  unconfirmed: ["wait", "Not confirmed", "The message was delivered, but the token reported no such arrival"],
+  failed: ["bad", "Failed", "The tokens did not arrive, and were not refunded automatically"],
+  unconfirmed: ["wait", "Not confirmed", "The message was delivered, but the token contract did not report the tokens' arrival"],
   unknown: ["plain", "Unknown", "This node does not have the delivery"],
 };
 const MOVEMENTS_MAX = 50;

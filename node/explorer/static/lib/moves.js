@@ -12,7 +12,7 @@ const REQUESTED = "0x000d9e4ab3215a08643e3a51acd0c5ae294f48d2f201d1bf356c6ba5631
 const SHOWN_MAX = 4;
 const STEPS = [["requested", "Requested"], ["left", "Left"], ["arrived", "Arrived"], ["opened", "Open"]];
 const STATES = {
-  requested: ["wait", "Announced"], left: ["wait", "On its way"], arrived: ["wait", "Arrived"], returned: ["wait", "Returning"], opened: ["good", "Open"], cancelled: ["bad", "Cancelled"],
+  requested: ["wait", "Announced"], left: ["wait", "In flight"], arrived: ["wait", "Arrived"], returned: ["wait", "Returning"], opened: ["good", "Open"], cancelled: ["bad", "Cancelled"],
 };
 
 /** Return the panel with the newest moves of all shards, and a function that updates it at most every `everyMs`. */

@@ -16,11 +16,11 @@ const sentIn = (receipt) => (receipt?.logs ?? []).map(sentOf).filter(Boolean);
 
 /**
  * Follow the messages of a mined transaction, level by level. Return the statuses of those with `problems`, the `jobs` that have not
- * succeeded, whether the transaction `hasSucceeded`, whether a message `isPending`, and whether some were left unchecked (`isPartial`).
+ * succeeded, whether the transaction `hasSuccess`, whether a message `isPending`, and whether some were left unchecked (`isPartial`).
  * Also return the `statuses` of all followed messages, and all `receipts` with their shards, causes before their effects.
  */
 export async function outcomeOf({ rpc, network }, shard, receipt, messagesMax = MESSAGES_FOLLOWED_MAX) {
-  const outcome = { hasSucceeded: receipt.status === "0x1", problems: [], jobs: [], statuses: [], receipts: [], isPending: false, isPartial: false };
+  const outcome = { hasSuccess: receipt.status === "0x1", problems: [], jobs: [], statuses: [], receipts: [], isPending: false, isPartial: false };
   const entriesMax = ENTRIES_PER_MESSAGE_MAX * messagesMax;
   let depth = 0;
   const seen = new Set(), isNew = (key) => !seen.has(key) && seen.add(key);
@@ -65,12 +65,12 @@ export async function outcomeOf({ rpc, network }, shard, receipt, messagesMax = 
 }
 
 /** Return the tone and the text of each label that describes a result of `outcomeOf`. */
-export function outcomePills({ hasSucceeded, problems, jobs, isPending, isPartial }) {
+export function outcomePills({ hasSuccess, problems, jobs, isPending, isPartial }) {
   const counted = (count, noun) => count > 0 && (count > 1 ? `${count} ${noun}s` : `a ${noun}`);
   const failed = [counted(problems.filter(hasFailed).length, "message"), counted(jobs.filter(hasFailedJob).length, "job")].filter(Boolean).join(" and ");
   const open = worstJob(jobs.filter((job) => !hasFailedJob(job)));
-  const main = !hasSucceeded ? ["bad", "Failed"]
-    : failed ? ["bad", `Succeeded, but ${failed} failed`]
-      : problems.length ? ["wait", "Succeeded, but a message ran no code"] : ["good", "Succeeded"];
+  const main = !hasSuccess ? ["bad", "Failed"]
+    : failed ? ["bad", `Success, but ${failed} failed`]
+      : problems.length ? ["wait", "Success, but a message ran no code"] : ["good", "Success"];
   return [main, open && jobLabel(open), isPending && ["wait", "Messages in flight"], isPartial && ["plain", "Not all messages checked"]].filter(Boolean);
 }

@@ -12,7 +12,7 @@ import { briefly, shared } from "./waiting.js";
  */
 export function guarded(load, { isQuiet = false } = {}) {
   const status = slot(h("div", { class: "stack status" }));
-  if (!isQuiet) status.set("loading", () => empty("Reading…"));
+  if (!isQuiet) status.set("loading", () => empty("Loading…"));
   const update = shared(async () => {
     try {
       await load();
@@ -50,7 +50,8 @@ export function searchNotes(what) {
     const failed = feeds.filter((feed) => feed.failure);
     const running = feeds.some((feed) => feed.last < 0 && !feed.failure && !feed.isPruned) && "Searching…";
     const pruned = feeds.filter((feed) => feed.isPruned).map((feed) => feed.shard);
-    const lacking = pruned.length > 0 && `This node lacks older blocks of ${pruned.length > 1 ? "shards" : "shard"} ${pruned.join(", ")}.`;
+    const lacking =
+      pruned.length > 0 && `This node does not have older blocks of ${pruned.length > 1 ? "shards" : "shard"} ${pruned.join(", ")}.`;
     const cut = feeds.map(
       ({ shard, error }) => error && `Older blocks of shard ${shard} could not be searched: ${visible(error.message)}.`,
     );

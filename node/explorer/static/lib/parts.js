@@ -67,8 +67,8 @@ export const pill = (tone, word, title) => h("span", { class: `pill ${tone}`, ti
 
 export const finalityPill = (finality) =>
   finality === "finalized"
-    ? pill("good", "Crosslinked", "Recorded in a final beacon block")
-    : pill("wait", "Confirmed", "Confirmed by the shard's committee; not recorded in a final beacon block yet");
+    ? pill("good", "Finalized", "Crosslinked in a finalized beacon block")
+    : pill("wait", "Confirmed", "Confirmed by the shard's committee, but not yet crosslinked in a finalized beacon block");
 
 /** Render a page heading: a caption above the title, the title, and actions. */
 export const heading = (over, title, ...extra) => h("div", { class: "heading" }, h("div", null, over && h("p", { class: "over" }, over), h("h1", null, title)), extra.length > 0 && h("div", { class: "heading-extra" }, extra));

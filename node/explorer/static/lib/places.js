@@ -6,7 +6,7 @@ import { hueOf } from "./parts.js";
 
 const TOP = 72, FOOT = 4, ROW = 46, GAP = 14, COLUMN_MIN = 62;
 const CONTRACTS_MAX = 6, LINE_MIN = 1.5, LINE_MORE = 8;
-const LIMITS = { gas: "of gas limit", inbound: "of receipt limit", calls: "of call limit" };
+const LIMITS = { gas: "of gas limit", inbound: "of message limit", calls: "of call limit" };
 
 const keyOf = (end) => `${end.shard}/${end.address}`;
 const nameOf = (end) => (end.address ? end.address.slice(0, 6) : "users");
@@ -30,7 +30,7 @@ export function placementDiagram(loads, pairs, moved, width) {
   const height = TOP + rows * ROW + FOOT;
   const at = ({ shard, row }) => [left + shard * (column + GAP) + column * (row % 2 ? 0.68 : 0.32), TOP + (row + 0.45) * ROW];
   const most = Math.max(1, ...lines.map((pair) => int(pair.gas)));
-  return s("svg", { viewBox: `0 0 ${width} ${height}`, class: "places", role: "group", "aria-label": "Shards with their fullest limit, and the contracts that call one another" },
+  return s("svg", { viewBox: `0 0 ${width} ${height}`, class: "places", role: "group", "aria-label": "The load of each shard, and the contracts that call each other" },
     shards.map((one, shard) => drawColumn(one, shard, left + shard * (column + GAP), column, height)),
     lines.map((pair) => drawLine(pair, positions, at, most)),
     [...positions.entries()].map(([key, position]) => drawContract(position, at(position), moved.has(key))));

@@ -36,8 +36,8 @@ const heldOf = (progress) => [progress, progress.returned].find((one) => one?.he
 function holdNotice(progress) {
   const held = heldOf(progress);
   return held && h("p", { class: "notice" }, `${held === progress ? "This message" : "Its reply"} is held. `,
-    h("code", null, `cast rpc dev_deliverMessage ${int(held.source)} ${int(held.destination)}`), " delivers the oldest one of its channel, and ",
-    h("code", null, "cast rpc dev_holdMessages false"), " releases all. In a project of ", h("code", null, "shardnet init"), ", write ",
+    h("code", null, `cast rpc dev_deliverMessage ${int(held.source)} ${int(held.destination)}`), " delivers the oldest held message on this route, and ",
+    h("code", null, "cast rpc dev_holdMessages false"), " releases them all. In a project created by ", h("code", null, "shardnet init"), ", use ",
     h("code", null, "npx cast"), ".");
 }
 
@@ -53,7 +53,7 @@ export function stateOf(progress) {
   if (progress.outcome === "refunded") return progress.returned?.delivery ? ["bad", "Refunded"] : ["wait", "Refunding"];
   if (lacksCode(progress)) return ["wait", "No code"];
   if (progress.state === "delivered") return [progress.delivery ? "good" : "plain", "Delivered"];
-  return progress.state === "crosslinked" ? ["wait", "On its way"] : ["wait", "Sent"];
+  return progress.state === "crosslinked" ? ["wait", "In flight"] : ["wait", "Sent"];
 }
 
 export const statePill = (progress) => pill(...stateOf(progress));
@@ -88,7 +88,7 @@ export function withRemedy(rpc, progress, notice) {
 /** Return notices that say why the callback failed, why the call did, or that it ran no code. */
 export function failuresOf(rpc, progress) {
   if (progress.beacon) {
-    return [progress.outcome === "failed" && h("p", { class: "notice bad" }, `The beacon chain rejected it (${progress.beacon.result.replaceAll("_", " ")}), and returns its coins less the fee.`)];
+    return [progress.outcome === "failed" && h("p", { class: "notice bad" }, `The beacon chain rejected this request (${progress.beacon.result.replaceAll("_", " ")}) and refunds its coins, minus the fee.`)];
   }
   const place = (shard, block, hash) => ["On ", chainName(shard), " in block ", blockLink(shard, int(block.number)), ", ", transactionLink(shard, hash)];
   const { callback, delivery, id } = progress, destinationShard = int(progress.destination);

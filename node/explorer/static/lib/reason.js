@@ -63,7 +63,7 @@ async function tracedReason(rpc, shard, hash) {
 
 /** Return a notice with the reason of a failure. Unless a message's `status` has the reason, it appears when the node has traced it. */
 export function failureNotice(rpc, shard, hash, status, title, ...more) {
-  const reason = status?.error ? reasonOf({ ...status, output: status.revertData }) : h("span", { class: "revert" }, "reading the trace…");
+  const reason = status?.error ? reasonOf({ ...status, output: status.revertData }) : h("span", { class: "revert" }, "loading the trace…");
   // The status holds only the start of long revert data.
   if (!status?.error || isBareRevert(status.error, status.revertData) || isCustomError(status.revertData) || sizeOf(status.revertData) >= STATUS_REVERT_BYTES_MAX) {
     tracedReason(rpc, shard, hash).then((traced) => reason.replaceWith(traced)).catch((error) => {

@@ -5,7 +5,7 @@ const TIMEOUT_SECONDS = 10;
 /** On several nodes, the faucet responds only once its grant is mined. */
 const FAUCET_TIMEOUT_SECONDS = 60;
 /** A batch returns when its slowest call does. So each of these methods is batched only with itself. */
-const SLOW_METHODS = new Set(["eth_getLogs", "ots_searchTransactionsBefore", "trace_filter", "shard_getRevenue", "shard_getMove", "shard_advisePlacement", "dev_faucet", "dev_sendTestTransaction"]);
+const SLOW_METHODS = new Set(["eth_getLogs", "ots_searchTransactionsBefore", "ots_getContractCreator", "trace_filter", "shard_getRevenue", "shard_getMove", "shard_advisePlacement", "dev_faucet", "dev_sendTestTransaction"]);
 const FORBIDDEN = 403, REFUSAL_CHARACTERS_MAX = 300;
 
 /** The node responded with an error. */
@@ -101,12 +101,12 @@ export class Rpc {
       const byId = new Map(replies.map((reply) => [reply.id, reply]));
       entries.forEach(({ method, resolve, reject }, id) => {
         const reply = byId.get(id);
-        if (!reply) reject(new Unreachable("no answer"));
+        if (!reply) reject(new Unreachable("no response"));
         else if (reply.error) reject(new CallRefused(method, reply.error));
         else resolve(reply.result);
       });
     } catch (error) {
-      const failure = error instanceof CallRefused ? error : new Unreachable(`${this.base} does not answer`);
+      const failure = error instanceof CallRefused ? error : new Unreachable(`Cannot reach ${this.base}`);
       for (const { reject } of entries) reject(failure);
     }
   }

@@ -11,11 +11,11 @@ import { verifiedNamed } from "./verified_search.js";
 const NUMBER = /^(?:#?\s*\d{1,15}|0x[0-9a-f]{1,12})$/i;
 const NAMES_SHOWN_MAX = 3;
 const QUERY_CHARACTERS_MAX = 80;
-const NOTHING = "Nothing was found. Something sent just now may take a second, and something old may have been pruned.";
+const NOTHING = "Nothing was found. A new transaction can take a moment to appear, and old data may have been pruned.";
 const NAMED_BY_USERS = "Anybody can verify a contract under any name, so compare the address.";
 const MORE_VERIFIED = "Not every verified contract could be checked, so enter more of the name, or search again.";
-const UNPLACED = "A source of this name was verified before the node recorded addresses. Verify the contract again, so that the search finds it.";
-const INVALID = "This is not a valid search. Search for a contract's name, a block number or hash, a transaction hash, a message id, or an address.";
+const UNPLACED = "A contract with this name was verified before the node recorded addresses. Verify the contract again, to make it searchable.";
+const INVALID = "This is not a valid search. Search for a contract's name, a block number or hash, a transaction hash, a message ID, or an address.";
 
 /** Make the search form navigate to its results. */
 export function watchSearch() {
@@ -63,7 +63,7 @@ function listKnown({ names, contracts, isComplete, ranges }, text) {
   const matches = contracts.map(({ address, name, shards, isProxy, hasFunctions }) => ({
     route: hasFunctions ? `/contract/${address}${shards.length ? `/${shards[0]}` : ""}` : `/address/${address}`, name: isProxy ? `Proxy of ${name}` : name,
     detail: `${withChecksum(address)} on ${shards.length ? `${shards.length > 1 ? "shards" : "shard"} ${shards.join(", ")}` : "every shard"}` }));
-  if (!isComplete) return { matches, note: `Not every contract could be checked, and anyone can deploy the same code. Compare the address, or search for it. ${searchedText(ranges)}`.trim() };
+  if (!isComplete) return { matches, note: `Not every contract could be checked, and anyone can deploy the same code. Check the address, or search by address instead. ${searchedText(ranges)}`.trim() };
   if (matches.length) return { matches };
   if (names.length) return { matches, note: `No deployed code matches the current build of ${names.slice(0, NAMES_SHOWN_MAX).join(" or ")}, so deploy it first.` };
   return { matches, note: /^[a-z_$][\w$]*$/i.test(text) ? `No known contract has this name: ${records.compilers.length ? "verify it, " : ""}build the project, or pass its artifact with --abi PATH.` : INVALID };

@@ -9,7 +9,7 @@ import { BEACON_HUE, blockLink, hueOf, timeAgo, transactionLink } from "./parts.
 
 const STEP_PIXELS_MIN = 104;
 const MARGINS = 188;
-const CALLBACK_FAILED = { name: "Callback failed", sentence: "The rest has been credited anyway." };
+const CALLBACK_FAILED = { name: "Callback failed", sentence: "The refund was still paid." };
 
 /** Return the step for the worst of a message's jobs, if it has arrived. */
 function jobSteps({ jobs }) {
@@ -35,19 +35,19 @@ function withObservedTime(one, moment) {
 export function stepsOf(progress) {
   const [source, destination] = [int(progress.source), int(progress.destination)];
   if (progress.beacon) return toBeacon(progress, source);
-  const steps = deliverySteps(progress, source, destination, int(progress.kind) === 0 ? "Credited" : int(progress.kind) === 4 ? "Callback" : "Called");
+  const steps = deliverySteps(progress, source, destination, int(progress.kind) === 0 ? "Delivered" : int(progress.kind) === 4 ? "Callback" : "Called");
   const arrived = steps.findIndex((one) => one.isArrival);
   const hasFailed = progress.delivery && progress.delivery.status !== "0x1";
   const isResult = int(progress.kind) === 4;
-  if (hasFailed) Object.assign(steps[arrived], { bad: true, ...(isResult ? CALLBACK_FAILED : { name: "Call failed", sentence: "The call failed on the destination. Its value and unused fee are returned." }) });
+  if (hasFailed) Object.assign(steps[arrived], { bad: true, ...(isResult ? CALLBACK_FAILED : { name: "Call failed", sentence: "The call failed on the destination. Its value and unused fee are refunded." }) });
   steps.splice(arrived + 1, 0, ...jobSteps(progress));
   if (progress.returned) {
-    const [word, sentence] = hasFailed ? ["Refund", "The unused part has been returned."] : ["Rest", "The unused fee has been returned."];
-    const returnSteps = deliverySteps(progress.returned, int(progress.returned.source), int(progress.returned.destination), hasFailed ? "Refunded" : "Rest returned");
+    const [word, sentence] = hasFailed ? ["Refund", "The value and the unused fee were refunded."] : ["Fee refund", "The unused fee was refunded."];
+    const returnSteps = deliverySteps(progress.returned, int(progress.returned.source), int(progress.returned.destination), hasFailed ? "Refunded" : "Fee refunded");
     const [crosslinked, credited] = [returnSteps.find((one) => one.isCrosslink), returnSteps.find((one) => one.isArrival)];
-    const description = { name: "Callback", sentence: "The callback succeeded, and the rest has been credited." };
+    const description = { name: "Callback", sentence: "The callback succeeded, and the refund was paid." };
     const callback = int(progress.kind) !== 3 ? {} : progress.callback?.outcome === "failed" ? { bad: true, ...CALLBACK_FAILED } : description;
-    steps.push({ ...crosslinked, name: `${word} crosslinked`, sentence: "The beacon chain recorded the block that returned it." }, { ...credited, sentence, ...callback });
+    steps.push({ ...crosslinked, name: `${word} crosslinked`, sentence: "The beacon chain recorded the block that sent the refund." }, { ...credited, sentence, ...callback });
   }
   return steps;
 }
@@ -63,14 +63,14 @@ function deliverySteps(progress, source, destination, arrival) {
   const final = progress.delivery?.finalized ? progress.delivery : null;
   const received = progress.bundle ? { block: null } : progress.delivery ? { block: null } : null;
   const steps = [
-    ...(progress.queued ? [withObservedTime(step("Queued", source, { block: null }, "in its pool", "The node's pool took the transaction."), progress.queued)] : []),
-    step("Sent", source, progress.sent, "block", "In a block of its source."),
-    withObservedTime(step("Confirmed", source, progress.sent, "block", "Confirmed by the committee of its source."), progress.sent.final),
-    { ...step("Crosslinked", "beacon", progress.crosslink, "block", "The beacon chain recorded the source's block."), isCrosslink: true },
-    withObservedTime(step("Beacon final", "beacon", progress.crosslink, "block", "The beacon block is final, so the destination may take it in."), progress.crosslink?.final),
-    withObservedTime(step("Received", destination, received, "by the node", "This node received the message and verified it with the beacon chain's record."), progress.bundle),
-    { ...step(arrival, destination, progress.delivery, "block", "Delivered on its destination, exactly once."), isArrival: true },
-    { ...step("Delivery final", destination, final, "block", "The destination's block is in a final beacon block too."), time: null, hash: null },
+    ...(progress.queued ? [withObservedTime(step("Queued", source, { block: null }, "mempool", "The node accepted the transaction into its mempool."), progress.queued)] : []),
+    step("Sent", source, progress.sent, "block", "Included in a block on the source shard."),
+    withObservedTime(step("Confirmed", source, progress.sent, "block", "The source shard's committee confirmed the block."), progress.sent.final),
+    { ...step("Crosslinked", "beacon", progress.crosslink, "block", "The beacon chain recorded the source shard's block."), isCrosslink: true },
+    withObservedTime(step("Finalized", "beacon", progress.crosslink, "block", "The beacon block is finalized, so the destination shard can deliver the message."), progress.crosslink?.final),
+    withObservedTime(step("Received", destination, received, "(this node)", "This node received the message and verified it against the crosslink."), progress.bundle),
+    { ...step(arrival, destination, progress.delivery, "block", "Delivered on the destination shard, exactly once."), isArrival: true },
+    { ...step("Finalized", destination, final, "block", "The block with the delivery was crosslinked and finalized."), time: null, hash: null },
   ];
   // The blocks of steps that have happened may be pruned.
   const reached = steps.findIndex((one) => (progress.state === "delivered" ? one.isArrival : progress.state === "crosslinked" && one.isCrosslink));
@@ -135,7 +135,7 @@ function draw(steps, lanes, next, place) {
     const [x, y] = place.point(i);
     const label = place.label(i);
     const state = one.done ? (one.bad ? "bad" : "done") : i === next ? "next" : "todo";
-    const below = one.done ? [one.number === null ? null : `#${count(one.number)}`, clock(one) ? timeOfDay(Math.floor(one.time)) : null].filter(Boolean).join("  ") : i === next ? "waiting" : "";
+    const below = one.done ? [one.number === null ? null : `#${count(one.number)}`, clock(one) ? timeOfDay(Math.floor(one.time)) : null].filter(Boolean).join("  ") : i === next ? "pending" : "";
     parts.push(s("g", { class: `life-step ${state}`, vars: { hue: hueOfChain(one.chain) } }, s("circle", { cx: x, cy: y, r: 8 }),
       s("text", { x: label.x, y: label.y, "text-anchor": label.anchor, class: "life-name" }, one.name),
       s("text", { x: label.x, y: label.y + 16, "text-anchor": label.anchor, class: "life-when" }, below)));
@@ -153,8 +153,8 @@ function list(steps, next) {
   const clock = comparable(steps), first = steps.findIndex(clock), began = first < 0 ? null : steps[first].time;
   return h("ol", { class: "life-list" }, steps.map((one, i) => h("li", { class: one.done ? (one.bad ? "bad" : "done") : i === next ? "next" : "todo", vars: { hue: hueOfChain(one.chain) } },
     h("strong", null, one.name),
-    h("span", { class: "life-place" }, `${nameOfChain(one.chain)} `, one.done ? [`${one.what} `, one.number !== null && blockLink(one.chain, one.number)] : i === next ? "— waiting for it" : "— not yet"),
+    h("span", { class: "life-place" }, `${nameOfChain(one.chain)} `, one.done ? [`${one.what} `, one.number !== null && blockLink(one.chain, one.number)] : i === next ? "— pending" : "— not yet"),
     one.done && one.time !== null && h("span", { class: "life-time" }, timeAgo(Math.floor(one.time)),
-      h("small", null, !clock(one) ? " by its block" : i === first ? "" : ` +${(one.time - began).toFixed(one.exact ? 2 : 0)} s`)),
+      h("small", null, !clock(one) ? " (block time)" : i === first ? "" : ` +${(one.time - began).toFixed(one.exact ? 2 : 0)} s`)),
     h("span", { class: "life-says" }, one.sentence, one.hash && [" ", transactionLink(one.chain, one.hash)]))));
 }

@@ -34,8 +34,8 @@ export async function reclaimRemedy(rpc, call) {
   const owner = withChecksum(addressIn(word(`0x${call.data.slice(10)}`, 0)));
   const shards = `--shard ${int(call.source)} --to-shard ${int(call.destination)}`;
   return [
-    ["The tokens of a failed ", code("sendTo"), " wait for ", code("reclaim"), ": a refund returns only the unused fee. "],
-    "Unless they have been reclaimed, run this with the key or number of any account that can pay the fee:",
+    ["After a failed ", code("sendTo"), ", only the unused fee is refunded. To get the tokens back, call ", code("reclaim"), ". "],
+    "If nobody has done so yet, run this command. KEY is the private key or number of any account that can pay the fee:",
     h("br"),
     code(`shardnet token reclaim ${withChecksum(call.to)} --from KEY --owner ${owner} ${shards}`),
   ];
@@ -48,8 +48,8 @@ export async function settleRemedy(rpc, call) {
   if (!isStandard && !(RECORDED.includes(selector) && (await isBetweenTwins(rpc, call)))) return null;
   const outcome = isStandard ? `, ${call.callback.callSucceeded}, ${call.callback.returnData}` : "";
   return [
-    ["After a failed callback, a transfer waits for ", code("settle"), ", which returns the tokens if they did not arrive. "],
-    ["Unless it has been settled, call this function of ", addressLink(call.to), " on ", chainName(int(call.source)), " from any account:"],
+    ["After a failed callback, finish the transfer with ", code("settle"), ", which returns the tokens if they did not arrive. "],
+    ["If nobody has done so yet, call this function of ", addressLink(call.to), " on ", chainName(int(call.source)), " from any account:"],
     h("br"),
     code(`settle(${call.id}${outcome})`),
   ];

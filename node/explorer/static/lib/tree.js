@@ -16,7 +16,7 @@ let showsAll = false;
 
 /** Return the panel with the call tree around a transaction, and a function `(shard, hash)` that updates it. */
 export function callTree(app) {
-  const body = slot(h("div", null, empty("Reading the trace…")));
+  const body = slot(h("div", null, empty("Loading the trace…")));
   let completeAs = null, isUpdating = false, subject = null;
   const update = async (shard, hash) => {
     subject = [shard, hash];
@@ -43,7 +43,7 @@ export function callTree(app) {
     showsAll = target.checked;
     if (subject) update(...subject);
   };
-  const toggle = h("label", { class: "toggle quiet", title: "Also show the inner work of adapters, and the calls to Inbox that authenticate a sender" },
+  const toggle = h("label", { class: "toggle quiet", title: "Also show the internal calls of adapters, and the calls to Inbox that authenticate a sender" },
     h("input", { type: "checkbox", id: "all-calls", checked: showsAll, on: { change } }), " Show all calls");
   return { element: panel("Call tree", body.element, toggle), update };
 }
@@ -64,7 +64,7 @@ function roleOf({ message, transaction, isLater }) {
 
 async function legItem({ rpc, network }, leg, isCurrent, hidden, isFull) {
   const { shard, hash, receipt, trace, transaction } = leg, isBeacon = shard >= network.shardCount;
-  const state = receipt ? (receipt.status === "0x1" ? null : pill("bad", "Failed")) : !isBeacon && pill("wait", leg.message ? "On its way" : "Not available");
+  const state = receipt ? (receipt.status === "0x1" ? null : pill("bad", "Failed")) : !isBeacon && pill("wait", leg.message ? "In flight" : "Not available");
   const head = h("p", { class: "leg-head" }, h("strong", null, roleOf(leg)), chainName(isBeacon ? "beacon" : shard),
     receipt && h("span", null, "block ", blockLink(shard, int(receipt.blockNumber))), receipt || !leg.message ? transactionLink(shard, hash) : messageLink(hash), state);
   const rows = trace && !trace.refusal ? await frameRows(rpc, leg, hidden) : trace && empty(`This node cannot trace it: ${visible(trace.refusal)}`);

@@ -13,6 +13,7 @@ import { sequelsOf } from "../lib/sequels.js";
 import { readName, readSymbol } from "../lib/token_facts.js";
 import { amount, chainName, copyButton, empty, heading, nameOf, panel, pill, table } from "../lib/parts.js";
 import { logs } from "../lib/logs.js";
+import { creatorNote } from "./creator.js";
 import { proxyNote } from "./proxy.js";
 import { tokenPanels } from "./token.js";
 import { tokensOf } from "./tokens.js";
@@ -20,7 +21,7 @@ import { LogFeed } from "../lib/log_search.js";
 import { guarded, searchNotes, updateAll } from "../lib/panels.js";
 
 const LOG_BLOCKS = 10_000, LOGS_SHOWN = 20;
-const COLUMNS = ["Shard", "Balance", "Nonce", "Waiting", "Code"];
+const COLUMNS = ["Shard", "Balance", "Nonce", "Pending", "Code"];
 
 export async function addressView(app, address, cursor) {
   const { network, rpc } = app;
@@ -28,13 +29,14 @@ export async function addressView(app, address, cursor) {
   const written = withChecksum(address);
   const total = slot(h("div")), rows = slot(h("div")), alias = slot(h("div", { class: "stack" })), tokens = tokensOf(app, address);
   const notices = slot(h("div", { class: "stack" }));
-  const history = transactionList(app, addressSource(app, address), `/address/${address}`, cursor, "It has no transactions.",
+  const history = transactionList(app, addressSource(app, address), `/address/${address}`, cursor, "This address has no transactions.",
     { follow: (listed) => sequelsOf(app, address, listed) });
   const details = await Promise.all(shards.map((shard) => describe(rpc, shard, address)));
   const token = tokenPanels(app, address, details);
   const holders = details.filter((one) => one.code && one.code !== "0x").map((one) => one.shard);
   const events = holders.map((shard) => eventsOf(app, shard, address));
   const proxy = proxyNote(app, address, holders);
+  const creator = creatorNote(app, address, () => details);
   const names = [...new Set(details.map((one) => one.contract).filter(Boolean))].join(", ");
   const functions = holders.length > 0 && link(`/contract/${address}`, { class: "button" }, "Read and write");
   const source = await sourceLink(address, details);
@@ -42,25 +44,25 @@ export async function addressView(app, address, cursor) {
     await history.update();
     const delivery = history.rows().find(({ transaction }) => transaction.from === address && isDeliveredCall(transaction));
     const [progress] = delivery && !alias.element.firstChild ? await messageStatuses(rpc, [{ id: delivery.hash }]) : [];
-    if (progress) alias.set("known", () => h("p", null, aliasOf(progress), ". Calls from there arrive with this address as msg.sender. Nobody has its key."));
+    if (progress) alias.set("known", () => h("p", null, aliasOf(progress), ". That account's cross-shard calls arrive with this address as msg.sender. Nobody has a private key for it."));
   }, { isQuiet: true });
   const balances = guarded(async () => {
     const [held, ...pending] = await Promise.all([rpc.beacon("shard_getBalances", address, "latest"),
       ...shards.map((shard) => rpc.shard(shard, "eth_getTransactionCount", address, "pending").catch(() => null))]);
     const gaps = await Promise.all(shards.map((shard) => gapOf(app, shard, address)));
     notices.set(JSON.stringify(gaps), () => gaps.filter(Boolean).map(gapNotice));
-    total.set(held.total, () => h("p", { class: "total" }, h("span", { class: "quiet" }, "together "), amount(held.total)));
+    total.set(held.total, () => h("p", { class: "total" }, h("span", { class: "quiet" }, "Total balance "), amount(held.total)));
     rows.set(JSON.stringify([held, pending, gaps]), () => table(COLUMNS, held.shards.map((entry, i) => {
-      if (entry.balance === null) return [chainName(i), h("span", { class: "quiet" }, "not known here"), "–", "–", "–"];
+      if (entry.balance === null) return [chainName(i), h("span", { class: "quiet" }, "unavailable"), "–", "–", "–"];
       const waiting = (pending[i] === null ? 0 : int(pending[i]) - int(entry.nonce)) + (gaps[i]?.queued ?? 0);
       return [chainName(i), amount(entry.balance), h("span", { class: "num" }, count(int(entry.nonce))),
-        waiting > 0 ? pill("wait", `${count(waiting)} in the pool`) : h("span", { class: "quiet" }, "none"), code(details[i])];
+        waiting > 0 ? pill("wait", `${count(waiting)} pending`) : h("span", { class: "quiet" }, "none"), code(details[i])];
     }), "There are no shards."));
   });
   const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), token.title, total.element, source, functions),
-    h("p", { class: "whole mono" }, written, copyButton(written, "the address")), origin.element, alias.element, proxy.elements, notices.element, token.elements,
+    h("p", { class: "whole mono" }, written, copyButton(written, "the address")), creator.elements, origin.element, alias.element, proxy.elements, notices.element, token.elements,
     panel(null, [balances.element, rows.element]), panel("Transactions", history.element), tokens.element, events.map((one) => one.element));
-  return { title: "Address", element, update: () => updateAll(token, balances, origin, proxy, tokens, ...events) };
+  return { title: "Address", element, update: () => updateAll(token, balances, origin, creator, proxy, tokens, ...events) };
 }
 
 /** Return the panel with a contract's newest events on a shard, and a function that updates it. */
@@ -74,7 +76,7 @@ function eventsOf({ rpc, network }, shard, address) {
     const key = feed.logs.map((log) => `${log.blockNumber} ${log.logIndex}`).join();
     if (key === shown || feed.failure) return;
     const found = await withOwners(rpc, shard, feed.logs);
-    list.set(key, () => (found.length ? logs(found, shard) : empty("It has no events in the searched blocks.")));
+    list.set(key, () => (found.length ? logs(found, shard) : empty("No events were found in the searched blocks.")));
     shown = key;
   });
   return { element: panel(["Events on ", chainName(shard, false)], [status.element, list.element, notes.element]), update: status.update };
@@ -88,7 +90,7 @@ async function describe(rpc, shard, address) {
 }
 
 function code(one) {
-  if (one.code === null) return h("span", { class: "quiet" }, "not known here");
+  if (one.code === null) return h("span", { class: "quiet" }, "unavailable");
   if (one.code === "0x") return h("span", { class: "quiet" }, "none");
-  return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], counted(sizeOf(one.code), "bytes"), one.name && h("span", { class: "says" }, " says its name is “", h("b", { class: "symbol" }, one.name), "”", one.symbol && [" (", h("b", { class: "symbol" }, one.symbol), ")"]));
+  return h("span", null, one.contract && [h("b", { class: "symbol" }, one.contract), ", "], counted(sizeOf(one.code), "bytes"), one.name && h("span", { class: "says" }, " reported name “", h("b", { class: "symbol" }, one.name), "”", one.symbol && [" (", h("b", { class: "symbol" }, one.symbol), ")"]));
 }

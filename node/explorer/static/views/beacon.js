@@ -26,18 +26,18 @@ export async function beaconBlockView(app, id) {
   const { network, rpc } = app;
   const block = await rpc.beacon("beacon_getBlock", id.startsWith("0x") ? id : `0x${Number(id).toString(16)}`);
   const head = () => int(network.status.beacon.head.number);
-  if (!block) return { title: "No such block", element: notFound("There is no such beacon block", `The beacon chain stands at block ${count(head())}.`) };
+  if (!block) return { title: "Block not found", element: notFound("Beacon block not found", `The latest beacon block is ${count(head())}.`) };
   const number = int(block.number);
   const steps = slot(h("span", { class: "steps" }));
   const mono = (text) => h("span", { class: "mono" }, text);
   const element = h("div", { class: "view" }, heading(chainName("beacon"), `Block ${count(number)}`, steps.element),
     panel(null, facts([
-      ["Finality", pill("good", "Final")], ["Time", [timeAgo(int(block.timestamp)), ` · ${clock(int(block.timestamp))}`]],
+      ["Status", pill("good", "Finalized")], ["Timestamp", [timeAgo(int(block.timestamp)), ` · ${clock(int(block.timestamp))}`]],
       ["Epoch", link(`/validators/${int(block.epoch)}`, null, count(int(block.epoch)))], ["View", count(int(block.view))], ["Proposer", proposer(block)],
-      ["Root", mono(block.hash)], ["Parent", number > 0 ? link(`/beacon/block/${number - 1}`, { class: "mono" }, block.parentRoot) : mono(block.parentRoot)],
+      ["Block root", mono(block.hash)], ["Parent root", number > 0 ? link(`/beacon/block/${number - 1}`, { class: "mono" }, block.parentRoot) : mono(block.parentRoot)],
       ["State root", mono(block.stateRoot)]])),
     panel("Crosslinks", tight(["Shard", "Block", "*Hash"], block.crosslinks.map((one) => [chainName(int(one.shard)), blockLink(int(one.shard), int(one.number)),
-      h("span", { class: "mono", title: one.hash }, short(one.hash, 18, 12))]), "This block records no shard block.")));
+      h("span", { class: "mono", title: one.hash }, short(one.hash, 18, 12))]), "This block has no crosslinks.")));
   const update = () => {
     const isNewest = number >= head();
     steps.set(String(isNewest), () => [number > 0 && link(`/beacon/block/${number - 1}`, { class: "button plain", rel: "prev" }, "← Previous"),

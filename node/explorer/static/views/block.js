@@ -14,7 +14,7 @@ export async function blockView(app, shardText, id) {
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   const isHash = id.startsWith("0x");
   const block = await rpc.shard(shard, isHash ? "eth_getBlockByHash" : "eth_getBlockByNumber", isHash ? id : `0x${Number(id).toString(16)}`, true);
-  if (!block) return { title: "No such block", element: notFound("There is no such block", `Shard ${shard} stands at block ${count(network.head(shard))}.`) };
+  if (!block) return { title: "Block not found", element: notFound("Block not found", `The latest block on shard ${shard} is ${count(network.head(shard))}.`) };
   const number = int(block.number);
   const state = slot(h("span")), steps = slot(h("span", { class: "steps" }));
   const list = slot(h("div"));
@@ -31,14 +31,14 @@ export async function blockView(app, shardText, id) {
   const element = h("div", { class: "view" },
     heading(chainName(shard), `Block ${count(number)}`, steps.element),
     panel(null, facts([
-      ["Finality", state.element], ["Time", [timeAgo(int(block.timestamp)), ` · ${clock(int(block.timestamp))}`]],
+      ["Status", state.element], ["Timestamp", [timeAgo(int(block.timestamp)), ` · ${clock(int(block.timestamp))}`]],
       ["Transactions", count(block.transactions.length)],
       ["Gas used", h("span", { class: "gas" }, `${count(int(block.gasUsed))} of ${count(int(block.gasLimit))}`, meter(int(block.gasUsed), int(block.gasLimit)))],
-      ["Base fee", gasPrice(block.baseFeePerGas)], ["Proposer's account", addressLink(block.miner, true)],
+      ["Base fee per gas", gasPrice(block.baseFeePerGas)], ["Fee recipient", addressLink(block.miner, true)],
       ["Size", `${count(int(block.size))} bytes`], ["Hash", mono(block.hash)],
-      ["Parent", number > 0 ? link(`/shard/${shard}/block/${block.parentHash}`, { class: "mono" }, block.parentHash) : mono(block.parentHash)],
-      ["State root", mono(block.stateRoot)], ["Beacon block referred to", beaconReference(block)],
-      ["Totals of messages", mono(block.requestsHash)]])),
+      ["Parent hash", number > 0 ? link(`/shard/${shard}/block/${block.parentHash}`, { class: "mono" }, block.parentHash) : mono(block.parentHash)],
+      ["State root", mono(block.stateRoot)], ["Beacon reference", beaconReference(block)],
+      ["Requests hash", mono(block.requestsHash)]])),
     panel("Transactions", [status.element, list.element,
       block.transactions.length > ROWS_MAX && h("p", { class: "empty" }, `The first ${ROWS_MAX} of ${count(block.transactions.length)} are shown.`)]));
   const update = () => {
@@ -61,5 +61,5 @@ function beaconReference({ parentBeaconBlockRoot: root, extraData, hash }) {
 
 async function transactions(rpc, shard, block, receipts) {
   const rows = await Promise.all(block.transactions.slice(0, ROWS_MAX).map((one, i) => transactionCells(rpc, shard, one, receipts?.[i] ?? null)));
-  return table(["Hash", "Kind", "From", "To", "Value"], rows, "This block has no user transactions.");
+  return table(["Transaction hash", "Method", "From", "To", "Value"], rows, "This block has no user transactions.");
 }

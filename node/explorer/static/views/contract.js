@@ -10,6 +10,7 @@ import { OUTBOX } from "../lib/decode.js";
 import { h, link, slot } from "../lib/dom.js";
 import { chainMark, copyButton, empty, heading, nameOf, notFound, panel, pill } from "../lib/parts.js";
 import { senderList } from "../wallet/choosing.js";
+import { creatorNote } from "./creator.js";
 
 const AUTOMATIC_READS_MAX = 30;
 /** The functions of Outbox that revert for every caller but the system and its contracts. */
@@ -32,10 +33,13 @@ export async function contractView(app, address, shardText, startsWithSources = 
   const senders = senderList(app.session), chosenAbi = abiChoice(address, () => update());
   const top = slot(h("div")), notice = slot(h("div", { class: "stack" })), body = slot(h("div", { class: "stack" }));
   const sources = sourcePanels(app.config);
+  let deployments = [];
+  const creator = creatorNote(app, address, () => deployments);
   const written = withChecksum(address);
-  const caution = !app.config.minesOnDemand && !nameOf(address) && h("p", { class: "lead" }, "Anyone can deploy code that gets the same name, so check the address before you send.");
+  const caution = !app.config.minesOnDemand && !nameOf(address) && h("p", { class: "lead" }, "Anyone can deploy a contract with the same name, so check the address before you send a transaction.");
   const shortcut = address === OUTBOX && h("p", { class: "lead" }, "To send coins or tokens to another shard, use the ", link("/wallet", null, "Wallet page"), ".");
-  const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), caution, shortcut, notice.element,
+  const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), creator.elements,
+    caution, shortcut, notice.element,
     startsWithSources ? [sources.element, body.element] : [body.element, sources.element]);
   let forms = [], lastRead = null, isUpdating = false;
 
@@ -48,8 +52,8 @@ export async function contractView(app, address, shardText, startsWithSources = 
     const isForSystem = ({ entry }) => address === OUTBOX && OUTBOX_SYSTEM_FUNCTIONS.includes(entry.name);
     const folded = forms.some(isForSystem) && h("details", { class: "function system-functions" },
       h("summary", { class: "quiet" }, `${forms.filter(isForSystem).length} functions that only the system may call`), list(isForSystem));
-    return entries.length > 0 && h("div", { class: "columns functions" }, panel("Read", list(({ entry }) => isRead(entry), "It has no view functions.")),
-      panel("Write", [list((form) => !isRead(form.entry) && !isForSystem(form), "It has no functions that change state."), folded], senders.element));
+    return entries.length > 0 && h("div", { class: "columns functions" }, panel("Read contract", list(({ entry }) => isRead(entry), "This contract has no view functions.")),
+      panel("Write contract", [list((form) => !isRead(form.entry) && !isForSystem(form), "This contract has no state-changing functions."), folded], senders.element));
   };
   const render = async () => {
     const [accounts] = await Promise.all([Promise.all(shards.map((each) => latestAccount(app, each, address))), refreshAbis()]);
@@ -57,6 +61,7 @@ export async function contractView(app, address, shardText, startsWithSources = 
     shard ??= holders[0] ?? null;
     const hasCode = holders.includes(shard);
     const layers = hasCode ? accounts[shard].layers : [];
+    deployments = hasCode ? [{ shard, code: layers[0].code }] : [];
     const owners = hasCode ? chosenAbi.owners(accounts[shard].owners) : [];
     const implementation = layers.slice(1).findLast(({ name }) => name);
     const { abi, name } = implementation ?? layers[0] ?? {};
@@ -69,7 +74,8 @@ export async function contractView(app, address, shardText, startsWithSources = 
     const state = JSON.stringify([network.shard(shard)?.latest ?? network.shard(shard)?.finalized, network.reverts, app.session.address]);
     const due = state === lastRead ? [] : forms.filter(({ entry }) => isGetter(entry)).slice(0, AUTOMATIC_READS_MAX);
     lastRead = state;
-    // A slow function must not delay the page, so the reads are not awaited.
+    // A slow function must not delay the page, so the reads are not awaited. Neither is the lookup of the creator.
+    creator.update();
     for (const form of due) form.refresh();
     await Promise.all([sources.show(shard, layers), ...forms.map((form) => form.follow())]);
   };

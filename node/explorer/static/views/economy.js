@@ -7,8 +7,8 @@ import { guarded, updateAll } from "../lib/panels.js";
 import { amount, chainName, facts, heading, meter, panel, pill, table, tight } from "../lib/parts.js";
 import { shared } from "../lib/waiting.js";
 
-const TERMS = { shards: "On shards", inFlight: "In flight", stakes: "Validators' stakes", delegated: "Delegated", queued: "Joins with the next epoch",
-  unbonding: "Leaving", unclaimed: "Waits for its shard", feePool: "Fee pool", treasury: "Treasury" };
+const TERMS = { shards: "On shards", inFlight: "In flight", stakes: "Validators' stakes", delegated: "Delegated", queued: "Pending activation",
+  unbonding: "Unbonding", unclaimed: "Unclaimed", feePool: "Fee pool", treasury: "Treasury" };
 const SOURCES = ["Fees", "New coins", "Slashed"], TARGETS = ["Burned", "Treasury", "Validators", "Delegators"];
 const WAYS = [["feesBurned", 0, 0], ["feesToTreasury", 0, 1], ["feesToOwners", 0, 2], ["feesToDelegators", 0, 3], ["issuedToOwners", 1, 2], ["issuedToDelegators", 1, 3],
   ["slashedOwners", 2, 0], ["slashedDelegators", 2, 0], ["slashedUnbonding", 2, 0]];
@@ -27,7 +27,7 @@ export async function economyView(app, account) {
   const history = shared(() => rpc.beacon("beacon_getEconomyHistory", null, "0x1")), stakes = shared(() => rpc.beacon("beacon_getStakes"));
   const epochPanel = guarded(async () => {
     const [last] = await history();
-    if (!last) return picture.set("none", () => h("p", { class: "empty" }, "The first epoch is not over yet."));
+    if (!last) return picture.set("none", () => h("p", { class: "empty" }, "The first epoch has not ended yet."));
     title.set(last.epoch, () => pill("plain", `Epoch ${count(int(last.epoch))}`));
     picture.set(last.epoch, () => flows(last));
     totals.set(last.epoch, () => terms(last));
@@ -41,11 +41,11 @@ export async function economyView(app, account) {
     const [found, delegations] = await Promise.all([stakes(), rpc.beacon("beacon_getDelegations", account)]);
     ownStakes.set(JSON.stringify([delegations, found.unbonding, network.shardCount]), () => positions(delegations, found));
   });
-  const element = h("div", { class: "view" }, heading("Where the coins went", "Economy", title.element),
-    h("p", { class: "lead" }, "At the end of each epoch, fees are burned, kept in the treasury and paid to stakers. New coins are issued to stakers."),
-    panel("The last epoch", [epochPanel.element, h("div", { class: "columns" }, picture.element, totals.element)]),
+  const element = h("div", { class: "view" }, heading("Fees, rewards and staking", "Economy", title.element),
+    h("p", { class: "lead" }, "At the end of each epoch, part of the fees is burned, and the rest goes to the treasury and to stakers. Stakers also receive newly issued coins."),
+    panel("Last epoch", [epochPanel.element, h("div", { class: "columns" }, picture.element, totals.element)]),
     panel("Validators", [validatorPanel.element, validators.element]),
-    panel("Stake of an account", h("div", { class: "stack" }, form, accountPanel.element, ownStakes.element)));
+    panel("Stake by account", h("div", { class: "stack" }, form, accountPanel.element, ownStakes.element)));
   return { title: "Economy", element, update: () => updateAll(epochPanel, validatorPanel, accountPanel) };
 }
 
@@ -74,18 +74,18 @@ function flows(last) {
   const summary = ways.map(([name, from, to]) => `${SOURCES[from]} to ${TARGETS[to]} ${coins(value[name], 4)}`).join(", ");
   return h("figure", { class: "flows" }, s("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: "img", "aria-label": `Coins: ${summary}` }, ribbons,
     names(sources, 1, LEFT - 6, "end"), names(TARGETS, 2, RIGHT + 6, "start")),
-  h("figcaption", { class: "quiet" }, `In coins. The width grows with the square root of the amount. ${shares(last, value)}`));
+  h("figcaption", { class: "quiet" }, `Amounts are in coins. A band's width grows with the square root of its amount. ${shares(last, value)}`));
 }
 
 /** Describe the proposers' and commission shares of the flows, and the treasury's payments. */
 function shares(last, value) {
   const paid = value.paidByTreasury ? ` The treasury paid ${coins(value.paidByTreasury, 4)}.` : "";
-  return `Proposers of beacon blocks got ${coins(last.parts.proposers, 4)} of this, and validators ${coins(last.parts.commission, 4)} as commission, including what they pay themselves on their own stake.${paid}`;
+  return `Beacon block proposers received ${coins(last.parts.proposers, 4)} of these coins. Validators received ${coins(last.parts.commission, 4)} as commission, including the commission on their own stake.${paid}`;
 }
 
 function terms(last) {
   const names = Object.keys(TERMS).filter((name) => BigInt(last.opening[name]) || BigInt(last.closing[name]));
-  return tight(["Coins", "At the end", "*Change"], names.map((name) => [TERMS[name], amount(last.closing[name], 4),
+  return tight(["Coins", "Closing balance", "*Change"], names.map((name) => [TERMS[name], amount(last.closing[name], 4),
     h("span", { class: "num" }, coins(BigInt(last.closing[name]) - BigInt(last.opening[name]), 6))]), "");
 }
 
@@ -96,13 +96,13 @@ function offers(stakes, epochs) {
   const staked = last ? BigInt(last.opening.stakes) + BigInt(last.opening.delegated) : 0n;
   const yearly = staked ? (Number((paid * 10n ** 12n) / staked) / 10 ** 10) * int(stakes.year) : 0;
   const votes = stakes.validators.reduce((sum, one) => sum + BigInt(one.votes), 0n);
-  return [table(["Validator", "Own stake", "Delegated", "Commission", "Yield", "Votes"], stakes.validators.map((one) => [
-    h("span", null, h("b", { class: "num" }, int(one.index)), " ", one.slashed ? pill("bad", "slashed") : one.leaving ? pill("wait", "leaving") : !int(one.trust) && pill("wait", "idle")),
+  return [table(["Validator", "Own stake", "Delegated", "Commission", "Yield", "Voting power"], stakes.validators.map((one) => [
+    h("span", null, h("b", { class: "num" }, int(one.index)), " ", one.slashed ? pill("bad", "slashed") : one.leaving ? pill("wait", "exiting") : !int(one.trust) && pill("wait", "idle")),
     amount(one.stake, 2), amount(one.delegated, 2),
     h("span", { class: "num" }, `${int(one.commission) / 100} %`, one.nextCommission && h("small", { class: "note" }, ` ${int(one.nextCommission) / 100} % from epoch ${count(int(one.nextCommissionEpoch))}`)),
-    h("span", { class: "num" }, one.slashed || one.leaving ? "none" : !epochs ? "not known" : `${(yearly * (1 - int(one.commission) / 10000)).toFixed(1)} %`),
+    h("span", { class: "num" }, one.slashed || one.leaving ? "none" : !epochs ? "unknown" : `${(yearly * (1 - int(one.commission) / 10000)).toFixed(1)} %`),
     voting(votes ? Number((BigInt(one.votes) * 1000n) / votes) / 10 : 0)]), "There are no validators."),
-  h("p", { class: "quiet" }, `Yield of delegations in a year of ${counted(int(stakes.year), "epochs")}, as in the last one, for a validator that voted as much as the others.`)];
+  h("p", { class: "quiet" }, `Yield is a delegator's annual return, extrapolated from the last epoch to a year of ${counted(int(stakes.year), "epochs")}. It assumes that the validator votes as often as the others.`)];
 }
 
 function voting(percent) {
@@ -110,14 +110,14 @@ function voting(percent) {
 }
 
 function positions(delegations, stakes) {
-  if (!delegations.length) return h("p", { class: "empty" }, "This account has staked nothing.");
-  return delegations.map((one) => facts([["Shard", chainName(int(one.shard))], ["Validator", h("span", { class: "num" }, int(one.validator))], ["Worth", amount(one.value, 6)],
+  if (!delegations.length) return h("p", { class: "empty" }, "This account has no stake.");
+  return delegations.map((one) => facts([["Shard", chainName(int(one.shard))], ["Validator", h("span", { class: "num" }, int(one.validator))], ["Value", amount(one.value, 6)],
     ...one.tickets.map((ticket) => [`Order ${int(ticket.order)}`, state(one, ticket, stakes)])]));
 }
 
 function state(one, ticket, stakes) {
-  if (ticket.ready) return pill("good", "can be settled");
+  if (ticket.ready) return pill("good", "ready to settle");
   const lot = stakes.unbonding.find((found) => found.order === ticket.order && found.validator === one.validator && found.shard === one.shard);
-  if (lot) return `${coins(lot.value, 6)} coins are released after epoch ${count(int(lot.epoch))}`;
-  return pill("wait", "on its way to the beacon chain");
+  if (lot) return `${coins(lot.value, 6)} coins will be released after epoch ${count(int(lot.epoch))}`;
+  return pill("wait", "pending");
 }

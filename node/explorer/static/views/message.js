@@ -27,20 +27,21 @@ import { movementList } from "./movements.js";
 
 const JOBS_SHOWN = 5;
 const CREDIT = 0;
-/** The way of the unused fee, by the message's kind. */
+/** What happens to the unused fee, by the message's kind. */
 const UNUSED = [
   null,
-  "returns to the source in a message of its own",
-  "is paid on the destination, or returns to the source if the call fails",
-  "returns to the source with the result",
+  "Refunded on the source shard, by a separate message",
+  "Refunded on the destination shard, or on the source shard if the call fails",
+  "Refunded on the source shard, together with the result",
   null,
 ];
 const UNKNOWN =
-  "No shard of this node has sent this message. If it was sent just now, it will appear here. An old one may have been pruned.";
+  "This node cannot find the message. If it was just sent, it will appear here shortly. If it is old, it may have been pruned.";
 
 function callbackOf(progress) {
   const { gas, callSucceeded, outcome, block } = progress.callback;
-  const result = callSucceeded === null ? "the call is not answered yet" : `tells that the call ${callSucceeded ? "succeeded" : "failed"}`;
+  const result =
+    callSucceeded === null ? "waiting for the call's result" : `reports that the call ${callSucceeded ? "succeeded" : "failed"}`;
   const place = outcome && [
     outcome === "success" ? ", ran in block " : ", failed in block ",
     blockLink(callbackShard(progress), int(block.number)),
@@ -53,20 +54,20 @@ function contentOf(progress) {
   const kind = int(progress.kind);
   const isCredit = kind === CREDIT;
   return facts([
-    ["Kind", beacon ? "Staking request" : kindName(kind)],
-    ["Way", [chainName(int(progress.source)), " → ", chainName(int(progress.destination))]],
-    ["Amount", amount(progress.amount)],
-    ["Sender", addressLink(progress.sender, true)],
-    ["Receiver", beacon ? null : addressLink(progress.to, true)],
-    ["Sent by", transactionLink(int(progress.source), progress.sent.transactionHash, true)],
-    ["Position in its channel", count(int(progress.nonce))],
-    ["Gas", isCredit ? null : count(int(progress.gasLimit))],
-    ["Fee paid in advance", isCredit ? null : amount(progress.fee)],
+    ["Type", beacon ? "Staking request" : kindName(kind)],
+    ["Route", [chainName(int(progress.source)), " → ", chainName(int(progress.destination))]],
+    ["Value", amount(progress.amount)],
+    ["From", addressLink(progress.sender, true)],
+    ["To", beacon ? null : addressLink(progress.to, true)],
+    ["Source transaction", transactionLink(int(progress.source), progress.sent.transactionHash, true)],
+    ["Channel position", count(int(progress.nonce))],
+    ["Gas limit", isCredit ? null : count(int(progress.gasLimit))],
+    ["Prepaid fee", isCredit ? null : amount(progress.fee)],
     ["Unused fee", beacon ? null : UNUSED[kind]],
     ["Refund to", isCredit ? null : addressLink(progress.refundTo, true)],
-    ["Data", progress.data === "0x" ? null : bytes(progress.data)],
+    ["Input data", progress.data === "0x" ? null : bytes(progress.data)],
     ["Callback", callback ? callbackOf(progress) : null],
-    ["The call returned", callback?.returnData && callback.returnData !== "0x" ? bytes(callback.returnData) : null],
+    ["Return data", callback?.returnData && callback.returnData !== "0x" ? bytes(callback.returnData) : null],
   ]);
 }
 
@@ -105,14 +106,14 @@ export async function messageView(app, id) {
   const element = h(
     "div",
     { class: "view" },
-    heading("Message between shards", "A message's life", state.element),
-    h("p", { class: "whole mono" }, id, copyButton(id, "the id")),
+    heading("Cross-shard", "Message", state.element),
+    h("p", { class: "whole mono" }, id, copyButton(id, "the ID")),
     reasons.element,
     failures.element,
     tokens.element,
     panel(null, picture.element),
     calls.element,
-    panel("What it carries", body.element),
+    panel("Message details", body.element),
   );
   const update = async () => {
     const found = await rpc.beacon("shard_getCrossShardTransaction", id);

@@ -8,12 +8,12 @@ import { guarded, hasSearched, searchNotes, updateAll } from "../lib/panels.js";
 import { addressLink, chainName, heading, hop, messageLink, panel, table, timeAgo } from "../lib/parts.js";
 import { messageStatuses, stateOf, statePill } from "../lib/progress.js";
 
-const COLUMNS = ["Message", "State", "Age", "Way", "Kind", "Sender", "Receiver", "Amount"];
+const COLUMNS = ["Message", "Status", "Age", "Route", "Type", "From", "To", "Value"];
 const NONE =
-  "No message has left a shard in the searched blocks. Send one: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1";
+  "No messages were found in the searched blocks. To send one, run: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1";
 const LEAD =
-  "Messages leave a shard through its Outbox, are recorded by the beacon chain, and are delivered exactly once. " +
-  `This list shows up to ${MESSAGES_KEPT} of the newest. Search for older ones by id or transaction.`;
+  "A message leaves its shard through the Outbox contract, is recorded by the beacon chain, and is delivered exactly once. " +
+  `This list shows the latest ${MESSAGES_KEPT} at most. To find an older message, search for its ID or transaction hash.`;
 
 function rowOf({ shardCount }, message, progress) {
   const isStaking = message.destination === shardCount;
@@ -41,6 +41,6 @@ export async function messagesView({ network, rpc }) {
     list.set(JSON.stringify(messages.map(({ id }, i) => [id, stateOf(statuses[i])])), () => table(COLUMNS, rows(), NONE));
   });
   const content = panel(null, [status.element, list.element, notes.element]);
-  const element = h("div", { class: "view" }, heading("Between shards", "Messages"), h("p", { class: "lead" }, LEAD), content);
+  const element = h("div", { class: "view" }, heading("Cross-shard", "Messages"), h("p", { class: "lead" }, LEAD), content);
   return { title: "Messages", element, update: () => updateAll(status) };
 }

@@ -49,7 +49,7 @@ function route({ id, from, to }) {
   const party = (words, { address }, ...rest) => h("span", null, quiet(words), addressLink(address), rest);
   const on = ({ shard }) => [quiet(" on "), chainName(shard)];
   if (id) return [party(" from ", from, on(from)), party(" to ", to, on(to))];
-  if (from.address === NOBODY) return party(" minted for ", to, on(to));
+  if (from.address === NOBODY) return party(" minted to ", to, on(to));
   if (to.address === NOBODY) return party([" burned", " from "], from, on(from));
   return [party(" from ", from), party(" to ", to, on(to))];
 }

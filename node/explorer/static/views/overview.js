@@ -20,15 +20,15 @@ export async function overview(app) {
   const excerpt = { rowsMax: TRANSACTIONS_SHOWN, blocksMax: Math.ceil(BLOCKS_SEARCHED_MAX / network.shardCount) };
   const parts = { figures: slot(h("div", { class: "figures" })), picture: slot(h("div", { class: "weave-frame" })), cards: slot(h("div", { class: "cards" })),
     blocks: slot(h("div")), unread: slot(h("div", { class: "stack status" })), messages: messageList(app), gaps: slot(h("div", { class: "stack" })),
-    transactions: transactionList(app, blockSource(app), "/transactions", undefined, "The searched blocks have no transactions.", { excerpt }) };
+    transactions: transactionList(app, blockSource(app), "/transactions", undefined, "No transactions were found in the searched blocks.", { excerpt }) };
   const element = h("div", { class: "view" },
     h("h1", { class: "hidden" }, "Overview"),
     walletRow(app),
     parts.figures.element,
-    panel("Blocks and crosslinks, live", [parts.unread.element, parts.picture.element], h("p", { class: "legend" }, h("i", { class: "dot final" }), "crosslinked ", h("i", { class: "dot" }), "confirmed by its shard")),
-    panel("Recent transactions", [parts.transactions.element, parts.gaps.element], link("/transactions", null, "All")),
+    panel("Live blocks and crosslinks", [parts.unread.element, parts.picture.element], h("p", { class: "legend" }, h("i", { class: "dot final" }), "finalized (crosslinked) ", h("i", { class: "dot" }), "confirmed by its shard")),
+    panel("Latest transactions", [parts.transactions.element, parts.gaps.element], link("/transactions", null, "View all")),
     parts.cards.element,
-    h("div", { class: "columns uneven" }, panel("Newest blocks", parts.blocks.element), panel("Messages between shards", parts.messages.element, link("/messages", null, "All"))));
+    h("div", { class: "columns uneven" }, panel("Latest blocks", parts.blocks.element), panel("Latest messages", parts.messages.element, link("/messages", null, "View all"))));
   return { title: "Overview", element, update: () => update(app, parts) };
 }
 
@@ -46,9 +46,9 @@ function messageList({ network, rpc }) {
     notes.show(network.messageFeeds);
     if (!hasSearched(network.messageFeeds)) return;
     const messages = network.messages.slice(0, MESSAGES_SHOWN), statuses = await messageStatuses(rpc, messages);
-    list.set(JSON.stringify(messages.map((one, i) => [one.id, stateOf(statuses[i])])), () => tight(["Message", "Way", "State", "*Amount"], messages.map((one, i) => [
+    list.set(JSON.stringify(messages.map((one, i) => [one.id, stateOf(statuses[i])])), () => tight(["Message", "Route", "Status", "*Value"], messages.map((one, i) => [
       messageLink(one.id), hop(one.source, one.destination), statePill(statuses[i]), h("span", { class: "num", title: `${one.amount} wei` }, coins(one.amount, 6))]),
-    "No message has left a shard in the searched blocks."));
+    "No messages were found in the searched blocks."));
   });
   return { element: h("div", null, status.element, list.element, notes.element), update: status.update };
 }
@@ -56,12 +56,12 @@ function messageList({ network, rpc }) {
 function flightFigure({ errors, supply, pending, closed, uncounted }) {
   if (errors.has("channels")) return unknownFigure("Messages in flight", errors.get("channels"));
   if (uncounted) return figure("Messages in flight", count(pending), `${counted(uncounted, "channels")} could not be read`);
-  return figure("Messages in flight", count(pending), closed ? `${count(closed)} full, closed for now` : supply && flightNote(pending, supply));
+  return figure("Messages in flight", count(pending), closed ? `${counted(closed, "channels")} full and temporarily closed` : supply && flightNote(pending, supply));
 }
 
 function supplyFigure({ errors, supply }) {
   if (errors.has("supply") || !supply) return unknownFigure("Supply", errors.get("supply"));
-  return figure("Supply", BigInt(supply.imbalance) === 0n ? pill("good", "Balanced") : pill("bad", `Off by ${coins(supply.imbalance)}`), link("/supply", null, "See the accounts"));
+  return figure("Supply", BigInt(supply.imbalance) === 0n ? pill("good", "Balanced") : pill("bad", `Off by ${coins(supply.imbalance)}`), link("/supply", null, "View breakdown"));
 }
 
 function update(app, parts) {
@@ -75,10 +75,10 @@ function update(app, parts) {
   parts.gaps.set(stuck.join(), () => poolGapNotice(stuck));
   const rate = network.rate().toFixed(1);
   parts.figures.set(JSON.stringify([rate, status.peers, supply?.inFlight, supply?.imbalance, network.pending, network.closed, network.uncounted, errors.get("supply")?.message, errors.get("channels")?.message]), () => [
-    figure("Transactions", `${rate}`, "a second, over 30 s"),
+    figure("TPS", `${rate}`, "average over the last 30 s"),
     flightFigure(network),
     app.config.minesOnDemand ? figure("Mode", "Development", "one process, no peers")
-      : figure("Peers", count(int(status.peers)), status.ready ? "this node is up to date" : int(status.peers) ? "catching up" : "cut off"),
+      : figure("Peers", count(int(status.peers)), status.ready ? "this node is synced" : int(status.peers) ? "syncing" : "disconnected"),
     supplyFigure(network)]);
   parts.picture.set(Math.floor(Date.now() / 500) + app.width(), () => activityChart(network, app.width()));
   parts.cards.set(JSON.stringify([status.shards, status.beacon, network.blocks.map((blocks, shard) => network.rate(shard))]), () => [
@@ -92,7 +92,7 @@ function update(app, parts) {
 
 const figure = (name, value, note) => h("div", { class: "figure" }, h("span", { class: "figure-name" }, name), h("strong", null, value), h("span", { class: "figure-note" }, note));
 
-const unknownFigure = (name, error) => figure(name, "–", error ? `could not be read: ${visible(error.message)}` : "reading…");
+const unknownFigure = (name, error) => figure(name, "–", error ? `could not be read: ${visible(error.message)}` : "loading…");
 
 function heads(rows) {
   return h("dl", { class: "heads" }, rows.map(([name, value, title]) => h("div", { title }, h("dt", null, name), h("dd", { class: "num" }, value))));
@@ -103,12 +103,12 @@ function shardCard(network, entry) {
   const known = (ref) => (ref ? blockLink(shard, int(ref.number)) : "–");
   const pool = entry.pool;
   return h("article", { class: "card", vars: { hue: hueOf(shard) } },
-    h("header", null, h("h2", null, link(`/shard/${shard}`, null, chainMark(shard), `Shard ${shard}`)), h("span", { class: "quiet" }, `chain id ${int(entry.chainId)}`)),
-    h("p", { class: "height num" }, count(network.head(shard)), !entry.latest && h("small", null, entry.joining ? ` joining, ${int(entry.joining)} % of the state is here` : " not hosted here")),
-    heads([["Safe", known(entry.safe), "Confirmed by the shard's committee"], ["Finalized", known(entry.finalized), "Recorded in a final beacon block"],
+    h("header", null, h("h2", null, link(`/shard/${shard}`, null, chainMark(shard), `Shard ${shard}`)), h("span", { class: "quiet" }, `chain ID ${int(entry.chainId)}`)),
+    h("p", { class: "height num" }, count(network.head(shard)), !entry.latest && h("small", null, entry.joining ? ` joining, ${int(entry.joining)} % of the state downloaded` : " not run by this node")),
+    heads([["Safe", known(entry.safe), "Confirmed by the shard's committee"], ["Finalized", known(entry.finalized), "Crosslinked in a finalized beacon block"],
       ["Base fee", gasPrice(entry.baseFeePerGas)],
-      ["Rate", h("span", null, network.rate(shard).toFixed(1), h("small", null, " tx/s"))],
-      ["Pool", pool ? waiting(pool) : "–"],
+      ["TPS", network.rate(shard).toFixed(1)],
+      ["Mempool", pool ? waiting(pool) : "–"],
       ["Committee", count(entry.committee.length)]]));
 }
 
@@ -119,5 +119,5 @@ function beaconCard(app) {
     h("header", null, h("h2", null, link("/beacon", null, chainMark("beacon"), "Beacon chain")), h("span", { class: "quiet" }, `epoch ${count(epoch)}`)),
     h("p", { class: "height num" }, blockLink("beacon", number)),
     heads([["Finalized", blockLink("beacon", number)], ["Epoch", link(`/validators/${epoch}`, null, count(epoch))], ["Committee", count(beacon.committee.length)],
-      ["In the epoch", h("span", { title: "Beacon blocks of this epoch" }, `${count(number % app.config.epochLength)} of ${count(app.config.epochLength)}`)]]));
+      ["Progress", h("span", { title: "Beacon blocks so far in this epoch" }, `${count(number % app.config.epochLength)} of ${count(app.config.epochLength)}`)]]));
 }

@@ -30,8 +30,8 @@ export async function placementView(app) {
     const done = chosen === null ? [] : advised.moves.slice(0, chosen + 1), move = done.at(-1);
     const moved = new Map(done.flatMap((one) => one.contracts.map((end) => [`${end.shard}/${end.address}`, int(one.target)])));
     summary.set(JSON.stringify([chosen, move, found.now]), () => (move
-      ? [`After ${done.length > 1 ? `${done.length} moves` : "the move"}, `, h("strong", null, crossing(move.after)), " of all transactions would need another shard. Now it is ", h("strong", null, crossing(done[0].before)), "."]
-      : [h("strong", null, found.now), " of all transactions need another shard."]));
+      ? [`After ${done.length > 1 ? `${done.length} moves` : "the move"}, `, h("strong", null, crossing(move.after)), " of all transactions would be cross-shard, compared with ", h("strong", null, crossing(done[0].before)), " now."]
+      : [h("strong", null, found.now), " of all transactions are cross-shard."]));
     // An element has no width until it is displayed.
     const shown = drawing.element.clientWidth || app.width() * (window.innerWidth > 1040 ? 0.58 : 1);
     const width = Math.round(shown);
@@ -55,10 +55,10 @@ export async function placementView(app) {
     draw();
   }));
   const recentMoves = movesPanel(app, EVERY_MS);
-  const element = h("div", { class: "view" }, heading("Load of the last epochs", "Placement"),
-    h("p", { class: "lead" }, "Contracts on one shard call each other at once. Calls between shards wait for messages, and blocks have little room for them."),
+  const element = h("div", { class: "view" }, heading("Load in recent epochs", "Placement"),
+    h("p", { class: "lead" }, "Contracts on the same shard call each other synchronously. Cross-shard calls are asynchronous messages, and each block has limited room for them."),
     h("div", { class: "columns uneven places-page" },
-      h("div", { class: "stack" }, panel("Advice", [advicePanel.element, advice.element]), recentMoves.element),
+      h("div", { class: "stack" }, panel("Suggested moves", [advicePanel.element, advice.element]), recentMoves.element),
       panel("Shards and their contracts", [loadPanel.element, summary.element, drawing.element, legend()])));
   const update = () => {
     draw(); // The width may have changed.
@@ -68,17 +68,17 @@ export async function placementView(app) {
 }
 
 function list({ moves, unknown }, chosen, choose) {
-  const silent = unknown.map((shard) => h("p", { class: "quiet" }, `No node answers for shard ${int(shard)}.`));
-  if (!moves.length) return [empty("No contract would do better on another shard."), ...silent];
+  const silent = unknown.map((shard) => h("p", { class: "quiet" }, `Cannot reach a node that runs shard ${int(shard)}.`));
+  if (!moves.length) return [empty("No contract would benefit from moving to another shard."), ...silent];
   return [...moves.map((move, place) => {
     const more = move.contracts.length - 1, isChosen = place === chosen;
     return h("button", { type: "button", class: "places-move", id: `move-${place}`, "aria-pressed": String(isChosen), on: { click: () => choose(place) } },
       h("strong", null, "Move ", h("span", { class: "mono" }, short(move.contracts[0].address, 6, 4)), more > 0 && ` and ${more} more`, " to ", chainName(int(move.target), false)),
-      figures("Crossing", crossing(move.before), crossing(move.after)),
+      figures("Cross-shard", crossing(move.before), crossing(move.after)),
       figures("Load", shares(move.before), shares(move.after)),
       h("span", { class: "quiet" }, `Pays for itself in ${count(int(move.epochs))} epoch${int(move.epochs) > 1 ? "s" : ""}`),
       isChosen && move.warnings.map((one) => h("span", { class: "places-warning" }, `${short(one.contract, 6, 4)}: ${one.message}`)));
-  }), ...silent, h("p", { class: "quiet" }, "Nothing moves by itself. shardnet placement apply moves a contract for its owner.")];
+  }), ...silent, h("p", { class: "quiet" }, "Contracts never move automatically. A contract's owner can move it with shardnet placement apply.")];
 }
 
 const figures = (name, before, after) => h("span", { class: "places-change" }, h("span", { class: "quiet" }, name), h("span", null, before, " → ", h("b", null, after)));
@@ -88,4 +88,4 @@ function shares(state) {
   return `${gas.map((one) => Math.round((100 * one) / total)).join(" / ")} %`;
 }
 
-const legend = () => h("p", { class: "legend" }, h("i", { class: "places-key apart" }), "calls between shards ", h("i", { class: "places-key" }), "calls within one. Columns are filled as blocks are, up to their fullest limit.");
+const legend = () => h("p", { class: "legend" }, h("i", { class: "places-key apart" }), "cross-shard calls ", h("i", { class: "places-key" }), "calls within a shard. Each column shows how full the shard's blocks are, measured by the limit that they come closest to.");

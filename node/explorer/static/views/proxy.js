@@ -31,7 +31,7 @@ async function implementationOn(app, shard, address) {
 }
 
 function line(address, { shard, implementation, isCertain, hasSource }) {
-  const claim = isCertain ? ", its code delegates all calls to " : ", it says that it is a proxy of ";
+  const claim = isCertain ? ", its code delegates all calls to " : ", it claims to be a proxy of ";
   const source = hasSource && [" ", link(`/contract/${address}/${shard}/source`, null, "Source of the implementation")];
   return h("p", { class: "spelled" }, "On ", chainName(shard), claim, accountLink(implementation), ".", source);
 }

@@ -26,15 +26,15 @@ export async function revenueView(app) {
     const stored = epochs.filter((epoch) => known.get(epoch).revenue), found = stored.map((epoch) => known.get(epoch).revenue);
     body.set(JSON.stringify([now, found]), () => stored.length > 0 && streams(stored, found, now));
     const missing = [...new Set(found.flatMap((one) => one.missing))].sort(), pruned = epochs.find((epoch) => known.get(epoch).revenue === null);
-    const range = [stored.length > 0 && `Searched epochs ${count(stored.at(-1))} to ${count(stored[0])}.`, pruned !== undefined && `This node lacks epoch ${count(pruned)} and older ones.`].filter(Boolean).join(" ");
+    const range = [stored.length > 0 && `Searched epochs ${count(stored.at(-1))} to ${count(stored[0])}.`, pruned !== undefined && `This node has no history for epoch ${count(pruned)} and earlier.`].filter(Boolean).join(" ");
     note.set(range + missing.join(), () => [
-      missing.length > 0 && h("p", { class: "quiet" }, "Not counted, because no node has the blocks: ", missing.map((shard) => [chainName(int(shard)), " "])),
+      missing.length > 0 && h("p", { class: "quiet" }, "These shards are not counted, because no node has their blocks: ", missing.map((shard) => [chainName(int(shard)), " "])),
       h("p", { class: "searched-range" }, range)]);
     const failed = [...known.values()].find((one) => one.error);
     if (failed) throw failed.error;
   }));
-  const element = h("div", { class: "view" }, heading("What contracts say that they were paid", "Revenue", title.element),
-    h("p", { class: "lead" }, "Contracts of the kit log each payment with the name of its stream, such as royalty. Here the payments of all shards are added up."),
+  const element = h("div", { class: "view" }, heading("Income reported by contracts", "Revenue", title.element),
+    h("p", { class: "lead" }, "Contracts from shardnet's contract library emit a Paid event for each payment, with the name of its revenue stream, such as royalty. This page adds up those events across all shards."),
     panel("Streams by epoch", [status.element, body.element, note.element]));
   return { title: "Revenue", element, update: () => updateAll(status) };
 }
@@ -49,8 +49,8 @@ function streams(epochs, found, now) {
   }));
   const sum = (row) => row.amounts.reduce((total, amount) => total + amount, 0n);
   const ordered = [...rows.values()].sort((a, b) => (sum(a) < sum(b) ? 1 : sum(a) > sum(b) ? -1 : 0));
-  return table(["Stream", "Contract", "Money", ...epochs.map((epoch) => (epoch < now ? `Epoch ${count(epoch)}` : "This epoch"))], ordered.map(({ entry, amounts }) => [
+  return table(["Stream", "Contract", "Asset", ...epochs.map((epoch) => (epoch < now ? `Epoch ${count(epoch)}` : "This epoch"))], ordered.map(({ entry, amounts }) => [
     h("b", null, entry.name ? visible(entry.name) : `${entry.stream.slice(0, 10)}…`), addressLink(entry.contract), entry.token ? addressLink(entry.token) : "coins",
     ...amounts.map((amount) => (amount ? h("span", { class: "num", title: `${amount}` }, coins(amount, 4)) : h("span", { class: "wide-only" }, "–")))]),
-  "Nothing was paid in these epochs. Try shardnet scenario run art.");
+  "No payments were reported in these epochs. To generate some, run: shardnet scenario run art");
 }

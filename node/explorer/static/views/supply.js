@@ -16,8 +16,8 @@ export async function supplyView(app) {
     }
     if (network.errors.has("supply")) throw network.errors.get("supply");
   });
-  const element = h("div", { class: "view" }, heading("At the newest final beacon block", "Supply", head.element),
-    h("p", { class: "lead" }, "Balances on all shards, coins in flight and stakes must equal the genesis supply plus rewards, minus burned coins. Every node checks this at every beacon block, to the wei."),
+  const element = h("div", { class: "view" }, heading("At the latest finalized beacon block", "Supply", head.element),
+    h("p", { class: "lead" }, "The balances on all shards, the coins in flight and the stakes must add up to the genesis supply, plus issued rewards, minus burned coins. Every node checks this at every beacon block, to the wei."),
     status.element, body.element);
   return { title: "Supply", element, update: status.update };
 }
@@ -33,7 +33,7 @@ function terms(supply) {
   const whole = sum(held);
   // With an id, the table keeps the focus when the next block replaces it.
   const expected = Object.assign(rows(due, whole), { id: "expected-supply" });
-  return [h("div", { class: "columns" }, panel("What there is", rows(held, whole)), panel("Expected supply", expected)),
+  return [h("div", { class: "columns" }, panel("Actual supply", rows(held, whole)), panel("Expected supply", expected)),
     panel(null, h("p", { class: "equation" }, amount(whole), h("b", null, whole === sum(due) ? " = " : " ≠ "), amount(sum(due)),
       h("span", { class: "quiet" }, ["at beacon block ", link(`/beacon/block/${int(supply.beacon.number)}`, { class: "num" }, count(int(supply.beacon.number)))])))];
 }
@@ -45,6 +45,6 @@ const SMALL = 10n ** 12n;
 /** Render an amount as coins to six decimal places, or as wei if it is smaller than that. */
 const sized = (wei) => h("span", { class: "num", title: `${wei} wei` }, wei !== 0n && wei < SMALL && wei > -SMALL ? [`${count(wei)}`.replace("-", "−"), h("small", null, " wei")] : coins(wei, 6));
 
-const rows = (entries, whole) => tight(["Term", "Coins", "*Share"], [...entries.map(([name, wei]) =>
+const rows = (entries, whole) => tight(["Category", "Coins", "*Share"], [...entries.map(([name, wei]) =>
   [name, sized(big(wei)), meter(Number((big(wei) * 10000n) / (whole || 1n)), 10000)]),
-  [h("b", null, "Together"), h("b", null, sized(entries.reduce((total, [, wei]) => total + big(wei), 0n))), ""]], "");
+  [h("b", null, "Total"), h("b", null, sized(entries.reduce((total, [, wei]) => total + big(wei), 0n))), ""]], "");

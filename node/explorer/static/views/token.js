@@ -75,7 +75,7 @@ function tokenPanel(twins, isOneOfSeveral, unread) {
   const isComplete = token.crosses && !unread.length && twins.every(({ supply }) => supply !== null);
   const notes = [
     "The contract reports these values itself. Anybody can use any name or symbol, so compare the address.",
-    isComplete && twins.length > 1 && token.everywhere === null && "Tokens between shards are in no shard's supply.",
+    isComplete && twins.length > 1 && token.everywhere === null && "Tokens in flight are not included in any shard's supply.",
     unread.length > 0 && `These shards could not be read: ${unread.join(", ")}.`,
   ];
   const columns = h("div", { class: "columns token-facts" }, facts(entries), facts([...supplies, ...(isComplete ? totalsOf(twins) : [])]));
@@ -90,7 +90,7 @@ function totalsOf(twins) {
   if (token.everywhere === null || token.everywhere < sum)
     return twins.length > 1 ? [["On all shards", h("b", null, supplyOf(sum, token))]] : [];
   return [
-    ["Between shards", token.everywhere > sum ? supplyOf(token.everywhere - sum, token) : null],
+    ["In flight", token.everywhere > sum ? supplyOf(token.everywhere - sum, token) : null],
     ["Total supply", h("b", null, supplyOf(token.everywhere, token))],
   ];
 }
@@ -101,7 +101,7 @@ function decimalsOf({ decimals, statedDecimals }) {
   if (decimals !== null) return String(decimals);
   return [
     statedDecimals === null ? missing() : `${short(String(statedDecimals))}, which is too many`,
-    h("span", { class: "quiet" }, ", so amounts are in units"),
+    h("span", { class: "quiet" }, ", so amounts are in base units"),
   ];
 }
 

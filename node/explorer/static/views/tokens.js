@@ -30,22 +30,22 @@ function content(holdings, address, isSearched) {
   if (!held.length && !moves.length) return isSearched ? empty("This address has not sent or received any token in the searched blocks.") : [];
   return [
     held.length > 0 && table(["Token", "Shard", "Balance"], held, ""),
-    moves.length > 0 && table(["Transfer", "Shard", "Age", "Token", "Amount", "With"], moves.map((move) => [transactionLink(move.shard, move.log.transactionHash), chainName(move.shard),
+    moves.length > 0 && table(["Transaction hash", "Shard", "Age", "Token", "Amount", "Counterparty"], moves.map((move) => [transactionLink(move.shard, move.log.transactionHash), chainName(move.shard),
       timeAgo(int(move.log.blockTimestamp)), tokenLink(move.log.address, move.token?.symbol), amountOf(move), other(move, address)]), ""),
-    empty(`At most ${TRANSFERS_MAX} transfers are shown. Tokens without a transfer in the searched blocks are missing.`)];
+    empty(`At most ${TRANSFERS_MAX} transfers are shown. A token is listed only if it was transferred in the searched blocks.`)];
 }
 
 function balance(token) {
   const { balance: units, isNft } = token;
-  if (units === null) return h("span", { class: "quiet" }, "not known");
+  if (units === null) return h("span", { class: "quiet" }, "unknown");
   return isNft ? h("span", { class: "num" }, `${count(units)} ${units === 1n ? "NFT" : "NFTs"}`) : wholeTokens(units, token);
 }
 
 const amountOf = ({ units, isNft, token }) => (isNft ? h("span", { class: "num" }, `NFT ${count(units)}`) : wholeTokens(units, token, 6));
 
 function other({ from, to }, address) {
-  if (from === to) return "itself";
+  if (from === to) return "self";
   if (to === NOBODY) return "burned, or sent to another shard";
-  if (from === NOBODY) return "minted, or from another shard";
+  if (from === NOBODY) return "minted, or received from another shard";
   return h("span", null, from === address ? "to " : "from ", addressLink(from === address ? to : from));
 }

@@ -21,7 +21,7 @@ import { abiAdvice, addressLink, amount, blockLink, bytes, chainName, chainOf, c
 import { movementList } from "./movements.js";
 
 const MESSAGES_SHOWN = 50, FAILURES_SHOWN = 5;
-const TYPES = { "0x0": "Legacy", "0x1": "With access list (EIP-2930)", "0x2": "Dynamic fee (EIP-1559)", "0x4": "Sets code (EIP-7702)" };
+const TYPES = { "0x0": "Legacy", "0x1": "Access list (EIP-2930)", "0x2": "Dynamic fee (EIP-1559)", "0x4": "Set code (EIP-7702)" };
 
 export async function transactionView(app, shardText, hash) {
   const { network, rpc } = app;
@@ -67,13 +67,13 @@ export async function transactionView(app, shardText, hash) {
     }
     if (!transaction) {
       state.set("gone", () => pill("bad", "Unknown"));
-      return body.set("none", () => h("p", { class: "notice" }, `Shard ${shard} has no such transaction. If it was sent just now, it will appear here. An old one may have been pruned.`));
+      return body.set("none", () => h("p", { class: "notice" }, `Shard ${shard} has no such transaction. If it was just sent, it will appear here shortly. If it is old, it may have been pruned.`));
     }
     if (!receipt) {
       const gap = await gapBefore(rpc, shard, transaction), key = `pool ${gap?.missing}`;
-      state.set(key, () => pill("wait", gap ? "Behind a nonce gap" : "In the pool"));
+      state.set(key, () => pill("wait", gap ? "Queued (nonce gap)" : "Pending"));
       const callee = await latestAccount(app, shard, transaction.to);
-      return body.set(key, () => [gap && gapNotice(gap), summary(transaction, callee), panel("What it asks for", requestFacts(transaction, null, callee))]);
+      return body.set(key, () => [gap && gapNotice(gap), summary(transaction, callee), panel("Transaction details", requestFacts(transaction, null, callee))]);
     }
     const [account, [progress], emitted] = await Promise.all([accountAt(rpc, shard, transaction.to ?? receipt.contractAddress, receipt.blockNumber),
       messageStatuses(rpc, transaction.receiptId ? [{ id: hash }] : []), withOwners(rpc, shard, receipt.logs)]);
@@ -82,18 +82,18 @@ export async function transactionView(app, shardText, hash) {
     sent = receipt.logs.map(sentOf).filter(Boolean);
     const time = int(transaction.blockTimestamp);
     body.set("done", () => [
-      receipt.status !== "0x1" && withRemedy(rpc, progress, failureNotice(rpc, shard, hash, progress?.delivery, "It failed")),
+      receipt.status !== "0x1" && withRemedy(rpc, progress, failureNotice(rpc, shard, hash, progress?.delivery, "The transaction failed")),
       account.lacksCode && expectsCode(transaction) && withRemedy(rpc, receipt.status === "0x1" ? progress : null, noCodeNotice(shard)),
       summary(transaction, account, progress, moved.element),
       (transaction.input !== "0x" || transaction.receiptId || account.lacksCode === false) && tree.element,
       panel(null, facts([
-        ["Block", [blockLink(shard, int(receipt.blockNumber)), `, place ${int(receipt.transactionIndex)}`]],
-        ["Time", [timeAgo(time), ` · ${clock(time)}`]],
-        ["Fee", transaction.receiptId ? "paid on the source, if there was one" : amount(BigInt(receipt.gasUsed) * BigInt(receipt.effectiveGasPrice), 9)],
-        ["Gas", h("span", { class: "gas" }, `${count(int(receipt.gasUsed))} of ${count(int(transaction.gas))}`, meter(int(receipt.gasUsed), int(transaction.gas)))],
+        ["Block", [blockLink(shard, int(receipt.blockNumber)), `, position ${int(receipt.transactionIndex)}`]],
+        ["Timestamp", [timeAgo(time), ` · ${clock(time)}`]],
+        ["Transaction fee", transaction.receiptId ? "Any fee was paid on the source shard" : amount(BigInt(receipt.gasUsed) * BigInt(receipt.effectiveGasPrice), 9)],
+        ["Gas used", h("span", { class: "gas" }, `${count(int(receipt.gasUsed))} of ${count(int(transaction.gas))}`, meter(int(receipt.gasUsed), int(transaction.gas)))],
         ["Gas price", gasPrice(receipt.effectiveGasPrice)],
-        ["Created", receipt.contractAddress && named(account)]])),
-      panel("What it asked for", requestFacts(transaction, receipt, account)),
+        ["Contract created", receipt.contractAddress && named(account)]])),
+      panel("Transaction details", requestFacts(transaction, receipt, account)),
       sent.length > 0 && panel("Messages to other shards", [messagePanel.element, messages.element]), panel(`Logs (${receipt.logs.length})`, logs(emitted))]);
     return refresh();
   };
@@ -110,10 +110,10 @@ const droppedNotice = (dropped) => [h("p", { class: "notice" }, `This transactio
 
 /** Render which transaction has taken the nonce of a dropped one. `other` is null if the node no longer has that either. */
 function replacedNotice(shard, dropped, other) {
-  const cause = other && isCancellation(other) ? "Its sender replaced this transaction with an empty one, as wallets do to cancel."
-    : dropped.replacedBy ? "Its sender replaced this transaction, as wallets do to speed one up. Open the replacement before you send again."
-      : `Another transaction has this one's nonce, so open that before you send again. This one was dropped because ${dropped.message}.`;
-  const place = other && (other.blockNumber ? [" in block ", blockLink(shard, int(other.blockNumber))] : " in the pool");
+  const cause = other && isCancellation(other) ? "The sender cancelled this transaction by replacing it with an empty one."
+    : dropped.replacedBy ? "The sender replaced this transaction, for example to speed it up. Check the replacement before you send again."
+      : `This transaction was dropped because ${dropped.message}. Another transaction has the same nonce, so check it before you send again.`;
+  const place = other && (other.blockNumber ? [" in block ", blockLink(shard, int(other.blockNumber))] : " in the mempool");
   return [h("p", { class: "notice" }, cause), senderFacts(dropped, ["Replaced by", [transactionLink(shard, other?.hash ?? dropped.replacedBy), place]])];
 }
 
@@ -131,14 +131,14 @@ function summary(one, account, progress, movements) {
 function requestFacts(one, receipt, account) {
   const isDelivery = Boolean(one.receiptId), call = one.to && decodeCall(one.input, account.owners);
   return facts([
-    ["Kind", isDelivery ? "Delivery of a message" : TYPES[one.type] ?? one.type],
+    ["Type", isDelivery ? "Message delivery" : TYPES[one.type] ?? one.type],
     ["Message", isDelivery ? [chainOf(int(one.sourceShard)) !== "beacon" && [messageLink(one.receiptId), " · "], `${kindName(int(one.kind))} from `, chainName(int(one.sourceShard))] : null],
     ["Call", call ? h("p", { class: "event" }, abiName(call.name), namedValues(call.values), cautionMarks(call))
-      : one.to && needsAbi(one.input, account) ? h("span", { class: "quiet" }, "No known ABI fits this contract: ", abiAdvice()) : null],
+      : one.to && needsAbi(one.input, account) ? h("span", { class: "quiet" }, "No known ABI matches this contract: ", abiAdvice()) : null],
     ["Refund", one.refundTo && [amount(one.refund), " to ", addressLink(one.refundTo, true)]],
-    isDelivery ? ["Position in its channel", count(int(one.channelPosition ?? one.nonce))] : ["Nonce", count(int(one.nonce))],
-    ["Most per gas", !receipt && one.maxFeePerGas ? gasPrice(one.maxFeePerGas) : null],
-    [`Data (${counted(sizeOf(one.input), "bytes")})`, bytes(one.input)]]);
+    isDelivery ? ["Channel position", count(int(one.channelPosition ?? one.nonce))] : ["Nonce", count(int(one.nonce))],
+    ["Max fee per gas", !receipt && one.maxFeePerGas ? gasPrice(one.maxFeePerGas) : null],
+    [`Input data (${counted(sizeOf(one.input), "bytes")})`, bytes(one.input)]]);
 }
 
 const sentList = (sent, statuses) => [

@@ -12,28 +12,28 @@ export async function validatorsView(app, epochText) {
   let shown = null;
   const stakes = guarded(async () => {
     const validators = await rpc.beacon("beacon_getValidators");
-    list.set(JSON.stringify(validators), () => table(["Validator", "Stake", "Takes part", "Account", "Public key"], validators.map((one) => [
-      h("span", null, h("b", { class: "num" }, int(one.index)), " ", one.slashedAt && link(`/beacon/block/${int(one.slashedAt)}`, null, pill("bad", `slashed by block ${count(int(one.slashedAt))}`)), " ", !one.active && pill("wait", "not in this epoch")), amount(one.stake, 2), part(one), addressLink(one.feeAddress),
+    list.set(JSON.stringify(validators), () => table(["Validator", "Stake", "Participation", "Fee recipient", "Public key"], validators.map((one) => [
+      h("span", null, h("b", { class: "num" }, int(one.index)), " ", one.slashedAt && link(`/beacon/block/${int(one.slashedAt)}`, null, pill("bad", `slashed in block ${count(int(one.slashedAt))}`)), " ", !one.active && pill("wait", "inactive in this epoch")), amount(one.stake, 2), part(one), addressLink(one.feeAddress),
       h("span", { class: "mono", title: one.publicKey }, short(one.publicKey, 14, 8))]), "There are no validators."));
   });
   const committees = guarded(async () => {
     const now = int(network.status.beacon.epoch);
     const epoch = epochText === undefined ? now : Number(epochText), key = `${epoch} ${now}`;
     if (shown === key) return;
-    steps.set(key, () => [epoch > 0 && link(`/validators/${epoch - 1}`, { class: "button plain" }, "← Earlier"), h("span", { class: "epoch" }, `Epoch ${count(epoch)}`, epoch === now && " (now)"),
-      epoch <= now && link(`/validators/${epoch + 1}`, { class: "button plain" }, "Later →")].filter(Boolean));
+    steps.set(key, () => [epoch > 0 && link(`/validators/${epoch - 1}`, { class: "button plain" }, "← Previous"), h("span", { class: "epoch" }, `Epoch ${count(epoch)}`, epoch === now && " (now)"),
+      epoch <= now && link(`/validators/${epoch + 1}`, { class: "button plain" }, "Next →")].filter(Boolean));
     const told = await rpc.beacon("beacon_getCommittees", `0x${epoch.toString(16)}`).catch((error) => {
       if (isTransient(error)) throw error;
       return { refused: error };
     });
     shown = key;
     seats.set(JSON.stringify(told), () => (told.refused ? h("p", { class: "empty" }, `Not available: ${visible(told.refused.message)}.`)
-      : tight(["Chain", "Members", "*Weight", "*Together since"], told.committees.map((one) => [chainName(int(one.chain) === network.shardCount ? "beacon" : int(one.chain)),
+      : tight(["Chain", "Members", "*Weight", "*Active since"], told.committees.map((one) => [chainName(int(one.chain) === network.shardCount ? "beacon" : int(one.chain)),
         h("span", { class: "members num" }, `${one.members.length === 1 ? "validator" : "validators"} ${one.members.map((member) => int(member.validator)).join(", ")}`),
         weight(one.members), h("span", { class: "num" }, `epoch ${count(int(one.instanceEpoch))}`)]), "")));
   });
-  const element = h("div", { class: "view" }, heading("At the newest final beacon block", "Validators"),
-    h("p", { class: "lead" }, "Certificates contain the votes that had arrived when the next block was proposed. A validator that is offline falls far below the others."),
+  const element = h("div", { class: "view" }, heading("At the latest finalized beacon block", "Validators"),
+    h("p", { class: "lead" }, "Participation is the share of this epoch's block certificates that include a validator's vote. Late votes are left out of a certificate, so even a healthy validator can miss some. An offline validator falls far below the others."),
     panel(null, [stakes.element, list.element]),
     h("div", { class: "heading" }, h("h2", { class: "section" }, "Committees"), steps.element), panel(null, [committees.element, seats.element]));
   return { title: "Validators", element, update: () => updateAll(stakes, committees) };
@@ -48,6 +48,6 @@ function weight(members) {
 /** Render the share of this epoch's certificates that contain a validator's vote, among those that it could sign. */
 function part(one) {
   const [seen, due] = [int(one.votesSeen), int(one.votesDue)];
-  if (!due) return h("span", { class: "quiet" }, "nothing due yet");
-  return h("span", { class: "gas", title: `${seen} of ${due} certificates of this epoch carry its vote` }, h("span", { class: "num" }, `${Math.round((100 * seen) / due)} %`), meter(seen, due));
+  if (!due) return h("span", { class: "quiet" }, "no votes due yet");
+  return h("span", { class: "gas", title: `${seen} of ${due} certificates in this epoch include its vote` }, h("span", { class: "num" }, `${Math.round((100 * seen) / due)} %`), meter(seen, due));
 }

@@ -15,16 +15,20 @@ export function waitingView({ config, network, rpc }) {
       h("h1", null, title),
       lines.filter(Boolean).map((line) => h("p", null, line)),
     );
-  if (!network.failures) return page("Asking the node…");
-  if (network.error instanceof CallRefused) return page("The node refuses this page", visible(network.error.message));
+  if (!network.failures) return page("Connecting to the node…");
+  if (network.error instanceof CallRefused) return page("The node rejected this page's requests", visible(network.error.message));
   const advice = !config.rpcPath && [
-    "With a remapped port, a tunnel or a proxy, open ",
+    "If you use a remapped port, a tunnel or a proxy, open ",
     code("/explorer/"),
     ` at the address that reaches the node's port ${config.rpcPort}, such as `,
     code(`${location.protocol}//HOST:PORT/explorer/`),
     ".",
   ];
   return network.error instanceof OtherNetwork
-    ? page("This is another network", [code(rpc.base), " serves another network. If yours was just reset, reload the page."], advice)
-    : page("The node does not answer", ["This page cannot reach JSON-RPC at ", code(rpc.base), ", and keeps trying."], advice);
+    ? page(
+        "This is a different network",
+        [code(rpc.base), " serves a different network. If yours was just reset, reload the page."],
+        advice,
+      )
+    : page("Cannot reach the node", ["There is no response from JSON-RPC at ", code(rpc.base), ". Retrying…"], advice);
 }

@@ -36,7 +36,7 @@ export async function walletView(app, tokenAddress, startsWithFaucet = false) {
   const element = h(
     "div",
     { class: "view wallet" },
-    heading(config.devnet ? "A network for development" : null, "Wallet"),
+    heading(config.devnet ? "Development network" : null, "Wallet"),
     interruptionNotice(),
     h("div", { class: "columns" }, startsWithFaucet ? columns.reverse() : columns),
   );

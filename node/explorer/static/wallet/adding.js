@@ -40,7 +40,7 @@ export function addShardButton({ session, config }, shard, style = "button plain
   };
   const explain = () => {
     const advice = h("p", null, `${NO_WALLET} In a wallet, choose “Add a network” and enter:`);
-    openDialog("Add this shard by hand", advice, walletFacts(config.shards[shard]));
+    openDialog("Add this shard manually", advice, walletFacts(config.shards[shard]));
   };
   return addButton(session, { class: style }, `Add shard ${shard} to wallet`, add, explain);
 }

@@ -54,8 +54,8 @@ export function balancesPanel(app) {
     note.set(Boolean(portfolio), () =>
       empty(
         portfolio
-          ? `Up to ${TOKENS_MAX} tokens are found by your recent transfers. If one is missing, choose “Another token” in the form.`
-          : "Connect a wallet to see its balances. It uses each shard as a separate network, with the same account.",
+          ? `Up to ${TOKENS_MAX} tokens from your recent transfers are listed. If a token is missing, choose “Another token” in the form.`
+          : "Connect a wallet to see its balances. A wallet treats each shard as a separate network, with the same account.",
       ),
     );
     for (const [shard, section] of sections.entries()) section.show(portfolio?.shards[shard]);

@@ -21,8 +21,8 @@ export function remedy(entry) {
   if (protocol === "https:" || ["localhost", "127.0.0.1"].includes(hostname)) return "";
   const local = port || entry.port;
   return (
-    `MetaMask accepts http addresses only of this computer. Run “ssh -L ${local}:127.0.0.1:${port || 80} ${hostname}”, ` +
-    `and add http://127.0.0.1:${local}${pathname} by hand.`
+    `MetaMask accepts an http URL only if it points to this computer. Run “ssh -L ${local}:127.0.0.1:${port || 80} ${hostname}”, ` +
+    `and add http://127.0.0.1:${local}${pathname} manually.`
   );
 }
 
@@ -33,9 +33,9 @@ export function walletFacts(entry) {
   const fields = facts([
     ["Network name", value(chain.chainName, "the name")],
     ["RPC URL", value(chain.rpcUrls[0], "the RPC URL")],
-    ["Chain id", value(String(entry.chainId), "the chain id")],
+    ["Chain ID", value(String(entry.chainId), "the chain ID")],
     ["Currency symbol", value(chain.nativeCurrency.symbol, "the symbol")],
-    ["Explorer URL", value(entry.explorerUrl, "the explorer URL")],
+    ["Block explorer URL", value(entry.explorerUrl, "the explorer URL")],
   ]);
   return remedy(entry) ? [fields, h("p", { class: "lead" }, remedy(entry))] : fields;
 }

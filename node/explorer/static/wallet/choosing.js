@@ -34,7 +34,7 @@ export function chooseSender(session, title, listed, use) {
       await use(sender);
       box.close();
     } catch (error) {
-      status.textContent = sentenceOf(error, "The wallet was not connected", "The wallet gave no account");
+      status.textContent = sentenceOf(error, "The wallet was not connected", "The wallet returned no account");
     }
   };
   const item = (sender, index) => {

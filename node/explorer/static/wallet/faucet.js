@@ -50,7 +50,7 @@ function addressField(session, status) {
     status.textContent = "";
     if (!session.current?.isWallet) return chooseAccount(session);
     await session.connect(session.current).catch((error) => {
-      status.textContent = sentenceOf(error, "The wallet was not connected", "The wallet gave no account");
+      status.textContent = sentenceOf(error, "The wallet was not connected", "The wallet returned no account");
     });
     update();
   };
@@ -64,7 +64,7 @@ export function faucetPanel(app) {
   const list = h("ul", { class: "lines" });
   const address = addressField(app.session, status);
   const shards = shardChoice(app);
-  const button = h("button", { type: "submit", class: "button" }, "Give 100 coins");
+  const button = h("button", { type: "submit", class: "button" }, "Request 100 coins");
   let grants = [];
   const request = async (shard, receiver) => {
     const { amount, transactionHash } = await app.rpc.shard(shard, "dev_faucet", receiver);
@@ -72,7 +72,7 @@ export function faucetPanel(app) {
       shard,
       hash: transactionHash,
       amount: h("span", null, `${coins(amount)} coins`),
-      place: h("span", { class: "quiet" }, "in the pool"),
+      place: h("span", { class: "quiet" }, "pending"),
     };
     grant.element = h(
       "li",
@@ -92,7 +92,7 @@ export function faucetPanel(app) {
   const submit = async (event) => {
     event.preventDefault();
     const receiver = withPrefix(address.field.value.trim());
-    status.textContent = addressError(receiver) ?? "Asking the faucet…";
+    status.textContent = addressError(receiver) ?? "Requesting coins…";
     if (addressError(receiver)) return address.field.focus();
     button.disabled = true;
     status.textContent = await request(Number(new FormData(form).get("shard")), receiver).then(() => "", refusalOf);
@@ -111,7 +111,7 @@ export function faucetPanel(app) {
 }
 
 function refusalOf(error) {
-  if (error instanceof Unreachable) return "The node did not respond, so check the balance once it does, and press the button again.";
+  if (error instanceof Unreachable) return "The node did not respond. When it is back, check the balance before you request coins again.";
   if (error.code === NOT_MINED_YET) return "The coins have not arrived yet. Press the button again to keep waiting for them.";
   if (error.advice?.startsWith(SEEN_BY_PEER)) return `The coins may still arrive, so check the balance first: ${visible(error.message)}`;
   return `The faucet sent nothing: ${visible(error.message)}`;

@@ -135,7 +135,7 @@ export class TransferForm {
       await session.connect(session.current);
       this.schedulePreview();
     } catch (error) {
-      this.say(problem(sentenceOf(error, "The wallet was not connected", "The wallet gave no account")));
+      this.say(problem(sentenceOf(error, "The wallet was not connected", "The wallet returned no account")));
     }
   }
 

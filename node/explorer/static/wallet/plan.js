@@ -32,7 +32,7 @@ async function tokenOf(rpc, shard, text) {
   if (token.isNft)
     throw new Invalid("token", "This is an NFT collection, so send from its contract page or with shardnet token send --id.");
   if (token.decimals === null)
-    throw new Invalid("token", "This token reports no usable decimals, so send its units from its contract page.");
+    throw new Invalid("token", "This token reports no usable decimals, so send it from its contract page, with the amount in base units.");
   return token;
 }
 
@@ -47,7 +47,7 @@ function callOf({ shard, toShard, from, to, units, token, fee }) {
 /** Return the error for a transfer that the node expects to fail. */
 function refusalOf(error, toShard) {
   const name = typeof error.data === "string" && decodeError(error.data)?.name;
-  if (name === "ChannelClosed") return new Invalid("toShard", `Too many messages wait for shard ${toShard}, so try again later.`);
+  if (name === "ChannelClosed") return new Invalid("toShard", `Too many messages are pending for shard ${toShard}, so try again later.`);
   const reason = visible(`${error.message.slice(0, 300)}${name ? `: ${name.slice(0, 80)}` : ""}`);
   return new Invalid(null, `This transfer would fail (${reason}), so check the recipient and the amount.`);
 }
@@ -71,7 +71,9 @@ async function warningOf(rpc, { shard, toShard, to, token }) {
   const [isContractHere, isContractThere] = codes.map((code) => code !== "0x" && !code.startsWith(DELEGATION_PREFIX));
   if (isContractHere && !isContractThere)
     return `The recipient is a contract on shard ${shard}, but not on shard ${toShard}, so the amount may be lost.`;
-  return isContractThere && !token ? "The recipient is a contract, and arriving coins run none of its code, so they may be lost." : null;
+  return isContractThere && !token
+    ? "The recipient is a contract, and a cross-shard coin transfer does not run its code, so the coins may be lost."
+    : null;
 }
 
 function lackOfCoins({ network }, shard, balance, field) {

@@ -18,7 +18,7 @@ export function previewOf(plan, needsConfirmation = false) {
   const { to, from, toShard, cost, fee, warning } = plan;
   const receiver = [to === from ? "Your account" : addressLink(to), " on ", chainName(toShard, false)];
   const refund =
-    fee > 0n && h("small", { class: "origin" }, `${coins(fee, FEE_DIGITS)} of it goes with the message. The unused part comes back.`);
+    fee > 0n && h("small", { class: "origin" }, `${coins(fee, FEE_DIGITS)} of this is the message fee. Any unused part is refunded.`);
   const details = facts([
     ["To", receiver],
     ["Receives", quantityOf(plan)],

@@ -11,7 +11,7 @@ const DECLINED = 4001;
 const UNKNOWN_CHAIN = 4902;
 const REQUEST_PENDING = -32002;
 const ERROR_CHARACTERS_MAX = 300;
-const KNOWN_URL = "If the wallet knows this address under another chain id, delete that network there first.";
+const KNOWN_URL = "If the wallet already has this RPC URL under another chain ID, delete that network there first.";
 
 /** A transaction was not sent, or its fate is unknown. The message is a sentence for the user. */
 export class NotSent extends Error {}
@@ -20,7 +20,7 @@ export class NotSent extends Error {}
 export function sentenceOf(error, nothing = "Nothing was sent", failed = "Sending failed") {
   if (error instanceof NotSent) return error.message;
   if (error?.code === DECLINED) return `${nothing}, because you declined.`;
-  if (error?.code === REQUEST_PENDING) return `${nothing}, because the wallet has an open request: answer that one first.`;
+  if (error?.code === REQUEST_PENDING) return `${nothing}, because the wallet has a pending request. Confirm or decline it first.`;
   return `${failed}: ${textOf(error)}`;
 }
 
@@ -42,7 +42,7 @@ export class TestAccount {
 
   send(shard, call) {
     return this.rpc.shard(shard, this.method, call).catch((error) => {
-      if (!isUnanswered(error)) throw new NotSent(`The node refused the transaction: ${textOf(error)}`);
+      if (!isUnanswered(error)) throw new NotSent(`The node rejected the transaction: ${textOf(error)}`);
       throw new NotSent("The node did not respond, so check the account's transactions before you send again.");
     });
   }
@@ -97,7 +97,7 @@ export class Wallet {
   /** Return the wallet's address. The wallet asks its user unless the page is connected already. */
   async connect() {
     this.setAccounts(await this.request("eth_requestAccounts"));
-    if (!this.address) throw new NotSent("The wallet gave no account, so unlock it and try again.");
+    if (!this.address) throw new NotSent("The wallet returned no account, so unlock it and try again.");
     return this.address;
   }
 
@@ -139,7 +139,7 @@ export class Wallet {
       if (error?.code === DECLINED) throw error;
       // A wallet can fail after its broadcast. It may also pass on a node's timeout, which has the code of an open request.
       throw new NotSent(
-        `The wallet reported an error (${textOf(error)}). It may have sent anyway, so check its activity before you send again.`,
+        `The wallet reported an error (${textOf(error)}). It may have sent the transaction anyway, so check its activity before you send again.`,
       );
     });
     if (!/^0x[0-9a-f]{64}$/i.test(sent))

@@ -22,12 +22,12 @@ function unminedSentence({ network }, { shard }, { replacement, receipt, pooled,
       : "The transfer may still run until the cancellation is in a block.";
   }
   if (replacement === "other") {
-    return `Another transaction has this one's nonce${receipt ? ", so this transfer did not run" : ""}. Open it before you send again.`;
+    return `Another transaction has the same nonce${receipt ? ", so this transfer did not run" : ""}. Check that transaction before you send again.`;
   }
   if (pooled)
-    return isUnderpriced(network, shard, pooled) ? "It offers less than the base fee, so speed it up in the wallet, or wait." : null;
-  if (dropped) return `It left the pool because ${visible(dropped.message)}.`;
-  return `Shard ${shard} has no such transaction, as after a reset of the network. Check the balances before you send again.`;
+    return isUnderpriced(network, shard, pooled) ? "Its max fee is below the base fee, so speed it up in the wallet, or wait." : null;
+  if (dropped) return `It was dropped from the mempool because ${visible(dropped.message)}.`;
+  return `Shard ${shard} has no such transaction, perhaps because the network was reset. Check the balances before you send again.`;
 }
 
 function unminedState(app, transfer, fate) {
@@ -48,7 +48,7 @@ async function minedState({ rpc }, transfer, { transaction, receipt }) {
   const { shard, toShard, to, token } = transfer;
   const hash = receipt.transactionHash;
   if (receipt.status !== "0x1") {
-    const notices = () => failureNotice(rpc, shard, hash, null, "It failed", "Only a fee was paid, so you can send it again.");
+    const notices = () => failureNotice(rpc, shard, hash, null, "The transaction failed", "Only a fee was paid, so you can send it again.");
     return { label: ["bad", "Failed"], done: 0, hasStopped: true, notices };
   }
   const message = receipt.logs.map(sentOf).find((one) => one?.destination === toShard);

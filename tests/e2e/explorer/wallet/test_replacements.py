@@ -17,7 +17,7 @@ from tests.e2e.explorer.wallet.looks import check_looks
 GWEI = 10**9
 SENDER = known_account(0)
 REPLACEMENTS = {
-    "faster": ({}, "In the pool"),
+    "faster": ({}, "Pending"),
     "cancel": ({"to": SENDER.address, "value": 0, "data": "0x"}, "Cancelling"),
     "other": ({"value": 2 * COIN}, "Replaced"),
 }
@@ -66,11 +66,11 @@ def test_form_follows_the_replacement(page: Page, network: Network, tmp_path: Pa
     assert "Dropped" not in page.text()
 
 
-@pytest.mark.parametrize(("kind", "words"), [("faster", "Sped up Succeeded"), ("cancel", "Cancelled by"), ("other", "Replaced by")])
+@pytest.mark.parametrize(("kind", "words"), [("faster", "Sped up Success"), ("cancel", "Cancelled by"), ("other", "Replaced by")])
 def test_contract_page_follows_the_replacement(page: Page, network: Network, kind: str, words: str) -> None:
     page.open(f"{network.explorer}#/contract/{OUTBOX}/0")
     submit(page, "transfer", {"shard": "1", "to": SENDER.address, "Coins to send": "1"})
-    wait_result(page, "transfer", "In the pool")
+    wait_result(page, "transfer", "Pending")
     last = replace(network, REPLACEMENTS[kind][0])
     mine(network)
     wait_result(page, "transfer", words)
@@ -81,6 +81,6 @@ def test_transaction_without_a_replacement_reads_dropped(page: Page, network: Ne
     fill_form(page, "1")
     sent = send_form(page)
     network.shards[0].rpc("anvil_dropTransaction", sent)
-    wait_in(page, NEWEST, "Dropped", "It left the pool because")
+    wait_in(page, NEWEST, "Dropped", "It was dropped from the mempool because")
     page.click(f"{NEWEST} a", sent[:8])
     page.wait_text("Dropped", "This transaction was dropped because")

@@ -20,7 +20,7 @@ def test_open_tab_gives_wallets_the_new_network(clean_page: Page, tmp_path: Path
     with running(tmp_path / "old", make_options(nodes=1)) as old:
         page.open(f"{old.options.url(0, 0)}/explorer/#/wallet")
         page.fill("#faucet-address", known_account(0).address)
-        page.click("button", "Give 100 coins")
+        page.click("button", "Request 100 coins")
         page.wait_text("in block")
     new = NodeCluster(tmp_path / "new", replace(old.options, chain_id_base=base))
     assert new.genesis.root != old.genesis.root

@@ -51,9 +51,9 @@ def test_refusal_of_the_node_never_reads_as_an_unknown_transaction(page: Page, n
     network.shards[0].rpc("evm_setAutomine", False)
     fill_form(page, "1")
     send_form(page)
-    wait_in(page, NEWEST, "In the pool")
+    wait_in(page, NEWEST, "Pending")
     page.evaluate(f"{REFUSE}('eth_getTransactionByHash', {code})")
-    wait_in(page, NEWEST, "In the pool", "shard 0 is not hosted by this node")
+    wait_in(page, NEWEST, "Pending", "shard 0 is not hosted by this node")
 
 
 @pytest.mark.parametrize("code", [-32000, -32002])
@@ -67,7 +67,7 @@ def test_timeout_of_the_node_never_reads_as_a_missing_token(page: Page, network:
 def test_wallets_error_after_its_broadcast_warns_of_a_second_payment(page: Page, network: Network) -> None:
     connect_wallet(page, network, "async (send, call) => { await send(call); throw { code: -32603, message: 'timed out' }; }")
     fill_form(page, "5")
-    assert "It may have sent anyway, so check its activity" in refusal(page)
+    assert "It may have sent the transaction anyway, so check its activity" in refusal(page)
 
 
 @pytest.mark.parametrize("to_shard", [0, 1])
@@ -101,7 +101,7 @@ def test_faucet_follows_the_forms_source_and_reports_a_silent_node(page: Page) -
     fill_form(page, "1", route=(0, 2))
     assert page.evaluate(chosen) == "1"
     page.evaluate("window.fetch = () => Promise.reject(new Error('refused'))")
-    page.click("button", "Give 100 coins")
+    page.click("button", "Request 100 coins")
     page.wait_text("The node did not respond")
 
 
@@ -123,7 +123,7 @@ def test_dropped_transfer_that_is_sent_again_arrives_once(page: Page, network: N
     assert text_of(page, ".transfers").count("Arrived") == 1
 
 
-@pytest.mark.parametrize(("shard", "words"), [(0, "a contract on shard 0, but not on shard 1"), (1, "run none of its code")])
+@pytest.mark.parametrize(("shard", "words"), [(0, "a contract on shard 0, but not on shard 1"), (1, "does not run its code")])
 def test_crossing_to_a_contract_is_sent_only_after_a_warning(page: Page, network: Network, tmp_path: Path, shard: int, words: str) -> None:
     receiver = new_account().address
     network.shards[shard].rpc("anvil_setCode", receiver, "0x00")

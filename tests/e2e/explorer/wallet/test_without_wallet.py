@@ -68,5 +68,5 @@ def test_contract_page_sends_from_a_test_account(page: Page, cluster: NodeCluste
     recipient = new_account().address
     page.open(f"{home}#/contract/{OUTBOX}/1")
     submit(page, "transfer", {"shard": "0", "to": recipient, "Coins to send": "4"})
-    wait_result(page, "transfer", "Succeeded")
+    wait_result(page, "transfer", "Success")
     wait_for("the transfer", lambda: balance(cluster.client(0, 0), recipient) == 4 * COIN)
