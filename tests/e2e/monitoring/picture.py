@@ -11,7 +11,7 @@ from tests.e2e.prometheus import scraping
 PERIOD_SECONDS = 120
 RATE_WINDOW_SECONDS = 60
 """The traffic begins this long before the period that the graphs show, so that their rates do not start at 0."""
-LAST_PANEL = 'section:has([data-panel="Time to finality"])'
+LAST_PANEL = 'section:has([data-panel="Time to confirmation"])'
 MARGIN_PIXELS = 8
 
 

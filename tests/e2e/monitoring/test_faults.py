@@ -55,7 +55,7 @@ TABLE = {
     "dead node": Row(faults.dead_node, NO_MARGIN | missing(2) | {"Nodes up: down", "ShardnetNodeDown: node-2"}, LOST_MARGIN),
     "fast clock": Row(partial(faults.wrong_clock, seconds=30), WRONG_CLOCK, healthy=range(NODES)),
     "slow clock": Row(partial(faults.wrong_clock, seconds=-30), WRONG_CLOCK, DISRUPTION, range(CULPRIT)),
-    "doubled key": Row(faults.doubled_key, {"Validators withheld", "ShardnetKeyUsedTwice: copy"}, healthy=range(NODES)),
+    "doubled key": Row(faults.doubled_key, {"Validators paused", "ShardnetKeyUsedTwice: copy"}, healthy=range(NODES)),
     "slashing": Row(
         faults.double_votes, {"Equivocations", "Validators slashed", "ShardnetValidatorSlashed: validator 3"}, DISRUPTION, is_permanent=True
     ),
