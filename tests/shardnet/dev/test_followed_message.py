@@ -4,18 +4,27 @@ import json
 import re
 import shlex
 import subprocess
+from collections.abc import Iterator
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tests.shardnet.dev.support import COMMAND, Dev
+from tests.shardnet.dev.support import COMMAND, Dev, running
 
 pytestmark = pytest.mark.long
 
 ROOT = Path(__file__).parents[3]
 PAGE = (ROOT / "docs/guide/following-a-message.md").read_text()
+
+
+@pytest.fixture
+def dev() -> Iterator[Dev]:
+    """Yield a new `dev` with the options that the page gives it."""
+    (options,) = re.findall(r"`shardnet dev([^`]*)`", PAGE)
+    with running(*options.split()) as started:
+        yield started
 
 
 def run_commands(dev: Dev) -> str:
