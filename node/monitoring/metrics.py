@@ -215,7 +215,7 @@ class NodeMetrics:
         }
         self._finality = Histogram(
             "shardnet_finality_seconds",
-            "Time from receiving a block until its committee finalizes it.",
+            "Time from receiving a block until its committee confirms it. A shard block is finalized later.",
             ("chain",),
             buckets=_SECONDS,
             registry=self.registry,
