@@ -183,6 +183,16 @@ def test_moving_a_proxy_sends_no_transaction_if_its_implementation_cannot_be_mov
     assert dev.heights() == heights
 
 
+def test_contract_from_create2_gets_the_advice_that_no_key_helps(dev: Dev, capsys: pytest.CaptureFixture[str]) -> None:
+    deployer = "0x4e59b44847b379578588920ca78fbf26c0b4956c"
+    salt_and_creation = "0x" + "00" * 32 + "60015ff3"
+    call = {"from": SENDER, "to": deployer, "data": salt_and_creation}
+    contract = dev("eth_call", call)
+    dev("eth_sendTransaction", call)
+    assert apply(dev, contract) != 0
+    assert "no key helps, so see shardnet's docs/guide/placement.md#factories-and-create2" in capsys.readouterr().err
+
+
 class WithoutHistory(Client):
     """A client of a node that has pruned the creation of every contract, and refuses searches for logs."""
 
