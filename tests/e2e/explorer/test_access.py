@@ -149,7 +149,7 @@ def test_faucet_that_is_off_has_no_form_and_no_links(page: Page, home: str) -> N
     for route in ("", "shard/0", "faucet"):
         page.open(f"{home}#/{route}")
         page.wait_text("Add shard 0 to wallet")
-        assert not re.search("Faucet|Get coins|Give 100", page.evaluate("document.body.innerText"))
+        assert not re.search("Faucet|Get coins|Request 100", page.evaluate("document.body.innerText"))
     assert "faucet is turned off" in page.text()
 
 
