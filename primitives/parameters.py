@@ -137,7 +137,8 @@ class Parameters(BaseModel):
     economy: EconomyRules = EconomyRules()
     """Parameters of staking and rewards. Protocol version 1 does not have them."""
     replay_gas: Annotated[int, Field(ge=100_000, le=2**32)] = 400_000  # not in version 1 of the rules
-    """Gas limit of a rollup block. It is low, since a shard may have to re-execute the block.
+    """Block gas limit of any rollup that settles on this network. It is low, since a shard may have to re-execute the rollup's block.
+    It does not limit the shards' own blocks.
 
     See docs/decisions/rollups.md.
     """

@@ -13,6 +13,7 @@ from consensus.economy.messages import new_validator
 from consensus.economy.records import Request, RequestKind
 from consensus.economy.shortfalls import Shortfall, Shortfalls
 from primitives.economy import BP, COIN, EconomyRules
+from primitives.support.percentages import percent_of
 from primitives.types import ZERO_ADDRESS, ZERO_ROOT
 
 VALIDATORS = 4
@@ -94,7 +95,7 @@ def simulate(scenario: Scenario, years: int, shortfalls: Shortfalls | None = Non
 def _ledger(scenario: Scenario) -> Ledger:
     rules = scenario.rules
     coins = scenario.coins * COIN
-    stake = int(coins * scenario.staked / 100) // VALIDATORS
+    stake = percent_of(coins, scenario.staked) // VALIDATORS
     own = stake * OWNERS_STAKE_PERCENT // 100
     validators = [
         new_validator(bytes(48), ZERO_ADDRESS, (0, ZERO_ADDRESS), own, 1, 500, entered=0, trust=rules.idle) for _ in range(VALIDATORS)
@@ -158,7 +159,7 @@ def _staked_at(curve: Curve, yield_percent: float) -> float:
 def _follow(ledger: Ledger, percent: float) -> list[Shortfall]:
     """Delegate or undelegate, so that the percentage of coins staked moves towards `percent`. Return a shortfall if it cannot get there."""
     staked = ledger.terms[Term.STAKES] + ledger.terms[Term.DELEGATED]
-    wei = (int(ledger.coins * percent / 100) - staked) // ADJUSTMENT_EPOCHS // VALIDATORS
+    wei = (percent_of(ledger.coins, percent) - staked) // ADJUSTMENT_EPOCHS // VALIDATORS
     found = [Shortfall.DELEGATION] if wei * VALIDATORS > ledger.terms[Term.SHARDS] else []
     if -wei * VALIDATORS > ledger.terms[Term.DELEGATED]:
         found.append(Shortfall.UNDELEGATION)

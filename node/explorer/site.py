@@ -10,7 +10,7 @@ from pathlib import Path
 
 import trio
 
-from node.rpc.transport.hosts import HostGuard
+from node.rpc.transport.hosts import NODE_SETTING, HostGuard
 from primitives.genesis import Genesis
 from primitives.hashing import sha256
 
@@ -40,9 +40,6 @@ class HttpResponse:
     headers: Headers = ()
 
 
-REFUSED = HttpResponse(403, "text/plain; charset=utf-8", b"invalid host: use an address, localhost or a name in allowed_hosts\n")
-
-
 @dataclass(frozen=True, slots=True)
 class _Page:
     content_type: str
@@ -60,6 +57,7 @@ class Site:
         version: str,
         allowed_hosts: Iterable[str],
         *,
+        hosts_option: str = NODE_SETTING,
         abis: AbiSource | None = None,
         mines_on_demand: bool = False,
         compilers: Sequence[str] | None = None,
@@ -69,7 +67,8 @@ class Site:
         The site serves only requests whose `Host` header is `localhost`, an IP address or one of `allowed_hosts`. `compilers` are the
         versions that can verify contracts. With None, the page requests no verified contracts.
         """
-        self.hosts = HostGuard(allowed_hosts)
+        self.hosts = HostGuard(allowed_hosts, hosts_option)
+        self.refusal = HttpResponse(403, "text/plain; charset=utf-8", f"{self.hosts.refusal}\n".encode())
         self._rpc_port = rpc_ports[min(rpc_ports)]
         self._abis = abis
         self._abis_limiter = trio.CapacityLimiter(1)
@@ -102,7 +101,7 @@ class Site:
         if page is None:
             return None
         if not self.hosts.accepts(host.encode("latin-1", "replace")):
-            return REFUSED
+            return self.refusal
         # Browsers revalidate each time, which is cheap, so an upgraded node is never shown through a stale page.
         headers = (("etag", page.etag), ("cache-control", "no-cache"), *self._guards(host, is_on_rpc_port))
         if page.etag in [tag.strip().removeprefix("W/") for tag in if_none_match.split(",")]:

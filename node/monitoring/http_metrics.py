@@ -16,7 +16,7 @@ import trio
 
 from node.backend.interface import NetworkBackend
 from node.backend.probes import probe_health, probe_ready
-from node.explorer.site import ABIS_PATH, REFUSED, HttpResponse, Site
+from node.explorer.site import ABIS_PATH, HttpResponse, Site
 from node.monitoring.metrics import NodeMetrics
 from node.rpc.rate_limits import UNLIMITED_HINT, ConnectionQuota, Rates
 from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
@@ -109,7 +109,7 @@ async def _respond(
         return HttpResponse(405, _PLAIN, b"GET only\n", (("allow", "GET, HEAD"),))
     host = request.header(b"host") or "localhost"
     if not site.hosts.accepts_neighbour(host.encode("latin-1")):
-        return REFUSED
+        return site.refusal
     match request.path:
         case "/metrics":
             return HttpResponse(200, _TEXT, metrics.render())

@@ -18,7 +18,8 @@ class RegisteredValidator(Record):
     fee_address: Data
     """The fee recipient of the shard blocks that the validator proposes."""
     active: bool
-    """Whether the validator is in the active set for the epoch of the next beacon block."""
+    """Whether the validator is in the active set, which is the beacon chain's committee for the epoch of the next beacon block. Each set
+    is chosen in advance, so a validator that is slashed in epoch N stays active until epoch N + 2 begins."""
     slashed_at: Quantity | None
     """The number of the beacon block that slashed the validator, or null if it has never been slashed."""
     votes_due: Quantity

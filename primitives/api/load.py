@@ -39,14 +39,14 @@ class EpochLoad(Record):
     fullest: FullestLimit
     """The block limit that the shard comes closest to reaching."""
     transactions: Quantity
-    """The number of user transactions per epoch."""
+    """The average number of user transactions per epoch, rounded to a whole number. A shard with little traffic can therefore show 0."""
     crossing: Quantity
     """The number of user transactions per epoch that sent a cross-shard message."""
     split: Quantity
     """The number of user transactions per epoch in which a contract sent a cross-shard call."""
     latency_ms: Quantity | None
     """The time from sending a message on this shard to its delivery, in milliseconds. It is the average of each destination's recent
-    mean, or null if no recent delivery is known."""
+    mean, or null if no recent delivery is known. Each delivery is timed with block timestamps, which are in whole seconds."""
 
 
 class FullestLimit(Record):

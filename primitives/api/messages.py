@@ -26,7 +26,8 @@ class MessageContent(Record, kw_only=True):
     fee: Quantity
     """The fee that was prepaid for gas on the destination, in wei."""
     refund_to: Data
-    """The account that receives the unused fee, and also `amount` if the call fails."""
+    """The account that receives the unused fee, and also `amount` if the call fails. It is the zero address for a plain transfer,
+    which has no fee and runs no code."""
     data: Data
     """The calldata. For a call with a callback, it starts with 8 bytes that hold the callback's gas limit. For a result, it encodes the
     id and outcome of the call."""

@@ -46,14 +46,14 @@ class ContractPair(Record):
     contracts: list[PairMember]
     """The two members of the pair. Their order does not indicate the direction of the calls."""
     calls: Quantity
-    """The number of calls between them per epoch."""
+    """The average number of calls between them per epoch, rounded to a whole number. Rare calls can therefore show as 0."""
     gas: Quantity
     """The gas that those calls use per epoch. A cross-shard call counts with its gas limit."""
     changes: Quantity
     """The number of times per epoch that a user called one of the contracts and then the other."""
     milliseconds: Quantity | None
     """The mean delivery time of recent messages between their shards, in milliseconds. It is 0 if both are on the same shard, and null
-    if no recent delivery is known."""
+    if no recent delivery is known. Each delivery is timed with block timestamps, which are in whole seconds."""
 
 
 class PairMember(Record):
@@ -112,7 +112,7 @@ class PlacementEstimate(Record):
     """The estimated load of the network with one placement of its contracts."""
 
     transactions: Quantity
-    """The number of user transactions per epoch, on all shards together."""
+    """The average number of user transactions per epoch on all shards together, rounded to a whole number."""
     crossing: Quantity
     """The number of those transactions that need a cross-shard message."""
     gas: list[Quantity]

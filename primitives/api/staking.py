@@ -24,7 +24,7 @@ class Stakes(Record):
     """The current values of the parameters that governance can change. `beacon_getParameters` has their values at genesis."""
     bond: Quantity
     """The minimum deposit of a new validator, in wei. An owner who withdraws part of a stake must also leave this much. It is half the
-    median `stake` of the validators that are `seated`, or the network's `bond_min` if that is more."""
+    median `stake` of the validators that are `seated`, or the network's `bondMin` if that is more."""
     call_fee: Quantity
     """The fee for an owner's `deposit`, `topUp` or `leave` call to the Staking contract, in wei. It is charged even if the beacon chain
     rejects the request."""
@@ -54,7 +54,8 @@ class ValidatorStake(Record):
     delegated: Quantity
     """The stake of all the validator's delegators, including their rewards so far, in wei."""
     shares: Quantity
-    """The total number of the delegators' shares. One share is worth `delegated` / `shares` wei."""
+    """The total number of the delegators' shares. One share is worth `delegated` / `shares` wei. The first delegation gets 10^9 shares
+    per wei. Rewards then raise the value of a share, and slashing lowers it."""
     commission: Quantity
     """The part of the validator's rewards that the owner takes before the rest is divided by stake, in basis points."""
     next_commission: Quantity | None
@@ -63,12 +64,14 @@ class ValidatorStake(Record):
     """The first epoch in which `nextCommission` applies, or null if no increase is pending."""
     votes: Quantity
     """The validator's voting weight on the beacon chain in the current epoch, in wei. It follows the sum of `stake` and `delegated`
-    gradually. It drops to 1 when `trust` runs out, and is 0 if the validator is not on the beacon committee."""
+    gradually. It drops to 1 when `trust` runs out, and is 0 if the validator is not on the beacon committee. After a slashing in
+    epoch N, it drops to 0 only when epoch N + 2 begins."""
     trust: Quantity
     """The number of epochs for which the validator can be offline before it loses its voting weight. Casting half of its votes in an
     epoch restores the maximum, which is 4 by default. It is 0 for an idle validator, and for a new one that has not voted yet."""
     seated: bool
-    """Whether the validator is eligible for shard committees."""
+    """Whether the validator is eligible for shard committees. After a slashing in epoch N, this becomes false at the end of that epoch.
+    The validator keeps its seats until the committees of epoch N + 2 take over."""
     leaving: bool
     """Whether the withdrawal of the owner's whole stake has been requested. It stays true after the stake has been paid out."""
     slashed: bool

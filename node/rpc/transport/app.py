@@ -48,7 +48,7 @@ from node.rpc.subscriptions.hub import SubscriptionHub
 from node.rpc.transport.etherscan import API_PATH, NO_SNIFFING, ContractApi, link_redirect
 from node.rpc.transport.exchange import EXPLORER_PATH, Connection, DisconnectedError, Header, HttpError, Request, Response
 from node.rpc.transport.heads import PostHeads
-from node.rpc.transport.hosts import HostGuard
+from node.rpc.transport.hosts import NODE_SETTING, HostGuard
 from node.rpc.transport.origins import OriginGuard
 from p2p.messages import RPC_RESPONSE_BYTES_MAX
 
@@ -89,6 +89,7 @@ class RpcRouter:
         version: str,
         allowed_hosts: Iterable[str],
         observe: RpcObserver,
+        hosts_option: str = NODE_SETTING,
         remote: RemoteShards | None = None,
         shown: Sequence[Shown] = (),
         call_gate: CallGate | None = None,
@@ -111,7 +112,7 @@ class RpcRouter:
         self._backend = backend
         self._observe = observe
         self._more_health = more_health
-        self._hosts = HostGuard(allowed_hosts)
+        self._hosts = HostGuard(allowed_hosts, hosts_option)
         self._origins = origins or OriginGuard("*")
         self._is_dev = is_dev
         self.explorer: Callable[[Request], Awaitable[Response]] | None = None
@@ -283,7 +284,7 @@ class RpcRouter:
 
     def _check_host(self, headers: dict[bytes, bytes]) -> None:
         if not self._hosts.accepts(headers.get(b"host", b"localhost")):
-            raise HttpError(403, "invalid host: connect by IP address or localhost, or add this host name to the allowed_hosts setting")
+            raise HttpError(403, self._hosts.refusal)
 
     def websocket(self, headers: dict[bytes, bytes], path: str, connection: Connection) -> Dispatcher:
         """Return the dispatcher for a WebSocket handshake. Raise `HttpError` if its host, origin or path is rejected."""

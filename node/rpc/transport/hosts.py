@@ -6,6 +6,8 @@ import ipaddress
 import re
 from collections.abc import Iterable
 
+NODE_SETTING = "the allowed_hosts setting"
+"""Where the operator of a node allows more names. Other servers have a command-line option instead."""
 _KNOWN_MAX = 256
 _NEIGHBOUR = re.compile(rb"[a-z0-9_-]+(?::[0-9]+)?", re.IGNORECASE)
 
@@ -16,7 +18,9 @@ class HostGuard:
     This defeats DNS rebinding: if a web page points its own domain at this node, the browser still sends that domain as `Host`.
     """
 
-    def __init__(self, names: Iterable[str]) -> None:
+    def __init__(self, names: Iterable[str], option: str = NODE_SETTING) -> None:
+        self.refusal = f"invalid host: connect by IP address or localhost, or add this host name to {option}"
+        """The error message for a rejected header."""
         self._names = {name.lower().rstrip(".") for name in names} | {"localhost"}
         self._known: dict[bytes, bool] = {}
 

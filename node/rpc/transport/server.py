@@ -27,6 +27,7 @@ from node.rpc.rate_limits import UNLIMITED_HINT, ConnectionQuota, rpc_rates
 from node.rpc.transport.app import RpcRouter
 from node.rpc.transport.connection import ClientConnection
 from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
+from node.rpc.transport.hosts import NODE_SETTING
 from node.rpc.transport.websocket import WebSockets
 from p2p.hosts import bind_all, resolve_host
 from p2p.ip_addresses import with_port
@@ -138,11 +139,14 @@ async def serve(
     allowed_hosts: Iterable[str],
     observe: RpcObserver,
     nonce_base: int = 0,
+    hosts_option: str = NODE_SETTING,
     port_option: str = "--rpc-port",
     task_status: Any = trio.TASK_STATUS_IGNORED,
 ) -> None:
     """Create an `RpcRouter` for `backend` and serve its JSON-RPC until cancelled."""
-    app = RpcRouter(backend, version=version, allowed_hosts=allowed_hosts, observe=observe, nonce_base=nonce_base)
+    app = RpcRouter(
+        backend, version=version, allowed_hosts=allowed_hosts, hosts_option=hosts_option, observe=observe, nonce_base=nonce_base
+    )
     await serve_router(app, listeners, observe, port_option=port_option, task_status=task_status)
 
 

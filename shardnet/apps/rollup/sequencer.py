@@ -103,6 +103,7 @@ class _Sequencer:
             allowed_hosts=(settings.host, *settings.allowed_hosts),
             observe=NullObserver(),
             nonce_base=NONCE_BASE,
+            hosts_option="--allowed-hosts",
             port_option="--port",
         )
         async with trio.open_nursery() as nursery:

@@ -47,6 +47,11 @@ def _check_rules(rules: int | None) -> int | None:
     return rules
 
 
+def _has_saved_chains(state_file: Path | None) -> bool:
+    """Return whether --state resumes a network. An empty file, such as one from `mktemp`, starts new chains."""
+    return state_file is not None and os.path.exists(state_file) and os.path.getsize(state_file) > 0
+
+
 def _host_option(variable: str | None) -> Decorator:
     return click.option(
         "--host",
@@ -149,7 +154,7 @@ def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no
     settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), **values)
     if is_exposed_here(settings.host):
         warn_if_exposed(settings.host)
-    if settings.state_file is None or not settings.state_file.exists():
+    if not _has_saved_chains(settings.state_file):
         warn_of_low_message_limit(settings.messages_per_block)
     warn_of_capital_m([settings.keep])
     check_abis(settings.abi_paths)
@@ -196,7 +201,7 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
 @until_ctrl_c()
 def dev(as_json: bool, is_quiet: bool, is_silent: bool, alloc: Path | None, delivery_nonces: str | None, **values: Any) -> None:
     """Run all chains in one process, in memory, until Ctrl-C. Each transaction is mined at once."""
-    is_resumed = values["state_file"] is not None and os.path.exists(values["state_file"])
+    is_resumed = _has_saved_chains(values["state_file"])
     accounts = load_alloc(alloc, values.pop("cap_coins"), None, is_new=not is_resumed)
     values["alloc"] = None if alloc is None else accounts
     settings = parse_settings(is_for_program=as_json, is_quiet=is_quiet or is_silent, delivery_nonces=delivery_nonces or "wide", **values)

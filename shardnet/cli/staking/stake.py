@@ -13,6 +13,7 @@ import click
 from node.emulation import Earlier, emulates
 from primitives.api.staking import Stakes, ValidatorStake
 from primitives.errors import InvalidConfig, UserError
+from primitives.support.percentages import percent_of
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, key_file, on_network, open_client, print_json, shard_or_zero, stacked
 from shardnet.cli.sending import sends
@@ -142,7 +143,7 @@ def undelegate(
     shares = int(mine[0].shares) if mine else 0
     if not shares:
         raise UserError(f"{account} has no shares of validator {validator} on shard {shard}: see `shardnet stake show`")
-    wanted = shares if percent == 100 else max(int(shares * percent / 100), 1)
+    wanted = max(percent_of(shares, percent), 1)
     end_preparation(staking.settle_command(validator))
     steps = chain(staking.call(key, "undelegate", validator, wanted), staking.settle_newest(key, account, validator, "undelegated"))
     print_steps(steps, as_json)
@@ -164,7 +165,7 @@ def settle(key: str, validator: int, shard: int, timeout: float, data_dir: Path,
 @stake.command(epilog="Example: shardnet stake deposit --from 0 --value 1000 --keys new-validator.json")
 @_KEY
 @click.option("--value", "--amount", type=COINS, required=True, help="Coins of the owner's stake. `stake list` shows the minimum.")
-@click.option("--commission", type=FloatRange(0, 100), default=5.0, show_default=True, help="Percent of the rewards of delegators.")
+@click.option("--commission", type=FloatRange(0, 100), default=5.0, show_default=True, help="Percent of the validator's whole reward.")
 @click.option("--keys", type=click.Path(dir_okay=False, path_type=Path), required=True, help="New file for the validator's key.")
 @_SHARD
 @_TIMEOUT
@@ -294,7 +295,7 @@ def reduce(value: int) -> Fields:
 @_instruction(
     "commission",
     "--validator 3 --percent 10",
-    click.option("--percent", type=FloatRange(0, 100), required=True, help="Percent of the rewards of delegators."),
+    click.option("--percent", type=FloatRange(0, 100), required=True, help="Percent of the validator's whole reward."),
 )
 def commission(percent: float) -> Fields:
     """Change a validator's commission. An increase applies only after delegators have had time to leave."""

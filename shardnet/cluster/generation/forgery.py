@@ -44,9 +44,11 @@ def describe_forgery(options: Options) -> str:
     chance = chance_of_forgery(options.validators, options.shards)
     draws = _draws_per_day(options)
     quorum = 2 * min(sizes(options.validators, options.shards)) // 3 + 1
+    colluding = tolerated(options.validators)
+    fewer = f", and {quorum} can be enough" if quorum < colluding else ""
     return (
         f"a forged crosslink is possible: {percent(chance_in_any(chance, draws))} per day, "
-        f"if {tolerated(options.validators)} of {options.validators} validators with equal stakes collude, and {quorum} can be enough\n"
+        f"if {colluding} of {options.validators} validators with equal stakes collude{fewer}\n"
         f"that assumes independent draws, {draws:,} per busy day, at about {percent(chance)} each; to rule it out, {_REMEDY}"
     )
 

@@ -34,3 +34,8 @@ def test_simulated_staking_ratio_is_proportional_to_the_staking_yield() -> None:
     staked = 100 * (last.owners + last.delegators) / last.supply
     assert staked == pytest.approx(5 * last.yield_percent, rel=0.05)
     assert last.supply == 10**8 * COIN + last.issued - last.burned
+
+
+def test_simulation_starts_with_exactly_the_requested_stake() -> None:
+    first = next(simulate(Scenario(EconomyRules(), 10**8, 5000, 30.0), 1))
+    assert first.owners + first.delegators == 3 * 10**7 * COIN

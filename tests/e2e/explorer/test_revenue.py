@@ -1,6 +1,10 @@
-"""A scenario on real nodes, and what the page "Revenue" shows of it."""
+"""What the page "Revenue" shows of a scenario on real nodes, and of payments in tokens."""
 
+from eth_abi import encode
+
+from node.rpc.revenue import PAID
 from tests.e2e.harness import lines_of
+from tests.shardnet.dev.support import running
 
 CUT = "document.documentElement.scrollWidth > window.innerWidth"
 CLIPPED = "[...document.querySelectorAll('.table')].some((table) => table.scrollWidth > table.clientWidth)"
@@ -8,6 +12,10 @@ SALES = """[...document.querySelectorAll('tbody tr')].filter((row) => row.cells[
     .flatMap((row) => [...row.cells].slice(3))"""
 SHOWN = """[...document.querySelectorAll('tbody tr')].map((row) => Object.fromEntries(
     [...row.cells].filter((cell) => cell.offsetParent).map((cell) => [cell.dataset.name, cell.textContent])))"""
+AMOUNTS = "[...document.querySelectorAll('tbody .num')].map((one) => one.textContent).sort().join('; ')"
+PAYEE = b"\xaa" * 20
+PAYEE_CODE = f"0x60405f5f375f5f5f7f{PAID.hex()}60405fa4"
+"""Code that emits `Paid` with the token and the amount in its calldata."""
 
 
 def test_revenue_page_shows_the_revenue_streams_of_a_completed_scenario(cluster, page, home):
@@ -30,3 +38,16 @@ def test_revenue_page_shows_the_revenue_streams_of_a_completed_scenario(cluster,
             assert all(name == "This epoch" or name.startswith("Epoch ") for name in row)
             assert set(row.values()) - {"\N{EN DASH}"}, "every row shows a figure"
             assert width > 390 or "\N{EN DASH}" not in row.values()
+
+
+def test_token_amounts_use_the_decimals_of_the_token_or_raw_units_if_they_are_unknown(clean_page):
+    coin, only_on_shard_1, silent, ambiguous = (f"0x{byte * 20}" for byte in ("00", "b1", "b2", "b3"))
+    with running() as dev:
+        dev("anvil_setCode", f"0x{PAYEE.hex()}", PAYEE_CODE)
+        for token, shard, decimals in ((only_on_shard_1, 1, 6), (ambiguous, 0, 6), (ambiguous, 1, 8)):
+            dev("anvil_setCode", token, f"0x60{decimals:02x}5f5260205ff3", shard=shard)
+        for token, amount in ((coin, 10**18), (ambiguous, 400), (silent, 300), (only_on_shard_1, 2_500_000)):
+            dev.send(PAYEE, 0, encode(["address", "uint256"], [token, amount]))
+        clean_page.open(f"{dev.info['explorer']}#/revenue")
+        clean_page.wait(f"{AMOUNTS} === '1; 2.5; 300 units; 400 units'")
+        clean_page.open("about:blank")

@@ -3,6 +3,7 @@
 import json
 import select
 import socket
+import urllib.error
 import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -284,3 +285,12 @@ def test_reset_mines_the_first_block_even_without_automine() -> None:
     with running("--no-mining") as dev:
         dev("anvil_reset")
         assert (dev.heights(), dev("eth_syncing"), dev("anvil_getAutomine")) == ([1, 1], False, False)
+
+
+def test_rejected_host_name_gets_an_error_that_names_the_option(dev: Dev) -> None:
+    for url in (dev.url, dev.info["explorer"]):
+        request = urllib.request.Request(url, headers={"Host": "unlisted.test"})
+        with pytest.raises(urllib.error.HTTPError, match="403") as rejected:
+            OPENER.open(request, timeout=HANG_TIMEOUT_SECONDS)
+        with rejected.value as response:
+            assert b"add this host name to --allowed-hosts" in response.read()

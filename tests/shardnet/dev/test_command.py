@@ -170,3 +170,16 @@ def test_dev_exits_when_its_parent_process_exits() -> None:
         except subprocess.TimeoutExpired:
             psutil.Process(pid).kill()
             raise
+
+
+@pytest.mark.long
+def test_empty_state_file_is_reported_as_new_chains_until_it_has_been_saved(tmp_path: Path) -> None:
+    path = tmp_path / "state"
+    path.touch()
+    for expected in ("start at genesis, and are saved to", "continue from"):
+        with subprocess.Popen([*COMMAND, "dev", "--port", "0", "--state", path], stdout=subprocess.PIPE, text=True) as process:
+            try:
+                line = next(line for line in process.stdout if line.startswith("the chains "))
+            finally:
+                process.terminate()
+        assert line == f"the chains {expected} {path}\n"

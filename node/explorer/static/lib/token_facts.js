@@ -47,11 +47,19 @@ export const readName = async (rpc, shard, address) => stringIn(await callGetter
 
 export const readSymbol = async (rpc, shard, address) => stringIn(await callGetter(rpc, shard, address, "symbol()"), SYMBOL_CHARACTERS_MAX);
 
+const usableDecimals = (stated) => (stated !== null && stated <= DECIMALS_MAX ? Number(stated) : null);
+
+/** Return the decimals of a token whose shard is unknown. The result is null unless all shards that report decimals agree. */
+export async function readDecimalsOnAllShards(rpc, shardCount, address) {
+  const stated = await Promise.all(Array.from({ length: shardCount }, (_, shard) => readNumber(rpc, shard, address, "decimals()")));
+  const distinct = [...new Set(stated)].filter((one) => one !== null);
+  return distinct.length === 1 ? usableDecimals(distinct[0]) : null;
+}
+
 /** Return a token's `address`, `symbol` and `decimals`. A value that it does not report is null, as are decimals that cannot apply. */
 export async function readToken(rpc, shard, address) {
   const [symbol, statedDecimals] = await Promise.all([readSymbol(rpc, shard, address), readNumber(rpc, shard, address, "decimals()")]);
-  const decimals = statedDecimals !== null && statedDecimals <= DECIMALS_MAX ? Number(statedDecimals) : null;
-  return { address, symbol, decimals, statedDecimals };
+  return { address, symbol, decimals: usableDecimals(statedDecimals), statedDecimals };
 }
 
 /** Return the facts of the token on a shard, or null if the contract is no token. */

@@ -157,14 +157,16 @@ async def test_running_sequencer_rebuilds_blocks_that_omit_a_deposit(lab, tmp_pa
 
 
 async def test_sequencer_serves_only_allowed_host_names(lab, tmp_path):
-    def status(name):
+    def request(name):
         with closing(http.client.HTTPConnection(running.client.url.removeprefix("http://"))) as connection:
             headers = {"Host": name, "Content-Type": "application/json"}
             connection.request("POST", "/", '{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}', headers)
-            return connection.getresponse().status
+            response = connection.getresponse()
+            return response.status, b"--allowed-hosts" in response.read()
 
     async with Running(lab, tmp_path) as running:
-        assert [await trio.to_thread.run_sync(status, name) for name in ("rollup.example", "other.example")] == [200, 403]
+        assert await trio.to_thread.run_sync(request, "rollup.example") == (200, False)
+        assert await trio.to_thread.run_sync(request, "other.example") == (403, True)
 
 
 async def test_a_waiting_transaction_survives_a_restart(lab, tmp_path):

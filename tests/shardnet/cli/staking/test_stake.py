@@ -207,3 +207,11 @@ def test_deposit_keeps_its_key_file_only_if_it_may_have_been_sent(dev: Dev, tmp_
     assert run(*deposit, 2000) == 1
     assert "the response was lost" in capsys.readouterr().err
     assert json.loads(keys.read_text())[0]["secret_key"]
+
+
+@pytest.mark.long
+def test_undelegating_half_leaves_exactly_half_of_the_shares(dev: Dev, command) -> None:
+    command("stake delegate --from 0 --validator 0 --value 500")
+    command("stake undelegate --from 0 --validator 0 --percent 50")
+    (entry,) = dev("beacon_getDelegations", SENDER)
+    assert int(entry["shares"], 16) == 25 * 10**28

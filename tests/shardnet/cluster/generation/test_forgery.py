@@ -75,3 +75,8 @@ describe_forgery(Options()), forgery_fields(Options())
 sys.exit("consensus" in sys.modules)
 """
     subprocess.run([sys.executable, "-c", script], check=True)
+
+
+def test_quorum_is_omitted_if_it_equals_the_number_of_colluding_validators() -> None:
+    text = describe_forgery(Options(nodes=4, validators_per_node=3, shards=3, committees="sampled"))
+    assert text.splitlines()[0].endswith("if 3 of 12 validators with equal stakes collude")
