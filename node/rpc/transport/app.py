@@ -140,7 +140,6 @@ class RpcRouter:
                 hub=self.hub,
                 call_gate=call_gate,
                 remote=remote,
-                notifier=None,
                 nonce_base=nonce_base,
                 has_short_nonces=has_short_nonces,
                 is_dev=is_dev,
