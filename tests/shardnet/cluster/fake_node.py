@@ -46,7 +46,7 @@ ANSWERS = {
         VALIDATOR | {"index": "0x1", "stake": "0x1", "slashedAt": "0x7"},
     ],
     "beacon_getParameters": {"genesisRoot": GENESIS_ROOT},
-    "shard_getBalances": {"shards": [], "total": hex(5 * 10**18)},
+    "shard_getBalances": {"address": "0x" + "11" * 20, "shards": [], "total": hex(5 * 10**18)},
     "beacon_getHead": HEAD | {"epoch": "0x4", "view": "0x5"},
     "eth_getBlockByHash": {"extraData": "0x" + EXTRA.hex()},
 }

@@ -16,7 +16,7 @@ DEV_OPTIONS = ("--base-fee", "7")
 STRANGER = "0x" + "77" * 20
 UNREAL = {"blockHash", "blockTimestamp", "parentHash", "stateRoot", "timestamp", "extraData", "requestsHash", "parentBeaconBlockRoot"}
 """The fields that depend on the clock, the beacon chain or the running hashes."""
-UNREAL |= {"beacon", "shards", "ready", "peers"}
+UNREAL |= {"beacon", "shards", "ready", "peers", "reverts"}
 """The fields of shard_getNetwork that the model leaves out."""
 UNREAL_OF_BLOCKS = UNREAL | {"hash", "mixHash", "size"}
 TYPED = {"types": {"EIP712Domain": [], "Note": [{"name": "n", "type": "uint8"}]}, "primaryType": "Note", "domain": {}, "message": {"n": 1}}

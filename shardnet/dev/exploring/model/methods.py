@@ -11,7 +11,7 @@ READS = frozenset(
     """.split()
 )
 NETWORK_FIELDS = ("genesisRoot", "shardCount", "faucet", "testAccounts", "codeSizeLimit")
-"""The fields of `shard_getNetwork` that no order changes. The model leaves out the heads, fees and pools."""
+"""The fields of `shard_getNetwork` that no order changes. The model leaves out the heads, fees, pools and reverts."""
 WRITES = frozenset(
     """
     eth_sendTransaction eth_sendTransactionSync eth_sendRawTransaction eth_sendRawTransactionSync eth_sendUnsignedTransaction
