@@ -19,7 +19,7 @@ from consensus.economy.records import PARAMETERS, PAYMENT, Proposal, Validator
 from node.backend.interface import ShardBackend
 from node.executors.requests.reads import Storage
 from node.rpc.context import Context
-from node.rpc.declarations import Cost, Forwarding, network_method
+from node.rpc.declarations import Forwarding, network_method
 from node.rpc.errors import BUSY, SERVER, RpcError, invalid_params, require_block
 from node.rpc.limits import ITEMS_PER_TURN
 from node.rpc.nesting import decode_result
@@ -91,7 +91,7 @@ async def get_economy(context: Context, arguments: list[object]) -> EpochEconomy
     return None if found is None else _epoch_economy(found)
 
 
-@network_method("beacon_getEconomyHistory(from?, count?) -> array", cost=Cost.HEAVY, forwarding=Forwarding.IF_PRUNED)
+@network_method("beacon_getEconomyHistory(from?, count?) -> array", forwarding=Forwarding.IF_PRUNED)
 async def get_history(context: Context, arguments: list[object]) -> list[EpochEconomy]:
     """The result of `beacon_getEconomy` for each of several past epochs."""
     current = _state(context).economy.accounts.epoch

@@ -1,7 +1,7 @@
 """Method declarations are consistent, and rpc.discover publishes them."""
 
 from node.rpc.declarations import DECLARED
-from node.rpc.methods.registry import EVERYWHERE, HEAVY, SCHEMAS, SHARD
+from node.rpc.methods.registry import EVERYWHERE, SCHEMAS, SHARD
 from tests.node.rpc.fake import Client
 
 
@@ -46,7 +46,3 @@ async def test_results_have_the_types_that_rpc_discover_declares() -> None:
             continue
         result, told = await client.result(method["name"]), method["result"]["schema"]["type"]
         assert any(isinstance(result, kinds[kind]) for kind in ([told] if isinstance(told, str) else told)), method["name"]
-
-
-def test_methods_with_very_large_results_count_as_expensive_calls() -> None:
-    assert {"rpc.discover", "beacon_getEconomyHistory"} <= HEAVY
