@@ -62,6 +62,10 @@ class Supply(Record):
     imbalance: Signed
     """The actual supply minus the expected supply, in wei. Anything but 0 indicates a bug."""
 
+    def __post_init__(self) -> None:
+        if len(self.crosslinks) != len(self.shards):
+            raise ValueError("`crosslinks` and `shards` differ in length")
+
 
 class CoinsInFlight(Record):
     """The coins in all undelivered messages from one chain to another."""

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from msgspec import field
+from typing import Annotated
+
+from msgspec import Meta, field
 
 from primitives.api.forms import Data, Quantity, Record
 
@@ -80,7 +82,7 @@ class PlacementAdvice(Record):
 class SuggestedMove(Record):
     """A suggestion to move a group of contracts to another shard."""
 
-    contracts: list[PlacedContract]
+    contracts: Annotated[list[PlacedContract], Meta(min_length=1)]
     """Up to 8 contracts. The contract with the most expensive cross-shard traffic comes first."""
     target: Quantity
     """The number of the shard to move them to."""

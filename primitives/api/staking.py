@@ -35,6 +35,11 @@ class Stakes(Record):
     unbonding_epochs: Quantity
     """The minimum time for which withdrawn stake is locked, in epochs. It takes longer if a lot of stake is withdrawn at once."""
 
+    def __post_init__(self) -> None:
+        # Of the parameters in the open map, this is the only one that commands read by name.
+        if "commission_max_bp" not in self.policy:
+            raise ValueError("`policy` lacks `commission_max_bp`")
+
 
 class ValidatorStake(Record):
     """A validator's stake, commission and status."""

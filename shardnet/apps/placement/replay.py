@@ -16,11 +16,11 @@ from shard.placement.replay import Outcome, RecordedLoad, join_blocks, replay
 from shardnet.client.api.beacon import get_head
 from shardnet.client.api.parameters import get_parameters
 from shardnet.client.api.placement import get_recorded_load, locate
+from shardnet.client.api.reading import invalid_result
 from shardnet.client.rpc import Client, ShardClient
 
 SHARED_MAX = 64
 """When looking for contracts that are deployed on every shard, we check only this many of the most-called contracts."""
-_decode = msgspec.msgpack.Decoder(BlockLoad).decode
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,9 +104,16 @@ def _read(client: Client, shard: int, at_genesis: int) -> Iterator[tuple[BlockLo
         page = get_recorded_load(rpc, following)
         for block in page.blocks:
             deployments = tuple(int(index) for index in block.deployments or ())
-            load = msgspec.structs.replace(_decode(bytes.fromhex(block.load[2:])), deployments=deployments)
+            load = msgspec.structs.replace(_decode(block.load), deployments=deployments)
             yield load, _rules(block.rules or at_genesis)
         following = page.next
+
+
+def _decode(load: str) -> BlockLoad:
+    try:
+        return msgspec.msgpack.decode(bytes.fromhex(load[2:]), type=BlockLoad)
+    except (ValueError, msgspec.DecodeError, RecursionError) as error:
+        raise invalid_result("shard_getRecordedLoad", error) from error
 
 
 def _shared(client: Client, recorded: RecordedLoad, shards: int) -> frozenset[bytes]:

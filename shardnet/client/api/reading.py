@@ -29,9 +29,14 @@ def parse(method: str, result: object, kind: type[Result]) -> Result:
     try:
         return from_json(result, kind)
     except (msgspec.ValidationError, RecursionError) as error:
-        problem = f"the node sent an invalid result for {method} ({printable(str(error)[:CAUSE_CHARACTERS_MAX])})"
-        # If a transaction has been sent, `shardnet.client.sent.notice` recognizes the last clause and removes it.
-        raise InvalidResult(f"{problem}: check that the URL belongs to a shardnet node, or choose another node") from error
+        raise invalid_result(method, error) from error
+
+
+def invalid_result(method: str, cause: Exception) -> InvalidResult:
+    """Return the error for a result of `method` that could not be decoded."""
+    problem = f"the node sent an invalid result for {method} ({printable(str(cause)[:CAUSE_CHARACTERS_MAX])})"
+    # If a transaction has been sent, `shardnet.client.sent.notice` recognizes the last clause and removes it.
+    return InvalidResult(f"{problem}: check that the URL belongs to a shardnet node, or choose another node")
 
 
 def read(rpc: Caller, method: str, kind: type[Result], *arguments: object) -> Result:

@@ -11,6 +11,7 @@ from primitives.errors import UserError
 from shard.placement.record import BlockLoad, Gas, Run
 from shardnet.apps.placement.apply import ContractMove
 from shardnet.cli.apps import placement
+from shardnet.client.api.reading import InvalidResult
 from tests.shardnet.beacon_results import head_result, parameters_result
 from tests.shardnet.cli.fake_rpc import FakeClient
 
@@ -190,6 +191,21 @@ def test_text_from_the_node_cannot_control_the_terminal(run, monkeypatch):
         output = run(*command).output
         assert " cerased" in output
         assert "\x1b" not in output
+
+
+def test_advised_move_without_contracts_is_an_invalid_result(run, monkeypatch):
+    client = FakeClient({"shard_advisePlacement": lambda: {"unknown": [], "moves": [MOVE | {"contracts": []}]}})
+    monkeypatch.setattr(placement, "open_client", lambda *place: client)
+    with pytest.raises(InvalidResult, match=r"moves\[0\].contracts"):
+        run("advise")
+
+
+@pytest.mark.parametrize("load", ["0x1", "0x", "0x01"], ids=["odd length", "empty", "not a record"])
+def test_recorded_load_that_cannot_be_decoded_is_an_invalid_result(run, monkeypatch, load):
+    page = {"blocks": [{"number": "0x1", "load": load}], "next": None}
+    monkeypatch.setattr(placement, "open_client", lambda *place: FakeClient(ANSWERS | {"shard_getRecordedLoad": lambda first: page}))
+    with pytest.raises(InvalidResult, match="shard_getRecordedLoad"):
+        run("simulate", "--move", f"{POOL}=1")
 
 
 def test_move_reports_a_step_that_only_a_newer_node_knows():

@@ -66,6 +66,12 @@ def test_invalid_result_is_reported_with_the_name_of_its_field(results, capsys):
     assert "$.validators[1].stake" in capsys.readouterr().err
 
 
+def test_policy_without_a_maximum_commission_is_an_invalid_result(results, capsys):
+    del results["beacon_getStakes"]["policy"]["commission_max_bp"]
+    assert run("stake", "list") == 1
+    assert "invalid result for beacon_getStakes (`policy` lacks `commission_max_bp`)" in capsys.readouterr().err
+
+
 def test_text_from_the_node_cannot_control_the_terminal(results, capsys):
     results["beacon_getStakes"]["policy"][ERASE] = "0x1"
     results["beacon_getProposals"] = [proposal(parameter=ERASE)]

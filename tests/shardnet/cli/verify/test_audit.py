@@ -79,6 +79,12 @@ def test_invalid_result_ends_in_one_sentence_that_names_the_field(monkeypatch, c
     assert "invalid result for shard_getSupply (Expected a hex quantity - at `$.feePool`): check that the URL" in line
 
 
+def test_supply_without_a_crosslink_for_each_shard_is_an_invalid_result(monkeypatch, capsys):
+    monkeypatch.setattr(module, "open_client", lambda *a: FakeClient({"shard_getSupply": lambda: supply(crosslinks=[BEACON])}))
+    assert run("audit") == 1
+    assert "invalid result for shard_getSupply (`crosslinks` and `shards` differ in length)" in capsys.readouterr().err
+
+
 def test_audit_waits_for_a_shard_that_lags_behind_its_crosslink(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
