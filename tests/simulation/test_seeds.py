@@ -10,6 +10,7 @@ from consensus.simplex.events import Build
 from node.core.chains.beacon.chain import VALIDATED_PER_TURN_MAX, BeaconChain
 from node.core.chains.tree import BlockEntry
 from node.faults.personas.names import PERSONA_NAMES
+from shardnet.cli.verify.simulate import simulate
 from shardnet.simulator import drawn, seeds
 from shardnet.simulator.runs import run
 
@@ -84,3 +85,12 @@ def test_failing_seed_prints_a_replay_command(tmp_path: Path, monkeypatch: pytes
     assert "seed 1 failed" in told
     assert "replay with: shardnet simulate --drawn --seed 1 --nodes 4 --shards 1 --views 4 --faults none" in told
     assert "0 seeds passed, 1 failed" in told
+
+
+def test_simulate_warns_about_the_options_that_drawn_ignores() -> None:
+    words = ["--seed", "1", "--drawn", "--nodes", "1", "--shards", "1", "--views", "2", "--faults", "none"]
+    plain = CliRunner().invoke(simulate, words)
+    warned = CliRunner().invoke(simulate, [*words, "--signatures", "bls", "--executors", "fast"])
+    assert (plain.exit_code, plain.stderr) == (0, "")
+    assert (warned.exit_code, warned.stdout) == (0, plain.stdout)
+    assert [line.split()[:2] for line in warned.stderr.splitlines()] == [["warning:", "--signatures"], ["warning:", "--executors"]]

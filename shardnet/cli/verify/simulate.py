@@ -114,6 +114,8 @@ def simulate(
         shards = KINDS[kinds[0]].draw(seed).shards
         report = KINDS[kinds[0]].run(seed, faults, rules_version)
     elif drawn:
+        for option in filter(None, map(_first_given, ("signatures", "executors"))):
+            click.echo(f"warning: {option} has no effect, because --drawn chooses it by the seed: leave one out", err=True)
         report = run_drawn(seed, nodes, shards, views, faults, rules=rules)
     else:
         report = run(
