@@ -286,6 +286,6 @@ def status(contract: str, shard: int, data_dir: Path, node: int, rpc: str | None
         return
     click.echo(f"chain id {terms.chain_id}, sequencer {found['sequencer']}, bond {terms.bond / COIN:g} coins")
     posted = f"posted up to block {last[0]} in {counted(state.batches, 'batches')}"
-    click.echo(f"{posted}; {found['open']} of them can be challenged or wait for settlement")
+    click.echo(f"{posted}, {found['open']} not settled yet")
     click.echo(f"{counted(state.deposits, 'deposits')}, {found['waiting']} not included yet; {counted(state.paid, 'withdrawals')} paid")
     click.echo(f"{show_coins(coins)} coins in the contract, {show_coins(int(str(found['bonds'])))} of them bonds")
