@@ -110,7 +110,8 @@ def test_message_page_shows_the_callback_as_the_last_step_of_a_call(page: Page, 
     receipt = send(cluster, 3, 0, to=OUTBOX, value=COIN // 10, data="0x" + call.hex(), gas=400_000)
     assert receipt["status"] == "0x1"
     page.open(f"{home}#/message/{receipt['logs'][0]['topics'][1]}")
-    page.wait_text("Call with a callback", "Call failed", "Callback", "30,000 gas, reports that the call failed, ran in block")
+    page.wait_text("Call with a callback", "Call failed", "Callback", "Gas limit 30,000, reports that the call failed, ran in block")
+    assert page.evaluate("document.body.innerText").split("Input data")[1].split()[0] == "0x01"
     page.wait("document.querySelectorAll('.life-list li.todo, .life-list li.next').length === 0")
 
 

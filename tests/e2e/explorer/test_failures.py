@@ -32,7 +32,7 @@ def test_failed_delivery_shows_the_revert_reason_from_its_trace(page: Page, clus
     page.open(f"{home}#/message/{message}")
     page.wait_text("The call failed: execution reverted: " + HOSTILE, "On Shard 1 in block")
     page.click(".notice a", message[:8])
-    page.wait_text("Message delivery", "Channel position", "The transaction failed: execution reverted: " + HOSTILE)
+    page.wait_text("Message delivery", "Message nonce", "The transaction failed: execution reverted: " + HOSTILE)
     assert "insufficient funds" not in page.text()
     assert page.evaluate("window.hacked === undefined && !document.querySelector('main img, main script')")
 

@@ -30,6 +30,12 @@ function decimal(value, unit, digits) {
 /** Format wei as coins, truncated to `digits` decimal places. */
 export const coins = (wei, digits = 18) => decimal(BigInt(wei), COIN, digits);
 
+/** Format wei like `coins`, followed by the unit. */
+export function inCoins(wei, digits = 18) {
+  const number = coins(wei, digits);
+  return `${number} ${number === "1" ? "coin" : "coins"}`;
+}
+
 /** Format wei as gwei, to four decimal places. */
 export const gwei = (wei) => decimal(BigInt(wei), GWEI, 4);
 
@@ -80,5 +86,5 @@ export const bytesOf = (hex) => (hex.slice(2).match(/../g) ?? []).map((pair) => 
 export function flightNote(pending, supply) {
   if (!pending) return "all delivered";
   const wei = supply.inFlight.reduce((sum, flow) => sum + BigInt(flow.value), 0n);
-  return wei ? `${coins(wei, 4)} coins in flight` : "not delivered yet";
+  return wei ? `${inCoins(wei, 4)} in flight` : "not delivered yet";
 }

@@ -6,7 +6,7 @@ import { kindName, OUTBOX, sentOf } from "./decode.js";
 import { h } from "./dom.js";
 import { isCoinTransfer } from "./events.js";
 import { foldedSteps } from "./folding.js";
-import { coins, count, int, short } from "./format.js";
+import { count, inCoins, int, short } from "./format.js";
 import { addressLink, empty, messageLink } from "./parts.js";
 import { raisersOf, reasonOf } from "./reason.js";
 import { cautionMarks, signature, value } from "./signatures.js";
@@ -90,7 +90,7 @@ const rawInput = ({ input }, account) => h("span", { class: needsAbi(input, acco
 function callRow(frame, call, account, alias, needsCode, isLeaf) {
   const data = isCreation(frame) || frame.input === "0x" ? null : [".", call ? signature(call) : rawInput(frame, account)];
   const hasValue = frame.type !== "DELEGATECALL" && BigInt(frame.value ?? 0) > 0n;
-  const notes = [frame.type !== "CALL" && frame.to !== CONSOLE && frame.type.toLowerCase(), hasValue && `${coins(frame.value, 6)} coins`, int(frame.gasUsed) > 0 && `${count(int(frame.gasUsed))} gas`];
+  const notes = [frame.type !== "CALL" && frame.to !== CONSOLE && frame.type.toLowerCase(), hasValue && inCoins(frame.value, 6), int(frame.gasUsed) > 0 && `${count(int(frame.gasUsed))} gas`];
   const result = !frame.error && isLeaf && resultOf(frame, account);
   return [accountLink(account), data, " ", result && [h("span", { class: "quiet" }, "→ "), result, " "], frame.to === alias && [aliasPill(), " "], account.lacksCode && needsCode && !isCreation(frame) && [noCodePill(), " "],
     h("small", null, notes.filter(Boolean).join(" · "))];

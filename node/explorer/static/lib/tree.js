@@ -3,7 +3,7 @@
 import { OUTBOX } from "./decode.js";
 import { h, slot } from "./dom.js";
 import { foldedLegs, hiddenMessages, isNotable } from "./folding.js";
-import { coins, int, visible } from "./format.js";
+import { inCoins, int, visible } from "./format.js";
 import { frameRows, RESULT, topSteps } from "./frames.js";
 import { jobRows, jobsKey } from "./job_parts.js";
 import { isSettled } from "./jobs.js";
@@ -69,7 +69,7 @@ async function legItem({ rpc, network }, leg, isCurrent, hidden, isFull) {
     receipt && h("span", null, "block ", blockLink(shard, int(receipt.blockNumber))), receipt || !leg.message ? transactionLink(shard, hash) : messageLink(hash), state);
   const rows = trace && !trace.refusal ? await frameRows(rpc, leg, hidden) : trace && empty(`This node cannot trace it: ${visible(trace.refusal)}`);
   const refund = transaction?.refundTo && (isFull || !leg.carrier) && BigInt(transaction.refund) > 0n && h("p", { class: "frame" }, h("span", { class: "quiet" }, "refund "),
-    `${coins(transaction.refund, 6)} coins to `, addressLink(transaction.refundTo));
+    `${inCoins(transaction.refund, 6)} to `, addressLink(transaction.refundTo));
   const jobs = (leg.jobs ?? []).filter((job) => isFull || isNotable(job)).map(jobRows);
   return h("li", { "aria-current": isCurrent && "true", vars: { hue: hueOf(shard), hops: Math.min(leg.hops, HOPS_INDENT_MAX) } }, head, rows, refund, jobs);
 }

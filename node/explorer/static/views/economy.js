@@ -2,7 +2,7 @@
 
 import { addressError, withPrefix } from "../lib/checksum.js";
 import { h, s, slot } from "../lib/dom.js";
-import { coins, count, counted, int } from "../lib/format.js";
+import { coins, count, counted, inCoins, int } from "../lib/format.js";
 import { guarded, updateAll } from "../lib/panels.js";
 import { amount, chainName, facts, heading, meter, panel, pill, table, tight } from "../lib/parts.js";
 import { shared } from "../lib/waiting.js";
@@ -67,7 +67,7 @@ function flows(last) {
   const ribbons = ways.map((way) => {
     const [name, from, to] = way, top = lane(way, 1, sources.length), bottom = lane(way, 2, TARGETS.length), middle = (LEFT + RIGHT) / 2;
     return s("path", { class: `ribbon from-${from}`, d: `M${LEFT},${top} C${middle},${top} ${middle},${bottom} ${RIGHT},${bottom}`, "stroke-width": width(way).toFixed(1) },
-      s("title", null, `${SOURCES[from]} to ${TARGETS[to]}: ${coins(value[name])} coins`));
+      s("title", null, `${SOURCES[from]} to ${TARGETS[to]}: ${inCoins(value[name])}`));
   });
   const names = (all, side, x, anchor) => all.map((name, at) => s("text", { x, y: place(at, all.length) - 3, "text-anchor": anchor },
     s("tspan", { class: "flow-name" }, name), s("tspan", { x, dy: 15, class: "flow-value" }, coins(sum(at, side), 4))));
@@ -118,6 +118,6 @@ function positions(delegations, stakes) {
 function state(one, ticket, stakes) {
   if (ticket.ready) return pill("good", "ready to settle");
   const lot = stakes.unbonding.find((found) => found.order === ticket.order && found.validator === one.validator && found.shard === one.shard);
-  if (lot) return `${coins(lot.value, 6)} coins will be released after epoch ${count(int(lot.epoch))}`;
+  if (lot) return `${inCoins(lot.value, 6)} will be released after epoch ${count(int(lot.epoch))}`;
   return pill("wait", "pending");
 }

@@ -27,6 +27,9 @@ import { movementList } from "./movements.js";
 
 const JOBS_SHOWN = 5;
 const CREDIT = 0;
+const CALL_WITH_CALLBACK = 3;
+/** The data of a call with a callback starts with the callback's gas limit, which the recipient never sees. */
+const CALLBACK_GAS_BYTES = 8;
 /** What happens to the unused fee, by the message's kind. */
 const UNUSED = [
   null,
@@ -46,13 +49,14 @@ function callbackOf(progress) {
     outcome === "success" ? ", ran in block " : ", failed in block ",
     blockLink(callbackShard(progress), int(block.number)),
   ];
-  return [`${count(int(gas))} gas, ${result}`, place];
+  return [`Gas limit ${count(int(gas))}, ${result}`, place];
 }
 
 function contentOf(progress) {
   const { beacon, callback } = progress;
   const kind = int(progress.kind);
   const isCredit = kind === CREDIT;
+  const input = kind === CALL_WITH_CALLBACK ? `0x${progress.data.slice(2 + 2 * CALLBACK_GAS_BYTES)}` : progress.data;
   return facts([
     ["Type", beacon ? "Staking request" : kindName(kind)],
     ["Route", [chainName(int(progress.source)), " → ", chainName(int(progress.destination))]],
@@ -60,12 +64,12 @@ function contentOf(progress) {
     ["From", addressLink(progress.sender, true)],
     ["To", beacon ? null : addressLink(progress.to, true)],
     ["Source transaction", transactionLink(int(progress.source), progress.sent.transactionHash, true)],
-    ["Channel position", count(int(progress.nonce))],
+    ["Message nonce", count(int(progress.nonce))],
     ["Gas limit", isCredit ? null : count(int(progress.gasLimit))],
     ["Prepaid fee", isCredit ? null : amount(progress.fee)],
     ["Unused fee", beacon ? null : UNUSED[kind]],
     ["Refund to", isCredit ? null : addressLink(progress.refundTo, true)],
-    ["Input data", progress.data === "0x" ? null : bytes(progress.data)],
+    ["Input data", input === "0x" ? null : bytes(input)],
     ["Callback", callback ? callbackOf(progress) : null],
     ["Return data", callback?.returnData && callback.returnData !== "0x" ? bytes(callback.returnData) : null],
   ]);

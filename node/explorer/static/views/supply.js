@@ -1,7 +1,7 @@
 // The terms of the total supply, and whether they balance.
 
 import { h, link, slot } from "../lib/dom.js";
-import { coins, count, int } from "../lib/format.js";
+import { coins, count, inCoins, int } from "../lib/format.js";
 import { guarded } from "../lib/panels.js";
 import { amount, chainName, heading, meter, panel, pill, tight } from "../lib/parts.js";
 
@@ -11,7 +11,7 @@ export async function supplyView(app) {
   const status = guarded(() => {
     const { supply } = network;
     if (supply) {
-      head.set(supply.imbalance, () => (BigInt(supply.imbalance) === 0n ? pill("good", "Balanced to the wei") : pill("bad", `Off by ${coins(supply.imbalance)} coins`)));
+      head.set(supply.imbalance, () => (BigInt(supply.imbalance) === 0n ? pill("good", "Balanced to the wei") : pill("bad", `Off by ${inCoins(supply.imbalance)}`)));
       body.set(JSON.stringify(supply), () => terms(supply));
     }
     if (network.errors.has("supply")) throw network.errors.get("supply");

@@ -4,7 +4,7 @@ import { decodeCall } from "../lib/abis.js";
 import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCall, latestAccount, needsAbi, noCodePill,
   withOwners } from "../lib/contracts.js";
 import { h, slot } from "../lib/dom.js";
-import { clock, coins, count, counted, int, sizeOf } from "../lib/format.js";
+import { clock, count, counted, inCoins, int, sizeOf } from "../lib/format.js";
 import { kindName, sentOf } from "../lib/decode.js";
 import { isCancellation, replacementOf } from "../lib/fate.js";
 import { failuresOf, messageStatuses, noCodeNotice, stateOf, statePill, withRemedy } from "../lib/progress.js";
@@ -133,15 +133,15 @@ function requestFacts(one, receipt, account) {
   return facts([
     ["Type", isDelivery ? "Message delivery" : TYPES[one.type] ?? one.type],
     ["Message", isDelivery ? [chainOf(int(one.sourceShard)) !== "beacon" && [messageLink(one.receiptId), " · "], `${kindName(int(one.kind))} from `, chainName(int(one.sourceShard))] : null],
-    ["Call", call ? h("p", { class: "event" }, abiName(call.name), namedValues(call.values), cautionMarks(call))
+    ["Function", call ? h("p", { class: "event" }, abiName(call.name), namedValues(call.values), cautionMarks(call))
       : one.to && needsAbi(one.input, account) ? h("span", { class: "quiet" }, "No known ABI matches this contract: ", abiAdvice()) : null],
     ["Refund", one.refundTo && [amount(one.refund), " to ", addressLink(one.refundTo, true)]],
-    isDelivery ? ["Channel position", count(int(one.channelPosition ?? one.nonce))] : ["Nonce", count(int(one.nonce))],
+    isDelivery ? ["Message nonce", count(int(one.channelPosition ?? one.nonce))] : ["Nonce", count(int(one.nonce))],
     ["Max fee per gas", !receipt && one.maxFeePerGas ? gasPrice(one.maxFeePerGas) : null],
     [`Input data (${counted(sizeOf(one.input), "bytes")})`, bytes(one.input)]]);
 }
 
 const sentList = (sent, statuses) => [
   h("ul", { class: "lines" }, statuses.map((progress, i) => h("li", null, statePill(progress), " ", messageLink(sent[i].id), ` ${kindName(sent[i].kind)} to `,
-    chainName(sent[i].destination), !progress?.beacon && [" for ", addressLink(sent[i].to)], ` of ${coins(sent[i].amount)} coins`))),
+    chainName(sent[i].destination), !progress?.beacon && [" for ", addressLink(sent[i].to)], ` of ${inCoins(sent[i].amount)}`))),
   sent.length > statuses.length && h("p", { class: "empty" }, `The first ${statuses.length} of ${count(sent.length)} are shown.`)];

@@ -1,7 +1,7 @@
 // Checks that a token can move between two shards, and returns its fee. `shardnet token send` makes the same checks.
 
 import { OUTBOX } from "../lib/decode.js";
-import { coins } from "../lib/format.js";
+import { inCoins } from "../lib/format.js";
 import { callData, readNumberAt, tokenOn } from "../lib/token_facts.js";
 import { familyOf } from "../lib/twins.js";
 import { Invalid } from "./inputs.js";
@@ -41,7 +41,7 @@ export async function crossingFee(rpc, token, toShard) {
   }
   await requireTwin(rpc, token, toShard);
   if (quote > limit) {
-    throw new Invalid("token", `This token charges ${coins(quote, 6)} coins, far more than its message costs, so check its address.`);
+    throw new Invalid("token", `This token charges ${inCoins(quote, 6)}, far more than its message costs, so check its address.`);
   }
   return quote;
 }

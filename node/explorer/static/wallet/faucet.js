@@ -2,7 +2,7 @@
 
 import { addressError, withChecksum, withPrefix } from "../lib/checksum.js";
 import { h } from "../lib/dom.js";
-import { coins, int, visible } from "../lib/format.js";
+import { inCoins, int, visible } from "../lib/format.js";
 import { guarded } from "../lib/panels.js";
 import { blockLink, chainMark, chainName, panel, transactionLink } from "../lib/parts.js";
 import { Unreachable } from "../lib/rpc.js";
@@ -71,7 +71,7 @@ export function faucetPanel(app) {
     const grant = {
       shard,
       hash: transactionHash,
-      amount: h("span", null, `${coins(amount)} coins`),
+      amount: h("span", null, inCoins(amount)),
       place: h("span", { class: "quiet" }, "pending"),
     };
     grant.element = h(

@@ -2,7 +2,7 @@
 
 import { decodeError } from "../lib/abis.js";
 import { OUTBOX } from "../lib/decode.js";
-import { coins, tokenAmount, visible } from "../lib/format.js";
+import { coins, inCoins, tokenAmount, visible } from "../lib/format.js";
 import { CallRefused, isUnanswered } from "../lib/rpc.js";
 import { callData, readNumber, tokenOn } from "../lib/token_facts.js";
 import { crossingFee } from "./crossing.js";
@@ -77,7 +77,7 @@ async function warningOf(rpc, { shard, toShard, to, token }) {
 }
 
 function lackOfCoins({ network }, shard, balance, field) {
-  const held = balance ? `only ${coins(balance, 6)} coins` : "no coins";
+  const held = balance ? `only ${inCoins(balance, 6)}` : "no coins";
   const source = network.hasFaucet ? "get some from the faucet" : "send some there first";
   if (field)
     return new Invalid(field, `You have ${held} on shard ${shard}, so ${balance ? "send less" : "choose another shard"}, or ${source}.`);

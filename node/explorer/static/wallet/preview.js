@@ -1,7 +1,7 @@
 // Renders a planned transfer, and decides whether its user has seen enough of it.
 
 import { h } from "../lib/dom.js";
-import { coins } from "../lib/format.js";
+import { coins, inCoins } from "../lib/format.js";
 import { addressLink, amount, chainName, facts } from "../lib/parts.js";
 import { tokenLink, wholeTokens } from "../lib/token_facts.js";
 
@@ -22,7 +22,7 @@ export function previewOf(plan, needsConfirmation = false) {
   const details = facts([
     ["To", receiver],
     ["Receives", quantityOf(plan)],
-    ["Fee", [`up to ${coins(cost, FEE_DIGITS)} coins`, refund]],
+    ["Fee", [`up to ${inCoins(cost, FEE_DIGITS)}`, refund]],
   ]);
   const caution = [warning, needsConfirmation && "Nothing was sent yet: check these details, and send again to confirm."].filter(Boolean);
   return h("div", { class: "stack" }, details, caution.length > 0 && h("p", { class: "notice" }, caution.join(" ")));

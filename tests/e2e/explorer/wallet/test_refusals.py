@@ -77,7 +77,7 @@ def test_tokens_that_cannot_be_sent(page: Page, network: Network) -> None:
         (network.deploy_everywhere("Plain", [holder]).address, "1", "cannot move between shards, so send it within shard 0"),
         (network.deploy("Dollar", ["USD", holder], shard=0).address, "1", "Shard 1 does not have this token"),
         (forged, "1", "Shard 1 has another contract at this token's address"),
-        (network.deploy_everywhere("Pretender", [holder, COIN]).address, "1", "charges 1 coins, far more than its message costs"),
+        (network.deploy_everywhere("Pretender", [holder, COIN]).address, "1", "charges 1 coin, far more than its message costs"),
         (dollar, "1.0000001", "at most 6 decimals"),
         (dollar, "1000.000001", "You have only 1,000 of this token on shard 0"),
     ):
