@@ -224,7 +224,7 @@ class Watchtower:
         name = name_of(before.terms)
         if channel.is_over:
             return f"{name} is over"
-        return f"{name} closes" if channel.is_closing and not before.is_closing else None
+        return f"{name} is closing" if channel.is_closing and not before.is_closing else None
 
     def _check_claims(self, home: Home, claims: Sequence[Claim]) -> None:
         """Queue the transactions that protect the payees of the watched channels. Stop watching channels that are settled."""
