@@ -101,10 +101,8 @@ def simulate(
         return _replay(TrafficOptions(**replayed), seed, nodes, shards, faults, personas, rules, as_json)
     if option := _first_given(*replayed):
         raise InvalidConfig(option, f"it applies only to a replay of traffic: add --traffic FILE or --traffic {GENERATED}")
-    if drawn and personas:
-        raise InvalidConfig("--drawn", "--persona conflicts with --drawn, which picks misbehaving validators at random: leave one out")
-    if drawn and committees != "everyone":
-        raise InvalidConfig("--drawn", "--committees conflicts with --drawn, which picks the committees at random: leave one out")
+    if drawn:
+        _reject_drawn_options(personas, committees)
     kinds = [name for name, is_given in zip(KINDS, (congested, slow_links, low_limits), strict=True) if is_given]
     if len(kinds) > 1:
         raise InvalidConfig(f"--{kinds[1]}", f"--{kinds[0]} conflicts with --{kinds[1]}: leave one out")
@@ -114,8 +112,7 @@ def simulate(
         shards = KINDS[kinds[0]].draw(seed).shards
         report = KINDS[kinds[0]].run(seed, faults, rules_version)
     elif drawn:
-        for option in filter(None, map(_first_given, ("signatures", "executors"))):
-            click.echo(f"warning: {option} has no effect, because --drawn chooses it by the seed: leave one out", err=True)
+        _warn_of_ignored_options()
         report = run_drawn(seed, nodes, shards, views, faults, rules=rules)
     else:
         report = run(
@@ -169,6 +166,20 @@ def _replay(
         rules=rules,
         as_json=as_json,
     )
+
+
+def _reject_drawn_options(personas: tuple[str, ...], committees: str) -> None:
+    if personas:
+        raise InvalidConfig("--drawn", "--persona conflicts with --drawn, which picks misbehaving validators at random: leave one out")
+    if committees != "everyone":
+        raise InvalidConfig("--drawn", "--committees conflicts with --drawn, which picks the committees at random: leave one out")
+
+
+def _warn_of_ignored_options() -> None:
+    """Name the options that --drawn overrides. Released versions accept them, so they are not rejected."""
+    for name in ("signatures", "executors"):
+        if option := _first_given(name):
+            click.echo(f"warning: {option} has no effect, because --drawn chooses it by the seed: leave one out", err=True)
 
 
 def _reject_network_options(flag: str) -> None:
