@@ -11,7 +11,7 @@ from primitives.errors import UserError
 from primitives.rules import BLOCK_RULES, NEWEST, BlockRules
 from shard.placement.names import address_of, name_of
 from shard.placement.prices import Limits
-from shard.placement.record import BlockLoad
+from shard.placement.record import BlockLoad, Run
 from shard.placement.replay import Outcome, RecordedLoad, join_blocks, replay
 from shardnet.client.api.beacon import get_head
 from shardnet.client.api.parameters import get_parameters
@@ -21,6 +21,7 @@ from shardnet.client.rpc import Client, ShardClient
 
 SHARED_MAX = 64
 """When looking for contracts that are deployed on every shard, we check only this many of the most-called contracts."""
+_METHOD = "shard_getRecordedLoad"
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,14 +107,27 @@ def _read(client: Client, shard: int, at_genesis: int) -> Iterator[tuple[BlockLo
             deployments = tuple(int(index) for index in block.deployments or ())
             load = msgspec.structs.replace(_decode(block.load), deployments=deployments)
             yield load, _rules(block.rules or at_genesis)
+        if page.next is not None and page.next <= following:
+            raise invalid_result(_METHOD, ValueError(f"the page after block {following} starts at block {page.next}"))
         following = page.next
 
 
-def _decode(load: str) -> BlockLoad:
+def _decode(encoded: str) -> BlockLoad:
     try:
-        return msgspec.msgpack.decode(bytes.fromhex(load[2:]), type=BlockLoad)
+        load = msgspec.msgpack.decode(bytes.fromhex(encoded[2:]), type=BlockLoad)
     except (ValueError, msgspec.DecodeError, RecursionError) as error:
-        raise invalid_result("shard_getRecordedLoad", error) from error
+        raise invalid_result(_METHOD, error) from error
+    if not all(0 <= index < len(load.addresses) for run in load.runs for index in _address_indices(run)):
+        raise invalid_result(_METHOD, ValueError("a transaction refers to an address that its block does not list"))
+    return load
+
+
+def _address_indices(run: Run) -> Iterator[int]:
+    yield from (run.sender, run.contract)
+    for caller, callee, _, _ in run.calls:
+        yield from (caller, callee)
+    for _, _, _, sender, receiver, _ in run.sent:
+        yield from (sender, receiver)
 
 
 def _shared(client: Client, recorded: RecordedLoad, shards: int) -> frozenset[bytes]:

@@ -200,9 +200,24 @@ def test_advised_move_without_contracts_is_an_invalid_result(run, monkeypatch):
         run("advise")
 
 
-@pytest.mark.parametrize("load", ["0x1", "0x", "0x01"], ids=["odd length", "empty", "not a record"])
-def test_recorded_load_that_cannot_be_decoded_is_an_invalid_result(run, monkeypatch, load):
-    page = {"blocks": [{"number": "0x1", "load": load}], "next": None}
+def encoded(**changes):
+    return "0x" + msgspec.msgpack.encode(msgspec.structs.replace(RECORD, **changes)).hex()
+
+
+INVALID_PAGES = {
+    "odd length": ("0x1", None),
+    "empty": ("0x", None),
+    "not a record": ("0x01", None),
+    "unlisted sender": (encoded(runs=(Run(3, 1, 1),)), None),
+    "unlisted callee": (encoded(runs=(Run(0, 1, 1, calls=((1, 3, 1, 1),)),)), None),
+    "unlisted receiver": (encoded(runs=(Run(0, 1, 1, sent=((1, 0, 1, 1, -1, 1),)),)), None),
+    "endless pages": (encoded(), "0x0"),
+}
+
+
+@pytest.mark.parametrize(("load", "following"), INVALID_PAGES.values(), ids=INVALID_PAGES)
+def test_unusable_page_of_recorded_load_is_an_invalid_result(run, monkeypatch, load, following):
+    page = {"blocks": [{"number": "0x1", "load": load}], "next": following}
     monkeypatch.setattr(placement, "open_client", lambda *place: FakeClient(ANSWERS | {"shard_getRecordedLoad": lambda first: page}))
     with pytest.raises(InvalidResult, match="shard_getRecordedLoad"):
         run("simulate", "--move", f"{POOL}=1")
