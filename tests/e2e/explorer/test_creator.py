@@ -6,9 +6,11 @@ from collections.abc import Iterator
 
 import pytest
 
+from shard.contracts import OUTBOX_CONTRACT
 from shard.contracts.artefacts import DEPLOYER, created_address
 from tests.e2e.accounts import new_account
 from tests.e2e.explorer.browser import Page
+from tests.e2e.explorer.sending import OUTBOX
 from tests.shardnet.dev.output.support import BUYER, Dev, creation_of, running_dev
 
 FACTORY = bytes.fromhex("365f5f37365f5ff05f5260205ff3")
@@ -55,6 +57,14 @@ def test_creator_is_the_sender_and_a_factory_is_shown_separately(clean_page: Pag
         assert show(clean_page, dev, f"{view}/{child}", "via the factory") == [links_to(1, made["transactionHash"], factory)]
 
 
+def test_creator_of_a_contract_that_a_cross_shard_call_made_is_marked_as_an_alias(clean_page: Page, dev: Dev) -> None:
+    salt = b"\x01" * 32
+    call = OUTBOX_CONTRACT.encode_call("send", 1, DEPLOYER, 0, 300_000, BUYER.address, salt + creation_of(STOP))
+    dev.send(0, OUTBOX, call, value=10**17)
+    show(clean_page, dev, f"contract/{created_address(salt, creation_of(STOP))}/1", "via the deterministic deployer")
+    assert clean_page.evaluate("document.querySelector('.creators .pill').textContent") == "alias"
+
+
 def test_each_shard_has_its_own_creation(clean_page: Page, dev: Dev) -> None:
     sent = [dev.send(shard, DEPLOYER, bytes(32) + creation_of(STOP))["transactionHash"] for shard in range(2)]
     address = created_address(bytes(32), creation_of(STOP))
@@ -71,12 +81,17 @@ def test_code_without_a_creation_has_an_unknown_creator_and_a_delegation_has_non
 
 
 @pytest.mark.parametrize(
-    ("code", "text", "lookups"),
-    [(4444, "older than this node's history", 1), (-32002, "the lookup failed: no luck", 1), (-32005, "at transaction", 2)],
+    ("code", "message", "text", "lookups"),
+    [
+        (4444, "no luck", "older than this node's history", 1),
+        (-32002, "no luck", "the lookup failed: no luck", 1),
+        (-32005, "no luck", "at transaction", 2),
+        (-32000, "shard 0 is not hosted by this node", "at transaction", 2),
+    ],
 )
-def test_lookup_is_repeated_only_if_the_node_was_busy(clean_page: Page, dev: Dev, code: int, text: str, lookups: int) -> None:
+def test_lookup_is_repeated_only_if_a_retry_may_help(clean_page: Page, dev: Dev, code: int, message: str, text: str, lookups: int) -> None:
     address = dev.send(0, None, creation_of(STOP))["contractAddress"]
-    source = COUNT_LOOKUPS.replace("ERROR", json.dumps({"code": code, "message": "no luck"}))
+    source = COUNT_LOOKUPS.replace("ERROR", json.dumps({"code": code, "message": message}))
     script = clean_page.send("Page.addScriptToEvaluateOnNewDocument", source=source)["identifier"]
     show(clean_page, dev, f"contract/{address}/0", text)
     clean_page.send("Page.removeScriptToEvaluateOnNewDocument", identifier=script)

@@ -16,6 +16,17 @@ AMOUNTS = "[...document.querySelectorAll('tbody .num')].map((one) => one.textCon
 PAYEE = b"\xaa" * 20
 PAYEE_CODE = f"0x60405f5f375f5f5f7f{PAID.hex()}60405fa4"
 """Code that emits `Paid` with the token and the amount in its calldata."""
+WITHOUT_SHARD_1 = """{
+  const send = window.fetch, error = { code: -32000, message: 'shard 1 is not hosted by this node' };
+  window.fetch = async (url, options) => {
+    if (!options?.body) return send(url, options);
+    if (String(url).endsWith('/shard/1')) return Response.json(JSON.parse(options.body).map(({ id }) => ({ id, error })));
+    const responses = await (await send(url, options)).json();
+    for (const { result } of responses) if (result?.streams) result.missing = ['0x1'];
+    return Response.json(responses);
+  };
+}"""
+"""A script that makes the node look as if no peer ran shard 1."""
 
 
 def test_revenue_page_shows_the_revenue_streams_of_a_completed_scenario(cluster, page, home):
@@ -50,4 +61,18 @@ def test_token_amounts_use_the_decimals_of_the_token_or_raw_units_if_they_are_un
             dev.send(PAYEE, 0, encode(["address", "uint256"], [token, amount]))
         clean_page.open(f"{dev.info['explorer']}#/revenue")
         clean_page.wait(f"{AMOUNTS} === '1; 2.5; 300 units; 400 units'")
+        clean_page.open("about:blank")
+
+
+def test_token_amounts_keep_their_decimals_while_another_shard_is_unreachable(clean_page):
+    token = "0x" + "b1" * 20
+    with running() as dev:
+        dev("anvil_setCode", f"0x{PAYEE.hex()}", PAYEE_CODE)
+        dev("anvil_setCode", token, "0x60065f5260205ff3")
+        dev.send(PAYEE, 0, encode(["address", "uint256"], [token, 2_500_000]))
+        script = clean_page.send("Page.addScriptToEvaluateOnNewDocument", source=WITHOUT_SHARD_1)["identifier"]
+        clean_page.open(f"{dev.info['explorer']}#/revenue")
+        clean_page.wait_text("These shards are not counted")
+        clean_page.send("Page.removeScriptToEvaluateOnNewDocument", identifier=script)
+        clean_page.wait(f"{AMOUNTS} === '2.5'")
         clean_page.open("about:blank")

@@ -57,7 +57,7 @@ export const messageLink = (id, full = false) => link(`/message/${id}`, { class:
 
 export const timeAgo = (timestamp) => h("time", { datetime: new Date(timestamp * 1000).toISOString(), title: clock(timestamp), "data-at": timestamp }, ago(timestamp));
 
-export const amount = (wei, digits = 18) => h("span", { class: "num", title: `${BigInt(wei)} wei` }, coins(wei, digits), " ", h("small", null, coins(wei) === "1" ? "coin" : "coins"));
+export const amount = (wei, digits = 18) => h("span", { class: "num", title: `${BigInt(wei)} wei` }, coins(wei, digits), " ", h("small", null, coins(wei, digits) === "1" ? "coin" : "coins"));
 
 /** Render a gas price in gwei. */
 export const gasPrice = (wei) => h("span", { class: "num", title: `${BigInt(wei)} wei` }, `${gwei(wei)} gwei`);

@@ -36,8 +36,11 @@ export const isPruned = (error) => error instanceof CallRefused && error.code ==
 /** Whether the same call may succeed later. */
 export const isTransient = (error) => error instanceof Unreachable || (error instanceof CallRefused && error.code === BUSY);
 
+/** Whether a call failed because the node does not run the shard, and has no peer that does. */
+export const lacksPeer = (error) => error instanceof CallRefused && NO_PEER.test(error.message);
+
 /** Whether an error says nothing about the data, because the node or the peer that it asked gave no result in time. */
-export const isUnanswered = (error) => isTransient(error) || (error instanceof CallRefused && (error.code === TIMEOUT || NO_PEER.test(error.message)));
+export const isUnanswered = (error) => isTransient(error) || lacksPeer(error) || (error instanceof CallRefused && error.code === TIMEOUT);
 
 /** Return the node's oldest block if an error says that it lacks older ones, and otherwise 0. */
 export const historyStart = (error) => (isPruned(error) ? Number(/begins at block (\d+)/.exec(error.message)?.[1] ?? 0) : 0);

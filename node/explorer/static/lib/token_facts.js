@@ -49,9 +49,9 @@ export const readSymbol = async (rpc, shard, address) => stringIn(await callGett
 
 const usableDecimals = (stated) => (stated !== null && stated <= DECIMALS_MAX ? Number(stated) : null);
 
-/** Return the decimals of a token whose shard is unknown. The result is null unless all shards that report decimals agree. */
-export async function readDecimalsOnAllShards(rpc, shardCount, address) {
-  const stated = await Promise.all(Array.from({ length: shardCount }, (_, shard) => readNumber(rpc, shard, address, "decimals()")));
+/** Return the decimals of a token whose shard is unknown. The result is null unless all `shards` that report decimals agree. */
+export async function readDecimalsOn(rpc, shards, address) {
+  const stated = await Promise.all(shards.map((shard) => readNumber(rpc, shard, address, "decimals()")));
   const distinct = [...new Set(stated)].filter((one) => one !== null);
   return distinct.length === 1 ? usableDecimals(distinct[0]) : null;
 }

@@ -1,11 +1,11 @@
 // A contract's creator and its creation transaction, on the address page and the contract page.
 
-import { DEPLOYER } from "../lib/contracts.js";
+import { aliasPill, DEPLOYER, isDeliveredCall } from "../lib/contracts.js";
 import { h, link, slot } from "../lib/dom.js";
 import { visible } from "../lib/format.js";
 import { guarded } from "../lib/panels.js";
 import { addressLink, chainName, nameOf, transactionLink } from "../lib/parts.js";
-import { CallRefused, isPruned, isTransient } from "../lib/rpc.js";
+import { CallRefused, isPruned, isTransient, lacksPeer } from "../lib/rpc.js";
 
 /** The prefix of an EIP-7702 delegation. An account with such code is an EOA, so nobody created it. */
 const DELEGATION = "0xef0100";
@@ -43,17 +43,19 @@ async function creationOn(rpc, shard, address) {
     const transaction = await rpc.shard(shard, "eth_getTransactionByHash", found.hash);
     // The node reports the account that ran CREATE. As on Etherscan, the creator is the transaction's sender, even if it used a factory.
     const sender = transaction?.from ?? found.creator;
-    return { hash: found.hash, sender, factory: sender === found.creator ? null : found.creator };
+    const isAlias = Boolean(transaction) && isDeliveredCall(transaction);
+    return { hash: found.hash, sender, isAlias, factory: sender === found.creator ? null : found.creator };
   } catch (error) {
-    if (!(error instanceof CallRefused) || isTransient(error)) throw error;
+    if (!(error instanceof CallRefused) || isTransient(error) || lacksPeer(error)) throw error;
     return { unknown: isPruned(error) ? "the contract is older than this node's history" : `the lookup failed: ${visible(error.message)}` };
   }
 }
 
-function line({ shard, hash, sender, factory, unknown }) {
+function line({ shard, hash, sender, isAlias, factory, unknown }) {
   const label = [h("span", { class: "quiet" }, "Contract creator on "), chainName(shard), ": "];
   if (unknown) return h("p", null, label, `unknown, because ${unknown}`);
-  return h("p", null, label, addressLink(sender), " at transaction ", transactionLink(shard, hash), factory && viaFactory(factory));
+  const creator = [addressLink(sender), isAlias && [" ", aliasPill()]];
+  return h("p", null, label, creator, " at transaction ", transactionLink(shard, hash), factory && viaFactory(factory));
 }
 
 function viaFactory(factory) {

@@ -5,7 +5,7 @@ import { coins, count, int, visible } from "../lib/format.js";
 import { guarded, updateAll } from "../lib/panels.js";
 import { addressLink, chainName, heading, panel, pill, table } from "../lib/parts.js";
 import { unlessPruned } from "../lib/rpc.js";
-import { readDecimalsOnAllShards, wholeTokens } from "../lib/token_facts.js";
+import { readDecimalsOn, wholeTokens } from "../lib/token_facts.js";
 import { paced } from "../lib/waiting.js";
 
 const EPOCHS = 5;
@@ -21,6 +21,7 @@ export async function revenueView(app) {
   const body = slot(h("div")), note = slot(h("div")), title = slot(h("span"));
   let known = new Map();
   const tokens = new Map();
+  let decimalsFrom = "";
   /** Return an epoch's `revenue`, which is null if the node lacks it, or the `error`. */
   const read = async (epoch, now) => (known.get(epoch)?.isSettled ? known.get(epoch)
     : unlessPruned(rpc.beacon("shard_getRevenue", null, `0x${epoch.toString(16)}`)).then((revenue) => ({ revenue, isSettled: epoch <= now - UNSETTLED }), (error) => ({ error })));
@@ -29,6 +30,10 @@ export async function revenueView(app) {
     title.set(now, () => pill("plain", `Epoch ${count(now)}`));
     known = new Map(await Promise.all(epochs.map(async (epoch) => [epoch, await read(epoch, now)])));
     const stored = epochs.filter((epoch) => known.get(epoch).revenue), found = stored.map((epoch) => known.get(epoch).revenue);
+    // Only the shards whose payments are shown are asked for decimals, because the others may be unreachable.
+    const counted = [...Array(network.shardCount).keys()].filter((shard) => found.some((one) => !one.missing.map(int).includes(shard)));
+    if (decimalsFrom !== counted.join()) tokens.clear();
+    decimalsFrom = counted.join();
     const show = () => body.set(JSON.stringify([now, found, tokens.size]), () => stored.length > 0 && streams(stored, found, now, tokens));
     show();
     const missing = [...new Set(found.flatMap((one) => one.missing))].sort(), pruned = epochs.find((epoch) => known.get(epoch).revenue === null);
@@ -38,7 +43,7 @@ export async function revenueView(app) {
       h("p", { class: "searched-range" }, range)]);
     for (const { token } of found.flatMap((one) => one.streams)) {
       if (!token || tokens.has(token) || tokens.size >= TOKENS_READ_MAX) continue;
-      tokens.set(token, { decimals: await readDecimalsOnAllShards(rpc, network.shardCount, token) });
+      tokens.set(token, { decimals: await readDecimalsOn(rpc, counted, token) });
       show();
     }
     const failed = [...known.values()].find((one) => one.error);
