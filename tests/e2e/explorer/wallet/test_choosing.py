@@ -105,7 +105,7 @@ def test_keyboard_alone_leads_from_the_overview_to_an_arrival(clean_page: Page, 
 
     page.open(f"{network.explorer}#/messages")
     page.wait_text("exactly once")
-    tab_to("Skip to the content")
+    tab_to("Skip to content")
     page.press("Enter", 13, "\r")
     assert page.evaluate("[location.hash, document.activeElement.id]") == ["#/messages", "main"]
     page.open(f"{network.explorer}#/")

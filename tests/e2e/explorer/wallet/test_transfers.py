@@ -180,7 +180,7 @@ def test_transfer_of_a_reverted_chain_no_longer_reads_arrived(page: Page, networ
     send_form(page)
     wait_in(page, NEWEST, "Arrived")
     network.revert(snapshot)
-    wait_in(page, NEWEST, "Unknown", "reset of the network")
+    wait_in(page, NEWEST, "Unknown", "the network was reset")
 
 
 @contextmanager
@@ -199,7 +199,7 @@ def test_transfer_that_is_reverted_between_two_polls_no_longer_reads_arrived(pag
         send_form(page)
         wait_in(page, NEWEST, "Arrived")
         network.revert(snapshot)
-    wait_in(page, NEWEST, "Unknown", "reset of the network")
+    wait_in(page, NEWEST, "Unknown", "the network was reset")
 
 
 def test_outbox_folds_exactly_the_functions_that_check_their_caller(page: Page, network: Network) -> None:
