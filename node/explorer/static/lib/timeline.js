@@ -155,6 +155,6 @@ function list(steps, next) {
     h("strong", null, one.name),
     h("span", { class: "life-place" }, `${nameOfChain(one.chain)} `, one.done ? [`${one.what} `, one.number !== null && blockLink(one.chain, one.number)] : i === next ? "— pending" : "— not yet"),
     one.done && one.time !== null && h("span", { class: "life-time" }, timeAgo(Math.floor(one.time)),
-      h("small", null, !clock(one) ? " (block timestamp)" : i === first ? "" : ` +${(one.time - began).toFixed(one.exact ? 2 : 0)} s`)),
+      h("small", null, !clock(one) ? " (block time)" : i === first ? "" : ` +${(one.time - began).toFixed(one.exact ? 2 : 0)} s`)),
     h("span", { class: "life-says" }, one.sentence, one.hash && [" ", transactionLink(one.chain, one.hash)]))));
 }
