@@ -28,7 +28,7 @@ def test_inflation_scenario_waits_for_an_earlier_proposal_and_uses_the_resulting
 
     def call(method):
         if method == "beacon_getStakes":
-            return stakes_result(policy={"burn_bp": hex(9000 if Epochs.now >= 23 else 5000)})
+            return stakes_result(policy=stakes_result()["policy"] | {"burn_bp": hex(9000 if Epochs.now >= 23 else 5000)})
         earlier = [proposal(validator="0x0", takesEffect=hex(22))] if Epochs.now < over else []
         return [proposal(validator="0x1"), *earlier]
 
