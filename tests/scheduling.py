@@ -39,8 +39,17 @@ NETWORKS = (
 """Tests that start node processes."""
 SHARED_NETWORKS = ("tests/e2e/controls", "tests/e2e/serving", "tests/e2e/explorer", "tests/network/faults")
 """Folders whose tests share one network."""
-SLOWEST = MEASURED["slowest"]
-"""Groups to start first, in this order. `make durations` selects them."""
+SLOWEST_OF_RELEASE = (
+    "tests/shardnet/states/test_drawn.py",
+    "tests/shardnet/planted/test_bugs.py",
+    "tests/shardnet/states/test_merging_drawn.py",
+    "tests/simulation/test_mutations.py",
+    "tests/simulation/backlogs/test_rules_compared.py",
+    "tests/shard/contracts/kit/walks/test_walks.py",
+)
+"""Groups that compute for over ten minutes in the release suite. If one starts last, the other workers wait for it."""
+SLOWEST = [*MEASURED["slowest"], *SLOWEST_OF_RELEASE]
+"""Groups to start first, in this order. `make durations` selects those of the gate."""
 
 
 def group_of(test: str) -> str:
