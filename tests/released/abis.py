@@ -1,6 +1,5 @@
 """Every shipped ABI with all of its names. Libraries take arguments, struct fields, results and event fields by name."""
 
-import hashlib
 import json
 import shutil
 import subprocess
@@ -8,7 +7,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from tests.released.kept import ROOT
+from tests.released.history import ROOT
 
 _PRINT_EXPORTS = """
 const describe = async (name) => Object.fromEntries(
@@ -18,16 +17,15 @@ console.log(JSON.stringify({ ".": await describe("shardnet-kit"), "./actions": a
 
 
 def artifacts(tree: Path) -> dict[str, Any]:
-    """Return the ABI and the code hashes of each compiled contract, by file."""
+    """Return the ABI of each compiled contract, by file."""
     paths = (*tree.glob("shard/contracts/**/*.json"), *tree.glob("shardnet/kit/compiled/*.json"))
     return {path.relative_to(tree).as_posix(): _contract(json.loads(path.read_text())) for path in paths}
 
 
 def _contract(artifact: dict[str, Any]) -> dict[str, Any]:
-    """Return a contract's ABI and code hashes, with those of a strict adapter's further contracts."""
-    codes = {name: hashlib.sha256(code.encode()).hexdigest() for name, code in artifact.items() if name.endswith("code")}
+    """Return a contract's ABI, with those of a strict adapter's further contracts."""
     further = {each["contractName"]: _contract(each) for kind in ("modules", "satellites") for each in artifact.get(kind, ())}
-    return codes | further | {"abi": signatures(artifact["abi"])}
+    return further | {"abi": signatures(artifact["abi"])}
 
 
 def javascript(tree: Path) -> dict[str, Any]:

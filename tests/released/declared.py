@@ -1,4 +1,4 @@
-"""Compares the declared results of shardnet's own methods with the shapes that releases have returned (`tests.released.shapes`)."""
+"""Compares the declared results of shardnet's own methods with the shapes that the last release returned (`tests.released.shapes`)."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ from node.rpc.declarations import OWN_PREFIXES
 from node.rpc.methods import registry  # noqa: F401  (it imports every handler)
 from node.rpc.methods.schemas import Schema, result_schemas
 from primitives.api.forms import REFERENCE_PREFIX, Quantity, Signed
-from tests.released.kept import RECORDS
+from tests.released.history import LAST, RECORDS
 from tests.released.shapes import ABSENT
 
 _DATA_KINDS = frozenset({"20 bytes", "32 bytes", "256 bytes", "bytes"})
 
 
-def recorded_shapes(release: str) -> Iterator[tuple[str, dict[str, str]]]:
-    """Yield each shape that a release's record has for one of shardnet's own methods, with the method's name."""
-    for path in sorted((RECORDS / release).glob("*.json")):
+def recorded_shapes() -> Iterator[tuple[str, dict[str, str]]]:
+    """Yield each shape that the last release's record has for one of shardnet's own methods, with the method's name."""
+    for path in sorted((RECORDS / LAST).glob("*.json")):
         yield from _shapes_in(json.loads(path.read_text()))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from tests.released import addresses, dialects
+from tests.released import dialects
 from tests.released.devnet import command
 from tests.released.shapes import shape_of
 from tests.released.story import BOB
@@ -37,7 +37,7 @@ CONTROLS: dict[str, tuple[Any, ...]] = {
 def describe() -> dict[str, Any]:
     """Start `dev` and `shardnet-anvil`. Return everything that is recorded from them, keyed by file name."""
     with running() as dev, running_anvil() as anvil_url:
-        return {"addresses": addresses.describe(dev.url), "dialects": dialects.describe(dev.url, anvil_url), "dev": _controls(dev)}
+        return {"dialects": dialects.describe(dev.url, anvil_url), "dev": _controls(dev)}
 
 
 def _controls(dev: Dev) -> dict[str, Any]:

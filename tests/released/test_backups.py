@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.released.kept import RELEASES, SINCE_0_6, with_all_data
+from tests.released.history import RELEASES, since, with_all_data
 from tests.released.test_data import LAST_WITH_ALL_DATA, unpack
 from tests.shardnet.backups.support import names_in, restore_damaged, run, starts, warnings_of
 
@@ -28,7 +28,7 @@ def test_every_folder_of_a_release_is_restored_without_a_warning(release, tmp_pa
         assert starts(home)
 
 
-@pytest.mark.parametrize("release", with_all_data(SINCE_0_6))
+@pytest.mark.parametrize("release", with_all_data(since("0.6.0")))
 def test_checksums_written_by_a_release_reveal_a_changed_file(release, tmp_path):
     unpack(release, tmp_path)
     settings = tmp_path / "backup/node-0/node.toml"

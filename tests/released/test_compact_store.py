@@ -1,8 +1,6 @@
-"""A network of 0.6.0 turns the compact format on. That release still syncs from such nodes, but refuses their folders."""
+"""A network of the last release with full storage turns the compact format on. That release still syncs from such nodes."""
 
 import os
-import subprocess
-import sys
 from contextlib import closing
 
 import pytest
@@ -15,8 +13,7 @@ from shardnet.cluster.processes import stop_nodes
 from tests.e2e import harness
 from tests.e2e.harness import NODES
 from tests.e2e.message_load import message_load, require_no_protocol_penalty, wait_for_new_messages
-from tests.released.test_upgrade import cluster, final_hashes, release, released, start  # noqa: F401
-from tests.waiting import HANG_TIMEOUT_SECONDS
+from tests.released.test_upgrade import cluster, final_hashes, released, start  # noqa: F401
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.timeout(900)]
 
@@ -34,21 +31,8 @@ def stop(network):
     assert stop_nodes([network.processes.pop(node) for node in list(network.processes)]) == []
 
 
-def require_refusal(network, environment):
-    """Assert that the release neither runs nor prunes node 0, and changes none of its records."""
-    folders = [current.parent for current in network.layout.node(0).glob("*/CURRENT")]
-    before = [records_in(folder) for folder in folders]
-    start(network, 0, environment)
-    assert network.processes.pop(0).wait(HANG_TIMEOUT_SECONDS) == 2
-    assert "install a newer shardnet" in network.layout.output(0).read_text()
-    words = [sys.executable, "-P", "-m", "shardnet", "prune", "--keep", "1h", "--data-dir", network.layout.folder]
-    pruned = subprocess.run(words, env=environment, capture_output=True, text=True, check=False)
-    assert (pruned.returncode, "install a newer shardnet" in pruned.stderr) == (2, True), pruned.stderr
-    assert [records_in(folder) for folder in folders] == before
-
-
-@pytest.mark.parametrize("release", ["a73801b"])
-def test_folders_of_0_6_turn_compact_and_survive_a_kill_and_a_restore(cluster, released, tmp_path):  # noqa: F811
+@pytest.mark.parametrize("cluster", [{"storage": "full"}], indirect=True, ids=["full"])
+def test_full_folders_turn_compact_and_survive_a_kill_and_a_restore(cluster, released, tmp_path):  # noqa: F811
     for node in range(NODES):
         start(cluster, node, released)
     cluster.wait_ready()
@@ -71,7 +55,6 @@ def test_folders_of_0_6_turn_compact_and_survive_a_kill_and_a_restore(cluster, r
     expected = final_hashes(cluster.client(3), heights)
     cluster.wait_in_step()
     stop(cluster)
-    require_refusal(cluster, released)
 
     for command in ("backup", "restore"):
         done = cluster.command(command, str(tmp_path / "backup"))

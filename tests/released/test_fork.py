@@ -6,11 +6,11 @@ import pytest
 
 from shardnet.dev.fork.provider import Provider
 from tests.released.fork import ACCOUNT, EDITED_BALANCE, READS, cache_environment
-from tests.released.kept import SINCE_0_3
+from tests.released.history import since
 from tests.released.test_data import unpack
 from tests.shardnet.dev.support import RECEIVER, SENDER, running
 
-pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.parametrize("release", SINCE_0_3)]
+pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.parametrize("release", since("0.3.0"))]
 
 
 @pytest.fixture

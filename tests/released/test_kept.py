@@ -4,9 +4,8 @@ from typing import Any
 
 import pytest
 
-from tests.released import kept
-from tests.released.changes import CORRECTIONS, corrections
-from tests.released.kept import Break, compare, require_kept
+from tests.released import changes
+from tests.released.kept import Break, compare, kept, require_kept
 
 OLD: dict[str, Any] = {"--shard": {"type": "integer", "maximum": 31, "default": "0"}, "--wait": {"enum": ["safe", "latest"]}}
 
@@ -31,42 +30,39 @@ def test_compatibility_check_reports_every_kind_of_breaking_interface_change(new
     assert [str(one) for one in compare(OLD, new, "send")] == found
 
 
-TEST = "tests/test_areas.py::test_every_listed_path_exists"
+@pytest.fixture
+def list_changes(monkeypatch, tmp_path):
+    monkeypatch.setattr(changes, "CHANGES", tmp_path / "changes.txt")
+    return changes.CHANGES.write_text
 
 
-def test_correction_accepts_only_its_own_place_and_values(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> None:
-    changes = tmp_path / "old" / "changes.txt"
-    changes.parent.mkdir()
-    changes.write_text(f"errors > past: a reason\n{CORRECTIONS}errors > a > code: was 1 and is 2 | geth returns 2 | {TEST}\n")
-    monkeypatch.setattr(kept, "RECORDS", tmp_path)
-    corrected = Break("errors > a > code", "was 1 and is 2")
-    require_kept("old", "errors", [corrected, Break("errors > past", "is missing")])
-    require_kept("old", "commands", [])
-    for other in (Break(corrected.place, "is missing"), Break(corrected.place, "was 1 and is 3"), Break("errors > b", corrected.problem)):
-        with pytest.raises(AssertionError, match=str(other)):
-            require_kept("old", "errors", [corrected, other])
+def test_deliberate_break_accepts_only_its_own_failures(list_changes):
+    list_changes(f"{changes.HEADER}errors > a[0] > code: was 1 and is 2 | Codes\nerrors > old/*: is missing | Files\n")
+    listed = [Break("errors > a[0] > code", "was 1 and is 2"), Break("errors > old/x", "is missing")]
+    require_kept("errors", listed)
+    require_kept("commands", [])
+    for other in (Break("errors > a[0] > code", "was 1 and is 3"), Break("errors > b", "is missing"), Break("errors > old/x", "is null")):
+        with pytest.raises(AssertionError) as failure:
+            require_kept("errors", [*listed, other])
+        assert str(other) in str(failure.value)
     with pytest.raises(AssertionError, match="did not happen"):
-        require_kept("old", "errors", [])
+        require_kept("errors", listed[:1])
 
 
-@pytest.mark.parametrize(
-    ("line", "problem"),
-    [
-        ("errors > a > code: it was wrong", "Only a changed value"),
-        ("errors > a > code: was 1 and is 2 | no test", "Only a changed value"),
-        (f"answers > eth_call: is missing | wrong | {TEST}", "Only a changed value"),
-        (f'dev > methods: "evm_mine" is missing | wrong | {TEST}', "Only a changed value"),
-        (f'artifacts > token.json > bytecode: was "a" and is "b" | wrong | {TEST}', "holds no results"),
-        (f"commands > up > --nodes > default: was 4 and is 1 | wrong | {TEST}", "holds no results"),
-        (f'errors > a: was {{"code": 1}} and is null | wrong | {TEST}', "removes something"),
-        (f"answers > a > result.b: was bytes and is absent or bytes | wrong | {TEST}", "removes something"),
-        (f"answers > a > result.state: was 'held' or 'sent' and is 'sent' | wrong | {TEST}", "removes something"),
-        (f'dialects > a > data: was "bytes" and is "object" | wrong | {TEST}', "JSON type"),
-        (f"errors > a > code: was 1 and is 2 | wrong | {TEST}_not", "no such test"),
-        ("errors > a > code: was 1 and is 2 | wrong | tests/test_areas.py", "no such test"),
-        ("errors > a: was 1 and is 2 | wrong | tests/released/test_kit.py::test_solidity_keeps_its_declarations", "name another test"),
-    ],
-)
-def test_line_that_is_no_correction_is_rejected(line: str, problem: str) -> None:
-    with pytest.raises(AssertionError, match=problem):
-        corrections(CORRECTIONS + line)
+def test_program_must_fail_exactly_if_it_is_listed(list_changes):
+    list_changes("programs > shop: fails | Shop\n")
+    with kept("programs > shop"):
+        raise AssertionError
+    with kept("programs > shopper"):
+        pass
+    with pytest.raises(AssertionError, match="did not happen"), kept("programs > shop"):
+        pass
+    with pytest.raises(AssertionError, match="programs > shopper: fails"), kept("programs > shopper"):
+        raise AssertionError
+
+
+@pytest.mark.parametrize("line", ["errors > a: is missing", "errors > a: is missing | ", "* | Everything", "errors > * | Every error"])
+def test_line_without_a_place_or_a_changelog_entry_is_rejected(list_changes, line):
+    list_changes(line)
+    with pytest.raises(AssertionError, match="CHANGELOG ENTRY"):
+        changes.listed()

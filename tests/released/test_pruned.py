@@ -12,7 +12,7 @@ from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
 from shardnet.cluster.layout import Layout
 from tests.e2e.harness import balance, command_line, make_options, try_call, wait_for
 from tests.e2e.watching import Watched, unwatch, watch
-from tests.released.kept import RELEASES, with_all_data
+from tests.released.history import RELEASES, with_all_data
 from tests.released.test_data import RECEIVER, RECEIVER_WEI, require_rollup_continues, require_same_responses, shardnet, started, unpack
 
 pytestmark = [pytest.mark.e2e, pytest.mark.release, pytest.mark.parametrize("release", with_all_data(RELEASES))]

@@ -1,7 +1,7 @@
-"""The archive of a release's own programs, byte for byte.
+"""The archive of the last release's own programs, byte for byte.
 
 It holds `docs/wallets` and `docs/examples`, the project that the release's `init` wrote for each template in `init/TEMPLATE`, and the
-output that its manual shows for each script in `transcripts/SCRIPT`.
+output that its manual shows for each script in `transcripts/SCRIPT`. `packs` has the scenarios that the manual tells users to copy.
 """
 
 import io
@@ -14,9 +14,10 @@ import tempfile
 from functools import cache
 from pathlib import Path
 
-from tests.released.kept import DATA
+from tests.released.history import DATA, LAST
 
 FOLDERS = ("docs/wallets/", "docs/examples/")
+PACKS = ("farming.py", "subscribe.py")
 KIT = "lib/shardnet-kit/"
 _TRANSCRIPT = re.compile(r"^\$ [^\n]*docs/wallets/(\S+\.\w+)\n(.*?)(?=^```|^\$ )", re.MULTILINE | re.DOTALL)
 
@@ -29,8 +30,8 @@ def path_of(release: str) -> Path:
 
 
 @cache
-def read(release: str) -> Files:
-    with tarfile.open(path_of(release)) as archive:
+def read() -> Files:
+    with tarfile.open(path_of(LAST)) as archive:
         return {member.name: archive.extractfile(member).read() for member in archive}
 
 
@@ -64,6 +65,7 @@ def collect(tree: Path, tracked: list[str]) -> Files:
     files = {name: (tree / name).read_bytes() for name in tracked if name.startswith(FOLDERS)}
     manual = "".join((tree / name).read_text() for name in tracked if name.endswith(".md"))
     files |= {f"transcripts/{script}": output.encode() for script, output in _TRANSCRIPT.findall(manual)}
+    files |= {f"packs/{name}": (tree / "shardnet/apps/scenarios/packs" / name).read_bytes() for name in PACKS}
     for manifest in tree.glob("shardnet/template*/package.json"):
         template = manifest.parent.name.partition("-")[2] or "counter"
         files |= {f"init/{template}/{name}": content for name, content in _new_project(tree, template).items()}

@@ -1,4 +1,4 @@
-"""Lists the runs of each release's programs, the files that each run accounts for, and the runs that belong in the gate."""
+"""Lists the runs of the last release's programs, the files that each run accounts for, and the runs that belong in the gate."""
 
 import re
 from collections.abc import Callable, Iterator
@@ -7,19 +7,19 @@ from pathlib import Path
 from typing import NamedTuple
 
 from shardnet.cli.develop.init import TEMPLATES, _project_files
-from tests.released.kept import ROOT
+from tests.released.history import ROOT
+from tests.released.kept import kept
 from tests.released.programs import archive, scripts
 from tests.released.programs.archive import KIT, Files
 from tests.released.programs.projects import SETTINGS, TESTS, Project, run_tests
 from tests.released.programs.stage import Stage
 
-HARDHAT_2 = "docs/wallets/hardhat/test/store.test.cjs"
 OBSERVER = "docs/examples/observer/observer.js"
 _FORGE = r"wallets/forge/(foundry\.toml|solc\.cjs|src/Jar\.sol|script/Cross\.s\.sol)"
 _STORE = r"wallets/store\.json"
 SCRIPTS = {
     "docs/wallets/web3_transfer.py": (scripts.wallet, _STORE),
-    "docs/wallets/ethers.mjs": (scripts.ethers, _STORE),
+    "docs/wallets/ethers.mjs": (scripts.wallet, _STORE),
     "docs/wallets/viem.mjs": (scripts.wallet, _STORE),
     "docs/wallets/cast.sh": (scripts.wallet, _STORE),
     "docs/wallets/forge/flow.sh": (scripts.wallet, _FORGE),
@@ -32,8 +32,9 @@ SCRIPTS = {
     "docs/wallets/solo_web3.py": (scripts.wallet, ""),
     "docs/wallets/solo.mjs": (scripts.wallet, ""),
     "docs/wallets/forge/unlocked.sh": (scripts.wallet, _FORGE),
-    HARDHAT_2: (scripts.hardhat, r"wallets/hardhat/(hardhat\.config\.cjs|package\.json)"),
+    "docs/wallets/hardhat/test/store.test.cjs": (scripts.hardhat, r"wallets/hardhat/(hardhat\.config\.cjs|package\.json)"),
     "docs/wallets/hardhat3/test/store.test.js": (scripts.hardhat_3, r"wallets/hardhat3/(hardhat\.config\.js|package\.json)"),
+    **{f"packs/{name}": (scripts.scenario, "") for name in archive.PACKS},
 }
 """The function that runs each program, and a pattern for its other files in `docs`."""
 
@@ -64,7 +65,12 @@ class Run(NamedTuple):
     files: set[str]
     """The program and its parts, by their paths in the archive."""
     is_repeat: bool = False
-    """Whether another test of the gate runs the same bytes, without emulation."""
+    """Whether another test of the gate runs the same bytes."""
+
+    def check(self, stage: Stage) -> None:
+        """Run the program. It must pass, unless `changes.txt` lists it."""
+        with kept(f"programs > {self.name}"):
+            self.execute(stage)
 
 
 def runs(archived: Files) -> Iterator[Run]:

@@ -1,4 +1,4 @@
-"""One stage per release, which its programs share."""
+"""The stage that the programs share."""
 
 import pytest
 
@@ -11,6 +11,6 @@ def builds(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def stage(request, tmp_path_factory, builds):
-    with Stage(request.param, tmp_path_factory.mktemp(request.param), builds) as stage:
+def stage(tmp_path_factory, builds):
+    with Stage(tmp_path_factory.mktemp("stage"), builds) as stage:
         yield stage

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.e2e.clients import PACKAGES, require_installed
-from tests.released.kept import ROOT
+from tests.released.history import ROOT
 from tests.released.programs.archive import KIT, Files, below, unpack
 from tests.released.programs.stage import Stage
 
@@ -53,7 +53,7 @@ class Project:
 
 def run_tests(stage: Stage, project: Project, runner: str, *, is_updated: bool) -> None:
     """Run the project's tests for one runner. Every test in their files must pass."""
-    folder = _folder_of(stage, project, is_updated=is_updated)
+    folder = stage.folder / "projects" / f"{project.name}-{'updated' if is_updated else 'old'}"
     if not (folder / "node_modules").exists():
         _install(stage, project, folder, is_updated=is_updated)
     tests = project.tests(stage.files, runner)
@@ -75,18 +75,6 @@ def run_tests(stage: Stage, project: Project, runner: str, *, is_updated: bool) 
             sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", folder=folder, exit_code=1 if project.draft else 0
         )
         assert ("OrderFailed" if project.draft else f" {source.count('def test_')} passed in") in output, output
-
-
-def gas_snapshot(stage: Stage, project: Project, *, is_updated: bool) -> list[str]:
-    """Run the project's forge tests, and return the lines of their `.gas-snapshot`."""
-    run_tests(stage, project, "forge", is_updated=is_updated)
-    folder = _folder_of(stage, project, is_updated=is_updated)
-    stage.run("forge", "snapshot", folder=folder)
-    return (folder / ".gas-snapshot").read_text().splitlines()
-
-
-def _folder_of(stage: Stage, project: Project, *, is_updated: bool) -> Path:
-    return stage.folder / "projects" / f"{project.name}-{'updated' if is_updated else 'old'}"
 
 
 def _install(stage: Stage, project: Project, folder: Path, *, is_updated: bool) -> None:

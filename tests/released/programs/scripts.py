@@ -3,52 +3,35 @@
 import json
 import os
 import re
+import shutil
 import sys
-import time
 import tomllib
 from pathlib import Path
+from unittest.mock import patch
 
 from primitives.dev_accounts import COIN
+from shardnet.apps.scenarios import packs
+from shardnet.apps.scenarios.playing import PlayOptions, perform
 from shardnet.testing import connect
 from tests.e2e import harness
 from tests.e2e.background import background
 from tests.e2e.clients import PACKAGES, require_hardhat_3, require_installed
-from tests.e2e.explorer.forwarding import forwarded
-from tests.released.kept import ROOT, SINCE_0_2
+from tests.released.history import ROOT
 from tests.released.programs.stage import Stage
 from tests.released.solidity import compile_sources
+from tests.shardnet.apps.scenarios.network import PAYER, Network
 
 _INTERPRETERS = {".py": [sys.executable], ".mjs": ["node"], ".sh": []}
-_ETHERS_CACHE_SECONDS = 0.25
 _RECEIVER = "0x" + "12" * 20
 _IDENTITY = f"0x{4:040x}"
 """The precompile that returns its input."""
 
 
-def wallet(stage: Stage, path: str, url: str | None = None) -> None:
-    url = url or stage.url
+def wallet(stage: Stage, path: str) -> None:
     if not path.endswith(".py"):
         require_installed("a wallet", *(PACKAGES / name for name in ("ethers", "viem", "solc", ".bin/cast", ".bin/forge")))
-    output = stage.run(*_INTERPRETERS[Path(path).suffix], path, f"{url}/shard/0", f"{url}/shard/1")
+    output = stage.run(*_INTERPRETERS[Path(path).suffix], path, f"{stage.url}/shard/0", f"{stage.url}/shard/1")
     assert output == stage.files[path.replace("docs/wallets/", "transcripts/")].decode()
-
-
-def ethers(stage: Stage, path: str) -> None:
-    """Run ethers' script. If it leaves ethers' cache on, each of its transactions takes longer to arrive than the cache lasts.
-
-    Such a script reuses a nonce whenever a transaction is final sooner. It does so on the idle node of its own release too.
-    """
-    if b"cacheTimeout: -1" in stage.files[path]:
-        wallet(stage, path)
-        return
-    with forwarded(int(stage.url.rpartition(":")[2]), requests=_delay_transactions) as url:
-        wallet(stage, path, url)
-
-
-def _delay_transactions(data: bytes) -> bytes:
-    if b"eth_sendRawTransaction" in data:
-        time.sleep(_ETHERS_CACHE_SECONDS)
-    return data
 
 
 def hardhat(stage: Stage, path: str, **variables: str) -> None:
@@ -57,8 +40,7 @@ def hardhat(stage: Stage, path: str, **variables: str) -> None:
     [configuration] = folder.glob("hardhat.config.*")
     network = [] if "defaultNetwork" in configuration.read_text() else ["--network", "localhost"]
     command = ["node", "node_modules/.bin/hardhat", "test", "--no-compile", *network]
-    url = stage.dev_url if stage.release in SINCE_0_2 else stage.url
-    output = stage.run(*command, folder=folder, ETH_RPC_URL=url, **variables)
+    output = stage.run(*command, folder=folder, ETH_RPC_URL=stage.url, **variables)
     assert output.count("✔") == len(re.findall(rb"^ *it\(", stage.files[path], re.MULTILINE)) > 0, output
 
 
@@ -82,6 +64,17 @@ def observer(stage: Stage, path: str) -> None:
             assert sent.returncode == 0, sent.stderr
             printed = next(event for event in process.events() if event["destination"] == "1")
     assert (printed["to"], printed["amount"]) == (_RECEIVER, str(COIN))
+
+
+def scenario(stage: Stage, path: str) -> None:
+    """Run a user's copy of a scenario, which is one more file among the packs. Its bookkeeping must balance."""
+    name = f"copied_{Path(path).stem}"
+    copy = shutil.copy(stage.folder / path, (stage.folder / path).with_stem(name))
+    network = Network(2)
+    with patch.object(packs, "__path__", [*packs.__path__, str(Path(copy).parent)]):
+        outcome = perform(lambda: network, PlayOptions(name, PAYER), lambda sentence: None)
+    assert outcome.adds_up, outcome.lines()
+    assert any(account.earned for account in outcome.accounts["coins"].values())
 
 
 def swap(stage: Stage, path: str) -> None:
@@ -116,11 +109,11 @@ def asker(stage: Stage, path: str) -> None:
 
 def moving_shop(stage: Stage, path: str) -> None:
     """Sell, restock from another shard, and move there with the results of both. On a node, the move would take minutes."""
-    with connect(stage.dev_url, stage.folder) as network:
+    with connect(stage.url, stage.folder) as network:
         # The shop's address must be free on shard 1, so its keeper is an account that no other program uses.
         shop = network.create(stage.folder / path, shard=0, sender=network.accounts[9])
         shop.write.buy(7, value=COIN)
         network.wait_for_messages(shop.write.restock(1, _IDENTITY, b"item", value=COIN))
-        stage.shardnet("placement", "apply", "--move", f"{shop.address}=1", "--from", "9", "--rpc", stage.dev_url)
+        stage.shardnet("placement", "apply", "--move", f"{shop.address}=1", "--from", "9", "--rpc", stage.url)
         moved = network.contract_at(stage.folder / path, shop.address).on[1].read
         assert (moved.sales(7), moved.answers(), moved.cameFrom()) == (COIN, 1, 1)

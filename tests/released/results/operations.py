@@ -97,3 +97,5 @@ def _maintain(session: Session, backup: Path) -> None:
     session.show("backup", str(backup))
     session.show("restore", str(backup))
     session.show("prune", "--keep", "1h")
+    session.show("start")
+    session.show("stop")

@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from tests.e2e.harness import wait_for
 from tests.released.devnet import Network, Told, command
-from tests.released.kept import ROOT
+from tests.released.history import ROOT
 from tests.released.story import FEES, Story
 from tests.shardnet.dev import support
 
