@@ -3,6 +3,8 @@
 import itertools
 import json
 
+from primitives.hashing import keccak256
+from shardnet.client.abis import Abis
 from shardnet.client.abis.publishing import publisher
 from shardnet.client.abis.watching import WatchedAbis
 
@@ -71,3 +73,8 @@ def test_namesakes_are_listed_apart_and_copies_once(tmp_path):
     assert [len(each["patterns"]) for each in own] == [1, 1]
     assert entries[own[0]["entries"][0]] == {"name": "pay", "inputs": [], "outputs": [], "mutability": "nonpayable", "contracts": ["A"]}
     assert [set(each) for each in document["fingerprints"]] == [{"name", "size", "length", "gaps", "crc32"}] * 3
+
+
+def test_error_of_layerzero_is_named_without_its_abi():
+    error = "LZ_Unauthorized()"
+    assert Abis().reason(keccak256(error.encode())[:4]) == error

@@ -88,3 +88,10 @@ def test_base_fee_of_zero_stays_zero_after_full_blocks_but_one_wei_rises(dev: De
     dev("eth_sendTransaction", free | {"gasPrice": "0x1"})
     dev("anvil_mine", 1)
     assert dev("eth_baseFee") == "0x2"
+
+
+def test_interval_of_anvil_mine_also_passes_before_the_first_block(dev: Dev) -> None:
+    before = int(dev("eth_getBlockByNumber", "latest", False)["timestamp"], 16)
+    dev("anvil_mine", 2, 10**6)
+    after = int(dev("eth_getBlockByNumber", "latest", False)["timestamp"], 16)
+    assert (after - before) // 10**6 == 2

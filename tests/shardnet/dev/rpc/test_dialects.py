@@ -145,3 +145,13 @@ def test_access_lists_and_fills_follow_anvil_only_in_its_dialect(url):
     with running_anvil() as anvil:
         failing, cheap, unfunded, sender = results(caller(anvil))
     assert (failing, cheap["gasUsed"], unfunded["tx"]["nonce"], sender) == ((3, "0x12"), "0x5208", "0x0", SENDER.lower())
+
+
+def test_failed_send_of_hardhat_2_is_mined_and_nests_its_revert_data(url):
+    call = caller(url, HARDHAT)
+    call("anvil_setCode", CONTRACT, "0x60015ffd")
+    before = int(call("eth_getTransactionCount", SENDER, "latest"), 16)
+    for gas in ({}, {"gas": "0x10000"}):
+        _, data = call("eth_sendTransaction", {"from": SENDER, "to": CONTRACT} | gas)
+        assert data["data"] == "0x00"
+    assert int(call("eth_getTransactionCount", SENDER, "latest"), 16) == before + 2
