@@ -74,9 +74,9 @@ def test_scripts_make_the_traffic_file_and_test_each_placement_on_unseen_rows(tm
     assert max(crossing["partners"], crossing["foresight"]) < 5
 
 
-def test_every_row_of_the_table_on_wider_limits_runs(tmp_path):
+def test_every_row_of_the_table_on_limits_runs(tmp_path):
     text = section("What limited a run")
-    command = commands_of(text).replace(" 60000 ", " 60 ").rsplit(" ", 4)[0]
+    command = commands_of(text).replace(" 60000 ", " 60 ").removesuffix(" --shards 2")
     rows = re.findall(r"^\|`(--shards [^`]*)`", text, re.MULTILINE)
     assert len(rows) == 3
     for options in rows:
