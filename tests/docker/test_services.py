@@ -26,7 +26,7 @@ TRUFFLE_ACCOUNT = "0x627306090abab3a6e1400e9345bc60c78a8bef57"
 TEAM = f"0x{'c4' * 20} 5"
 CHOICES = {"GENESIS_SHARDS": "3", "GENESIS_BLOCK_TIME": "0.5", "GENESIS_IDLE_BLOCK_TIME": "9", "GENESIS_CHAIN_ID_BASE": "900"}
 CHOICES |= {"COMMITTEES": "wide", "SHARDNET_MNEMONIC": PHRASE, "FUNDED_ACCOUNTS": TEAM, "GENESIS_EPOCHS_PER_YEAR": "9000"}
-CHOICES |= {"GENESIS_ALLOC": "accounts.json", "GENESIS_CAP_BALANCES": "5", "GENESIS_RULES": "4", "GENESIS_MESSAGES_PER_BLOCK": "2000"}
+CHOICES |= {"GENESIS_ALLOC": "accounts.json", "GENESIS_CAP_BALANCES": "5", "GENESIS_RULES": "3", "GENESIS_MESSAGES_PER_BLOCK": "2000"}
 FACTORY = "0x" + "fa" * 20
 SOLC = """#!/bin/sh
 [ "$1" != --version ] || exec echo Version: 0.8.30+commit.73712a01.Linux.g++
@@ -91,7 +91,7 @@ def test_variables_shape_a_new_network_and_later_starts_are_silent(genesis):
     assert CHOICES.keys() == set(VARIABLES.values())
     assert PHRASE not in genesis(**CHOICES)
     wanted = {"shard_count": 3, "block_time_ms": 500, "idle_block_time_ms": 9000, "chain_id_base": 900, "committees": "wide"}
-    wanted |= {"rules_version": 4, "receipts_per_block_max": 2000}
+    wanted |= {"rules_version": 3, "receipts_per_block_max": 2000}
     assert wanted.items() <= json.loads(GENESIS.read_text())["parameters"].items()
     assert json.loads(GENESIS.read_text())["parameters"]["economy"]["year"] == 9000
     assert genesis(**CHOICES) == genesis() == genesis(**dict.fromkeys(CHOICES, "")) == ""
@@ -103,13 +103,23 @@ def test_variables_shape_a_new_network_and_later_starts_are_silent(genesis):
 def test_rules_and_message_limit_of_an_existing_volume_name_the_upgrade(genesis):
     with pytest.raises(UserError, match=r"GENESIS_MESSAGES_PER_BLOCK.*1 to 4096"):
         genesis(GENESIS_MESSAGES_PER_BLOCK="0")
-    genesis()
-    assert genesis(GENESIS_RULES="3", GENESIS_MESSAGES_PER_BLOCK="500") == ""
+    genesis(GENESIS_RULES="3")
+    assert genesis() == genesis(GENESIS_RULES="3", GENESIS_MESSAGES_PER_BLOCK="500") == ""
     rules, messages = genesis(GENESIS_RULES="4", GENESIS_MESSAGES_PER_BLOCK="900").splitlines()
     assert "GENESIS_RULES is ignored" in rules
     assert "the value 3 (`shardnet upgrade --rules 4`" in rules
     assert "the value 500 (`shardnet upgrade --rules 4`" in messages
     assert "upgrade" not in genesis(GENESIS_RULES="2", GENESIS_MESSAGES_PER_BLOCK="400")
+
+
+def test_volume_whose_options_name_no_version_is_compared_by_its_genesis(genesis):
+    genesis(GENESIS_RULES="3")
+    stored = Path("network/network.json")
+    stored.write_text(json.dumps(json.loads(stored.read_text()) | {"rules": None, "committees": "auto"}))
+    before = files()
+    assert genesis() == genesis(GENESIS_RULES="3", GENESIS_MESSAGES_PER_BLOCK="500", COMMITTEES="everyone") == ""
+    assert "created with the value 3 " in genesis(GENESIS_RULES="4")
+    assert files() == before
 
 
 def test_statement_about_disk_growth_names_variables_in_place_of_options(genesis):
@@ -253,7 +263,7 @@ def test_abi_paths_of_the_host_warn_and_those_of_the_container_apply(genesis, ca
     assert settings_with(SHARDNET_ABI='["/host/out", "Own.json", "workspace"]').abi == (Path("Own.json"), Path("workspace"))
 
 
-def test_empty_or_invalid_setting_is_ignored_unless_it_always_reached_the_nodes(genesis, capsys):
+def test_empty_or_invalid_setting_is_ignored_unless_it_is_strict(genesis, capsys):
     genesis()
     Path("out").mkdir()
     for name in ("SHARDNET_ABI", "SHARDNET_ENGINE", "SHARDNET_LOG_LEVEL", "SHARDNET_MEMPOOL_BYTES_MAX"):
@@ -353,7 +363,7 @@ def test_accounts_file_cannot_fund_a_public_key_on_a_private_network(genesis, al
 def test_node_gets_the_working_compilers_and_warns_of_the_others(genesis, tmp_path, capsys):
     genesis()
     Path("out").mkdir()
-    assert settings_with().compilers == (), "an older Compose file mounts no folder"
+    assert settings_with().compilers == (), "no folder is mounted"
     folder = tmp_path / "compilers"
     (folder / "subfolder").mkdir(parents=True)
     (folder / ".gitignore").touch(0o755)

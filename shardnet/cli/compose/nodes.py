@@ -29,7 +29,7 @@ _ABI = "SHARDNET_ABI"
 _HOSTS = "SHARDNET_ALLOWED_HOSTS"
 _STRICT = (*(variable_of(each.name) for each in SETTINGS if each.is_strict), *WITHHELD)
 _LENIENT = frozenset(map(variable_of, SHARED)).difference(_STRICT)
-"""Variables that earlier Compose files did not pass on. Nodes started with any value of them in the shell, and still must."""
+"""Variables whose invalid values only cause a warning. Compose takes them from the shell, where they may be meant for the host."""
 _REQUIRED_SETTINGS = dict.fromkeys(REQUIRED, "unused")
 
 
@@ -41,7 +41,7 @@ def load_compose_config(config: Path | None, flags: Mapping[str, object], worksp
     variables = usable_environment()
     settings = load_config(config, variables, flags)
     check_abis(settings.abi)
-    mounted = filter(os.path.exists, [workspace / "compilers"])  # An older Compose file lacks the mount.
+    mounted = filter(os.path.exists, [workspace / "compilers"])  # Only a mount creates this folder.
     settings = settings.model_copy(update={"compilers": usable_compilers((*settings.compilers, *mounted), _warn)})
     if config is None:
         return settings
