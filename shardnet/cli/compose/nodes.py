@@ -19,7 +19,7 @@ from primitives.support.texts import printable
 from shardnet.cli.abi_loading import check_abis
 from shardnet.cli.compose.compilers import usable_compilers
 from shardnet.cli.compose.privacy import MARKER, is_privacy_requested, is_public, public_network_error
-from shardnet.cli.compose.variables import WITHHELD
+from shardnet.cli.compose.variables import FAUCET_VARIABLE, WITHHELD
 from shardnet.client.abis.files import artifact_files, read_file
 from shardnet.cluster.environment import SHARED
 from shardnet.cluster.layout import Layout
@@ -58,6 +58,8 @@ def usable_environment() -> dict[str, str]:
     if not os.environ.get("COMPOSE_WORKSPACE"):
         return dict(os.environ)
     others = {name: text for name, text in os.environ.items() if name not in _LENIENT}
+    if others.get(FAUCET_VARIABLE) == "":  # The other strict settings accept an empty value.
+        del others[FAUCET_VARIABLE]
     return others | {name: text for name in sorted(_LENIENT) if (text := _usable_value(name))}
 
 
