@@ -33,13 +33,9 @@ from shardnet.dev.genesis import contradicts_alloc
 from shardnet.dev.rules import DevGenesis
 from shardnet.dev.settings import ACCOUNTS_MAX, SAVED_OPTIONS, Settings
 
-SIGNATURE = b"shardnet dev state 2\n"
-OLD_SIGNATURE = b"shardnet dev state 1\n"
-"""Signature that 0.2.0 writes. That release must refuse newer files, because it needs a log of votes, and knows no forked shards."""
-SKIPPING_SIGNATURE = b"shardnet dev state 3\n"
-"""Signature of a file that releases before 0.4.0 must refuse: it has skipped blocks, an upgrade or an inherited fork."""
-RESIZED_SIGNATURE = b"shardnet dev state 4\n"
-"""Signature of a file that releases before 0.8.0 must refuse: its chains have their own size limit for code."""
+SIGNATURE = b"shardnet dev state 4\n"
+_READABLE_SIGNATURES = (b"shardnet dev state 1\n", b"shardnet dev state 2\n", b"shardnet dev state 3\n", SIGNATURE)
+"""All of them precede a `SavedState`, whose later fields have defaults."""
 STATE_BYTES_MAX = 2 * 1024**3
 EXPANSION_MAX = 16
 """Contents above `STATE_BYTES_MAX` may be at most this many times as large as their file. That keeps a small file from filling memory."""
@@ -94,7 +90,7 @@ class StateFile:
         signature = file.read(len(SIGNATURE))
         if not signature:
             return None
-        if signature not in (SIGNATURE, OLD_SIGNATURE, SKIPPING_SIGNATURE, RESIZED_SIGNATURE):
+        if signature not in _READABLE_SIGNATURES:
             raise StartupRefused(f"{self._name} is not a state file of shardnet dev: name another file, or load a dump with --load-state")
         try:
             saved = from_msgpack(self._decompress(file), SavedState)
@@ -197,12 +193,8 @@ class StateFile:
         """Write the state to the file. Raise StorageFailed if that fails."""
         contents = msgspec.msgpack.encode(state)
         data = zlib.compress(contents, 1)
-        has_skipped = any(key.startswith(SKIPPED_TABLE) for values in state.databases[:-1] for key in values)
-        is_upgraded = marked_version(state.databases[-1].get(GENESIS_KEY, b"")) != GENESIS_VERSION
-        signature = SKIPPING_SIGNATURE if has_skipped or is_upgraded or state.inherits_amsterdam else SIGNATURE
-        signature = RESIZED_SIGNATURE if "code_bytes_max" in state.options else signature
         # Skip compression if `load` would mistake the result for a decompression bomb.
-        self.write(signature + (data if len(contents) <= _contents_bytes_max(len(data)) else zlib.compress(contents, 0)))
+        self.write(SIGNATURE + (data if len(contents) <= _contents_bytes_max(len(data)) else zlib.compress(contents, 0)))
 
     def write(self, data: bytes) -> None:
         """Replace the file atomically. Raise StorageFailed if that fails, in which case the file is unchanged."""

@@ -12,7 +12,6 @@ from primitives.support.code_size import CODE_SIZE_ADVICE, CODE_SIZE_LIMIT_MAX
 from shard.contracts.artefacts import DEPLOYER
 from shard.operations import FREE_CODE_BYTES_MAX
 from shardnet.client.rpc import CallRefused, Client
-from shardnet.dev.files import state_file
 from shardnet.testing import Reverted, connect
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.real_anvil import running_real_anvil
@@ -155,9 +154,6 @@ def test_state_file_keeps_the_limit_and_refuses_another(tmp_path: Path, capsys: 
             assert len(dev("eth_getCode", created(dev, returning(30_000)), "latest")) == 2 + 2 * 30_000
     with running("--state", str(plain), "--code-size-limit", "24576"):
         pass
-    # Earlier releases refuse a signature that they do not know.
-    assert resized.read_bytes().startswith(state_file.RESIZED_SIGNATURE)
-    assert plain.read_bytes().startswith(state_file.SIGNATURE)
     for path, limit in ((resized, 24_576), (resized, 40_000), (plain, 30_000)):
         assert run("dev", "--port", "0", "--state", path, "--code-size-limit", limit) == 2
         assert "leave --code-size-limit out" in capsys.readouterr().err

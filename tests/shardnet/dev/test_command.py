@@ -87,6 +87,17 @@ def test_damaged_or_mismatched_state_file_is_refused(saved: bytes, tmp_path: Pat
         assert path.read_bytes() == content
 
 
+@pytest.mark.parametrize("number", [1, 2, 3, 4])
+def test_state_file_of_each_signature_opens_and_is_saved_with_the_newest(saved: bytes, tmp_path: Path, number: int) -> None:
+    path = tmp_path / "state"
+    path.write_bytes(b"shardnet dev state %d\n" % number + saved[len(SIGNATURE) :])
+    _, state = load(path)
+    with closing(StateFile(path)) as file:
+        file.save(state)
+    assert path.read_bytes().startswith(b"shardnet dev state 4\n")
+    assert load(path)[1] == state
+
+
 def test_internally_inconsistent_state_file_is_refused(saved: bytes, tmp_path: Path) -> None:
     path = tmp_path / "state"
     path.write_bytes(saved)

@@ -9,7 +9,6 @@ import pytest
 from primitives.hashing import keccak256
 from shard.contracts import BLOCK_HASHES
 from shardnet.client.rpc import CallRefused
-from shardnet.dev.files.state_file import SIGNATURE, SKIPPING_SIGNATURE
 from shardnet.dev.skipping import LAST_BLOCKS, SKIPPING_BLOCKS_MAX, UNSKIPPED_BLOCKS_MAX
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.dev.support import RECEIVER, SENDER, Dev, running
@@ -167,14 +166,12 @@ def test_messages_and_skipped_blocks_survive_a_restart(tmp_path: Path) -> None:
     with running(*state) as dev:
         dev("dev_holdMessages", True)
         sent = dev.send_across(1)
-    assert (tmp_path / "state").read_bytes().startswith(SIGNATURE)
     with running(*state, "--dump-state", str(tmp_path / "dump")) as dev:
         for shard in (0, 1):
             dev("anvil_mine", hex(2 * MILLION), shard=shard)
         dev.send_across(2)
         dev("dev_deliverMessage", "0x0", "0x1")
         before = dev.heights(), block(dev, MILLION)
-    assert (tmp_path / "state").read_bytes().startswith(SKIPPING_SIGNATURE)
     with running(*state) as dev:
         assert (dev.heights(), block(dev, MILLION), dev.balance(RECEIVER, 1)) == (*before, 1)
         assert dev("shard_getReceiptProof", sent)

@@ -8,7 +8,6 @@ from node.core.records import GENESIS_KEY
 from primitives.errors import InvalidControl
 from primitives.forks import GENESIS_VERSION
 from shardnet.dev import controls, journal
-from shardnet.dev.files.state_file import SIGNATURE, SKIPPING_SIGNATURE, SavedState, StateFile
 from tests.shardnet.dev.test_sequencer import running
 
 SLOTNUM = {"data": "0x4b5f5260205ff3"}
@@ -117,19 +116,10 @@ async def test_skipped_blocks_have_the_version_of_their_range(monkeypatch):
         assert (await node("eth_getBlockByHash", child["parentHash"], False)) == parent
 
 
-async def test_saved_state_resumes_upgraded_and_has_a_signature_that_earlier_releases_refuse(tmp_path):
-    def save(node):
-        values = [database.copy() for database in node.network.databases]
-        file = StateFile(tmp_path / "state")
-        file.save(SavedState(node.network.genesis.to_json(), 1, values, [[], []]))
-        file.close()
-        return values, (tmp_path / "state").read_bytes()[: len(SIGNATURE)]
-
+async def test_saved_state_resumes_upgraded():
     async with running() as node:
-        assert save(node)[1] == SIGNATURE
         await upgrade(node)
-        values, signature = save(node)
-    assert signature == SKIPPING_SIGNATURE
+        values = [database.copy() for database in node.network.databases]
     async with running(node.network.genesis, values) as restarted:
         await restarted.send_across()
         assert versions(restarted) == {32}

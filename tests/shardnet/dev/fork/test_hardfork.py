@@ -123,7 +123,6 @@ def test_state_file_keeps_its_hard_fork_also_offline(amsterdam, tmp_path):
         with logged(tmp_path, *options) as dev:
             assert slot_lead(dev) == SLOT_LEAD
         saved = path.read_bytes()
-        assert not saved.startswith(SIGNATURE), "release 0.3.0 would continue the chains under Osaka"
 
         # Release 0.3.0 forked every chain under Osaka, and saved neither field.
         old = msgspec.msgpack.decode(zlib.decompress(saved[len(SIGNATURE) :]))
