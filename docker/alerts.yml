@@ -31,9 +31,8 @@ groups:
             {{ range $i, $missing := sortByLabel "validator" . }}{{ if $i }}, {{ end }}{{ $missing.Labels.validator }}{{ end }}.{{ end }}
           description: Run shardnet status, and start the missing nodes. A stalled beacon chain stalls the finality of all shards.
 
-      # Nodes of older releases export only the counter.
       - alert: ShardnetChainHalted
-        expr: (shardnet_chain_halted or shardnet_chains_halted_total) > 0
+        expr: shardnet_chain_halted > 0
         labels:
           severity: critical
         annotations:

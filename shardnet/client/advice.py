@@ -5,8 +5,6 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
-from msgspec import UNSET
-
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, GRANT_WEI
 from primitives.errors import UserError
 from primitives.settings.message_limit import LIMIT_HINT
@@ -75,8 +73,7 @@ def funding_advice(client: Client, address: str, shard: int) -> str:
     can_pay = False
     with suppress(UserError), handling(UserError):
         faucet = get_network_settings(client).faucet
-        # A node without this field cannot turn its faucet off.
-        payer = FAUCET_ACCOUNT.address if faucet is UNSET else faucet
+        payer = faucet if isinstance(faucet, str) else None
         balance = ShardClient(client, shard).call("eth_getBalance", payer or FAUCET_ACCOUNT.address, "latest")
         can_pay = int(balance, 16) > GRANT_WEI
         is_open = can_pay and (payer is None or payer.lower() == FAUCET_ACCOUNT.address.lower())

@@ -85,7 +85,7 @@ class TransactionSender:
         self._chain_id = chain_id
         self._fee_multiple = fee_multiple
         self._reports_drops = True
-        """Whether the node supports `shard_getDroppedTransaction`. Assumed until a call is refused, as by older nodes or geth."""
+        """Whether the node supports `shard_getDroppedTransaction`. Assumed until a call is refused, as by geth."""
 
     def fees(self, block: dict[str, Any] | None = None, tip: int = TIP_WEI) -> Fees:
         """Return the fee cap and tip for a new transaction, based on the base fee of `block` (by default the latest block)."""

@@ -7,8 +7,6 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
-from msgspec import UNSET
-
 from primitives.api.message_simulation import Simulation
 from primitives.api.message_status import Delivery, MessageStatus
 from primitives.errors import UserError
@@ -292,8 +290,6 @@ class TransactionTracker:
         called, failed = ("callback", "callback failed") if message.kind == RESULT else ("called", "failed")
         what = f"the {noun_of(message)} {'succeeded' if delivery.has_succeeded else 'failed'}"
         has_no_code = delivery.found_no_code
-        if delivery.no_code is UNSET:  # a node of an earlier release
-            has_no_code = delivery.has_succeeded and self._lacks_code(message.to, shard, hex(number))
         explain_delivery(ShardClient(self._client, shard), delivery)
         what = ran_nothing(message) if has_no_code else what
         failure = failure_of(self._client, delivered, self._abis)
@@ -342,15 +338,15 @@ class TransactionTracker:
         """Return whether the request is a contract call to an address that has no code."""
         request = self._request
         is_call = request.through is None and (request.call is not None or bool(request.data))
-        return is_call and self._lacks_code(request.to, request.to_shard, "latest")
+        return is_call and self._lacks_code(request.to, request.to_shard)
 
-    def _lacks_code(self, address: str, shard: int, block: str) -> bool:
+    def _lacks_code(self, address: str, shard: int) -> bool:
         """Return whether a call to `address` would run no code. Return False if the node cannot tell."""
         if is_precompile(address):
             return False
         try:
             with handling(CallRefused):
-                return bool(ShardClient(self._client, shard).call("eth_getCode", address, block) == "0x")
+                return bool(ShardClient(self._client, shard).call("eth_getCode", address, "latest") == "0x")
         except CallRefused:
             return False
 

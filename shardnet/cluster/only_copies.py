@@ -17,7 +17,7 @@ class _OnlyCopy(msgspec.Struct):
 
 
 def only_copy_warning(health: Mapping[str, Any] | None) -> str | None:
-    """Return the warning for the field `only_copies` of a `/health` report, or None if it lists nothing. Older releases lack the field."""
+    """Return the warning for the field `only_copies` of a `/health` report, or None if it lists nothing."""
     try:
         copies = msgspec.convert((health or {}).get("only_copies"), list[_OnlyCopy])
     except msgspec.ValidationError:

@@ -14,14 +14,14 @@ WOULD_STALL = "would stall without it"
 TOO_FEW_VOTES = "has had too few new votes to tell"
 CANNOT_VALIDATE = "cannot validate its blocks"
 _CANNOT_VALIDATE_PROBLEM = re.compile(r"the (?:executor|state download) of shard (\d{1,9}) |chain (\d{1,9}) (?:has halted here|is behind)")
-"""Matches the health problems of a node that cannot validate a chain's new blocks. Older releases report these only as text."""
+"""Matches the health problems of a node that cannot validate a chain's new blocks. `/health` reports them only as text."""
 
 Impaired = Mapping[int, Collection[frozenset[int]]]
 """For each chain, the validators of each node that cannot validate its blocks."""
 
 
 def parse_report(health: Mapping[str, Any] | None) -> QuorumReport | None:
-    """Return the quorum report in a `/health` response, or None if there is none. Nodes older than 0.3.0 send none."""
+    """Return the quorum report in a `/health` response, or None if it has no valid one."""
     try:
         return msgspec.convert((health or {}).get("quorum"), QuorumReport)
     except msgspec.ValidationError:

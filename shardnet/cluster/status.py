@@ -78,9 +78,9 @@ class NodeStatus:
     """Slashed validators in ascending order. Empty unless the poll asked for details (`with_views`)."""
     genesis_root: str | None = None
     version: str | None = None
-    """The node's release, such as `0.3.0`. None unless the poll asked for details."""
+    """The node's release, such as `0.11.0`. None unless the poll asked for details."""
     versions: Versions | None = None
-    """The node's active and accepted block versions. None unless the poll asked for details, and before release 0.4.0."""
+    """The node's active and accepted block versions. None unless the poll asked for details, or if it reports none."""
 
 
 class StatusPoller:

@@ -33,7 +33,7 @@ AGE = "shardnet_oldest_undelivered_receipt_seconds"
 CLOSED = "shardnet_channel_closed"
 SLOW = "shardnet_pool_slow_transactions"
 SLASHED = "shardnet_validator_slashed"
-HALTED, HALTS = "shardnet_chain_halted", "shardnet_chains_halted_total"
+HALTED = "shardnet_chain_halted"
 WEEK_LEFT = "ShardnetDiskFullWithinWeek"
 HOUR_SECONDS = 3600
 Firing = dict[str, tuple[Network, str, dict[str, str], str]]
@@ -176,12 +176,12 @@ def mistake_alerts() -> Firing:
     """Return the scenarios of an operator's mistakes: with releases, restores, keys and clocks."""
     one = {"instance": "node-1"}
     beacon = one | {"chain": "2"}
-    halted = "ShardnetChainHalted", beacon, "Chain 2 has halted on node-1."
     return {
-        "a chain halts": (Network(nodes=2).set(HALTED, lambda _: 1, **beacon), *halted),
-        "a chain halts on an older release": (
-            Network(nodes=2).set(HALTED, lambda _: None, **one).set(HALTS, lambda _: 1, **beacon),
-            *halted,
+        "a chain halts": (
+            Network(nodes=2).set(HALTED, lambda _: 1, **beacon),
+            "ShardnetChainHalted",
+            beacon,
+            "Chain 2 has halted on node-1.",
         ),
         "histories conflict": (
             Network(nodes=2).set("shardnet_history_conflict", lambda _: 1, **beacon),

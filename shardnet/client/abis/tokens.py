@@ -1,4 +1,4 @@
-"""The tokens that `shardnet token deploy` creates, also those of earlier releases. Every tool knows them without a project."""
+"""The tokens that `shardnet token deploy` creates, in every version that may be deployed. Every tool knows them without a project."""
 
 from __future__ import annotations
 

@@ -85,7 +85,7 @@ class _Collector:
             if transaction is not None:
                 return self._transaction(shard, transaction, 0)
         for shard in range(self._shard_count):
-            with suppress(CallRefused), handling(CallRefused):  # Older nodes lack the method.
+            with suppress(CallRefused), handling(CallRefused):  # The node may not reach that shard.
                 if dropped := read_optional(ShardClient(self._client, shard), "shard_getDroppedTransaction", DroppedTransaction, name):
                     raise UserError(f"shard {shard} dropped {name} because {printable(dropped.message)}")
         from shardnet.client.traces.job_reader import queued_by

@@ -101,7 +101,6 @@ class OrderedFault(Fault):
         """Maps node number to process id, for the nodes that were told to apply this fault."""
         self._until = 0.0
         self._id = uuid.uuid4().hex
-        self._is_replacement = False
 
     @property
     @abstractmethod
@@ -164,7 +163,6 @@ class OrderedFault(Fault):
     def _inject_on(self, node: int, process: int, order: dict[str, object]) -> None:
         with order_lock(self.layout, node):
             previous = read_owner(self.layout, node, self.key)
-            self._is_replacement |= previous is not None
             # Record the owner first, so that `end` removes the fault even after a Ctrl-C during the delivery.
             write_owner(self.layout, node, self.key, self._id)
             try:
@@ -198,13 +196,10 @@ class Partition(OrderedFault):
         return " and ".join("node " + ", ".join(map(str, group)) for group in self._groups) + " cannot reach each other"
 
     def orders(self, seconds: float) -> Mapping[int, dict[str, object]]:
-        nodes = range(self.options.nodes)
-        # Nodes of 0.2.0 keep the bans of a replaced partition, so the end of its replacement pardons every node.
-        groups = [[node] for node in nodes] if self._is_replacement and not seconds else self._groups
-        return {node: {"refuse": self._peers_of(node, groups), "refuse_seconds": seconds} for node in nodes}
+        return {node: {"refuse": self._peers_of(node), "refuse_seconds": seconds} for node in range(self.options.nodes)}
 
-    def _peers_of(self, node: int, groups: Sequence[Sequence[int]]) -> list[str]:
-        others = [other for group in groups if node not in group for other in group]
+    def _peers_of(self, node: int) -> list[str]:
+        others = [other for group in self._groups if node not in group for other in group]
         return [read_text(self.layout.peer_id(other)).strip() for other in others]
 
 

@@ -19,7 +19,7 @@ class Report:
     failure: str | None = None
     release: str = ""
     versions: Versions | None = None
-    """None for a release older than 0.4.0."""
+    """None if the node has a `failure`."""
     is_ready: bool = False
     is_dev: bool = False
     beacon_height: int = 0

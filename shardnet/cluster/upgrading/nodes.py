@@ -44,6 +44,7 @@ class Node:
             raw_network, raw_parameters, release = self.client.batch(calls, "/beacon")
             network = parse("shard_getNetwork", raw_network, Network)
             parameters = parse("beacon_getParameters", raw_parameters, NetworkParameters)
+            versions = reported_versions(parameters)
         except Unreachable:
             return Report(self.name, f"no response from {self.client.url}")
         except (CallRefused, InvalidResult) as error:
@@ -51,7 +52,7 @@ class Node:
         report = Report(
             name=self.name,
             release=printable(str(release).rpartition("shardnet/v")[2]),
-            versions=reported_versions(parameters),
+            versions=versions,
             is_ready=network.ready,
             is_dev=network.mines_on_demand is not UNSET,
             beacon_height=int(network.beacon.head.number),
@@ -67,7 +68,7 @@ class Node:
         return replace(report, problems=tuple(health.get("problems", ())), validators=() if quorum is None else tuple(quorum.validators))
 
     def versions(self) -> Versions | None:
-        """Return the node's versions, or None if it does not respond or is older than 0.4.0."""
+        """Return the node's versions, or None if it does not respond with valid ones."""
         with suppress(CallRefused, Unreachable):
             return fetch_versions(self.client)
         return None

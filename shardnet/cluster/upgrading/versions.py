@@ -63,13 +63,13 @@ def fetch_versions(client: Client) -> Versions | None:
         return None
 
 
-def reported_versions(parameters: NetworkParameters) -> Versions | None:
-    """Return the versions in a node's parameters, or None if there are none. Nodes older than 0.4.0 send none."""
+def reported_versions(parameters: NetworkParameters) -> Versions:
+    """Return the versions in a node's parameters. Raise `InvalidResult` if they are missing."""
     active = parameters.active_version
     accepted = parameters.accepted_version
     available = parameters.available_versions
     if active is UNSET or accepted is UNSET or available is UNSET:
-        return None
+        raise InvalidResult("the node reports no block versions, because its release is too old")
     return Versions(_version(active), None if accepted is None else _version(accepted), tuple(map(_version, available)))
 
 

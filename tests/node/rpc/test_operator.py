@@ -30,15 +30,15 @@ async def test_operator_can_ban_a_transaction_before_the_node_hosts_its_shard():
         send(chain.pool, 1, hash=HASH)
 
 
-async def test_pool_list_says_that_a_transaction_waits_for_outbox_even_beside_an_older_node(monkeypatch):
+async def test_pool_list_says_that_a_transaction_waits_for_outbox_at_one_of_the_nodes(monkeypatch):
     core = make_core(hosted=(0,))
     send(core.pools[0], 1, hash=HASH)
     send(core.pools[0], 2)
     core.pools[0].defer(HASH, ONE_TRANSFER, ONE_TRANSFER)
     operator = OperatorMethods("secret", core, trio.lowlevel.checkpoint, 4)
     listed = await operator.adapt({})["operator_listTransactions"].handler(None, ["secret", {}])
-    older = listed | {"transactions": [{name: each[name] for name in each.keys() - {"deferred"}} for each in listed["transactions"]]}
-    monkeypatch.setattr(Pools, "_call", lambda *_: [older, listed, older])
+    other = listed | {"transactions": [each | {"deferred": False} for each in listed["transactions"]]}
+    monkeypatch.setattr(Pools, "_call", lambda *_: [other, listed, other])
     monkeypatch.setattr(command, "_connect", lambda *_: Pools())
     lines = CliRunner().invoke(command.pool, ["list"], catch_exceptions=False).output.splitlines()
     assert [line.endswith("waits for room in Outbox") for line in lines] == [True, False, False]

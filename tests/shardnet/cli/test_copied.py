@@ -24,7 +24,7 @@ def copied(tmp_path: Path, capsys: Captured) -> Path:
     assert run("genesis", *made, *ports, "--hosts", "a,b,b,c", "--listen-host", "0.0.0.0", "--json") == 0
     told = json.loads(capsys.readouterr().out)
     assert [(host["host"], host["nodes"]) for host in told["hosts"]] == [("a", [0]), ("b", [1, 2]), ("c", [3])]
-    assert told["hosts"][1]["command"] == "shardnet up --detach --data-dir b"
+    assert told["hosts"][1]["command"] == "shardnet start --data-dir b"
     folder = tmp_path / "copied"
     folder.mkdir()
     shutil.copy(tmp_path / "made" / "genesis.json", folder)

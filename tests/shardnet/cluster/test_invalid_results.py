@@ -7,6 +7,7 @@ import pytest
 from shardnet.client.api.reading import InvalidResult
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import Options
+from shardnet.cluster.pools import Pools
 from shardnet.cluster.status import StatusPoller, fetch_status_at
 from shardnet.cluster.upgrading.nodes import Node
 from shardnet.cluster.upgrading.versions import fetch_versions
@@ -33,3 +34,11 @@ def test_upgrade_reports_the_invalid_result_and_finds_no_versions():
     node = Node("node 0", URL, None)
     assert "invalid result for shard_getNetwork" in repr(node.report())
     assert fetch_versions(node.client) is None
+
+
+def test_pool_list_counts_the_node_as_failed(monkeypatch):
+    monkeypatch.setattr("shardnet.cluster.pools.operator_secret", lambda _: "secret")
+    with closing(Pools()) as pools:
+        pools.add_node(URL, None)
+        assert pools.list({}) == ([], True)
+    assert "invalid result for operator_listTransactions" in pools.failures[URL]

@@ -23,8 +23,8 @@ def reporting(chain: dict[str, object]) -> dict[str, object]:
         ("", None, 2, "name the node with either --node or --rpc"),
         ("--node 2", None, 2, "has no node 2: use one of 0, 1"),
         ("--node 1 --timeout 0", None, 1, "no node that reports votes responds"),
-        ("--node 1", {"status": "ok"}, 1, "cannot check the votes of nodes older than 0.3.0"),
-        ("--node 1", {"quorum": {"chains": 7}}, 1, "cannot check the votes of nodes older than 0.3.0"),
+        ("--node 1", {"status": "ok"}, 1, "node 1 does not report its validators' votes"),
+        ("--node 1", {"quorum": {"chains": 7}}, 1, "node 1 does not report its validators' votes"),
         ("--node 1 --timeout 0", reporting({}), 1, "too few new votes to tell; raise --timeout"),
         ("--node 1 --timeout 0", reporting({"missing": [3], "needed": [1]}), 1, "validator 3; see status, and start missing nodes first"),
         ("--node 1 --timeout 0", reporting({"needed": [1]}), 1, "without it; no vote is missing, so the committee is too small"),
@@ -37,6 +37,19 @@ def test_can_stop_command_explains_why_it_fails(
     monkeypatch.setattr("shardnet.cli.operate.can_stop.fetch_health_at", lambda _: health)
     assert run("can-stop", "--data-dir", tmp_path, *words.split()) == code
     assert message in capsys.readouterr().err
+
+
+def test_other_nodes_cannot_approve_a_running_node_that_reports_no_votes(
+    tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    options, views = reserved_options(nodes=2), count(9, 100)
+    write_network(tmp_path, options)
+    monkeypatch.setattr(
+        "shardnet.cli.operate.can_stop.fetch_health_at",
+        lambda url: {"status": "ok"} if url == options.url(1) else reporting({"view": next(views)}),
+    )
+    assert run("can-stop", "--data-dir", tmp_path, "--node", "1") == 1
+    assert "stop the whole network first" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("is_needed", "code"), [(False, 0), (True, 1)])

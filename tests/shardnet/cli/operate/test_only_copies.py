@@ -20,7 +20,7 @@ WARNING = (
 
 @pytest.fixture
 def folder(tmp_path, monkeypatch):
-    """Node 0 has the only copies, node 1 has none, node 2 runs an older release, and node 3 sends nonsense."""
+    """Node 0 has the only copies, node 1 has none, node 2 omits the field, and node 3 sends nonsense."""
     options = reserved_options(nodes=4, shards=1)
     write_network(tmp_path, options)
     views = count(9, 100)

@@ -22,7 +22,7 @@ OSAKA = Version(1, 3, "osaka")
 AMSTERDAM = Version(32, 3, "amsterdam", is_provisional=True)
 RULES_4 = Version(41, 4, "osaka")
 RULES_4_AMSTERDAM = Version(42, 4, "amsterdam", is_provisional=True)
-OLD_RELEASE = {"release": "0.7.0", "versions": Versions(OSAKA, None, (AMSTERDAM,))}
+OLD_RELEASE = {"release": "0.10.0", "versions": Versions(OSAKA, None, (AMSTERDAM,))}
 SLOTNUM = {"data": "0x4b5f5260205ff3"}
 """A call that only Amsterdam can run."""
 
@@ -54,7 +54,7 @@ class FakeNode:
         return Versions(OSAKA, self.accepted, self.network.available) if active == OSAKA else Versions(active, None, ())
 
     def report(self):
-        healthy = Report(self.name, None, "0.4.0", self.versions(), is_ready=True, beacon_height=50, validators=(self.index,))
+        healthy = Report(self.name, None, "0.10.0", self.versions(), is_ready=True, beacon_height=50, validators=(self.index,))
         return replace(healthy, **self.changes)
 
     def check(self, version):
@@ -97,8 +97,7 @@ def upgrade(*words):
 
 OBSTACLES = {
     "cannot be asked": {"failure": "no response", "versions": None, "validators": ()},
-    "runs release 0.3.0": {"release": "0.3.0", "versions": None},
-    "runs release 0.4.0": {"versions": Versions(OSAKA, None, ())},
+    "runs release 0.10.0": {"versions": Versions(OSAKA, None, ())},
     "is unhealthy": {"problems": ("no peers",)},
     "is behind (": {"is_ready": False},
     "is behind": {"beacon_height": 3},
@@ -159,11 +158,6 @@ def test_interrupted_command_can_be_withdrawn_or_repeated(network, capsys):
     assert "no way back to rules 3, osaka: create a new network instead" in capsys.readouterr().err
 
 
-def test_upgrade_to_amsterdam_warns_of_programs_with_old_gas_limits(network, capsys):
-    assert upgrade() == 0
-    assert "can lose coins" in capsys.readouterr().err
-
-
 @pytest.mark.parametrize(
     ("changes", "expected"),
     [
@@ -207,7 +201,7 @@ def test_pending_acceptance_is_always_named(network, accepted, words, code, outc
 def test_node_that_does_not_know_the_rules_is_named_and_can_be_left_behind(network, old, capsys):
     network.nodes[old].changes = OLD_RELEASE
     assert upgrade("--rules", "4") == 1
-    assert f"node {old} runs release 0.7.0, which cannot follow" in capsys.readouterr().err
+    assert f"node {old} runs release 0.10.0, which cannot follow" in capsys.readouterr().err
     assert upgrade("--rules", "4", "--force") == 0
     assert (network.active, old in network.accepting) == (RULES_4, False)
 

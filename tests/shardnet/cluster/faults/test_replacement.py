@@ -83,18 +83,6 @@ def test_active_fault_can_still_be_ended_after_an_attempt_to_replace_it_fails(er
     assert [order["delay_seconds"] for order in sent[0]] == [60.0, 0.0]
 
 
-def test_ending_overlapping_partitions_explicitly_unbans_every_banned_peer(layout, sent):
-    first, second = FAULTS["partition"](layout), Partition(layout, OPTIONS, [[3], [0, 1, 2]])
-    first.inject(60.0)
-    second.inject(60.0)
-    first.end()
-    second.end()
-    for orders in sent.values():
-        # A node of 0.2.0 changes only the bans of the peers that an order names.
-        bans = {peer: order["refuse_seconds"] for order in orders for peer in order["refuse"]}
-        assert set(bans.values()) == {0.0}
-
-
 def test_ending_a_partition_unbans_exactly_the_peers_that_it_banned(layout, sent):
     fault = FAULTS["partition"](layout)
     fault.inject(60.0)
