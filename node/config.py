@@ -125,7 +125,7 @@ class NodeConfig(BaseModel):
     keep: str | None = None
     """How much history to store, as a number with `s`, `m`, `h`, `d` or `w`. By default, or with `all`, nothing is pruned."""
     storage: Literal["full", "compact"] = "full"
-    """The format of new records. `compact` needs a fifth of the disk while the network is idle, but 0.6.0 cannot open the folder again.
+    """The format of new records. `compact` needs a fifth of the disk while the network is idle.
 
     `up` and `genesis` write `compact` for a new network. A folder that has compact records stays compact, whatever this setting says.
     Development chains ignore it.

@@ -1,6 +1,6 @@
 """Messages of the greeting protocol, which two nodes speak when they connect (docs/decisions/recovery.md).
 
-It has its own protocol name, because releases before 0.5.0 penalize a request type that they do not know. The encoding is that of
+It has its own protocol name, so that a peer can do without it, as an observer in another language may. The encoding is that of
 `p2p.messages`.
 """
 

@@ -398,7 +398,7 @@ REQUEST_TYPES: tuple[type[Request], ...] = (
     Pooled,
     CheckpointAfter,
 )
-"""Request classes, indexed by a request's first byte. Older nodes (protocol version 1) may know only the classes up to `Finality`."""
+"""Request classes, indexed by a request's first byte."""
 _RESPONSES: dict[type[Request], type[Response]] = {
     Status: Status,
     BlocksByRange: Blocks,

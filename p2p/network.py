@@ -129,7 +129,7 @@ class RequestFailure(Enum):
     REFUSED = "refused"
     """The peer closed the stream, or does not speak the request protocol."""
     UNSUPPORTED = "unsupported"
-    """The peer does not speak the greeting protocol, so its release is older than 0.5.0."""
+    """The peer does not speak the greeting protocol, which is optional."""
     TOO_LARGE = "too_large"
     """The request or the response is over its limit."""
     OVER_RATE = "over_rate"

@@ -67,7 +67,7 @@ def genesis_contracts(parameters: Parameters, shard: int) -> tuple[GenesisAccoun
 def versioned_contracts(parameters: Parameters, shard: int, version: int) -> tuple[GenesisAccount, ...]:
     """Return the system contracts that an upgrade can change, as a genesis of this block version would have them.
 
-    Released clients read Outbox's words `limits` and `terms` directly, so a new version may only append to its storage.
+    An upgrade keeps Outbox's storage, and clients read its words `limits` and `terms` directly. So a new version may only append.
     """
     return _outbox(parameters, shard, version), _inbox(parameters.block_rules(version), shard)
 

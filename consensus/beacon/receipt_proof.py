@@ -32,7 +32,7 @@ from primitives.votes import Certificate, Instance
 PROOF_BYTES_MAX = 3 * 1024 * 1024
 """Maximum size of an encoded receipt proof, in bytes. It is small enough that a hex-encoded proof fits in one response to a peer."""
 PROOF_IDS_MAX = 32_768
-"""Maximum number of receipt ids in a proof. Released verifiers fix it. It exceeds what one block can send."""
+"""Maximum number of receipt ids in a proof. It is part of the proof's format. It exceeds what one block can send."""
 PROOF_SHARD_HEADERS_MAX = 8192
 """Maximum number of shard headers in a long proof. `PROOF_BYTES_MAX` allows fewer, so this only bounds the work of building one."""
 LONG_FORM = 2
@@ -71,7 +71,7 @@ class ReceiptProof(Container):
 
 @dataclass(frozen=True, slots=True)
 class LongProof(Container):
-    """The form of a proof for a receipt whose `ReceiptProof` would be too large. Releases up to 0.7.0 reject it as malformed."""
+    """The form of a proof for a receipt whose `ReceiptProof` would be too large."""
 
     encoded_bytes_max: ClassVar[int] = PROOF_BYTES_MAX
 

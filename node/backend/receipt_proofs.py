@@ -50,7 +50,7 @@ class ReceiptProofs:
     async def prove(self, receipt: OutgoingReceipt) -> ReceiptProof | LongProof | None:
         """Return a proof that a cross-shard receipt is final, or None if its block has not been crosslinked yet.
 
-        It is a `ReceiptProof` whenever that fits, because released verifiers know no other form.
+        It is a `ReceiptProof` whenever that fits, and a `LongProof` only otherwise.
 
         Raises:
             InvalidProof: the proof would be too large (TOO_LARGE).

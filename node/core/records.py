@@ -20,7 +20,7 @@ from primitives.votes import Certificate
 GENESIS_KEY = b"g"
 """Store key for `genesis_marker`, which identifies the network that this store belongs to."""
 COMPACT_MARK = 255
-"""Takes the block version's place in the marker of a compact store. No release knows such a version, so those up to 0.6.0 refuse it."""
+"""Takes the block version's place in the marker of a compact store. No block has this version."""
 WRITE_COUNT_KEY = b"W"
 """Store key for the number of synced writes (8 bytes). Only the daemon keeps it (`node.driver.write_count`)."""
 LEARNED_PEERS_KEY = b"a"
@@ -65,7 +65,7 @@ def _key(kind: bytes, chain: int, rest: bytes = b"") -> bytes:
 
 
 def genesis_marker(genesis_root: bytes, version: int) -> bytes:
-    """Return the genesis root, followed by the block version once the network is upgraded. Releases up to 0.3.0 then refuse the store."""
+    """Return the genesis root, followed by the block version once the network is upgraded."""
     return genesis_root if version == GENESIS_VERSION else genesis_root + bytes([version])
 
 

@@ -27,7 +27,7 @@ from node.executors.requests.base import Request, Result
 from node.executors.wire import FRAME_TOO_LARGE
 from node.faults.personas.second_blocks import BuildBoth
 from primitives.blocks import ShardBlock
-from primitives.errors import BlockReason, Interrupted, InvalidBlock, RequestCrashed, Unavailable
+from primitives.errors import BlockReason, Interrupted, InvalidBlock, Unavailable
 from primitives.headers import ShardHeader
 from primitives.receipts import Bundle
 from shard.results import BuiltBlock, FillProgress
@@ -177,8 +177,7 @@ class BlockWork:
         return built
 
     def _failed(self, shard: int, error: Exception) -> None:
-        label = "QuestionFailed" if isinstance(error, RequestCrashed) else type(error).__name__  # the label's released value
-        self._observe("builds_failed", {"shard": str(shard), "error": label}, 1)
+        self._observe("builds_failed", {"shard": str(shard), "error": type(error).__name__}, 1)
 
     async def _finalize(self, shard: int, root: bytes) -> Event:
         try:

@@ -131,7 +131,7 @@ class KeyCheck:
         ]
 
     async def _send(self, peer: PeerId, challenge: Challenge, timeout_seconds: float) -> Proofs:
-        """Return the joint answer of all connections to a peer. An older release has no proofs."""
+        """Return the joint answer of all connections to a peer. A peer without greetings has no proofs."""
         proofs: list[Proof] = []
         is_complete = True
         for result in await self._network.greet(peer, encode_greeting(challenge), timeout_seconds):

@@ -23,7 +23,7 @@ class PeerHistory:
     """The facts that a connected peer has shown so far."""
 
     hello: Hello | None = None
-    is_older_release: bool = False
+    lacks_greetings: bool = False
     is_refusing: bool = False
     """True once it has said that it takes this node for stale."""
     has_voted: bool = False
@@ -34,16 +34,16 @@ class PeerHistory:
 
     @property
     def has_answered(self) -> bool:
-        return self.hello is not None or self.is_older_release
+        return self.hello is not None or self.lacks_greetings
 
     @property
     def may_have_data_without_id(self) -> bool:
-        return self.is_older_release or (self.hello is not None and not self.hello.is_empty and not self.hello.restore_id)
+        return self.lacks_greetings or (self.hello is not None and not self.hello.is_empty and not self.hello.restore_id)
 
     def on_hello(self, hello: Hello | None) -> None:
-        """Record a greeting. None means that the peer's release has no greetings."""
+        """Record a greeting. None means that the peer does not speak the greeting protocol."""
         self.hello = hello
-        self.is_older_release = hello is None
+        self.lacks_greetings = hello is None
         if hello is not None:
             self.is_refusing |= bool(hello.is_refusing)
             self.is_on_chain = None
@@ -59,7 +59,7 @@ class PeerHistory:
             self.is_on_chain = None if is_before(core.beacon.final_state.timestamp, restore_id) else False
 
     def compare_status(self, core: Core, status: Status) -> None:
-        """Look for the beacon head of the peer's status. That is all that an older release tells about its history."""
+        """Look for the beacon head of the peer's status. That is all that a peer without greetings tells about its history."""
         row = next((row for row in status.chains if row.chain == core.beacon.number), None)
         if row is None or status.genesis_root != core.context.genesis.root:
             return

@@ -23,8 +23,8 @@ CONNECTED_WAIT_MS = 10_000
 """The same time while a configured peer is connected, but has not answered."""
 CONFIGURED_WAIT_MS = 30_000
 """Time for which an empty node waits for a configured peer, before it follows other peers of a network that was never restored."""
-OLDER_AHEAD_WAIT_MS = 30_000
-"""Time without a peer of its own restore, after which a node syncs from a validator of an older release that is far ahead."""
+LONELY_WAIT_MS = 30_000
+"""Time without a peer of its own restore, after which a node syncs from a validator without that id that is far ahead."""
 
 
 class Standing(Enum):
@@ -75,7 +75,7 @@ class Restores:
         self._peers.pop(peer, None)
 
     def on_hello(self, peer: Peer, hello: Hello | None) -> None:
-        """Record a connected peer's greeting. None means that its release has no greetings."""
+        """Record a connected peer's greeting. None means that it does not speak the greeting protocol."""
         if (known := self._peers.get(peer)) is not None:
             known.on_hello(hello)
             if self.own:
@@ -113,7 +113,7 @@ class Restores:
         return self._standing_without_id(known)
 
     def _standing_without_id(self, known: PeerHistory) -> Standing:
-        """Return the standing of a peer that is empty, runs an older release, or has synced through one."""
+        """Return the standing of a peer that is empty, has no greetings, or has synced from a peer without them."""
         hello = known.hello
         if not known.has_answered or (hello is not None and hello.is_empty):
             return Standing.GUEST
@@ -140,7 +140,7 @@ class Restores:
         """Return the restore id that this empty node must join now, if any. The caller stores it, and then calls `join`."""
         if any(known.hello and known.hello.restore_id == self.own for known in self._peers.values()):
             self._member_seen_ms = now_ms
-        self._is_lonely = now_ms - self._member_seen_ms >= OLDER_AHEAD_WAIT_MS
+        self._is_lonely = now_ms - self._member_seen_ms >= LONELY_WAIT_MS
         for known in self._peers.values() if self.own else ():
             known.compare_hello(self._core, self.own)
         self._is_choosing = self._is_choosing and not self._has_consensus_data()

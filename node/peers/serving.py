@@ -223,7 +223,7 @@ class Server:
             return b""
         final = await self._final_blocks(chain, first, count)
         if count and not final and self._store.read(CHECKPOINT_KEYS[1]) is not None:
-            # Only a node that prunes, or has joined such nodes, says so. Earlier releases take this response for a malformed one.
+            # Only a node that prunes, or has joined such nodes, says so.
             return Blocks((), ()).encode()
         blocks: list[bytes] = []
         size = 0

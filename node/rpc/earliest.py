@@ -14,7 +14,7 @@ import msgspec
 
 from node.executors.requests.reads import TransactionAt
 from node.rpc.context import Context, Method
-from node.rpc.errors import METHOD_NOT_FOUND, PRUNED, HolderAway, RpcError, Unhosted, history_start
+from node.rpc.errors import PRUNED, HolderAway, RpcError, Unhosted, history_start
 from node.rpc.history import one_by_one, outcome_of
 from primitives.errors import InvalidQuery, QueryReason
 
@@ -42,7 +42,7 @@ async def earliest_height(context: Context, chain: int) -> int:
         return own or 0
     if not isinstance(response, RpcError):
         return (own or 0) if response == msgspec.Raw(b"null") else 0
-    if response.code not in (PRUNED, METHOD_NOT_FOUND):
+    if response.code != PRUNED:
         raise response
     begins = own or history_start(InvalidQuery(QueryReason.HISTORY_BEGINS, response.message)) or 0
     if own is None and begins > 1:

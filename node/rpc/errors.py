@@ -73,7 +73,7 @@ class RpcError(Exception):
         self.message = message
         self.data = data
         self.advice = advice
-        """A remedy. It has a field of its own, because released programs match the end of `message`."""
+        """A remedy. It has a field of its own, so that `message` stays the text that clients know from geth."""
 
     def body(self) -> dict[str, object]:
         body: dict[str, object] = {"code": self.code, "message": self.message}

@@ -170,7 +170,7 @@ AUTHORIZATIONS_MAX = 1_000
 OVERRIDE_ENTRIES_MAX = 10_000
 """Maximum number of accounts and storage slots, counted together, in the state overrides of a call."""
 SYNC_SEND_MS_DEFAULT = 8_000
-"""Default wait of eth_sendRawTransactionSync. It ends before a node of 0.8.0 that has forwarded the call gives up."""
+"""Default wait of eth_sendRawTransactionSync."""
 SYNC_SEND_MS_MAX = 20_000
 """Longest wait of eth_sendRawTransactionSync for a receipt."""
 OVERRIDE_BYTES_MAX = 1024 * 1024

@@ -101,7 +101,7 @@ async def _recent_logs(context: Context, shard: int, wanted: LogFilter, *, asks_
         try:
             return await _request(context, shard, Logs(query), asks_peers=asks_peers and not is_from_oldest), unsearched
         except InvalidQuery as error:
-            # Peers of earlier releases do not know the tag.
+            # The next attempt starts at this node's own oldest block, so it needs no peer.
             is_from_oldest = error.reason is QueryReason.HISTORY_BEGINS and context.backend.shard(shard) is not None
             recent = context.backend.beacon_head().crosslinks[shard].block.number - RECENT_BLOCKS
             later = recent if error.reason is QueryReason.OVER_LIMIT else history_start(error)

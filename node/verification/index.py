@@ -45,7 +45,7 @@ class Entry(NamedTuple):
 
 
 def main_name(code_hash: bytes) -> str:
-    """Return the name of a code's main file, which is the only one that releases up to 0.7.0 read."""
+    """Return the name of a code's main file."""
     return f"0x{code_hash.hex()}.json"
 
 

@@ -67,4 +67,4 @@ class Record(msgspec.Struct, frozen=True, rename="camel"):
     source_code: msgspec.Raw
     """A JSON string that contains the standard JSON input in a second pair of braces, as Etherscan returns it."""
     origin: Origin | None = None
-    """Releases up to 0.7.0 store no origin, and ignore this field."""
+    """None in a record that a release up to 0.7.0 stored."""

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 
 from shard.placement.measure import ShardLoad
-from shard.placement.names import address_of, name_of, shard_of
+from shard.placement.names import address_of, shard_of
 from shard.placement.routes import Route, arrival_of
 
 HOPS_MAX = 8
@@ -25,7 +25,7 @@ def predict_crossing(loads: Mapping[int, ShardLoad], places: Mapping[bytes, int]
 
     `everywhere` holds the addresses of the contracts that exist on every shard.
     """
-    routes = {shard: _routes_of_pairs(load) if load.routes is None else load.routes for shard, load in loads.items()}
+    routes = {shard: load.routes for shard, load in loads.items()}
     placement = _Placement(routes, places, everywhere)
     total = 0.0
     for shard, load in loads.items():
@@ -92,18 +92,3 @@ class _Placement:
         if not routes:
             return 1.0
         return sum(count * self._share(shard, receivers, hops) for count, receivers in routes) / sum(count for count, _ in routes)
-
-
-def _routes_of_pairs(load: ShardLoad) -> Sequence[Route]:
-    """Estimate the routes of a report that has none. A pair is in no more transactions than either of its contracts has calls."""
-    uses = {name_of(load.shard, contract.address): contract.uses for contract in load.contracts}
-    routes = []
-    messages = 0
-    for edge in load.edges:
-        count = min(edge.calls, uses.get(edge.a, edge.calls), uses.get(edge.b, edge.calls))
-        if shard_of(edge.a) == shard_of(edge.b) == load.shard:
-            count += edge.changes
-        else:
-            messages += edge.calls
-        routes.append(Route(b"", edge.a + edge.b, False, count))
-    return [*routes, Route(b"", b"", True, max(0, load.totals.crossing - messages))]

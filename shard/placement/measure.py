@@ -111,13 +111,13 @@ class ShardLoad(msgspec.Struct, frozen=True, array_like=True):
     """Recently delivered cross-shard messages, as (source shard, nonce, block time in Unix seconds)."""
     first: int = 0
     """Height of the first block that this load report includes, or 0 if it includes none."""
-    routes: tuple[Route, ...] | None = None
-    """None in the reports of releases up to 0.6.0, which also ignore this field."""
+    routes: tuple[Route, ...] = ()
+    """The number of transactions that use each set of contracts."""
 
 
 def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
     """Return whether a peer's load report for `shard` has valid sizes and ranges. This does not prove that its figures are true."""
-    routes = load.routes or ()
+    routes = load.routes
     # The sizes come first, because the other checks visit every entry, on the event loop.
     if len(load.contracts) > CONTRACTS_REPORTED or len(load.edges) > EDGES_REPORTED or len(routes) > ROUTES_MAX:
         return False

@@ -69,7 +69,7 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     left_out: int
     """Number of transactions omitted from `runs` because of the size limit (`steps_max_of`). The gas totals still include them."""
     deployments: tuple[int, ...] = ()
-    """The indices of the `runs` that created their contract. Releases up to 0.6.0 neither write nor read this field."""
+    """The indices of the `runs` that created their contract. Records that releases up to 0.6.0 stored lack them."""
 
 
 class RecordedPage(msgspec.Struct, frozen=True, array_like=True):

@@ -16,10 +16,7 @@ WAIT_MS = 20_000
 """Time in ms after which a missing checkpoint is reported, and no longer delays the blocks above the trusted root."""
 RETRY_MS = 10_000
 """Interval in ms between the rounds of requests while a checkpoint is missed."""
-NO_CHECKPOINT = (
-    "no peer offers a checkpoint that follows from the trusted_root: check that value and connect the node that printed it; "
-    "a peer of 0.6.0 offers one only if it has the setting keep"
-)
+NO_CHECKPOINT = "no peer offers a checkpoint that follows from the trusted_root: check that value and connect the node that printed it"
 
 
 def _is_long(height: int, final: int) -> bool:

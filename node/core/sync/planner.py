@@ -189,7 +189,7 @@ class SyncPlanner:
         return bool(peers) and not self.ranges and all(_refuses(self.sources.of(peer), at) for peer in peers)
 
     def pruned_peers(self) -> list[Peer]:
-        """Return the peers that have reported the next blocks as pruned. They offer a beacon checkpoint in every release."""
+        """Return the peers that have reported the next blocks as pruned. They offer a beacon checkpoint instead."""
         return [peer for peer in self.sources.claims() if self.sources.of(peer).has_pruned]
 
     def obstacle(self, final: int) -> str:

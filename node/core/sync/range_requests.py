@@ -21,7 +21,7 @@ from p2p.messages import BLOCKS_PER_RESPONSE_MAX, Blocks, BlocksByRange, BlocksB
 from primitives.votes import Certificate
 
 RANGE_MS = TIMEOUT_MS // 2
-"""Duration that a range aims at on slow links. Peers of release 0.6.0 cut a response off after 10 s."""
+"""Duration that a range aims at on slow links. It is half of a request's shortest timeout."""
 RANGE_BYTES_MIN = 128 * 1024
 """A range of this size does not shrink. If it is late, it has waited behind other data."""
 SCAN_BLOCKS_MAX = 512

@@ -19,9 +19,9 @@ CALLS_BYTES_MAX = RPC_BODY_BYTES_MAX - 2048
 MESSAGE_CHARACTERS_MAX = 4096
 """Maximum length of a JSON-RPC error message from a peer. Longer messages are truncated."""
 REBUILT_SUFFIX = b"\n"
-"""Ends a peer's response if a call has rebuilt an old state. It is white space, because 0.7.0 refuses unknown fields."""
+"""Ends a peer's response if a call has rebuilt an old state. It is white space, so the response stays plain JSON-RPC."""
 WAITS_SUFFIX = b"\n"
-"""Ends a request whose sender understands the refusal "busy". 0.8.0 would pass it to its client, instead of asking another peer."""
+"""Ends every request. Without it, a fully loaded peer of 0.10.0 declines as if it lacked the shard, instead of saying "busy"."""
 RESPONSE_NESTING_MAX = 2048
 """Maximum JSON nesting depth of a peer's response. The decoder recurses, so this prevents a stack overflow."""
 

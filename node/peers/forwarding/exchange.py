@@ -26,7 +26,7 @@ EXTENDED_MAX = 256
 """Progress extends a request's timeout only if at most this many were running at its start. So dripping peers cannot hold all slots."""
 _HEAD_CALL = encode_call("eth_blockNumber", ())
 PROBE = encode_request(RpcCall(0, encode_batch([_HEAD_CALL])))
-"""An ordinary forwarded call, so every release responds to it. A peer without shard 0 declines it, which is a response too."""
+"""An ordinary forwarded call that needs no executor. A peer without shard 0 declines it, which is a response too."""
 
 
 class PeerNetwork(Protocol):

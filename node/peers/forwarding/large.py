@@ -11,7 +11,7 @@ from node.peers.forwarding.encoding import CALLS_BYTES_MAX, decode_responses, en
 from node.peers.forwarding.exchange import Miss, Response
 from node.peers.forwarding.host import Host
 from node.peers.forwarding.kinds import Kind
-from node.rpc.errors import METHOD_NOT_FOUND, RESPONSE_TOO_LARGE, RpcError
+from node.rpc.errors import RESPONSE_TOO_LARGE, RpcError
 from node.rpc.forwarding.large_results import FIRST_PAGE, NEXT_PAGE, PAGE_BYTES, Page
 from node.rpc.limits import SINGLE_RESPONSE_BYTES_MAX
 from node.rpc.remote_shards import UNDECODABLE
@@ -28,7 +28,7 @@ def is_too_large(result: object) -> bool:
 
 
 async def fetch_large(host: Host, name: str, arguments: object, refusal: object, height_min: int) -> Response | Miss:
-    """Return the response to one call. Its result is `refusal` if the peer cannot send pages, as 0.8.0 cannot.
+    """Return the response to one call. Its result is `refusal` if the call is too large to be wrapped in a request for pages.
 
     Raise `InvalidEncoding` if the pages are malformed.
     """
@@ -42,7 +42,7 @@ async def fetch_large(host: Host, name: str, arguments: object, refusal: object,
         assert isinstance(first, Response)
         (result,) = outcome.results
         if not isinstance(result, msgspec.Raw):
-            return Response(results=[refusal]) if isinstance(result, RpcError) and result.code == METHOD_NOT_FOUND else outcome
+            return outcome
         try:
             page = msgspec.json.decode(result, type=Page)
             pages.append(page.data)

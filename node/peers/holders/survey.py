@@ -1,4 +1,4 @@
-"""Asks each peer where its history of each chain begins. It uses ordinary forwarded calls, which earlier releases serve too."""
+"""Asks each peer where its history of each chain begins. It uses ordinary forwarded calls."""
 
 from __future__ import annotations
 
@@ -97,8 +97,8 @@ class Survey:
         return 1 if isinstance(result, msgspec.Raw) and result != _NULL else _pruned_below(result)
 
     async def _beacon_begins(self, peer: str) -> int | None:
-        # Only a peer with the whole history denies an unknown root. Block 1 proves nothing: 0.9.0 serves it from a cache after pruning,
-        # and a node that has jumped to a checkpoint lacks later blocks.
+        # Only a peer with the whole history denies an unknown root. Block 1 proves nothing, because a node that has jumped to a
+        # checkpoint lacks later blocks.
         result = await self.ask(peer, self.beacon, "beacon_getBlock", [_UNKNOWN_ROOT])
         if not _is_pruned(result):
             return 1 if result == _NULL else None

@@ -1,7 +1,7 @@
 """The faucet's access to a shard that only peers run (docs/decisions/faucet.md#shards-of-other-nodes).
 
-It uses ordinary forwarded calls, so a peer may run an older release. A peer that has seen a transfer can have it mined, whatever it
-responds. So no response makes the faucet sign a grant again: that needs a finalized block (`node.rpc.grants.final_blocks`).
+It uses ordinary forwarded calls. A peer that has seen a transfer can have it mined, whatever it responds. So no response makes the faucet
+sign a grant again: that needs a finalized block (`node.rpc.grants.final_blocks`).
 """
 
 from __future__ import annotations

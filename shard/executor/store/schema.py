@@ -36,9 +36,9 @@ from shard.views import Big, DeliveryNote
 
 STORE_VERSION = 3
 UPGRADED_STORE_VERSION = 4
-"""The same format, once it holds a final block of an upgraded network. Releases up to 0.3.0 refuse it."""
+"""The same format, once it holds a final block of an upgraded network."""
 COMPACT_STORE_VERSION = 5
-"""The format that logs the ring buffers, and omits the bodies of empty blocks. Releases up to 0.6.0 refuse it."""
+"""The format that logs the ring buffers, and omits the bodies of empty blocks."""
 GENESIS_KEY = b"Mgenesis"
 LATEST_KEY = b"Mlatest"
 FINALIZED_KEY = b"Mfinalized"

@@ -426,7 +426,7 @@ async def test_peer_refuses_forwarded_calls_for_unhosted_shards_and_over_its_con
     assert await serving.answer("peer", 77, body) == b""
     assert RpcAnswer.decode(await serving.answer("peer", 0, body)).body == b'[{"jsonrpc":"2.0","id":0,"result":"0xa"}]'
     monkeypatch.setattr(server, "SERVED_PER_PEER_MAX", 0)
-    assert await serving.answer("peer", 0, body) == b"", "0.8.0 asks its next peer only after an empty response"
+    assert b'"code":-32005' in await serving.answer("peer", 0, body)
     monkeypatch.setattr(server, "SERVED_PER_PEER_MAX", 1)
     monkeypatch.setattr(server, "SERVED_MAX", 0)
     assert b'"code":-32005' in await serving.answer("peer", 0, body + encoding.WAITS_SUFFIX)

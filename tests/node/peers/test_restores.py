@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from node.core.records import RESTORE_KEY
-from node.peers.restores import CHOICE_WAIT_MS, CONFIGURED_WAIT_MS, CONNECTED_WAIT_MS, OLDER_AHEAD_WAIT_MS, Restores, Standing
+from node.peers.restores import CHOICE_WAIT_MS, CONFIGURED_WAIT_MS, CONNECTED_WAIT_MS, LONELY_WAIT_MS, Restores, Standing
 from p2p.greetings import Hello, decode_greeting, encode_greeting
 from p2p.messages import ConsensusBatch, TransactionBatch
 from primitives.errors import InvalidEncoding
@@ -75,7 +75,7 @@ def test_message_of_a_member_is_not_heard_from_a_guest():
     assert not restores.accepts("guest", "validator", VOTES)
 
 
-def test_node_that_followed_the_restored_chain_without_an_id_is_treated_like_an_older_release():
+def test_node_that_followed_the_restored_chain_without_an_id_is_treated_like_a_peer_without_greetings():
     _, restores = restored()
     greet(restores, "upgraded", b"", timestamp=2**32)
     assert not restores.accepts("upgraded", "upgraded", CERTIFICATES)
@@ -98,7 +98,7 @@ def test_node_that_was_never_restored_hears_everybody_at_once_and_no_peer_moves_
     assert (restores.standing("unknown"), restores.standing("claimant")) == (Standing.MEMBER, Standing.GUEST)
 
 
-def test_older_release_is_heard_only_if_it_votes_and_is_refused_on_another_chain():
+def test_peer_without_greetings_is_heard_only_if_it_votes_and_is_refused_on_another_chain():
     node, restores = restored()
     greet_older(restores, node.core.status())
     assert not restores.accepts("older", "older", CERTIFICATES)
@@ -115,7 +115,7 @@ def test_older_validator_far_ahead_of_a_stalled_node_is_heard_only_when_no_other
     node.core.context.now = replace(node.core.context.now, wall_ms=node.core.context.now.wall_ms + 10**6)
     greet_older(restores, node.core.status(), height=100, root=bytes(32))
     assert not restores.accepts("older", "older", VOTES)
-    restores.advance(OLDER_AHEAD_WAIT_MS)
+    restores.advance(LONELY_WAIT_MS)
     assert restores.accepts("older", "older", VOTES)
 
 

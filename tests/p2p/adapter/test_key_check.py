@@ -118,7 +118,7 @@ async def test_proof_of_an_earlier_challenge_silences_nobody(tmp_path, trick):
         assert await node.keys.answer("peer", node.keys._challenge, []) == Proofs((), 1)
 
 
-async def test_peer_of_an_older_release_causes_no_wait(tmp_path):
+async def test_peer_without_greetings_causes_no_wait(tmp_path):
     async with networks() as nursery:
         peer = await Node(tmp_path / "peer", has_key=False, greets=False).start(nursery)
         node = await Node(tmp_path / "node").start(nursery, peer)

@@ -9,6 +9,7 @@ from shard.placement.choice import Dependency, choose
 from shard.placement.measure import ContractLoad, Edge, ShardLoad, Totals
 from shard.placement.names import name_of, users_of
 from shard.placement.prices import Limits
+from shard.placement.routes import Route
 from shard.placement.warnings import warnings_of
 
 LIMITS = Limits.of(Parameters(), GENESIS_VERSION)
@@ -16,8 +17,10 @@ ROUTER, POOL, TOKEN = b"\x71" * 20, b"\x72" * 20, b"\x73" * 20
 
 
 def load(shard, gas, contracts=(), edges=(), transactions=1_000, crossing=0):
+    """Return a report in which each call of an edge is a transaction of its own."""
     totals = Totals(blocks=60, users_gas=gas, transactions=transactions, crossing=crossing)
-    return ShardLoad(shard, 60, 1.0, totals, tuple(contracts), tuple(edges), (), ())
+    routes = tuple(Route(b"", edge.a + edge.b, False, edge.calls) for edge in edges)
+    return ShardLoad(shard, 60, 1.0, totals, tuple(contracts), tuple(edges), (), (), routes=routes)
 
 
 def torn_apart():

@@ -11,7 +11,7 @@ from shard.contracts import OUTBOX
 from shard.engine.interface import TransactionOutcome
 from shard.placement.advice import advise, graph_of
 from shard.placement.crossings import predict_crossing
-from shard.placement.measure import LoadMeter, ShardLoad, is_well_formed
+from shard.placement.measure import LoadMeter, is_well_formed
 from shard.placement.names import name_of
 from shard.placement.record import BlockLoad, Gas, Run, load_of
 from shard.placement.replay import join_blocks, replay
@@ -100,9 +100,8 @@ def test_prediction_and_replay_count_each_crossing_transaction_once(traffic, pla
         assert replay(recorded, placement, LIMITS, EVERYWHERE).crossing == expected
 
 
-@pytest.mark.parametrize("changes", [{}, {"routes": None}], ids=["routes", "older peer"])
-def test_advice_counts_transactions_and_not_messages(changes):
-    loads = {shard: msgspec.structs.replace(load, **changes) for shard, load in FAN_OUT.loads().items()}
+def test_advice_counts_transactions_and_not_messages():
+    loads = FAN_OUT.loads()
     assert [(move.before.crossing, move.after.crossing) for move in advise(graph_of(loads, 2, LIMITS))] == [(24, 18), (18, 0)]
 
 
@@ -131,14 +130,7 @@ def test_routes_decay_and_stand_for_the_transactions_that_a_record_leaves_out():
     assert predict_crossing({0: measured(0, [full, later])}, moved(0, POOL)) == pytest.approx(30 * 0.7 / 1.7)
 
 
-def test_reports_with_and_without_routes_are_compatible():
-    older = msgspec.defstruct("Older", [(each.name, each.type) for each in msgspec.structs.fields(ShardLoad)[:9]], array_like=True)
-    load = FAN_OUT.loads()[0]
-    read = msgspec.msgpack.decode(msgspec.msgpack.encode(load), type=older)
-    assert msgspec.msgpack.decode(msgspec.msgpack.encode(read), type=ShardLoad) == msgspec.structs.replace(load, routes=None)
-
-
-def test_record_lists_its_deployments_and_older_releases_read_it():
+def test_record_lists_its_deployments_and_a_stored_one_may_lack_them():
     def outcome(to, created, calls):
         return TransactionOutcome(b"", b"", 2, ADDRESSES[USER], to, 1, 0, 0, 0, (), b"", created, b"", calls)
 

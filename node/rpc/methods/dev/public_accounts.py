@@ -1,7 +1,7 @@
 """The dev_sendTestTransaction method (docs/reference/json-rpc.md#dev_sendtesttransaction).
 
 It reads and sends through the endpoint's ordinary methods. For a shard that this node does not run, those methods go to a peer, which
-therefore gets only a signed transaction and may run an older release.
+therefore gets only a signed transaction.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The shard_getImplementations method, which serves `primitives.evm.proxies` to the explorer and to Etherscan's API.
 
-The method is never forwarded. It reads through the endpoint's standard methods, which reach older peers and the chain of a fork.
+The method is never forwarded. It reads through the endpoint's standard methods, which reach peers and the chain of a fork.
 """
 
 from __future__ import annotations

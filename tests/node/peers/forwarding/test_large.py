@@ -40,11 +40,6 @@ async def test_each_large_result_of_a_batch_arrives_whole(peer):
     assert [response.get("result") for response in responses] == ["0x" + WORD.hex()] * 3
 
 
-async def test_older_peer_leaves_its_error(peer):
-    older = with_pages(peer, saying(error={"code": -32601, "message": "the method does not exist"}))
-    assert (await Guest(a=older).ask(call(1, *STORAGE)))[0]["error"] == {"code": -32003, "message": "response too large: over 3998 bytes"}
-
-
 async def test_evicted_page_gives_an_error_that_says_to_retry(peer, monkeypatch):
     monkeypatch.setattr(large_results, "HELD_PAGES_MAX", 2)
     monkeypatch.setattr(forwarder, "BUSY_WAIT_SECONDS_MAX", 0)

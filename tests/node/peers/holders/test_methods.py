@@ -139,8 +139,7 @@ async def test_only_errors_that_clients_get_are_counted(history, start):  # noqa
     assert node.client.observer.requests == [("eth_getBlockReceipts", "4444")]
 
 
-async def test_peer_that_serves_a_pruned_block_1_from_its_cache_has_no_whole_history(history, start):  # noqa: F811
-    """This is how 0.9.0 behaves."""
+async def test_peer_that_serves_block_1_but_lacks_later_blocks_has_no_whole_history(history, start):  # noqa: F811
     node = start((await history.pruned()).network.backend)
     peer = history.node()
     await node.connect("configured", host(peer.network.backend))

@@ -23,6 +23,7 @@ from shard.placement.measure import ContractLoad, Edge, LoadMeter, ShardLoad, To
 from shard.placement.names import name_of
 from shard.placement.prices import Limits
 from shard.placement.record import BlockLoad, Gas, RecordedPage, Run
+from shard.placement.routes import Route
 from shard.views import CallOutcome
 from shardnet.apps.placement.replay import _read
 from tests.node.rpc.fake import CONTRACT, Client
@@ -39,6 +40,7 @@ BUSY = ShardLoad(
     (Edge(name_of(0, ROUTER), name_of(1, CONTRACT), 30, 6_000_000, 0),),
     ((1, 0, 100), (1, 1, 104)),
     (),
+    routes=(Route(b"", name_of(0, ROUTER) + name_of(1, CONTRACT), False, 30), Route(b"", b"", True, 10)),
 )
 
 
