@@ -11,6 +11,7 @@ from primitives.errors import InvalidTransaction
 from primitives.settings.message_limit import SendingLimit
 from shard.outbox import ONE_TRANSFER
 from shardnet.cli.operate import pool as command
+from shardnet.client.api.reading import parse
 from shardnet.cluster.pools import Pools
 from tests.node.support import make_core
 from tests.shard.pool.test_slow_queue import send
@@ -38,7 +39,7 @@ async def test_pool_list_says_that_a_transaction_waits_for_outbox_at_one_of_the_
     operator = OperatorMethods("secret", core, trio.lowlevel.checkpoint, 4)
     listed = await operator.adapt({})["operator_listTransactions"].handler(None, ["secret", {}])
     other = listed | {"transactions": [each | {"deferred": False} for each in listed["transactions"]]}
-    monkeypatch.setattr(Pools, "_call", lambda *_: [other, listed, other])
+    monkeypatch.setattr(Pools, "_call", lambda _, method, __, kind: [parse(method, each, kind) for each in (other, listed, other)])
     monkeypatch.setattr(command, "_connect", lambda *_: Pools())
     lines = CliRunner().invoke(command.pool, ["list"], catch_exceptions=False).output.splitlines()
     assert [line.endswith("waits for room in Outbox") for line in lines] == [True, False, False]

@@ -47,7 +47,7 @@ def wanted(**changes: Any) -> TransactionRequest:
 
 def client(**answers: Any) -> FakeClient:
     usual = {
-        "shard_getNetwork": lambda: {"shardCount": "0x2"},
+        "shard_getNetwork": lambda: {"shardCount": "0x2", "faucet": FAUCET_ACCOUNT.address},
         "eth_getBalance": lambda address, block: hex(10**24 if address == FAUCET_ACCOUNT.address else 10**18),
         "eth_chainId": lambda: hex(735_700),
         "eth_getCode": lambda *a: "0x60",

@@ -7,17 +7,20 @@ from node.core.effects import AcceptVersion
 from node.core.records import GENESIS_KEY
 from primitives.errors import InvalidControl
 from primitives.forks import GENESIS_VERSION
+from primitives.rules import NEWEST
+from primitives.upgrades import version_of
 from shardnet.dev import controls, journal
 from tests.shardnet.dev.test_sequencer import running
 
+AMSTERDAM = version_of(NEWEST, "amsterdam")
 SLOTNUM = {"data": "0x4b5f5260205ff3"}
 """A creation that succeeds only under Amsterdam."""
 
 
 async def upgrade(node):
-    await node.network.driver.tell(AcceptVersion(32))
+    await node.network.driver.tell(AcceptVersion(AMSTERDAM))
     await node.network.wait_for_rest()
-    assert versions(node) == {32}
+    assert versions(node) == {AMSTERDAM}
 
 
 def versions(node):
@@ -48,9 +51,9 @@ async def test_upgrade_that_another_has_overtaken_is_refused_and_mines_nothing(m
         await upgrade(node)
         dev_controls = node.network.backend.controls
         monkeypatch.setattr(dev_controls.runner, "mine_until", None)
-        await dev_controls.upgrade(32)
+        await dev_controls.upgrade(AMSTERDAM)
         with pytest.raises(InvalidControl, match="cannot go back"):
-            await dev_controls.upgrade(31)
+            await dev_controls.upgrade(version_of(NEWEST, "osaka"))
 
 
 async def test_rollback_to_before_the_upgrade_undoes_it():
@@ -72,10 +75,10 @@ async def test_rollback_to_the_last_block_before_the_upgrade_undoes_it_and_mines
             return int(await node("eth_blockNumber", shard=shard), 16) - int(before["number"], 16)
 
         for _ in range(2):  # The upgrade can be repeated.
-            await node.network.backend.controls.upgrade(32)
+            await node.network.backend.controls.upgrade(AMSTERDAM)
             await node.send_across()
             assert await node("anvil_rollback", await depth() - 1, shard=shard) is None
-            assert versions(node) == {32}
+            assert versions(node) == {AMSTERDAM}
             if method == "anvil_reorg":
                 assert await node(method, await depth(), [], shard=shard) is None
                 assert versions(node) == {GENESIS_VERSION}
@@ -87,13 +90,13 @@ async def test_rollback_over_an_upgrade_that_has_left_the_undo_log_is_refused(mo
     monkeypatch.setattr(journal, "ROLLBACK_STEPS_MAX", 16)
     async with running() as node:
         dev_controls = node.network.backend.controls
-        await dev_controls.upgrade(32)
+        await dev_controls.upgrade(AMSTERDAM)
         log = dev_controls._memory._journal
         while log.can_undo_upgrade(1, 1, GENESIS_VERSION):
             await node("evm_snapshot")
         with pytest.raises(InvalidControl, match="the upgrade after block 1 can no longer be undone"):
             await dev_controls.roll_back(1, 1)
-        assert (await node("eth_blockNumber", shard=1), versions(node)) == ("0x2", {32})
+        assert (await node("eth_blockNumber", shard=1), versions(node)) == ("0x2", {AMSTERDAM})
 
 
 async def test_receipt_proofs_from_before_and_after_the_upgrade_verify_against_genesis():
@@ -122,4 +125,4 @@ async def test_saved_state_resumes_upgraded():
         values = [database.copy() for database in node.network.databases]
     async with running(node.network.genesis, values) as restarted:
         await restarted.send_across()
-        assert versions(restarted) == {32}
+        assert versions(restarted) == {AMSTERDAM}
