@@ -41,7 +41,7 @@ INTENDED_FOR_HARDHAT_2 = [
         "default gas",
         "A send without `gas` gets an estimate. Only if that fails does it get the most gas allowed.",
         "A block holds many such transactions, and their senders need not afford a whole block.",
-        "Released programs would get other blocks with automine off.",
+        "With automine off, a block would hold fewer transactions than on a network.",
         _is_fixed_gas,
         [Step("eth_sendTransaction", [{"from": SENDERS[0], "to": STORE}]), Step("eth_getTransactionByHash", ["$transaction 0"])],
     ),
@@ -51,7 +51,7 @@ INTENDED_FOR_HARDHAT_2 = [
         "Only a send that is mined and fails has Hardhat 2's object, with `message`, `txHash` and `data`. "
         "An estimate that uses up its `gas` gets geth's `gas required exceeds allowance`.",
         "Hardhat 2's libraries take both forms.",
-        "Released programs that read these errors would break.",
+        "A second form of errors, for Hardhat 2 alone.",
         _is_newer_error,
         [Step("eth_call", [{"to": REVERTS}])],
     ),

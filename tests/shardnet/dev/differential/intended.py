@@ -141,7 +141,7 @@ def _is_suggestion(d: Difference) -> bool:
     return d.dialect != HARDHAT and (d.field == "maxFeePerGas" or (d.peer_refuses("max.priority") and not _has(d.step, "maxFeePerGas")))
 
 
-def _is_released(d: Difference) -> bool:
+def _is_own_result(d: Difference) -> bool:
     if d.dialect == OTHER and d.refuses("^account limit exceeded|^max fee per gas less|^sender not an eoa|has no .from. field"):
         return True
     # anvil queues a nonce that is too high and has no default tip, so it has refused such a transaction for its fee.
@@ -367,7 +367,7 @@ INTENDED = [
         "No two blocks share a second, except with `--repeat-timestamps`. Hashes and roots differ. "
         "`shardnet dev` starts with an empty block 1.",
         "Blocks are those of a real shard. Contracts that checkpoint by time merge blocks that share a second.",
-        "For times, only another default. For hashes, a second block format. Without block 1, released programs get other numbers.",
+        "For times, only another default. For hashes, a second block format. Without block 1, a chain that no node could replay.",
         _is_header,
         [Step("eth_getBlockByNumber", ["latest", False])],
     ),
@@ -384,7 +384,7 @@ INTENDED = [
         "error data",
         "Hardhat's errors do not repeat their message in `data`.",
         "Clients read the message from the error itself, and take `data` for revert data.",
-        "Released programs that test for `data` would break.",
+        "Clients would take the message for revert data.",
         _is_bare_error,
         [Step("eth_getBalance", ["text", "latest"])],
     ),
@@ -401,16 +401,16 @@ INTENDED = [
         "In `shardnet dev`, some controls such as `evm_mine` return other results than in Hardhat. Other clients get geth's error codes "
         "and its checks of fees and pools, must name a send's sender, and cannot send a raw transaction from an account with code. "
         "Their reverts empty the pools. `shardnet-anvil` has none of these differences.",
-        "Programs written for `shardnet dev` rely on them.",
-        "Released programs would break.",
-        _is_released,
+        "`shardnet dev` responds as the node of a network does.",
+        "Other error codes and pool rules in tests than on a network.",
+        _is_own_result,
         [Step("*_mine", [])],
     ),
     Intended(
         "accepted requests",
         "Some requests that a peer refuses succeed, and some responses have more fields.",
         "Their meaning is clear.",
-        "Released programs that send or read them would break.",
+        "A stricter parser and a second form of responses for each peer.",
         _is_more,
         [Step("eth_getBalance", [STRANGERS[0]])],
     ),
